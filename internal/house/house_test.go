@@ -38,6 +38,8 @@ var levels = map[string]int{
 	"sim/schedule": 4, "sim/wide": 4,
 	"explore": 2, "explore/valence": 3, "explore/group": 4, "explore/models": 4, "explore/flp": 5,
 	"plan": 3, "plan/prove": 5,
+	// An oracle network.
+	"oracle": 2, "oracle/feeds": 3, "oracle/trial": 4, "server/operator": 5,
 	// A running member.
 	"server/front": 2, "server/telemetry": 2, "server/node/wal": 2, "server/node/link": 2, "server/node": 3,
 	"server/kv/access": 2, "server/keys": 1, "server/evidence": 2,
@@ -47,7 +49,8 @@ var levels = map[string]int{
 	// Small parts of the product.
 	"internal/freeport": 1, "internal/intake": 1, "internal/stuck": 1, "internal/session": 2, "internal/supervise": 2,
 	"internal/load": 4, "internal/maelstrom": 5, "internal/migrate": 5, "internal/terminal": 5,
-	"cmd/*": 6, "examples/*": 6, "internal/house": 6, "internal/e2e": 6,
+	"internal/parallel": 1, "internal/connect": 6,
+	"cmd/*": 7, "examples/*": 7, "internal/house": 7, "internal/e2e": 7,
 }
 
 // hosts run any protocol. The caller gives them one.
