@@ -2,6 +2,8 @@
 package protocol
 
 import (
+	"slices"
+
 	"althing/process"
 	"althing/protocol/benor"
 	"althing/protocol/broadcast"
@@ -12,6 +14,7 @@ import (
 	"althing/protocol/multileader"
 	"althing/protocol/multipaxos"
 	"althing/protocol/nakamoto"
+	"althing/protocol/ocr"
 	"althing/protocol/paxos"
 	"althing/protocol/pbft"
 	"althing/protocol/pnyx"
@@ -58,9 +61,18 @@ var All = []process.Protocol{
 	vsync.FIFO,
 }
 
+// Steppable lists the protocols for hosts that need no clients: scripts, the explorer, the page. Beside All it has the
+// oracle network, which takes observations and not commands.
+var Steppable = append(slices.Clip(All), ocr.Manual)
+
 // Find returns the protocol of that name.
-func Find(name string) (process.Protocol, bool) {
-	for _, p := range All {
+func Find(name string) (process.Protocol, bool) { return find(All, name) }
+
+// FindSteppable is Find among Steppable.
+func FindSteppable(name string) (process.Protocol, bool) { return find(Steppable, name) }
+
+func find(among []process.Protocol, name string) (process.Protocol, bool) {
+	for _, p := range among {
 		if p.Name == name {
 			return p, true
 		}

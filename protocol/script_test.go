@@ -15,7 +15,7 @@ var rewrite = flag.Bool("rewrite", false, "take the outcomes of scripts as they 
 
 // TestScripts plays testdata/PROTOCOL/FACT.txt and compares the outcome.
 func TestScripts(t *testing.T) {
-	for _, p := range protocol.All {
+	for _, p := range protocol.Steppable {
 		files, err := filepath.Glob(filepath.Join("testdata", p.Name, "*.txt"))
 		if err != nil || len(files) == 0 {
 			t.Errorf("%s has no scripts: %v", p.Name, err)
