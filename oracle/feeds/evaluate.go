@@ -1,0 +1,150 @@
+package feeds
+
+import (
+	"errors"
+	"fmt"
+
+	"althing/oracle"
+	"althing/oracle/aggregate"
+)
+
+// An Answer is what one source says of a feed.
+type Answer struct {
+	Found    string // at the path, before any conversion
+	Value    oracle.Value
+	Err      error  // why there is no Value
+	Rejected string // why a filter rejects the Value; empty: none does
+}
+
+// A Result is an operator's value of a feed, and how it came about.
+type Result struct {
+	Answers []Answer // in the order of the sources
+	Value   oracle.Value
+	Err     error // why there is no Value
+}
+
+// Evaluate computes the feed's value from the contents of Config.Documents.
+func (f *Feed) Evaluate(contents []Content) Result {
+	answers := make([]Answer, len(f.Sources))
+	for i := range f.Sources {
+		s, a := &f.Sources[i], &answers[i]
+		if a.Found, a.Err = s.find(contents[s.Document]); a.Err == nil {
+			a.Value, a.Err = s.value(a.Found, f)
+		}
+	}
+	return f.Combine(answers)
+}
+
+// Combine computes the feed's value from the answers of its sources, and marks those that are rejected.
+//
+// The filters decide whether there is a value: MinSources answers must pass. But rejected answers keep their rank in
+// the aggregate, or liars could become the majority by making an honest source look like an outlier.
+func (f *Feed) Combine(answers []Answer) Result {
+	r := Result{Answers: answers}
+	var given []*Answer
+	var weighted []aggregate.Weighted
+	for i := range answers {
+		if a := &answers[i]; a.Err == nil {
+			given = append(given, a)
+			weighted = append(weighted, aggregate.Weighted{Value: a.Value.Units, Weight: f.Sources[i].Weight})
+		}
+	}
+	if f.Aggregate == Majority {
+		r.Value, r.Err = f.vote(given)
+	} else if len(given) > 0 {
+		r.Value, r.Err = f.center(given, weighted)
+	}
+	passed := 0
+	for _, a := range given {
+		if a.Rejected == "" {
+			passed++
+		}
+	}
+	if passed < f.MinSources {
+		r.Err = fmt.Errorf("%d of %d sources have a usable answer, and min_sources is %d", passed, len(answers),
+			f.MinSources)
+	}
+	return r
+}
+
+// vote returns the text of the majority, and rejects all others.
+func (f *Feed) vote(given []*Answer) (oracle.Value, error) {
+	values := make([]oracle.Value, len(given))
+	for i, a := range given {
+		values[i] = a.Value
+	}
+	v, ok := aggregate.Majority(values, len(values))
+	if !ok {
+		return v, errors.New("no text has a majority of the answers")
+	}
+	for _, a := range given {
+		if a.Value != v {
+			a.Rejected = fmt.Sprintf("the majority says %q", v.Text)
+		}
+	}
+	return v, nil
+}
+
+// center filters numbers, and returns their aggregate.
+func (f *Feed) center(given []*Answer, weighted []aggregate.Weighted) (oracle.Value, error) {
+	numbers := make([]int64, len(given))
+	for i, a := range given {
+		numbers[i] = a.Value.Units
+	}
+	units, _ := aggregate.Median(numbers)
+	if f.Aggregate == WeightedMedian {
+		units, _ = aggregate.WeightedMedian(weighted)
+	}
+	f.filter(given, numbers, units)
+	if f.Aggregate == TrimmedMean {
+		units, _ = aggregate.TrimmedMean(tamed(given, units), f.Trim)
+	}
+	if why := f.outside(units); why != "" {
+		return oracle.Value{}, fmt.Errorf("the %s, %v, is %s", f.Aggregate, f.number(units), why)
+	}
+	return f.number(units), nil
+}
+
+// tamed returns the numbers with the median in place of each rejected one.
+func tamed(given []*Answer, median int64) []int64 {
+	numbers := make([]int64, len(given))
+	for i, a := range given {
+		if numbers[i] = a.Value.Units; a.Rejected != "" {
+			numbers[i] = median
+		}
+	}
+	return numbers
+}
+
+func (f *Feed) filter(given []*Answer, numbers []int64, median int64) {
+	var outliers []bool
+	if f.Filters.Outliers > 0 {
+		outliers = aggregate.Outliers(numbers, f.Filters.Outliers)
+	}
+	for i, a := range given {
+		switch a.Rejected = f.outside(numbers[i]); {
+		case a.Rejected != "":
+		case f.Filters.Spread > 0 && aggregate.Deviates(numbers[i], median, f.Filters.Spread):
+			a.Rejected = fmt.Sprintf("%g%% or more from the median, %v",
+				float64(f.Filters.Spread)/float64(aggregate.Percent), f.number(median))
+		case outliers != nil && outliers[i]:
+			a.Rejected = fmt.Sprintf("an outlier by more than %g standard deviations",
+				float64(f.Filters.Outliers)/float64(aggregate.Whole))
+		}
+	}
+}
+
+// outside names the bound that a number is beyond, or is empty.
+func (f *Feed) outside(units int64) string {
+	switch low, high := f.Filters.Min, f.Filters.Max; {
+	case low != nil && units < *low:
+		return "below min, " + f.number(*low).String()
+	case high != nil && units > *high:
+		return "above max, " + f.number(*high).String()
+	}
+	return ""
+}
+
+func (f *Feed) number(units int64) oracle.Value {
+	return oracle.Value{Units: units, Decimals: f.Decimals}
+}

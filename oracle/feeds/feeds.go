@@ -1,0 +1,97 @@
+// Package feeds reads the configuration of an oracle network, and computes an operator's value of a feed from what its
+// sources answered. It does no I/O: the operator, the simulator and althing oracle test run the same code.
+// docs/oracle.md describes the file.
+package feeds
+
+import (
+	"math/big"
+	"net/netip"
+	"time"
+
+	"github.com/theory/jsonpath"
+
+	"althing/oracle"
+	"althing/oracle/aggregate"
+)
+
+// A Config is the content of a configuration file.
+type Config struct {
+	Network   *oracle.Network      // nil if the file names no operators
+	Addresses map[string]Addresses // by the name of the operator
+	Period    time.Duration
+	Allow     Allow
+	Feeds     []Feed
+	Documents []Document // of all sources, each once
+}
+
+// Addresses say where an operator is reached.
+type Addresses struct {
+	Peer string // HOST:PORT, for other operators; may be empty in a reader's file
+	API  string // a URL without a slash at the end, for readers; may be empty
+}
+
+// Allow has the places outside the public internet from which sources may be fetched.
+type Allow struct {
+	Hosts    []string // in lower case
+	Networks []netip.Prefix
+}
+
+// A Document is what one request fetches. Sources that differ only in how they find their value share it.
+type Document struct {
+	URL     string            // ${NAME} stands for a variable of the environment
+	Headers map[string]string // likewise in the values
+	CSV     bool              // otherwise JSON
+
+	Timeout time.Duration // the shortest of its sources
+	Every   time.Duration // how long an answer is used, the shortest of its sources; 0: for one round
+}
+
+// An Aggregate is the way from several answers to one value.
+type Aggregate string
+
+// Majority is for texts, and the others are for numbers; see package aggregate.
+const (
+	Median         Aggregate = "median"
+	WeightedMedian Aggregate = "weighted-median"
+	TrimmedMean    Aggregate = "trimmed-mean"
+	Majority       Aggregate = "majority"
+)
+
+// A Feed says how an operator gets one value.
+type Feed struct {
+	oracle.Feed
+	Decimals   uint8
+	Aggregate  Aggregate
+	Trim       aggregate.Share // of TrimmedMean
+	Filters    Filters
+	MinSources int // whose answers must pass the filters
+	Sources    []Source
+}
+
+// Filters say which numbers are implausible. The zero value lets all pass.
+type Filters struct {
+	Min, Max *int64          // in the feed's smallest unit
+	Spread   aggregate.Share // of the median: an answer this far from it is rejected
+	Outliers aggregate.Share // standard deviations; see aggregate.Outliers
+}
+
+// A Source is a place in a document.
+type Source struct {
+	Name     string
+	Document int // index in Config.Documents
+	Weight   uint64
+
+	path         *jsonpath.Path
+	decimalComma bool
+	invert       bool     // applied before scale
+	scale        *big.Rat // nil: 1
+}
+
+// Rules returns the feeds as the protocol needs them.
+func (c *Config) Rules() []oracle.Feed {
+	rules := make([]oracle.Feed, len(c.Feeds))
+	for i := range c.Feeds {
+		rules[i] = c.Feeds[i].Feed
+	}
+	return rules
+}
