@@ -1,0 +1,39 @@
+package client
+
+import (
+	"time"
+
+	"althing/oracle"
+)
+
+// MaxPage bounds the reports in one answer about the history.
+const MaxPage = 100
+
+// A Problem is the answer to a request that failed.
+type Problem struct {
+	Error string `json:"error"`
+}
+
+// A Status is what an operator says of itself. It is not signed.
+type Status struct {
+	Operator  string      `json:"operator"`
+	Network   oracle.Hash `json:"network"`
+	Period    string      `json:"period"`
+	Clock     time.Time   `json:"clock"`
+	Round     uint64      `json:"round"` // the last with a valid proposal; 0: none since the start
+	Unreached []string    `json:"unreached,omitempty"`
+	Trouble   string      `json:"trouble,omitempty"`
+}
+
+// A Deviation is one way in which an operator has deviated, as another one has seen it since its start. Without Proof
+// it is only that one's word.
+type Deviation struct {
+	Operator  string           `json:"operator"`
+	Kind      string           `json:"kind"`
+	Lie       bool             `json:"lie"` // no honest operator does this
+	Feed      string           `json:"feed,omitempty"`
+	Times     uint64           `json:"times"`
+	LastRound uint64           `json:"last_round"`
+	How       string           `json:"how"` // in that round
+	Proof     *oracle.Conflict `json:"proof,omitempty"`
+}
