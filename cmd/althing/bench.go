@@ -71,7 +71,7 @@ func (b *benchCommand) Run(to *terminal.Output) error {
 				p.P50.Round(10*time.Microsecond), p.P99.Round(10*time.Microsecond), p.Errors, phase)
 		}
 	}
-	ctx, stop := interrupted()
+	ctx, stop := terminal.Interrupted()
 	defer stop()
 	// It shares the machine with what it measures, and keeps little in memory.
 	defer debug.SetGCPercent(debug.SetGCPercent(400))

@@ -7,6 +7,7 @@ import (
 	"text/tabwriter"
 
 	"althing/cmd/althing/compare"
+	"althing/cmd/althing/oracles"
 	"althing/process"
 	"althing/protocol"
 )
@@ -14,6 +15,7 @@ import (
 type simCommands struct {
 	Run     simCommand      `cmd:"" default:"withargs" help:"Simulate a protocol under faults (the default command of sim)."`
 	Compare compare.Command `cmd:"" help:"Compare the latency, outage and cost of protocols under the same fault."`
+	Oracle  oracles.Sim     `cmd:"" help:"Simulate an oracle network whose sources and operators lie."`
 }
 
 var faultNames = map[process.FaultModel]string{process.Crash: "crashes", process.Byzantine: "lies"}

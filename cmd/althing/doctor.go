@@ -58,7 +58,7 @@ func (c *doctorCommand) Run(to *terminal.Output) error {
 		return err
 	}
 	defer client.CloseIdleConnections()
-	ctx, stop := interrupted()
+	ctx, stop := terminal.Interrupted()
 	defer stop()
 	d := diagnosis{Members: doctor.Ask(ctx, client, urls)}
 	if ctx.Err() != nil {

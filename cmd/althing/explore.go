@@ -61,7 +61,7 @@ type exploreCommand struct {
 
 // Run explores the states and prints the result.
 func (e *exploreCommand) Run(to *terminal.Output) error {
-	p, ok := protocol.Find(e.Protocol)
+	p, ok := protocol.FindSteppable(e.Protocol)
 	if !ok {
 		return terminal.Usage(fmt.Errorf("there is no protocol %q: expected one of %s", e.Protocol,
 			strings.Join(protocols(), ", ")))

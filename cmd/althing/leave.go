@@ -32,7 +32,7 @@ func (r *removeCommand) Run(to *terminal.Output) error {
 	if err != nil {
 		return err
 	}
-	ctx, stop := interrupted()
+	ctx, stop := terminal.Interrupted()
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()

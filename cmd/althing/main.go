@@ -8,6 +8,7 @@
 //	althing evidence proofs that a member lied
 //	althing ring     which members hold the data, where they have no common log
 //	althing tx       transactions of a consortium whose members may lie
+//	althing oracle   a network that brings facts from outside, although some lie
 //	althing why      what the members of a cluster wait for
 //	althing doctor   what is wrong with a cluster, and what to do
 //	althing migrate  a copy of a running cluster, of etcd or ours, to another
@@ -41,6 +42,7 @@ import (
 	"althing/cmd/althing/calc"
 	"althing/cmd/althing/manual"
 	"althing/cmd/althing/mining"
+	"althing/cmd/althing/oracles"
 	"althing/cmd/althing/planning"
 	"althing/internal/terminal"
 )
@@ -54,6 +56,7 @@ type commands struct {
 	Evidence  evidenceCommand  `cmd:"" help:"Check proofs that a member lied, which the others keep."`
 	Ring      ringCommand      `cmd:"" help:"Show which members hold the data, and what a change of them would move."`
 	Tx        txCommands       `cmd:"" help:"Submit transactions to a consortium whose members may lie, and check receipts."`
+	Oracle    oracles.Commands `cmd:"" help:"Run and read a network that agrees on prices and other facts from outside."`
 	Why       whyCommand       `cmd:"" help:"Ask members why nothing commits."`
 	Doctor    doctorCommand    `cmd:"" help:"Find out what is wrong with a cluster, and what to do."`
 	Migrate   migrateCommand   `cmd:"" help:"Copy a running cluster of etcd or Althing to another, until clients switch."`
@@ -101,7 +104,7 @@ func runAs(name string, args []string, to terminal.Output) (code int) {
 		kong.Writers(to.Out, to.Err), kong.Exit(func(code int) { panic(ended(code)) }),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true}), kong.ValueFormatter(formatHelp),
 		kong.Bind(kong.HelpValueFormatter(formatHelp)), kong.PostBuild(line.environment), quantities(),
-		terminal.Explain(help, planning.Help, calc.Help, mining.Help, manual.Help))
+		terminal.Explain(help, planning.Help, calc.Help, mining.Help, oracles.Help, manual.Help))
 	if err != nil {
 		return to.Fail(err)
 	}

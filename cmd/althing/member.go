@@ -51,7 +51,7 @@ func (r *replaceCommand) Run(to *terminal.Output) error {
 	if err != nil {
 		return err
 	}
-	ctx, stop := interrupted()
+	ctx, stop := terminal.Interrupted()
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()

@@ -5,12 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
-
+	"althing/internal/connect"
 	"althing/internal/migrate"
 	"althing/internal/terminal"
 	"althing/server/member"
@@ -34,42 +31,15 @@ type migrateCommand struct {
 	Output string `short:"o" enum:"text,json" default:"text"`
 }
 
-// connectTimeout bounds how long a cluster may take to answer at all.
-const connectTimeout = 10 * time.Second
-
-// connect returns a client of one side.
-func connect(side string, endpoints []string, user string, files member.TLS) (*clientv3.Client, error) {
-	config, err := files.Client()
-	if err != nil {
-		return nil, terminal.Usage(err)
-	}
-	name, password, given := strings.Cut(user, ":")
-	if user != "" && (!given || name == "") {
-		return nil, terminal.Usage(fmt.Errorf("--%s-user: expected NAME:PASSWORD", side))
-	}
-	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, TLS: config, Username: name, Password: password,
-		DialTimeout: connectTimeout, Logger: zap.NewNop()})
-	if err == nil {
-		ctx, cancel := context.WithTimeout(context.Background(), connectTimeout)
-		defer cancel()
-		if _, err = c.Get(ctx, "\x00"); err != nil {
-			err = errors.Join(err, c.Close())
-		}
-	}
-	if err != nil {
-		return nil, fmt.Errorf("--%s=%s: %w", side, strings.Join(endpoints, ","), err)
-	}
-	return c, nil
-}
-
 // Run copies until the first signal, and then what is left.
 func (m *migrateCommand) Run(to *terminal.Output) (err error) {
-	from, err := connect("from", m.From, m.FromUser, member.TLS{CA: m.FromCACert, Cert: m.FromCert, Key: m.FromKey})
+	from, err := connect.To("from", "from-user", m.From, m.FromUser,
+		member.TLS{CA: m.FromCACert, Cert: m.FromCert, Key: m.FromKey})
 	if err != nil {
 		return err
 	}
 	defer from.Close()
-	into, err := connect("to", m.To, m.ToUser, member.TLS{CA: m.ToCACert, Cert: m.ToCert, Key: m.ToKey})
+	into, err := connect.To("to", "to-user", m.To, m.ToUser, member.TLS{CA: m.ToCACert, Cert: m.ToCert, Key: m.ToKey})
 	if err != nil {
 		return err
 	}
@@ -79,7 +49,7 @@ func (m *migrateCommand) Run(to *terminal.Output) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(scratch)) }()
-	signalled, stop := interrupted()
+	signalled, stop := terminal.Interrupted()
 	defer stop()
 	o := migrate.Options{From: from, To: into, Scratch: scratch, Switch: signalled.Done(), Told: m.tell(to)}
 	if m.Once {

@@ -45,7 +45,7 @@ func (c *proxyCommand) Run(to *terminal.Output) error {
 			return terminal.Wrong("operator-key", c.OperatorKey, "%v", err)
 		}
 	}
-	ctx, stop := interrupted()
+	ctx, stop := terminal.Interrupted()
 	defer stop()
 	p, err := proxy.New(ctx, o)
 	if err != nil {

@@ -21,7 +21,7 @@ var (
 	shares = []string{"attacker", "chance", "down", "drift", "eclipsed", "gamma", "loss", "reads", "region-down",
 		"risk"}
 	rates = []string{"applied", "capacity", "writes"}
-	sizes = []string{"key-size", "max-request-bytes", "quota-backend-bytes", "value-size"}
+	sizes = []string{"history-size", "key-size", "max-request-bytes", "quota-backend-bytes", "value-size"}
 )
 
 // quantities lets flags have values as people write them: 30 ms, 1%, 5k, JSON, "VA, OR".

@@ -33,7 +33,7 @@ func whole(file string) (*replay.Trace, process.Protocol, error) {
 	if err != nil {
 		return nil, process.Protocol{}, terminal.Usage(fmt.Errorf("%s: %w", file, err))
 	}
-	p, ok := protocol.Find(t.Header.Protocol)
+	p, ok := protocol.FindSteppable(t.Header.Protocol)
 	if !ok {
 		return nil, p, terminal.Usage(fmt.Errorf("%s is a run of the unknown protocol %q", file, t.Header.Protocol))
 	}

@@ -70,7 +70,7 @@ func (c *ringCommand) Run(to *terminal.Output) error {
 		return err
 	}
 	defer client.CloseIdleConnections()
-	ctx, stop := interrupted()
+	ctx, stop := terminal.Interrupted()
 	defer stop()
 	r, err := c.ask(ctx, client)
 	for said := ""; err == nil && c.Wait && moving(r) > 0; r, err = c.ask(ctx, client) {

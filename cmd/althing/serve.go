@@ -5,9 +5,6 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"os"
-	"os/signal"
-	"syscall"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -87,7 +84,7 @@ func (s *serveCommand) Run(to *terminal.Output) error {
 	if err != nil {
 		return err
 	}
-	ctx, stop := interrupted()
+	ctx, stop := terminal.Interrupted()
 	defer stop()
 	manager := newNotifier(ctx)
 	m, err := p.start(ctx, s.outlets(to, p.level)...)
@@ -177,25 +174,4 @@ func handOver(m *member.Member, log *slog.Logger) {
 	if err := m.HandOver(ctx); err != nil {
 		log.Warn("no other member took over the leadership before the stop", "error", err)
 	}
-}
-
-// oneStop is the time in which several signals mean one: timeout(1), shells and terminals send one to the
-// process and another to its group.
-const oneStop = time.Second
-
-// interrupted returns a context that ends with the first signal to stop. A later one ends the program.
-func interrupted() (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(context.Background())
-	signals := make(chan os.Signal, 2)
-	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
-	go func() {
-		<-signals
-		for first := time.Now(); ; <-signals {
-			if time.Since(first) > oneStop {
-				os.Exit(terminal.ExitBad)
-			}
-			cancel()
-		}
-	}()
-	return ctx, cancel
 }

@@ -154,7 +154,7 @@ func (s *simCommand) swarm(p process.Protocol, o sim.Options, to *terminal.Outpu
 		}
 		if now := time.Now(); show && (now.Sub(told) > 100*time.Millisecond || t.seeds == s.Seeds) {
 			told = now
-			fmt.Fprintf(to.Err, "\r%s %d/%d seeds, %d failed ", bar(t.seeds, s.Seeds), t.seeds, s.Seeds,
+			fmt.Fprintf(to.Err, "\r%s %d/%d seeds, %d failed ", terminal.Bar(t.seeds, s.Seeds), t.seeds, s.Seeds,
 				len(failed))
 		}
 		return s.KeepOn || len(failed) == 0
@@ -174,12 +174,6 @@ func (s *simCommand) swarm(p process.Protocol, o sim.Options, to *terminal.Outpu
 	o.Seed = failed[0].Seed
 	s.broken(p, o, &failed[0], to)
 	return errBroken
-}
-
-func bar(done, of int) string {
-	const width = 30
-	full := done * width / of
-	return "[" + strings.Repeat("#", full) + strings.Repeat(".", width-full) + "]"
 }
 
 // totals sum up runs.

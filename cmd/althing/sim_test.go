@@ -119,7 +119,7 @@ func TestSimBroken(t *testing.T) {
 }
 
 func TestBar(t *testing.T) {
-	if bar(0, 3) != "["+strings.Repeat(".", 30)+"]" || bar(3, 3) != "["+strings.Repeat("#", 30)+"]" {
-		t.Error(bar(0, 3), bar(3, 3))
+	if terminal.Bar(0, 3) != "["+strings.Repeat(".", 30)+"]" || terminal.Bar(3, 3) != "["+strings.Repeat("#", 30)+"]" {
+		t.Error(terminal.Bar(0, 3), terminal.Bar(3, 3))
 	}
 }

@@ -50,7 +50,7 @@ func (c *txFlags) ask(method, path, body string) (int, []byte, error) {
 		return 0, nil, err
 	}
 	defer client.CloseIdleConnections()
-	ctx, stop := interrupted()
+	ctx, stop := terminal.Interrupted()
 	defer stop()
 	r, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(c.URL, "/")+path, strings.NewReader(body))
 	if err != nil {
@@ -160,7 +160,7 @@ type txWaitCommand struct {
 
 // Run asks again and again.
 func (c *txWaitCommand) Run(to *terminal.Output) error {
-	ctx, stop := interrupted()
+	ctx, stop := terminal.Interrupted()
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()

@@ -97,7 +97,7 @@ func (u *upCommand) Run(to *terminal.Output) error {
 	if err != nil {
 		return err
 	}
-	ctx, stop := interrupted()
+	ctx, stop := terminal.Interrupted()
 	defer stop()
 	if u.Processes {
 		return u.superviseAll(ctx, c, to)

@@ -48,9 +48,9 @@ func (c *viewCommand) Run(to *terminal.Output) (err error) {
 	if err != nil {
 		return terminal.Wrong("listen", c.Listen, "%v", err)
 	}
-	s := &http.Server{Handler: stage.Handler(protocol.All, record), ReadHeaderTimeout: 10 * time.Second}
+	s := &http.Server{Handler: stage.Handler(protocol.Steppable, record), ReadHeaderTimeout: 10 * time.Second}
 	fmt.Fprintf(to.Out, "Look at it: http://%s/\nStop it with Ctrl-C.\n", l.Addr())
-	ctx, stop := interrupted()
+	ctx, stop := terminal.Interrupted()
 	defer stop()
 	done := make(chan error, 1)
 	go func() { done <- s.Serve(l) }()

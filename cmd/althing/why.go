@@ -65,7 +65,7 @@ func (c *whyCommand) Run(to *terminal.Output) error {
 		return err
 	}
 	defer client.CloseIdleConnections()
-	ctx, stop := interrupted()
+	ctx, stop := terminal.Interrupted()
 	defer stop()
 	ask(ctx, client, all)
 	if c.Cluster {

@@ -23,7 +23,7 @@ var (
 // Page returns one HTML file with the run, and all that shows it.
 func (r *Record) Page() ([]byte, error) {
 	subjects := []Subject{}
-	if p, ok := protocol.Find(r.Header.Protocol); ok {
+	if p, ok := protocol.FindSteppable(r.Header.Protocol); ok {
 		subjects = append(subjects, About(p))
 	}
 	// In JSON, "<" comes within strings alone, and is escaped there: no text can end the element.

@@ -1,0 +1,47 @@
+// Package connect opens a client of the etcd API for a command.
+package connect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+
+	"althing/internal/terminal"
+	"althing/server/member"
+)
+
+// connectTimeout bounds how long a cluster may take to answer at all.
+const connectTimeout = 10 * time.Second
+
+// To returns a client of a cluster that has answered. Errors name the flags that had the endpoints and the user.
+func To(flag, userFlag string, endpoints []string, user string, files member.TLS) (*clientv3.Client, error) {
+	config, err := files.Client()
+	if err != nil {
+		return nil, terminal.Usage(err)
+	}
+	name, password, given := strings.Cut(user, ":")
+	if user != "" && (!given || name == "") {
+		return nil, terminal.Usage(fmt.Errorf("--%s: expected NAME:PASSWORD", userFlag))
+	}
+	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, TLS: config, Username: name, Password: password,
+		DialTimeout: connectTimeout, Logger: zap.NewNop()})
+	if err == nil {
+		ctx, cancel := context.WithTimeout(context.Background(), connectTimeout)
+		defer cancel()
+		if _, err = c.Get(ctx, "\x00"); errors.Is(err, rpctypes.ErrPermissionDenied) {
+			err = nil // the user may have other keys
+		} else if err != nil {
+			err = errors.Join(err, c.Close())
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("--%s=%s: %w", flag, strings.Join(endpoints, ","), err)
+	}
+	return c, nil
+}
