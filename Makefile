@@ -9,7 +9,7 @@ TOOL = $(GO) tool -modfile=tools/go.mod
 PREFIX = /usr/local
 SHARE = $(DESTDIR)$(PREFIX)/share
 
-.PHONY: help build run install uninstall dist test programs lint vuln mutants seeds fuzz spec race bench bench-docs bench-protocols bench-parts clean etcdctl prometheus ip chromium types
+.PHONY: help build run install uninstall dist test programs lint vuln mutants seeds fuzz spec race bench bench-docs bench-protocols bench-parts bench-oracle clean etcdctl prometheus ip chromium types
 
 help: ## what there is to make
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -100,6 +100,7 @@ mutants: ## every deliberate mistake of internal/house/mutants.txt must be found
 seeds: ## 10,000 seeds of raft, and 1,000 of each of the others, under all faults
 	$(GO) test ./protocol -run 'TestSeeds$$/^raft$$' -seeds 10000 -seconds 20 -v -timeout 60m
 	$(GO) test ./protocol -run 'TestSeeds$$' -skip 'TestSeeds$$/^raft$$' -seeds 1000 -v -timeout 120m
+	$(GO) test ./oracle/trial -run TestSeeds -seeds 10000 -v -timeout 30m
 
 race: ## the tests of the packages that have goroutines, under the race detector; needs gcc
 	CGO_ENABLED=1 $(GO) test -race -timeout 20m ./server/... ./internal/load ./explore/...
@@ -136,6 +137,9 @@ bench-protocols: ## the protocols side by side, measured and simulated; tables i
 
 bench-parts: ## the packages that stand by themselves; tables into docs/benchmarks.md
 	cd bench && $(GO) run ./cmd/parts --into ../docs/benchmarks.md
+
+bench-oracle: build ## oracle networks of 4 and 31 operators; a table into docs/oracle.md
+	cd bench && $(GO) run ./cmd/oracle --into ../docs/oracle.md
 
 clean: ## everything that was built
 	rm -rf bin dist
