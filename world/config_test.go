@@ -19,7 +19,7 @@ func TestConfigReadsAsItIsPrinted(t *testing.T) {
 			t.Errorf("%s: %+v, %v", c.String(), got, err)
 		}
 	}
-	for _, bad := range []string{"", "replicas=0", "replicas=257", "replicas=3 replicas=3",
+	for _, bad := range []string{"", "replicas=0", "replicas=4097", "replicas=3 replicas=3",
 		"replicas=3 x=1", "replicas=x", "replicas=3 election=1s", "replicas=3 election=1s..",
 		"replicas=3 wire", "replicas=3 heartbeat=1"} {
 		if c, err := ParseConfig(bad); err == nil {

@@ -186,7 +186,7 @@ func (w *World) link(from, to process.ID, cut bool) error {
 // Heal undoes every Cut.
 func (w *World) Heal() error {
 	for i := range w.replicas {
-		w.replicas[i].cut = set{}
+		w.replicas[i].cut = nil
 	}
 	if w.Observe != nil {
 		w.event(trace.Event{Kind: "heal"})
@@ -194,12 +194,21 @@ func (w *World) Heal() error {
 	return w.end(nil)
 }
 
-// A set has the IDs of replicas, a bit for each.
-type set [MaxReplicas / 64]uint64
+// A set has the IDs of replicas, a bit for each. Copies of a World share its words, so flip makes new ones.
+type set []uint64
 
-func (s *set) has(id process.ID) bool { return s[(id-1)/64]>>((id-1)%64)&1 != 0 }
+func (s set) has(id process.ID) bool {
+	word := int(id-1) / 64
+	return word < len(s) && s[word]>>((id-1)%64)&1 != 0
+}
 
-func (s *set) flip(id process.ID) { s[(id-1)/64] ^= 1 << ((id - 1) % 64) }
+func (s *set) flip(id process.ID) {
+	word := int(id-1) / 64
+	next := make(set, max(len(*s), word+1))
+	copy(next, *s)
+	next[word] ^= 1 << ((id - 1) % 64)
+	*s = next
+}
 
 // Large reports whether an application state travels with the message.
 func (f *Flight) Large() bool { return f.image != nil }

@@ -12,9 +12,9 @@ import (
 	"althing/trace"
 )
 
-// MaxReplicas bounds the replicas of a World over its whole life, so that a
-// set of them is a few words.
-const MaxReplicas = 256
+// MaxReplicas bounds the replicas of a World over its whole life. Each has a copy of the group, so
+// memory grows with the square of their number.
+const MaxReplicas = 4096
 
 // Config describes the initial World.
 type Config struct {

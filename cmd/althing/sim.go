@@ -41,6 +41,7 @@ type simCommand struct {
 	NoShrink bool
 
 	mining.Race
+	mining.Network
 }
 
 // errBroken says that a promise was broken; the details have been printed.
@@ -50,6 +51,9 @@ var errBroken = errors.New("a promise was broken")
 func (s *simCommand) Run(to *terminal.Output) error {
 	if s.List {
 		return catalog(to.Out)
+	}
+	if s.Network.Wanted() {
+		return s.Network.Spread(s.Protocol, int(s.Nodes), s.Seed, s.Race, to)
 	}
 	if s.Race.Wanted() {
 		return s.Race.Race(s.Protocol, s.Seed, to)
@@ -78,6 +82,9 @@ func (s *simCommand) options() (p process.Protocol, o sim.Options, err error) {
 		err = terminal.Wrong("faults", s.Faults, "%v", ferr)
 	case s.Seeds < 1:
 		err = terminal.Wrong("seeds", s.Seeds, "expected at least 1")
+	case s.Nodes > sim.MaxNodes && p.Facts.Seals:
+		err = terminal.Wrong("nodes", s.Nodes, "expected from 1 to %d under faults; for thousands of miners "+
+			"without faults, add --regions=all", sim.MaxNodes)
 	case s.Nodes < 0 || s.Nodes > sim.MaxNodes:
 		err = terminal.Wrong("nodes", s.Nodes, "expected from 1 to %d", sim.MaxNodes)
 	case s.Duration <= 0 || s.Duration > 24*time.Hour:

@@ -1,6 +1,7 @@
 // Package wide measures how long a decision takes among replicas that are far from each other, from a few to some
-// hundred. Requests come one after another, each at another replica and for a key of its own, so none conflicts with
-// another. Nothing fails. Package sim has the faults.
+// thousand. Requests come one after another, each at another replica and for a key of its own, so none conflicts with
+// another. Nothing fails. Package sim has the faults. For a chain with proof of work, it also measures how fast blocks
+// spread.
 //
 // Time is virtual: it has the ways between regions and the flushes of disks, and not what processors take.
 package wide
@@ -21,7 +22,7 @@ import (
 
 // Options say what is measured. All fields but Depth and Interval are needed.
 type Options struct {
-	Nodes    int             // up to world.MaxReplicas
+	Nodes    int             // up to MaxNodes
 	Regions  []region.Region // of the replicas, in turn
 	Flush    time.Duration   // of a disk, on average
 	Requests int
@@ -73,7 +74,7 @@ const (
 // A node is what is to come at a replica.
 type node struct {
 	timers   [process.MaxTimer + 1]time.Duration // when each fires
-	arrivals []time.Duration                     // of the last message to each replica
+	arrivals map[process.ID]time.Duration        // of the last message to each replica
 	syncing  int                                 // records on their way to the disk
 	mining   uint64                              // counts what it had to seal
 }
@@ -95,38 +96,62 @@ type run struct {
 	now      time.Duration
 	nodes    []node
 	requests []request
-	waiting  int // requests without an answer
-	messages int // since the first request
+	waiting  int     // requests without an answer
+	messages int     // since the first request
+	growth   *growth // nil unless the spread of blocks is measured
 }
 
 // errOpen ends a run after some time: a group that does not decide would go on for ever.
-var errOpen = errors.New("not all requests were answered")
+var errOpen = errors.New("the replicas make no progress")
+
+// maxVoters bounds a group whose replicas vote: its messages grow with the square of its size.
+const maxVoters = 256
+
+// MaxNodes returns the most replicas with which a protocol is measured. Miners talk to a few peers only.
+func MaxNodes(p process.Protocol) int {
+	if p.Facts.Seals {
+		return world.MaxReplicas
+	}
+	return maxVoters
+}
 
 // Measure runs a protocol.
 func Measure(p process.Protocol, o Options) (Result, error) {
-	if o.Nodes < 1 || o.Nodes > world.MaxReplicas || len(o.Regions) == 0 || o.Requests < 1 || o.Every <= 0 {
+	if o.Nodes < 1 || o.Nodes > MaxNodes(p) || len(o.Regions) == 0 || o.Requests < 1 || o.Every <= 0 {
 		return Result{}, fmt.Errorf("measure %s: %d replicas in %d regions, %d requests: expected up to %d replicas, "+
-			"and at least one of each", p.Name, o.Nodes, len(o.Regions), o.Requests, world.MaxReplicas)
+			"and at least one of each", p.Name, o.Nodes, len(o.Regions), o.Requests, MaxNodes(p))
 	}
 	if p.Facts.Seals && (o.Depth < 1 || o.Interval <= 0) {
 		return Result{}, fmt.Errorf("measure %s: expected the depth of a decision and the time between blocks", p.Name)
 	}
-	r := &run{Options: o, protocol: p, ways: region.Between(o.Regions, len(o.Regions)), nodes: make([]node, o.Nodes),
-		dice: dice.New(o.Seed, 0), waiting: o.Requests}
-	r.w = world.New(p, world.Config{Replicas: o.Nodes, Process: o.config(), Seed: o.Seed})
+	r := newRun(p, o)
 	if err := r.live(); err != nil {
 		return Result{}, fmt.Errorf("measure %s among %d replicas: %w", p.Name, o.Nodes, err)
 	}
 	return r.result(), nil
 }
 
-// live starts the replicas, asks, and ends with the last answer.
-func (r *run) live() error {
+func newRun(p process.Protocol, o Options) *run {
+	return &run{Options: o, protocol: p, ways: region.Between(o.Regions, len(o.Regions)), nodes: make([]node, o.Nodes),
+		dice: dice.New(o.Seed, 0), waiting: o.Requests,
+		w: world.New(p, world.Config{Replicas: o.Nodes, Process: o.config(), Seed: o.Seed})}
+}
+
+// start starts the replicas.
+func (r *run) start() error {
 	for i := range r.nodes {
-		r.nodes[i].arrivals = make([]time.Duration, r.Nodes)
+		r.nodes[i].arrivals = map[process.ID]time.Duration{}
 		if err := r.end(r.w.Restart(process.ID(i+1)), process.ID(i+1)); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// live starts the replicas, asks, and ends with the last answer.
+func (r *run) live() error {
+	if err := r.start(); err != nil {
+		return err
 	}
 	begin := 2 * r.Round()
 	if r.protocol.Facts.Faults == process.Crash { // there may be an election or two first
@@ -138,7 +163,12 @@ func (r *run) live() error {
 		r.heap.Push(agenda.Event{At: r.requests[i].at, Kind: submit, Node: uint16(home), Arg: uint64(i)})
 	}
 	last := r.requests[r.Requests-1].at + 100*max(r.Round(), r.Interval*time.Duration(r.Depth))
-	for r.waiting > 0 {
+	return r.until(last, func() bool { return r.waiting == 0 })
+}
+
+// until lets events happen until done reports true, but none after last.
+func (r *run) until(last time.Duration, done func() bool) error {
+	for !done() {
 		e := r.heap.Pop()
 		if r.now = e.At; r.now > last {
 			return errOpen
@@ -174,6 +204,9 @@ func (r *run) happen(e *agenda.Event) error {
 		return r.end(r.w.Sync(id, int(e.Arg)), id)
 	case seal:
 		if r.nodes[id-1].mining == e.Arg {
+			if r.growth != nil {
+				r.growth.seal(id)
+			}
 			return r.end(r.w.Seal(id), id)
 		}
 	case submit:
@@ -230,10 +263,10 @@ func (r *run) send(id world.FlightID) {
 	f, _ := r.w.Flight(id)
 	at := r.now
 	if f.From != f.To {
-		last := &r.nodes[f.From-1].arrivals[f.To-1]
-		at = max(at+r.travel(f.From, f.To), *last+1)
-		*last = at
-		if len(r.requests) > 0 && r.now >= r.requests[0].at {
+		last := r.nodes[f.From-1].arrivals
+		at = max(at+r.travel(f.From, f.To), last[f.To]+1)
+		last[f.To] = at
+		if r.growth != nil || len(r.requests) > 0 && r.now >= r.requests[0].at {
 			r.messages++
 		}
 	}
@@ -244,6 +277,9 @@ func (r *run) send(id world.FlightID) {
 func (r *run) mine(id process.ID) {
 	n := &r.nodes[id-1]
 	n.mining++
+	if r.growth != nil {
+		r.growth.observe(id, r.w.Process(id), r.now)
+	}
 	perTry := float64(r.Interval) / effort * float64(r.Nodes)
 	at := r.now + 1 + r.dice.Around(time.Duration(r.w.Mining(id).Work()*perTry))
 	r.heap.Push(agenda.Event{At: at, Kind: seal, Node: uint16(id), Arg: n.mining})

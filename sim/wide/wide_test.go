@@ -1,6 +1,7 @@
 package wide
 
 import (
+	"math"
 	"testing"
 	"time"
 
@@ -74,5 +75,41 @@ func TestManyReplicas(t *testing.T) {
 		if r, err := Measure(find(t, "raft"), o); err == nil {
 			t.Errorf("%+v: %+v", o, r)
 		}
+	}
+}
+
+func spread(t *testing.T, o Options, height int) Spread {
+	t.Helper()
+	s, err := MeasureSpread(find(t, "nakamoto"), o, height, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// Gossip reaches a hundred times as many miners in a few more steps, and no miner has to send much more for it.
+func TestThousandsOfMiners(t *testing.T) {
+	o := eight()
+	o.Nodes, o.Interval = 20, time.Minute
+	few := spread(t, o, 20)
+	o.Nodes = 2000
+	many := spread(t, o, 2)
+	if !(few.Half < many.Half && many.Half < many.Most && many.Most < many.All && many.All < 5*few.All) ||
+		many.Messages > 5*few.Messages {
+		t.Errorf("20 miners: %+v; 2000: %+v", few, many)
+	}
+}
+
+// Blocks are stale as often as the delay says: within 3.3 standard deviations, which is 99.9%.
+func TestStaleBlocksFollowFromTheDelay(t *testing.T) {
+	o := eight()
+	o.Nodes, o.Interval = 24, 2*time.Second
+	s := spread(t, o, 500)
+	want := s.ExpectedStale() * float64(s.Sealed)
+	if want < 30 || math.Abs(float64(s.Stale)-want) > 3.3*math.Sqrt(want) {
+		t.Errorf("%+v: want about %.0f stale blocks", s, want)
+	}
+	if _, err := MeasureSpread(find(t, "raft"), o, 1, nil); err == nil {
+		t.Error("blocks of raft were measured")
 	}
 }

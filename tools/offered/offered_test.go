@@ -43,7 +43,7 @@ var harmless = []string{
 	"althing/sim: Measured.Phases: changed from [3]Phase to [3]Phase",
 	"althing/sim: Phase: changed from althing/sim/waits.Phase to Phase",
 	// A limit: what was possible still is.
-	"althing/world: MaxReplicas: value changed from 64 to 256",
+	"althing/world: MaxReplicas: value changed from 64 to 4096",
 }
 
 // TestBreaks: what breaks a program is noticed, and what adds to a package is none.

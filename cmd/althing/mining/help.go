@@ -16,6 +16,9 @@ var Help = terminal.Help{
 		"eclipsed": "With eclipse: the share of the power that is cut off together with the payee.",
 		"delay":    "With private: the time until a block has reached all honest miners.",
 		"interval": "Mean time from block to block (default 10m).",
+		"regions": "With nakamoto: run --nodes miners (default 1000, up to 4096) in these regions, or in all, " +
+			"without faults, and print how fast blocks spread. With --attacker, races with that delay follow.",
+		"height": "With --regions: number of blocks to measure (default 30).",
 	},
 	"check headers": {
 		"file":    "Headers, the oldest first; - is standard input.",
