@@ -65,11 +65,11 @@ func (p *Page) draw() *drawing {
 		HasOrder: p.Order != nil, HasCore: len(p.Core) > 0, Counted: p.Counted}
 	switch p.Verdict {
 	case history.OK:
-		d.Word, d.Class = "holds", "holds"
+		d.Word, d.Class = "holds", "good"
 	case history.Illegal:
-		d.Word, d.Class = "violated", "violated"
+		d.Word, d.Class = "violated", "bad"
 	default:
-		d.Word, d.Class = "unknown", "unknown"
+		d.Word, d.Class = "unknown", "warn"
 	}
 	a := p.axis(shown)
 	d.Width = 2*margin + a.width()

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"althing/history"
+	"althing/server/web"
 )
 
 // MaxBars is the most that one page shows.
@@ -101,7 +102,7 @@ func shorter(v string) string {
 //go:embed page.html
 var text string
 
-var tmpl = template.Must(template.New("page").Parse(text))
+var tmpl = template.Must(template.New("page").Funcs(template.FuncMap{"style": web.Style}).Parse(text))
 
 // Write writes the page. Its error is w's.
 func (p *Page) Write(w io.Writer) error {

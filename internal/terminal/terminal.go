@@ -4,6 +4,7 @@
 package terminal
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -124,4 +125,19 @@ func explain(n *kong.Node, name string, texts []Help) {
 	for _, c := range n.Children {
 		explain(c, name+" "+c.Name, texts)
 	}
+}
+
+// WriteFile has write fill the file that a flag names. Without a name it does nothing.
+func WriteFile(flag, name string, write func(io.Writer) error) error {
+	if name == "" {
+		return nil
+	}
+	var b bytes.Buffer
+	if err := write(&b); err != nil {
+		return err
+	}
+	if err := os.WriteFile(name, b.Bytes(), 0o644); err != nil {
+		return Wrong(flag, name, "%v", err)
+	}
+	return nil
 }
