@@ -49,30 +49,31 @@
 //     next epoch, first without consequences. A replica votes once in an epoch, only for a
 //     log at least as complete as its own (the epoch of the last entry, then its index),
 //     and saves its vote before it answers. From then on it accepts no message of an
-//     earlier epoch.
+//     earlier epoch. (PreVote, PreVoteReply, RequestVote, Vote)
 //  2. A candidate with a majority waits a moment for the other answers, and defines the
 //     chain of its epoch: itself as the head, then the replicas that answered, in their
 //     previous order. The chain begins with an entry of its epoch.
 //  3. The head appends requests. Each replica saves the entries that it receives, and
 //     sends them on when they are durable, as far as they are matched. So all replicas
 //     before it in the chain have every entry that a replica has (Update Propagation
-//     Invariant). (§3)
+//     Invariant). (§3) (Update)
 //  4. The tail commits what its disk has, if that ends in an entry of this epoch. It tells
 //     its predecessor, which commits and passes the message on. The replica that received
-//     the request answers when it commits. (§3)
+//     the request answers when it commits. (§3) (Ack)
 //  5. With each heartbeat every replica asks its successor for its progress, if anything
 //     is in transit, and reports to the head. If a replica is silent, or made no progress
 //     between two checks, the head starts an election for the next epoch without it, and
 //     usually becomes head again. Each new successor reports where its log differs from
 //     its predecessor's, and receives the rest: everything that was in transit. (§5)
+//     (Heartbeat, HeartbeatReply)
 //  6. A replica that returns asks the tail, which feeds it like a successor without
 //     waiting for it. When it lacks little, the head adds it at the next check, as the
-//     last one, and so as the tail. (§5.3)
+//     last one, and so as the tail. (§5.3) (Join)
 //  7. A read is served from the version that was committed at the tail when the read
 //     arrived, once the epoch is known to have been the latest at that time. In chain-craq
 //     every replica in the chain serves reads: if it is clean, from its own state;
 //     otherwise it asks the tail for the version, and waits until it has committed that
-//     much. (CRAQ §2.3)
+//     much. (CRAQ §2.3) (Confirm, Query)
 //
 // To transfer its role, a head accepts no new requests until everything that it has is
 // committed, and then steps down for a replica of the chain, which starts an election.

@@ -49,19 +49,21 @@
 //
 //  1. A replica that hears no coordinator asks whether others do (Scout). If a majority
 //     does not, it saves a round above all known ones, and asks for promises.
+//     (Second, Prepare)
 //  2. It leads when it has the promises of a majority, and knows everything that these
 //     replicas know to be chosen. Where the promises contain votes, it selects the value
 //     by rule O4, fills gaps with no-ops, and proposes these in the classic round. If
 //     enough acceptors for a fast quorum seem to be up, it allows votes in all later
-//     instances: Any.
+//     instances: Any. (Promise)
 //  3. A replica with a request chooses the next instance of which it has heard nothing,
 //     and sends the request to all acceptors. In a classic round it sends it to the
 //     coordinator, which proposes it if it has not proposed anything in that instance yet.
+//     (Propose)
 //  4. An acceptor votes for the first value that it receives, saves the vote, and tells
-//     all replicas.
+//     all replicas. (Voted)
 //  5. A replica that has received the votes of a quorum for one value knows that it is
 //     chosen. It passes a chosen value to the application once all earlier instances are
-//     chosen.
+//     chosen. (Voted)
 //  6. If another value is chosen, a replica proposes its request in a later instance. A
 //     request is proposed in only one instance at a time, so it is never chosen twice,
 //     although no replica keeps a list of requests.
@@ -69,10 +71,10 @@
 //     selects from the votes of a majority. A vote of the fast round counts as a promise,
 //     because there is only one vote in a round (§3.2, coordinated recovery). In the other
 //     row of the catalog, the acceptors, which receive all votes, first select the value
-//     themselves, and vote in the third round (uncoordinated recovery).
+//     themselves, and vote in the third round (uncoordinated recovery). (Accept)
 //  8. If an instance is not decided, the coordinator proposes again, recovers, and finally
 //     begins another round: a classic one if it hears no fast quorum, and a fast one when
-//     a fast quorum has been up again for a while.
+//     a fast quorum has been up again for a while. (Alive)
 //
 // Rule O4: take the votes of a majority Q in the latest round k that they contain. If k is
 // fast, a value v may have been chosen in it only if all acceptors in Q of some fast

@@ -42,24 +42,26 @@
 //
 //  1. A replica that hears no leader for an election timeout asks all replicas whether
 //     they would promise it a ballot. Replicas that hear a leader do not answer.
+//     (Ask, Willing)
 //  2. If a quorum would, the replica takes a ballot above all that it knows, saves its own
 //     promise, and sends Prepare for all slots after those that it knows to be decided. An
 //     acceptor saves its promise, and answers with its votes in these slots, in as many
-//     messages as necessary, and with the decided slots that it knows.
+//     messages as necessary, and with the decided slots that it knows. (Promise)
 //  3. With the promises of a quorum, the replica is the leader. In each slot it proposes
 //     the reported value with the highest ballot, or a no-op where no value was reported
 //     but a later slot has one. The slots after these are free for requests.
 //  4. A leader proposes slots without waiting for earlier ones, many in one message, and
 //     accepts them itself. Acceptors accept in any order. They answer when a value is
-//     durable, with the highest slot up to which none is missing.
+//     durable, with the highest slot up to which none is missing. (Accept, Accepted)
 //  5. A slot is chosen when a quorum has all slots up to it. The leader commits it and
-//     tells the others, which commit what they accepted in its ballot.
+//     tells the others, which commit what they accepted in its ballot. (Chosen)
 //  6. The leader proposes a slot again to each replica that lacks it, decided or not. If
 //     its log no longer has the slot, it sends the application's state.
 //  7. A read is served when a quorum has answered a round that began after the read
 //     arrived, and everything that phase 1 found is decided; or immediately, while an
-//     earlier round still binds a quorum (lease).
+//     earlier round still binds a quorum (lease). (Heartbeat, HeartbeatReply)
 //  8. A leader that has not heard from a quorum for an election timeout stops leading.
+//     (Heartbeat, HeartbeatReply)
 //
 // # Changes of the group
 //

@@ -37,18 +37,18 @@
 // # Steps
 //
 //  1. A replica that is asked something signs a transaction, and passes it on to its peers. These pass on what is
-//     news. (§5)
+//     news. (§5) (Transaction, Relay)
 //  2. Each replica puts what waits into a block after the end of its chain, and has it sealed. A new end, or a new
-//     transaction, replaces the block that is being sealed. (§4, §5)
+//     transaction, replaces the block that is being sealed. (§4, §5) (Block)
 //  3. A sealed block is saved, and its header is announced. Peers check the work before they ask for the content.
-//     (§5)
+//     (§5) (Headers, Locate, Fetch, Content)
 //  4. A replica follows the chain with the most work whose contents it has. Transactions of blocks that are replaced
 //     wait again, as all do until they are settled. (§5)
-//  5. When a block is deep enough, that is saved first. Then the application gets its entries. (§11)
+//  5. When a block is deep enough, that is saved first. Then the application gets its entries. (§11) (Settled)
 //  6. The target follows from how far the chain is ahead of its schedule: one block in each Config.Interval. (§4)
 //  7. If a chain with more work lacks what is settled, the replica reports what is undone, and stops its
 //     application. It goes on from an earlier state of its own, or from one for which most of the last miners voted
-//     in their blocks.
+//     in their blocks. (Need, State)
 //
 // # Depth and time
 //

@@ -54,11 +54,12 @@
 //
 //  1. A replica endorses a transaction if its policies and what it requires allow that. What it has endorsed before
 //     and conflicts with it must be finished. If that takes too long, and is junior, it becomes a condition. What
-//     is done and conflicts becomes a dependency.
-//  2. With a certificate, a replica locks the transaction, unless it has pledged not to.
-//  3. With the locks of a quorum and a certificate of its own, it does the transaction.
+//     is done and conflicts becomes a dependency. (Transaction, Endorsement, Refusal)
+//  2. With a certificate, a replica locks the transaction, unless it has pledged not to. (Lock)
+//  3. With the locks of a quorum and a certificate of its own, it does the transaction. (Lock)
 //  4. If a transaction takes too long, or f+1 replicas say so, those without a certificate pledge never to lock it.
 //     One instance of Tendermint decides to keep or to drop it. Nothing else drops a transaction.
+//     (Pledge, Proposal, Prevote, Precommit)
 //  5. A client whose transaction was dropped because of others is served by another one.
 //
 // All that a replica signs is on its disk before it leaves. Times are counted in ticks of each replica's own clock.
@@ -93,7 +94,9 @@
 //
 // # Limits
 //
-// The group is fixed. Keys that many write at one time are slow: one of the writers succeeds, and the others try
+// The group is fixed: another one can begin with its data, see Founded.
+//
+// Keys that many write at one time are slow: one of the writers succeeds, and the others try
 // again. A barrier holds up all transactions for three message delays. The data are in memory. A liar can delay
 // transactions that conflict with its own.
 package pnyx

@@ -61,12 +61,13 @@
 //     backup that hears no primary for an election timeout asks all, first without
 //     consequences, then in a new epoch. A replica votes once in an epoch, only for a log
 //     at least as complete as its own (the epoch of the last entry, then its index), and
-//     saves its vote before it answers.
+//     saves its vote before it answers. (PreVote, PreVoteReply, RequestVote, Vote)
 //  2. A backup with a majority is promoted, and appends an entry of its own epoch. It
 //     commits nothing until that entry is settled: so entries that it lacks are lost now,
 //     and do not return with a later primary.
 //  3. The primary appends requests, and sends them on when its own disk has them. A backup
 //     replaces entries that differ, saves, and answers when the new ones are durable.
+//     (AppendEntries, AppendReply)
 //  4. The primary commits the entries that the replicas required by the mode have (held),
 //     and tells each backup the part of that which is durable there.
 //  5. Synchronous mode: at first all voters are in step. If a backup still lacks, at one
@@ -77,7 +78,7 @@
 //  6. In the other modes, only its clock tells a primary that it is the only one: it
 //     commits only under a lease. Voters that heard it do not vote for another replica for
 //     the shortest election timeout. A deposed primary learns that from the later epoch in
-//     any answer, and is a backup from then on.
+//     any answer, and is a backup from then on. (Heartbeat, HeartbeatReply)
 //  7. The number of a session is the index of its entry, and must never be assigned twice:
 //     its answer, and those after it, wait until the entry is settled.
 //  8. A replica whose log was replaced below the entries that its application has applied

@@ -36,22 +36,24 @@
 //
 //  1. A follower that hears no leader for an election timeout asks all servers whether
 //     they would vote for it (PreVote). Servers that hear a leader do not answer.
+//     (PreVoteReply)
 //  2. With a majority it begins a new term, saves its vote for itself, and requests votes.
 //     A server votes once in a term, only for a log that is at least as complete as its
-//     own, and saves its vote before it answers.
+//     own, and saves its vote before it answers. (RequestVote, Vote)
 //  3. The new leader appends an entry of its own term, and sends every follower the
-//     entries that it lacks, without waiting for its own disk.
+//     entries that it lacks, without waiting for its own disk. (AppendEntries)
 //  4. A follower checks that its log agrees with the leader's at the entry before the new
 //     ones. If so, it replaces everything after that entry, saves, and answers when the
 //     entries are durable. If not, it names the last entry that may agree, and the leader
-//     continues from there.
+//     continues from there. (AppendEntries, AppendReply)
 //  5. An entry of the leader's term that is durable on a majority is committed, with all
 //     entries before it. The leader counts itself when it receives a message to itself
-//     that its own disk is done.
+//     that its own disk is done. (AppendReply)
 //  6. A read is served when a majority has answered a round that began after the read
 //     arrived, and an entry of this term is committed; or immediately, while an earlier
-//     round still binds a majority (lease).
+//     round still binds a majority (lease). (Heartbeat, HeartbeatReply)
 //  7. A leader that has not heard from a majority for an election timeout steps down.
+//     (Heartbeat, HeartbeatReply)
 //
 // An entry in the log changes the group, and takes effect as soon as it is in the log:
 // directly if one voter changes, through a joint group if several do. To transfer

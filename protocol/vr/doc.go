@@ -45,24 +45,25 @@
 // # Steps
 //
 //  1. The primary assigns op-numbers to requests, and sends them to all replicas, without
-//     waiting for its own disk. (§4.1)
+//     waiting for its own disk. (§4.1) (Prepare)
 //  2. A backup checks that its log agrees with the primary's at the entry before the new
 //     ones, saves the entries, and answers when they are durable. If its log does not
 //     agree, it requests everything after the last entry that certainly does. (§4.1, §5.2)
+//     (PrepareOk, GetState, NewState)
 //  3. An entry that f+1 replicas have is committed. The primary counts itself when it
 //     receives a message to itself that its own disk is done. It tells the others with the
 //     next Prepare, or with a Commit.
 //  4. A replica that hears no primary for an election timeout tells all that it wants the
 //     next view. This is not binding yet. When f others want it, too, the replica enters
 //     the view: it saves that, accepts no more messages of earlier views, and tells the
-//     next primary where its log ends. (§4.2)
+//     next primary where its log ends. (§4.2) (StartViewChange, DoViewChange)
 //  5. With f+1 such messages, including its own, the next primary knows which log to use:
 //     the longest of those whose last entry has the latest view. If that is not its own
 //     log, it requests the missing part from the owner. Then it begins the view with an
-//     entry of it, which the others accept as in step 2.
+//     entry of it, which the others accept as in step 2. (StartView)
 //  6. A read is served when f+1 replicas have answered a round of Commits that began after
 //     the read arrived, and an entry of this view is committed; or immediately, while an
-//     earlier round still binds them (lease, §6.2).
+//     earlier round still binds them (lease, §6.2). (CommitOk)
 //
 // # Changes of the group
 //

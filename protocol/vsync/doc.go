@@ -53,7 +53,7 @@
 //
 //  1. The sequencer orders requests, and sends them to all members without waiting for its
 //     own disk. A member saves them in order, and acknowledges them when they are durable.
-//     (BSS §4)
+//     (BSS §4) (Cast, Ack)
 //  2. A message that all members of the view have is stable. The sequencer, which counts
 //     itself by a message to itself, delivers it, and tells the others with the next Cast
 //     or a Stable. The first message of a view to become stable is the entry that names
@@ -62,22 +62,23 @@
 //     timeout, or its messages do not become stable for that long; also if a replica
 //     outside has everything that was delivered. Other members that hear no sequencer ask
 //     all whether they hear one, and start a view change if a majority does not.
+//     (Suspect, Agree)
 //  4. The coordinator takes a ballot above all that it knows. A member that promises it
 //     stops: it accepts no more Casts of this view, and acknowledges nothing. It reports
-//     the length of its log, and its vote. (The flush, BJ §3.3)
+//     the length of its log, and its vote. (The flush, BJ §3.3) (Flush, Flushed)
 //  5. With the answers of a majority, and after a short wait for missing ones, the
 //     coordinator takes the longest log, and fetches what it lacks of it. It proposes a
 //     view that contains the members that answered, and the replicas that may join, and
 //     that begins where that log ends. But if any member has voted, it proposes the vote
-//     with the highest ballot.
+//     with the highest ballot. (Propose)
 //  6. A member fetches what it lacks up to there, saves its vote, and accepts. A proposal
 //     that a majority has accepted is agreed on. A member that hears of the agreement
 //     drops its messages beyond the end of the old view, which no member delivers, and
-//     enters the new view.
+//     enters the new view. (Accept, View)
 //  7. A replica in an earlier view fetches the log, or the application's state if the log
-//     is compacted. (The state transfer of a join, BJ §3.4)
+//     is compacted. (The state transfer of a join, BJ §3.4) (Fetch, State)
 //  8. A read is served when a majority of the view has answered a round that began after
-//     the read arrived, and the entry that names the view is delivered.
+//     the read arrived, and the entry that names the view is delivered. (Here)
 //
 // # Why it is correct
 //
