@@ -197,3 +197,25 @@ func TestAsk(t *testing.T) {
 		}
 	}
 }
+
+// What is the rule with a protocol is no finding, and no fix is one that the protocol refuses.
+func TestHabits(t *testing.T) {
+	const changes = "etcd_server_leader_changes_seen_total 9000\n"
+	for _, c := range []struct {
+		protocol    string
+		beside      []string
+		want, never string
+	}{
+		{"raft", []string{changes, "", ""}, "elections", "new cluster"},
+		{"tendermint", []string{changes, "", ""}, "[]", "elections"},
+		{"pnyx", []string{changes, "", "down"}, "tx export", "member replace"},
+		{"nakamoto", []string{"", "", "down", "down", "down"}, "no-spare-member", "majority-lost"},
+		{"nakamoto", []string{""}, "althing restore", "member add"},
+	} {
+		cluster := of(t, c.beside...)
+		cluster.Members[0].Protocol = c.protocol
+		if got := fmt.Sprint(Examine(cluster)); !strings.Contains(got, c.want) || strings.Contains(got, c.never) {
+			t.Errorf("%s: %s", c.protocol, got)
+		}
+	}
+}

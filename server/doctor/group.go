@@ -15,7 +15,7 @@ func finds(how Severity, check, fix, text string, args ...any) Finding {
 
 // checkSize finds members that do not answer, and groups that would be better with one more.
 func checkSize(c *Cluster) (all []Finding) {
-	const add = "Add members: etcdctl member add NAME --peer-urls=URL"
+	add := c.change("Add members: etcdctl member add NAME --peer-urls=URL")
 	voters := c.voters()
 	n, down := len(voters), 0
 	for _, m := range voters {
@@ -23,19 +23,19 @@ func checkSize(c *Cluster) (all []Finding) {
 			down++
 		}
 	}
-	spare := c.Survives(c.protocol(), n)
+	spare := c.spare(n)
 	for _, m := range c.Members {
 		if m.Error != "" {
-			fix := fmt.Sprintf("Start it again. If its data are lost, replace it: "+
-				"althing member replace %s --endpoints=%s", m.Name, c.someURL())
+			fix := "Start it again. " + c.change(fmt.Sprintf("If its data are lost, replace it: "+
+				"althing member replace %s --endpoints=%s", m.Name, c.someURL()))
 			all = append(all, m.finds(Warning, "member-down", fix, "%s does not answer: %s", m.Name, m.Error))
 		}
 	}
 	switch {
 	case down == n: // then nothing is known
 	case down > spare:
-		all = append(all, finds(Critical, "majority-lost", "Start them again. If most are lost for good, start "+
-			"one that is left with --force-new-cluster, or begin a new cluster with a backup.",
+		all = append(all, finds(Critical, "majority-lost", "Start them again. "+c.change("If most are lost for "+
+			"good, start one that is left with --force-new-cluster, or begin a new cluster with a backup."),
 			"%d of %d members do not answer, and the group survives %d: nothing can be written", down, n, spare))
 	case down > 0 && down == spare:
 		all = append(all, finds(Critical, "no-spare-member", "Start or replace the members that do not answer.",
@@ -45,8 +45,9 @@ func checkSize(c *Cluster) (all []Finding) {
 			"there is one member: when it is down, so is the cluster, and its disk has the only copy of the data"))
 	case spare == 0:
 		all = append(all, finds(Advice, "size", add, "%d members survive no failure", n))
-	case spare == c.Survives(c.protocol(), n-1):
-		all = append(all, finds(Advice, "size", "Add a member, or remove one: each write waits for more than it needs.",
+	case spare == c.spare(n-1):
+		all = append(all, finds(Advice, "size",
+			c.change("Add a member, or remove one: each write waits for more than it needs."),
 			"%d members survive %d failures, and %d would survive as many", n, spare, n-1))
 	}
 	return all
@@ -113,7 +114,7 @@ const (
 // checkElections finds leaders that change, and the reason if a member knows one.
 func checkElections(c *Cluster) []Finding {
 	members := c.answering()
-	if len(members) == 0 {
+	if h := HabitsOf(c.protocol()); len(members) == 0 || h.Rotates || h.Mines {
 		return nil
 	}
 	most := slices.MaxFunc(members, func(a, b *Member) int {

@@ -25,9 +25,9 @@ func checkAlarms(_ *Cluster, m *Member) (all []Finding) {
 	return all
 }
 
-func checkDamage(_ *Cluster, m *Member) (all []Finding) {
+func checkDamage(c *Cluster, m *Member) (all []Finding) {
 	if m.value("althing_disk_damaged") > 0 {
-		fix := "Stop it, then run: althing member replace " + m.Name + " --endpoints=URL of another member"
+		fix := c.change("Stop it, then run: althing member replace " + m.Name + " --endpoints=URL of another member")
 		all = append(all, m.finds(Critical, "damage", fix, "files of the store of %s are damaged", m.Name))
 	}
 	if n := m.value("althing_proven_liars"); n > 0 {

@@ -98,6 +98,11 @@ func (m *Member) report(ctx context.Context, past bool) *page.Report {
 	}
 	s.DiskFree, s.DiskReserve, s.Stored, s.Quota = st.DiskFree, st.DiskReserve, st.InUseBytes, st.QuotaBytes
 	s.Revision, s.Leases, s.Watches = st.Revision, st.Leases, m.metrics.Clients.Watches()
+	for _, p := range st.Peers {
+		if !p.Connected {
+			s.Unreached++
+		}
+	}
 	for _, a := range st.Alarms {
 		if a.Member == s.ID {
 			s.Alarms = append(s.Alarms, a.Kind)

@@ -158,15 +158,21 @@ func (p *Page) watch(ctx context.Context) {
 	var (
 		findings []doctor.Finding
 		work     sync.WaitGroup
-		mu       sync.Mutex // of findings
+		mu       sync.Mutex               // of findings
+		changed  = make(chan struct{}, 1) // the cluster is better or worse, so the findings are outdated
 	)
 	defer work.Wait()
 	work.Go(func() {
-		for ; ctx.Err() == nil; pause(ctx, examineEvery) {
+		for ctx.Err() == nil {
 			found := p.examine(ctx)
 			mu.Lock()
 			findings = found
 			mu.Unlock()
+			select {
+			case <-time.After(examineEvery):
+			case <-changed:
+			case <-ctx.Done():
+			}
 		}
 	})
 	work.Go(func() {
@@ -174,8 +180,12 @@ func (p *Page) watch(ctx context.Context) {
 			p.tell(ctx, "past", p.past(p.ask(ctx, true)))
 		}
 	})
-	for ; ctx.Err() == nil; pause(ctx, askEvery) {
+	for level := "good"; ctx.Err() == nil; pause(ctx, askEvery) {
 		s := p.state(p.ask(ctx, false))
+		if s.Level != level && len(changed) == 0 {
+			changed <- struct{}{}
+		}
+		level = s.Level
 		mu.Lock()
 		s.Findings = findings
 		mu.Unlock()

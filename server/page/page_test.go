@@ -168,3 +168,28 @@ func TestHandler(t *testing.T) {
 		t.Errorf("the control was told %q, want 2 orders", c.did)
 	}
 }
+
+// Members name different leaders where they take turns, or where each seals its own blocks. That is no fault.
+func TestSummaryWithoutALastingLeader(t *testing.T) {
+	for _, c := range []struct{ protocol, members, want string }{
+		{"nakamoto", "n1 n2 n3", "good"}, {"nakamoto", "n1 n2 -n3 -n4 -n5", "warn"}, {"nakamoto", "?n1 -n2", "bad"},
+		{"tendermint", "n1 n2 n3", "good"}, {"tendermint", "n1 -n2 -n3", "bad"}, {"raft", "n1 n2 n3", "bad"},
+		{"tendermint", "n1 cut cut", "bad"},
+	} {
+		all := answers("n1", strings.Fields(c.members)...)
+		for i, a := range all {
+			if a.Report == nil {
+				continue
+			}
+			if a.Name == "cut" {
+				a.Unreached = 2
+			}
+			if a.Protocol, a.Term = c.protocol, uint64(i); a.Leader != "" {
+				a.Leader = a.Name
+			}
+		}
+		if level, text := New(Options{Survives: majority}).summary(all); level != c.want {
+			t.Errorf("%+v: %s: %s", c, level, text)
+		}
+	}
+}

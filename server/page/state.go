@@ -31,6 +31,8 @@ type Report struct {
 	Term     uint64 `json:"term"`
 	Applied  uint64 `json:"applied"`
 	Waits    string `json:"waits"` // what it waits for, in words; "": nothing
+	// Unreached is the number of other members to which it has no connection.
+	Unreached int `json:"unreached"`
 
 	DiskFree    int64 `json:"diskFree"` // bytes, like the others
 	DiskReserve int64 `json:"diskReserve"`
@@ -172,9 +174,15 @@ func (p *Page) summary(all []Answer) (level, text string) {
 			leader, follow = name, n
 		}
 	}
+	habits := doctor.HabitsOf(protocol)
+	if habits.Rotates { // members that are well may each name another leader
+		follow = reaching(all, needed)
+	}
 	switch {
 	case len(here) == 0:
 		return "bad", "No member answers."
+	case habits.Mines:
+		return summaryOfMiners(gone, voters-silent-leaders[""], voters)
 	case p.o.Stores && len(gone) > 0:
 		return "warn", fmt.Sprintf("%s: no answer. %s, and each of them takes reads and writes.", list(gone),
 			verb(here, "answers", "answer"))
@@ -193,6 +201,31 @@ func (p *Page) summary(all []Answer) (level, text string) {
 	}
 	return "good", fmt.Sprintf("All %d members answer, and %s leads. Reads and writes need %d of them.", len(all),
 		leader, needed)
+}
+
+// reaching returns how many members know a leader, and are connected to enough members, themselves included.
+func reaching(all []Answer, enough int) (n int) {
+	for _, m := range all {
+		if m.Report != nil && m.Leader != "" && len(all)-m.Unreached >= enough {
+			n++
+		}
+	}
+	return n
+}
+
+// summaryOfMiners is that of a chain with proof of work, of whose members some confirm blocks.
+func summaryOfMiners(gone []string, confirm, members int) (level, text string) {
+	if len(gone) > 0 {
+		text = list(gone) + ": no answer. "
+	}
+	switch confirm {
+	case 0:
+		return "bad", text + "No member confirms blocks, which takes two that reach each other: writes wait."
+	case members:
+		return "good", "All members answer and seal blocks. Nobody leads."
+	}
+	return "warn", text + fmt.Sprintf("%d of %d members confirm blocks: writes go on, more slowly at first.", confirm,
+		members)
 }
 
 func verb(names []string, one, more string) string {

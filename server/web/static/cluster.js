@@ -26,6 +26,9 @@ function follows(m, leader) {
 	if (m.error) {
 		return null
 	}
+	if (m.protocol === 'nakamoto') {
+		return `at entry ${m.applied}`
+	}
 	if (!leader || m === leader) {
 		return m === leader ? 'leads' : 'knows no leader'
 	}
@@ -41,6 +44,9 @@ function follows(m, leader) {
 function role(m, leader) {
 	if (m.error) {
 		return h('span', { class: 'tag bad' }, 'no answer')
+	}
+	if (m.protocol === 'nakamoto') {
+		return h('span', { class: m.leader ? 'tag good' : 'tag warn' }, 'miner')
 	}
 	if (m === leader) {
 		return h('span', { class: 'tag good' }, 'leader')

@@ -14,6 +14,7 @@
  * @property {string} [error] why it does not answer; then the rest is missing
  * @property {string} [id]
  * @property {string} [version]
+ * @property {string} [protocol]
  * @property {string} [leader]
  * @property {boolean} [learner]
  * @property {number} [term]
