@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"althing/internal/terminal"
+	"althing/internal/textfile"
 	"althing/protocol"
 	"althing/server/stage"
 )
@@ -36,6 +37,12 @@ func (c *viewCommand) Run(to *terminal.Output) (err error) {
 	if c.File != "" {
 		if record, err = c.read(); err != nil {
 			return terminal.Ending(fmt.Errorf("%s: %w", c.File, err), terminal.ExitUsage)
+		}
+		if p, ok := protocol.Find(record.Header.Protocol); ok && record.Broken() {
+			fmt.Fprintln(to.Err, "Looking for the events that the violation takes …")
+			if err := record.Shorten(p); err != nil {
+				fmt.Fprintf(to.Err, "Only the whole run is shown: %v\n", err)
+			}
 		}
 	}
 	if c.Output != "" {
@@ -67,7 +74,7 @@ func (c *viewCommand) read() (*stage.Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, err := stage.ReadRecord(filepath.Base(c.File), f)
+	r, err := stage.ReadRecord(filepath.Base(c.File), textfile.NewReader(f))
 	return r, errors.Join(err, f.Close())
 }
 

@@ -13,7 +13,7 @@ import (
 )
 
 // scripts are the modules of the page, each after those that it needs.
-var scripts = []string{"dom.js", "lanes.js", "view.js"}
+var scripts = []string{"dom.js", "lanes.js", "run.js", "view.js"}
 
 var (
 	imports = regexp.MustCompile(`(?m)^import .*\n`)
@@ -27,7 +27,7 @@ func (r *Record) Page() ([]byte, error) {
 		subjects = append(subjects, About(p))
 	}
 	// In JSON, "<" comes within strings alone, and is escaped there: no text can end the element.
-	data, err := json.Marshal(map[string]any{"record": r, "catalog": subjects})
+	data, err := json.Marshal(map[string]any{"record": r.pack(), "catalog": subjects})
 	if err != nil {
 		return nil, fmt.Errorf("write the run: %w", err)
 	}

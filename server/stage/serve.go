@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"runtime"
 	"strings"
+	"sync"
 
 	"althing/process"
 	"althing/protocol"
@@ -87,6 +88,8 @@ type Record struct {
 	Name   string       `json:"name"` // of the file
 	Header trace.Header `json:"header"`
 	Events []Event      `json:"events"`
+
+	short *Record // see Shorten
 }
 
 // ReadRecord reads a trace.
@@ -110,7 +113,7 @@ func ReadRecord(name string, from io.Reader) (*Record, error) {
 
 // Handler serves the page, for protocols to play with; with a record it shows that first.
 func Handler(protocols []process.Protocol, r *Record) http.Handler {
-	mux := http.NewServeMux()
+	mux, packed := http.NewServeMux(), sync.OnceValue(r.pack)
 	mux.Handle("GET /", web.Handler("view.html"))
 	mux.HandleFunc("GET /catalog", func(w http.ResponseWriter, _ *http.Request) {
 		all := make([]Subject, len(protocols))
@@ -120,6 +123,7 @@ func Handler(protocols []process.Protocol, r *Record) http.Handler {
 		answer(w, all)
 	})
 	mux.HandleFunc("GET /record", func(w http.ResponseWriter, _ *http.Request) { answer(w, r) })
+	mux.HandleFunc("GET /run", func(w http.ResponseWriter, _ *http.Request) { answer(w, packed()) })
 	mux.HandleFunc("POST /play", func(w http.ResponseWriter, q *http.Request) {
 		var p Play
 		d := json.NewDecoder(http.MaxBytesReader(w, q.Body, maxBody))

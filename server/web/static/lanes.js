@@ -14,8 +14,10 @@
  * @property {number} [sent] number of the event in which the message left
  * @property {string} [role]
  * @property {{kind: string}[]} [effects]
- * @property {string[]} lines in words
- * @property {number} action
+ * @property {boolean} [commits] in place of the effects
+ * @property {string} [note]
+ * @property {string[]} [lines] in words
+ * @property {number} [action]
  */
 
 /** @typedef {{from: number, to: number, msg: string, sent: number}} Flying */
@@ -31,6 +33,7 @@
 const rowHeight = 24
 const headHeight = 26
 const timeWidth = 74
+const maxHeight = 8e6 // pixels: browsers cut off elements that are a few times as high
 const block = 64 // rows that share a list of the arrows that cross them
 
 /** Lanes draws a run into an element that scrolls. */
@@ -50,19 +53,25 @@ export class Lanes {
 		this.events = []
 		/** @type {Arrow[][]} */
 		this.blocks = []
-		/** @type {Set<number>} */
-		this.past = new Set()
+		/** @type {Uint8Array} */
+		this.past = new Uint8Array() // 1 for each event that led to the selected one
+		/** @type {Record<string, string> | undefined} */
+		this.ink = undefined
 		this.replicas = 0
 		this.selected = -1
+		this.stretch = 1 // pixels of the picture for each that is scrolled
 		this.wrong = false
 		this.drawn = false
 		place.addEventListener('scroll', () => this.redraw())
 		place.addEventListener('keydown', (e) => this.key(e))
 		this.canvas.addEventListener('click', (e) => {
-			this.select(Math.floor((e.offsetY - headHeight + place.scrollTop) / rowHeight))
+			this.select(Math.floor((e.offsetY - headHeight + this.top()) / rowHeight))
 		})
 		new ResizeObserver(() => this.redraw()).observe(place)
-		matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => this.redraw())
+		matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => {
+			this.ink = undefined
+			this.redraw()
+		})
 	}
 
 	/**
@@ -92,11 +101,41 @@ export class Lanes {
 		for (const f of flying) {
 			this.add({ top: f.sent - 1, bottom: events.length, from: f.from, to: f.to, kind: 'flies' })
 		}
-		this.space.style.height = `${headHeight + (events.length + 2) * rowHeight - this.canvas.clientHeight}px`
+		this.fit()
 		if (grown) {
 			this.place.scrollTop = this.place.scrollHeight
 		}
 		this.select(select)
+	}
+
+	/** fit makes room to scroll through all events. */
+	fit() {
+		const hidden = Math.max(headHeight + (this.events.length + 2) * rowHeight - this.place.clientHeight, 0)
+		this.stretch = Math.max(hidden / maxHeight, 1)
+		this.canvas.style.height = `${this.place.clientHeight}px`
+		this.space.style.height = `${hidden / this.stretch}px`
+	}
+
+	/** top returns how many pixels of the picture are above what can be seen. */
+	top() { return this.place.scrollTop * this.stretch }
+
+	/** cause selects the sending of the selected event's message, or else the last event that led to it. */
+	cause() {
+		if (this.selected > 0) {
+			const sent = this.events[this.selected].sent
+			this.select(sent ? sent - this.events[0].seq : this.past.lastIndexOf(1, this.selected - 1))
+		}
+	}
+
+	/** colours returns those of the style sheet, whose variables a canvas does not know. */
+	colours() {
+		const probe = this.place.appendChild(document.createElement('i'))
+		const all = ['text', 'quiet', 'line', 'accent', 'bad', 'good', 'card', 'raised'].map((name) => {
+			probe.style.color = `var(--${name})`
+			return [name, getComputedStyle(probe).color]
+		})
+		probe.remove()
+		return /** @type {Record<string, string>} */ (Object.fromEntries(all))
 	}
 
 	/** @param {Arrow} a */
@@ -125,10 +164,10 @@ export class Lanes {
 		this.past = causes(this.events, index)
 		const top = index * rowHeight
 		const view = this.place.clientHeight - headHeight - rowHeight
-		if (top < this.place.scrollTop) {
-			this.place.scrollTop = top
-		} else if (top > this.place.scrollTop + view) {
-			this.place.scrollTop = top - view
+		if (top < this.top()) {
+			this.place.scrollTop = top / this.stretch
+		} else if (top > this.top() + view) {
+			this.place.scrollTop = (top - view) / this.stretch
 		}
 		this.chosen(index)
 		this.redraw()
@@ -152,34 +191,25 @@ export class Lanes {
 		if (!c || !width) {
 			return
 		}
-		if (this.canvas.width !== width * scale || this.canvas.height !== height * scale) {
+		if (this.canvas.width !== Math.floor(width * scale) || this.canvas.height !== Math.floor(height * scale)) {
 			this.canvas.width = width * scale
 			this.canvas.height = height * scale
 			this.canvas.style.width = `${width}px`
-			this.canvas.style.height = `${height}px`
-			this.space.style.height = `${headHeight + (this.events.length + 2) * rowHeight - height}px`
+			this.fit()
 		}
 		const style = getComputedStyle(this.place)
-		const probe = document.createElement('i') // a canvas does not know the variables of the style sheet
-		this.place.append(probe)
-		/** @param {string} name */
-		const colour = (name) => {
-			probe.style.color = `var(--${name})`
-			return getComputedStyle(probe).color
-		}
-		const ink = { text: colour('text'), quiet: colour('quiet'), line: colour('line'), accent: colour('accent'),
-			bad: colour('bad'), good: colour('good'), card: colour('card'), raised: colour('raised') }
-		probe.remove()
+		const ink = this.ink ??= this.colours()
 		c.setTransform(scale, 0, 0, scale, 0, 0)
 		c.clearRect(0, 0, width, height)
 		c.font = `12px ${style.fontFamily}`
 		c.textBaseline = 'middle'
+		const top = this.top()
 		const lane = (width - timeWidth) / Math.max(this.replicas, 1)
 		/** @param {number} id */
 		const x = (id) => timeWidth + (id - 0.75) * lane
 		/** @param {number} i */
-		const y = (i) => headHeight + (i + 0.5) * rowHeight - this.place.scrollTop
-		const first = Math.max(Math.floor(this.place.scrollTop / rowHeight) - 1, 0)
+		const y = (i) => headHeight + (i + 0.5) * rowHeight - top
+		const first = Math.max(Math.floor(top / rowHeight) - 1, 0)
 		const last = Math.min(first + Math.ceil(height / rowHeight) + 2, this.events.length)
 		this.backdrop(c, ink, width, height, x, y)
 		/** @type {Set<Arrow>} */
@@ -191,14 +221,14 @@ export class Lanes {
 			this.arrow(c, ink, a, x, y)
 		}
 		for (let i = first; i < last; i++) {
-			this.event(c, ink, i, x, y(i), lane)
+			this.event(c, ink, i, x, y(i), width)
 		}
 		c.fillStyle = ink.card
 		c.fillRect(0, 0, width, headHeight)
 		c.fillStyle = ink.text
 		c.textAlign = 'center'
 		for (let id = 1; id <= this.replicas; id++) {
-			c.fillText(`replica ${id}`, x(id), headHeight / 2)
+			c.fillText(lane < 70 ? String(id) : `replica ${id}`, x(id), headHeight / 2)
 		}
 	}
 
@@ -231,7 +261,7 @@ export class Lanes {
 	 * @param {(i: number) => number} y
 	 */
 	arrow(c, ink, a, x, y) {
-		const led = this.past.has(a.bottom)
+		const led = this.past[a.bottom]
 		c.strokeStyle = c.fillStyle = a.kind === 'lost' ? ink.bad : led ? ink.accent : ink.quiet
 		c.globalAlpha = led || a.kind !== 'came' ? 1 : 0.45
 		c.setLineDash(a.kind === 'flies' ? [4, 4] : [])
@@ -256,18 +286,18 @@ export class Lanes {
 	 * @param {number} i
 	 * @param {(id: number) => number} x
 	 * @param {number} y
-	 * @param {number} lane
+	 * @param {number} width
 	 */
-	event(c, ink, i, x, y, lane) {
+	event(c, ink, i, x, y, width) {
 		const e = this.events[i]
 		const wrong = this.wrong && i === this.events.length - 1 || e.kind === 'violation'
 		const at = e.node || e.to || 0
-		c.globalAlpha = this.past.has(i) || wrong ? 1 : 0.6
+		c.globalAlpha = this.past[i] || wrong ? 1 : 0.6
 		c.fillStyle = ink.quiet
 		c.textAlign = 'right'
-		c.fillText(`${(e.t / 1e6).toFixed(1)} ms`, timeWidth - 14, y)
+		c.fillText(e.t < 1e9 ? `${(e.t / 1e6).toFixed(1)} ms` : `${(e.t / 1e9).toFixed(3)} s`, timeWidth - 10, y)
 		c.fillStyle = wrong || ['crash', 'drop', 'cut', 'losedisk', 'flushfail'].includes(e.kind) ? ink.bad :
-			e.effects?.some((f) => f.kind === 'Commit' || f.kind === 'Answer') ? ink.good : ink.accent
+			e.commits || e.effects?.some((f) => f.kind === 'Commit' || f.kind === 'Answer') ? ink.good : ink.accent
 		if (at) {
 			c.beginPath()
 			c.arc(x(at), y, wrong ? 7 : 4, 0, 7)
@@ -275,7 +305,14 @@ export class Lanes {
 		}
 		c.fillStyle = wrong ? ink.bad : ink.text
 		c.textAlign = 'left'
-		c.fillText(label(e), at ? x(at) + 9 : timeWidth, y, at ? lane - 12 : undefined)
+		const text = label(e) // it has the row to itself, and stands left of its lane if the right has no room
+		const size = c.measureText(text).width
+		const left = !at ? timeWidth : x(at) + 11 + size > width ? x(at) - 11 - size : x(at) + 11
+		c.strokeStyle = i === this.selected ? ink.raised : ink.card // so that no arrow strikes it out
+		c.lineWidth = 4
+		c.lineJoin = 'round'
+		c.strokeText(text, left, y)
+		c.fillText(text, left, y)
 		c.globalAlpha = 1
 	}
 }
@@ -301,26 +338,28 @@ function label(e) {
 
 /**
  * causes returns the events without which one could not have happened as it did: those before it at the same replica,
- * and the sending of the messages that came there.
+ * and the sending of the messages that came there. A violation is at no replica: any event before it may be a cause.
  *
  * @param {RunEvent[]} events numbered without a gap
  * @param {number} index
  */
 export function causes(events, index) {
-	/** @type {Set<number>} */
-	const past = new Set()
-	/** @type {Set<number>} */
+	const past = new Uint8Array(events.length)
+	/** @type {Set<number | undefined>} */
 	const replicas = new Set()
-	/** @type {Set<number>} */
-	const sent = new Set([index])
+	past[index] = 1
+	if (events[index]?.kind === 'violation') {
+		return past.fill(1, 0, index)
+	}
 	for (let i = index; i >= 0; i--) {
 		const e = events[i]
-		const at = e.node || 0
-		if (sent.has(i) || replicas.has(at)) {
-			past.add(i)
-			replicas.add(at)
+		if (past[i] || replicas.has(e.node)) {
+			past[i] = 1
+			if (e.node) {
+				replicas.add(e.node)
+			}
 			if (e.sent) {
-				sent.add(e.sent - events[0].seq)
+				past[e.sent - events[0].seq] = 1
 			}
 		}
 	}

@@ -3,6 +3,7 @@
 
 import { h, find, fill } from './dom.js'
 import { Lanes } from './lanes.js'
+import { eventsOf, linesOf } from './run.js'
 
 /** @typedef {import('./lanes.js').RunEvent} RunEvent */
 /** @typedef {{do: string, node?: number, peer?: number, timer?: number, flight?: number, text?: string}} Action */
@@ -54,14 +55,16 @@ import { Lanes } from './lanes.js'
  * @property {boolean} liars
  * @property {boolean} store
  */
-/** @typedef {{name: string, header: {protocol: string, seed: number}, events: RunEvent[]}} RunRecord */
+/** @typedef {import('./run.js').PackedRun} RunRecord */
 
 /** @type {Play} */
 let play = { protocol: 'raft', replicas: 3, seed: 1, actions: [] }
 /** @type {Subject[]} */
 let subjects = []
 let busy = false
-const lanes = new Lanes(find('lanes'), (i) => describe(lanes.events[i]))
+/** @type {RunRecord | undefined} */
+let recorded
+const lanes = new Lanes(find('lanes'), (i) => void describe(i))
 
 /**
  * @param {string} path
@@ -194,14 +197,58 @@ function links(r) {
 	return all
 }
 
-/** @param {RunEvent | undefined} e */
-function describe(e) {
-	fill(find('event'), ...(e ? e.lines.map((l) => h('pre', null, l)) : ['Select an event to see what it did.']))
-	const kinds = [e?.msg, ...(e?.effects ?? []).map((f) => /** @type {{msg?: string}} */ (f).msg)]
-	for (const li of find('about').querySelectorAll('li')) {
-		const text = li.textContent ?? ''
-		li.classList.toggle('now', kinds.some((k) => k && new RegExp(`\\b${k}s?\\b`).test(text)))
+/**
+ * describe shows what an event did, what its messages mean, and which steps of the protocol name them.
+ *
+ * @param {number} index
+ */
+async function describe(index) {
+	const e = lanes.events[index]
+	const lines = !e ? ['Select an event to see what it did.'] :
+		recorded ? await linesOf(recorded, index) : e.lines ?? []
+	if (lanes.events[lanes.selected] !== e) {
+		return // another one was selected meanwhile
 	}
+	const sent = lines.map((l) => l.match(/^ +\d+[→⇢]\d+ (\w+)/)?.[1] ?? '')
+	const kinds = [...new Set([e?.msg ?? '', ...sent])].filter((k) => /^\w+$/.test(k))
+	const all = [...find('about').querySelectorAll('li')]
+	const named = kinds.flatMap((kind) => naming(all, kind))
+	const steps = all.flatMap((li, i) => {
+		const now = named.includes(li)
+		li.classList.toggle('now', now)
+		return now ? [' ', h('a', { href: `#${li.id}` }, `Step ${i + 1}`)] : []
+	})
+	fill(find('event'), ...lines.map((l) => h('pre', null, l)), ...kinds.map(meaning),
+		steps.length > 0 && h('p', null, 'In the protocol:', ...steps))
+}
+
+/**
+ * naming returns the steps that name a message. If none does, those that have its name as an ordinary word.
+ *
+ * @param {HTMLElement[]} steps
+ * @param {string} kind
+ */
+function naming(steps, kind) {
+	const [exact, loose] = ['', 'i'].map((flags) =>
+		steps.filter((li) => new RegExp(`\\b${kind}s?\\b`, flags).test(li.textContent ?? '')))
+	return exact.length > 0 ? exact : loose
+}
+
+/**
+ * meaning returns what the protocol's table of messages says of one.
+ *
+ * @param {string} kind
+ */
+function meaning(kind) {
+	const table = subjects.find((s) => s.name === play.protocol)?.messages.split('\n\n')[0] ?? ''
+	const [head, ...rows] = table.replace(/\n +/g, ' ').split('\n').map((l) => l.split(/ {2,}/))
+	/** @param {number} column */
+	const having = (column) => rows.filter((r) => r[column]?.split(/,? /).includes(kind))
+	const row = having(0)[0]
+	const asked = having(head.indexOf('answered by')).map((r) => r[0])
+	const named = row?.map((cell, i) => row.length === head.length ? `${head[i]}: ${cell}` : cell)
+	const text = named?.slice(1).join('; ') ?? (asked.length > 0 && `answers ${asked.join(' or ')}`)
+	return text && h('p', null, h('strong', null, kind), ` – ${text}`)
 }
 
 /** explain shows what the documentation of the protocol says. */
@@ -210,13 +257,18 @@ function explain() {
 	fill(find('about-title'), `How ${play.protocol} works`)
 	if (s) {
 		fill(find('about'), h('p', null, s.about.split('\n\n')[0].replace(/^Package \w+/, s.name)),
-			h('p', { class: 'quiet' }, s.paper), h('ol', null, ...s.steps.map((t) => h('li', null, t))),
+			h('p', { class: 'quiet' }, s.paper),
+			h('ol', null, ...s.steps.map((t, i) => h('li', { id: `step-${i + 1}`, tabindex: -1 }, t))),
 			s.messages && h('details', null, h('summary', null, 'Messages'), h('pre', null, s.messages)),
 			s.words && h('details', null, h('summary', null, 'Words'), h('pre', null, s.words)))
 	}
 }
 
 document.addEventListener('click', (e) => {
+	if (e.target instanceof HTMLAnchorElement) { // the address keeps the play
+		e.preventDefault()
+		find(e.target.hash.slice(1)).focus()
+	}
 	const button = e.target instanceof Element ? e.target.closest('button') : null
 	const action = button?.dataset.action
 	if (action) {
@@ -229,6 +281,8 @@ document.addEventListener('click', (e) => {
 			return void perform(play.actions, 25)
 		case 'back':
 			return void perform(play.actions.slice(0, -1))
+		case 'cause':
+			return lanes.cause()
 		case 'heal':
 			return void perform([...play.actions, { do: 'heal' }])
 	}
@@ -259,27 +313,36 @@ function control(id) { return /** @type {HTMLInputElement} */ (find(id)) }
  *
  * @param {RunRecord} record
  */
-function still(record) {
+async function still(record) {
 	document.body.classList.add('still')
 	play.protocol = record.header.protocol
-	const wrong = record.events.findLast((e) => e.kind === 'violation')
-	fill(find('title'), `${record.name}: ${record.header.protocol}, seed ${record.header.seed}`)
-	fill(find('now'), `${record.events.length} events. Those that led to the selected one are drawn stronger.`)
-	complain(wrong ? wrong.lines.join(' ') : '')
-	lanes.show(record.events, [], false)
+	explain()
+	const events = await eventsOf(record)
+	recorded = record
+	const wrong = events.findLast((e) => e.kind === 'violation')
+	document.title = `${record.name}: ${record.header.protocol}, seed ${record.header.seed}`
+	fill(find('title'), document.title)
+	complain(wrong ? `The protocol broke a promise: ${wrong.note}` : '')
+	lanes.show(events, [], false)
+	fill(find('now'), `${events.length} events. Those that led to the selected one are drawn stronger.`)
 }
 
 async function start() {
 	const inside = document.getElementById('record')?.textContent
 	/** @type {{record: RunRecord | null, catalog: Subject[]}} */
-	const data = inside ? JSON.parse(inside) : { record: await ask('record'), catalog: await ask('catalog') }
+	const data = inside ? JSON.parse(inside) : { record: await ask('run'), catalog: await ask('catalog') }
 	subjects = data.catalog
 	if (data.record) {
-		still(data.record)
-		explain()
+		const whole = data.record
+		find('shorten').hidden = !whole.short
+		control('short').addEventListener('change', () => void still(control('short').checked && whole.short || whole))
+		await still(whole)
 		return
 	}
 	fill(find('protocol'), ...subjects.map((s) => h('option', { value: s.name }, s.name)))
+	if (!subjects.some((s) => s.name === play.protocol)) {
+		play.protocol = subjects[0].name
+	}
 	if (location.hash.length > 1) {
 		try {
 			play = { ...play, ...JSON.parse(decodeURIComponent(location.hash.slice(1))) }
@@ -294,4 +357,4 @@ async function start() {
 	await perform(play.actions)
 }
 
-void start()
+start().catch((e) => complain(`The page could not be loaded: ${e}`))
