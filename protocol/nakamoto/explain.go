@@ -2,6 +2,7 @@ package nakamoto
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -11,6 +12,30 @@ func (r *Nakamoto) AppendHeaders(b []byte) []byte {
 		b = r.nodes[h].header.Append(b)
 	}
 	return b
+}
+
+// A Recent is a block of the chain that is not committed yet.
+type Recent struct {
+	Place
+	Confirmations int            // blocks of the chain from this one on
+	Txs           []*Transaction // that are executed if the block stays; do not change them
+}
+
+// Unconfirmed returns the blocks after the committed ones, the oldest first. A replica that is adrift has none.
+func (r *Nakamoto) Unconfirmed() (all []Recent) {
+	l := r.ledger
+	l.Done = slices.Clone(l.Done)
+	for height := l.Height + 1; r.adrift == nil && height < uint64(len(r.chain)); height++ {
+		n := r.at(height)
+		b := Recent{Place: n.Place, Confirmations: len(r.chain) - int(height)}
+		for _, t := range n.block.Txs {
+			if l.take(t, r.has) {
+				b.Txs = append(b.Txs, t)
+			}
+		}
+		l.Place, all = n.Place, append(all, b)
+	}
+	return all
 }
 
 // Explain implements process.Explainer.

@@ -178,6 +178,9 @@ func (r *Replica) expired(m *matter) bool {
 // finish does a transaction or drops it, and answers its client.
 func (r *Replica) finish(m *matter, d *Decision, out *process.Output) {
 	held := r.conclude(d)
+	if !held {
+		r.noteFailure(m)
+	}
 	for _, o := range r.open {
 		if m.transaction != nil && o.transaction != nil && !o.vote.Began() && o.transaction.Conflicts(m.transaction) {
 			o.age = 0 // its way is free now

@@ -23,19 +23,7 @@ func (r *Replica) Explain(now time.Duration) string {
 func (m *matter) explain(g signed.Group) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "transaction %v is endorsed by %d of %d", m.id, len(m.said), g.Quorum())
-	for _, e := range m.said {
-		fmt.Fprintf(&b, "; replica %d", e.By)
-		if len(e.Conds) > 0 {
-			fmt.Fprintf(&b, " if %v are dropped", e.Conds)
-		}
-	}
-	for _, f := range m.refusals {
-		why := f.Why
-		if why == "" {
-			why = fmt.Sprintf("%v is first", f.After)
-		}
-		fmt.Fprintf(&b, "; not by replica %d: %s", f.By, why)
-	}
+	b.WriteString(opinions(m.said, m.refusals))
 	locks := 0
 	if m.certificate != nil {
 		locks = len(m.pledged(m.certificate.Transaction.Digest()).Votes)
@@ -48,6 +36,52 @@ func (m *matter) explain(g signed.Group) string {
 		fmt.Fprintf(&b, "; its fate is decided in round %d", m.vote.Round())
 	}
 	return b.String()
+}
+
+// opinions lists who endorsed a transaction, and who did not and why, each after a semicolon.
+func opinions(said []*Endorsement, refusals []*Refusal) string {
+	var b strings.Builder
+	for _, e := range said {
+		fmt.Fprintf(&b, "; replica %d", e.By)
+		if len(e.Conds) > 0 {
+			fmt.Fprintf(&b, " if %v are dropped", e.Conds)
+		}
+	}
+	for _, f := range refusals {
+		why := f.Why
+		if why == "" {
+			why = fmt.Sprintf("%v is first", f.After)
+		}
+		fmt.Fprintf(&b, "; not by replica %d: %s", f.By, why)
+	}
+	return b.String()
+}
+
+// A failure is a finished transaction that changed nothing, with the reasons: its Decision has none.
+type failure struct {
+	id          ID
+	transaction *Transaction // nil: it never came here
+	said        []*Endorsement
+	refusals    []*Refusal
+}
+
+// maxFailures bounds the failures that a replica keeps in memory.
+const maxFailures = 64
+
+func (r *Replica) noteFailure(m *matter) {
+	kept := r.failures[max(0, len(r.failures)-maxFailures+1):]
+	r.failures = append(kept, failure{m.id, m.transaction, m.said, m.refusals})
+}
+
+// Troubled returns the last transactions that changed nothing, and then those that are not finished.
+func (r *Replica) Troubled() (all []ID) {
+	for _, f := range r.failures {
+		all = append(all, f.id)
+	}
+	for _, m := range r.open {
+		all = append(all, m.id)
+	}
+	return all
 }
 
 var _ process.Explainer = (*Replica)(nil)

@@ -93,6 +93,7 @@ type Replica struct {
 	answered uint64 // how many there were
 	stored   uint64 // how many may go
 
+	failures []failure // the last ones, for Account alone
 	images   signed.Images
 	evidence signed.Evidence
 	contacts signed.Contacts
@@ -298,6 +299,7 @@ func (r *Replica) Clone() process.Process {
 		c.open[i] = m.clone()
 	}
 	c.marks, c.clients, c.answers = slices.Clone(r.marks), slices.Clone(r.clients), slices.Clone(r.answers)
+	c.failures = slices.Clone(r.failures)
 	c.images, c.contacts = slices.Clone(r.images), slices.Clone(r.contacts)
 	return &c
 }

@@ -356,3 +356,35 @@ func TestNumberGivenTwice(t *testing.T) {
 	w.want(1, "get other", `"x"`)
 	w.want(1, "get k", `1@k "v"`) // it was submitted again
 }
+
+// A transaction that was decided, and changed nothing because of what it requires, is not called done.
+func TestVoidIsNotDone(t *testing.T) {
+	r := newNetwork(t, 4, Protocol).replicas[0].(*Replica)
+	for n := range uint64(maxFailures + 1) {
+		x := &Transaction{ID: NewID(2, n+1), Ops: []Op{{At, "n", []byte("1")}, {Set, "k", nil}}}
+		r.finish(r.matter(x.ID), &Decision{ID: x.ID, Case: &Case{Transaction: x}, Proof: &signed.Certificate{}}, nil)
+		if a := r.Account(x.ID); a.Outcome != "void" || a.Receipt != nil {
+			t.Fatalf("%+v", a)
+		}
+	}
+	if n := len(r.Troubled()); n != maxFailures {
+		t.Errorf("%d failures are kept", n)
+	}
+}
+
+// A group goes on with the values and the versions of another one.
+func TestFounded(t *testing.T) {
+	old := newNetwork(t, 4, Protocol)
+	old.want(1, "do add n 1 ; add n 2", "2@n")
+	items := old.replicas[2].(*Replica).Items()
+	p, err := Founded(Protocol, items)
+	if empty, _ := Founded(Protocol, nil); err != nil || p.Variant == empty.Variant {
+		t.Fatalf("%q, %v", p.Variant, err)
+	}
+	w := newNetwork(t, 7, p)
+	w.want(7, "do at n 2 ; add n 1", "3@n")
+	w.want(1, "get n", `3@n "4"`)
+	if _, err := Founded(Protocol, append(items, items...)); err == nil {
+		t.Error("a key was accepted twice")
+	}
+}

@@ -24,32 +24,42 @@ func ParseID(text string) (ID, error) {
 // An Account is what a replica knows of a transaction.
 type Account struct {
 	Outcome string // "done", "void", "dropped", "forgotten", "open" or "unknown"
-	Text    string // if it is open: who endorsed it, who did not and why, and what it waits for
+	Text    string // who endorsed it, who did not and why, and what it waits for
 	Receipt []byte // if it is known what became of it: a Decision, with the proof
+
+	Transaction *Transaction // nil: it is not known here
 }
 
-// Account tells what this replica knows of a transaction.
+// Account tells what this replica knows of a transaction. One is void if it was decided, but what it requires did not
+// hold when its turn came. That is known only of the last ones since the replica started; others are called done.
 func (r *Replica) Account(id ID) Account {
-	if d := r.decided[id]; d != nil {
-		b, _ := d.AppendBinary(nil) // never fails, by its contract
-		a := Account{Outcome: "done", Receipt: b}
-		if d.Case == nil {
-			a.Outcome = "dropped"
-		}
-		return a
-	}
-	switch r.outcome(id) {
-	case done:
-		return Account{Outcome: "done"}
-	case dropped:
-		return Account{Outcome: "dropped"}
-	case forgotten:
-		return Account{Outcome: "forgotten"}
-	}
 	if i, found := r.find(id); found {
-		return Account{Outcome: "open", Text: r.open[i].explain(r.group)}
+		return Account{Outcome: "open", Text: r.open[i].explain(r.group), Transaction: r.open[i].transaction}
 	}
-	return Account{Outcome: "unknown"}
+	words := [...]string{unfinished: "unknown", done: "done", dropped: "dropped", forgotten: "forgotten"}
+	a := Account{Outcome: words[r.outcome(id)]}
+	tell := func(t *Transaction, said []*Endorsement, refusals []*Refusal) {
+		a.Transaction, a.Text = t, fmt.Sprintf("transaction %v is %s, and was endorsed by %d of %d%s", id, a.Outcome,
+			len(said), r.group.Quorum(), opinions(said, refusals))
+	}
+	if d := r.decided[id]; d != nil {
+		a.Receipt, _ = d.AppendBinary(nil) // never fails, by its contract
+		if a.Outcome = "dropped"; d.Case != nil {
+			a.Outcome = "done"
+			tell(d.Case.Transaction, d.Case.Endorsements, nil)
+		}
+	}
+	for _, f := range r.failures {
+		switch {
+		case f.id != id:
+		case a.Outcome == "done":
+			a.Outcome, a.Transaction, a.Receipt = "void", f.transaction, nil
+			a.Text = fmt.Sprintf("transaction %v changed nothing: what it requires did not hold when its turn came", id)
+		default:
+			tell(f.transaction, f.said, f.refusals)
+		}
+	}
+	return a
 }
 
 // Value returns that of a key, and how often it was written; 0: never.

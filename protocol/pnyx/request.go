@@ -173,7 +173,10 @@ func (r *Replica) written(q process.Request, t *Transaction) []byte {
 // change makes a transaction of a request, and tells all.
 func (r *Replica) change(q process.Request, out *process.Output) {
 	ops, err := command(string(q.Cmd))
-	if err != nil || len(ops) > maxOps {
+	if len(ops) > maxOps {
+		err = fmt.Errorf("the transaction has %d operations: expected at most %d", len(ops), maxOps)
+	}
+	if err != nil {
 		out.RefuseOne(q, process.Invalid, 0, fmt.Sprint(err))
 		return
 	}
