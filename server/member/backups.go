@@ -139,6 +139,9 @@ func (m *Member) backUpOnce(ctx context.Context, now time.Time) (name string, er
 		return "", err
 	}
 	name = filepath.Join(dir, m.backupName(now))
+	if err := m.exportBeside(name); err != nil {
+		return "", err
+	}
 	if err := os.Rename(unfinished, name); err != nil {
 		return "", err
 	}
@@ -148,7 +151,7 @@ func (m *Member) backUpOnce(ctx context.Context, now time.Time) (name string, er
 	names, err := m.backups()
 	if keep := m.c.Backups.Keep; keep > 0 && len(names) > keep {
 		for _, old := range names[:len(names)-keep] {
-			err = errors.Join(err, os.Remove(filepath.Join(dir, old)))
+			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, old+exportEnd)), os.Remove(filepath.Join(dir, old)))
 		}
 	}
 	return name, err

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc"
 
 	"althing/process"
+	"althing/protocol/nakamoto"
 	"althing/protocol/raft"
 	"althing/server/etcd"
 	"althing/server/etcd/token"
@@ -159,18 +160,21 @@ type Member struct {
 	linked *node.Node  // that reaches the members of id.Peers; nil until it is open
 	led    atomic.Bool // since it was started, it has known a leader
 	// regrouping says that the group is changing, where that takes a while: who was removed is still needed.
-	regrouping  atomic.Bool
-	said        string              // the last complaint of learnPeers
-	gone        map[process.ID]bool // members that are to be reached no more; see dropPeers
-	moves       map[process.ID]*move
-	logsAt      time.Duration // when id.Logs changed and was not yet saved; 0: it is saved
-	origin      time.Time
-	log         *slog.Logger
-	store       *kv.Store
-	node        *node.Node
-	group       *node.Group
-	data        *node.Store    // nil: the store of the group has all data
-	consortium  *node.Store    // the same where members may lie: its process is a pnyx.Replica
+	regrouping atomic.Bool
+	said       string              // the last complaint of learnPeers
+	gone       map[process.ID]bool // members that are to be reached no more; see dropPeers
+	moves      map[process.ID]*move
+	logsAt     time.Duration // when id.Logs changed and was not yet saved; 0: it is saved
+	origin     time.Time
+	log        *slog.Logger
+	store      *kv.Store
+	node       *node.Node
+	group      *node.Group
+	data       *node.Store // nil: the store of the group has all data
+	consortium *node.Store // the same where members may lie: its process is a pnyx.Replica
+
+	newest atomic.Pointer[[]nakamoto.Recent] // see watchedChain
+
 	records     *records.DB    // of data; nil: they are in memory
 	objects     *objects.Local // the way to data
 	redis       *redis.Server
@@ -303,7 +307,8 @@ func (c *Config) fits(id *identity) error {
 		return fmt.Errorf("%s was created with protocol %s, and %s cannot read its log: start with "+
 			"--protocol=%[2]s", c.Dir, id.protocol(), c.Protocol.Name)
 	case id.Variant != c.Protocol.Variant && consortium(c.Protocol):
-		return fmt.Errorf("%s was created with other policies, or with none: start with the same --policies", c.Dir)
+		return fmt.Errorf("%s was created with other policies or initial data, or with none: start with the same "+
+			"--policies and --initial-data", c.Dir)
 	case id.Variant != c.Protocol.Variant && c.Protocol.Facts.Seals:
 		return fmt.Errorf("%s was created with %s, and not with %s: members that differ refuse each other's blocks: "+
 			"start with the same one", c.Dir, id.Variant, c.Protocol.Variant)

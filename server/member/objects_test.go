@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -43,6 +44,12 @@ func TestObjects(t *testing.T) {
 		}
 		return nil
 	})
+	for range 100 { // the page draws its throughput from this metric
+		do("GET", "/buckets/cart/keys/ann", "")
+	}
+	if !regexp.MustCompile(`_count\{operation_type="read"\} \d{3}`).MatchString(s.get(t, "/metrics")) {
+		t.Error("reads of the store are not among the operations")
+	}
 	ctx, c := t.Context(), s.dial(t, nil)
 	for _, name := range []string{"root", "ann"} {
 		_, err = c.UserAdd(ctx, name, "pw")

@@ -43,8 +43,9 @@ func (m *Member) openNode(ctx context.Context) error {
 		m.record.Name(process.ID(r.Replica), m.nameOf(&r))
 	}
 	o := node.Options{
-		Self: m.id.Replica, Cluster: m.id.channel(), Dir: c.Dir, Started: m.id.Started, Protocol: c.agreement(),
-		Life: m.id.Life, Meet: m.meet, Heard: m.heard, Recall: m.recall, First: m.first(), Level: Level,
+		Self: m.id.Replica, Cluster: m.id.channel(), Dir: c.Dir, Started: m.id.Started,
+		Protocol: m.watched(c.agreement()),
+		Life:     m.id.Life, Meet: m.meet, Heard: m.heard, Recall: m.recall, First: m.first(), Level: Level,
 		Config: process.Config{
 			Heartbeat: c.Heartbeat, Election: process.Span{Min: c.Election, Max: 2 * c.Election},
 			Lease: c.LeaseReads, Drift: maxDrift, Acks: c.Acks,

@@ -53,7 +53,7 @@ func consortium(p process.Protocol) bool { return keeps(p) && signs(p) }
 func (c *Config) agreement() process.Protocol {
 	switch {
 	case consortium(c.Protocol):
-		return tendermint.Protocol
+		return fixed(tendermint.Protocol)
 	case keeps(c.Protocol):
 		return raft.Protocol
 	}
@@ -92,6 +92,10 @@ func (m *Member) storeOptions() (map[uint32]node.StoreOptions, error) {
 func (m *Member) openObjects() {
 	if consortium(m.c.Protocol) {
 		m.consortium = m.node.Store(storeID)
+		if m.id.Restored && !m.id.Started {
+			m.log.Warn("the restored file has the data of the etcd API alone: those of the consortium are there only " +
+				"if all members begin with --initial-data=BACKUP" + exportEnd)
+		}
 		return
 	}
 	if !keeps(m.c.Protocol) {
@@ -104,6 +108,7 @@ func (m *Member) openObjects() {
 		}
 		return all
 	})
+	m.objects.OnServed(m.served)
 	m.objects.Full = func() string {
 		switch s := m.space(); {
 		case s.Here != "":
@@ -124,9 +129,15 @@ func (m *Member) withObjects(other http.Handler) http.Handler {
 	if m.consortium != nil {
 		mux := http.NewServeMux()
 		api := transactions.New(transactions.Options{Store: m.consortium, Guard: objects.NewUsers(m.store),
-			Receipt: m.blankReceipt})
+			Receipt: m.blankReceipt, Served: m.served})
 		mux.Handle("/tx", api)
 		mux.Handle("/tx/", api)
+		mux.Handle("/", other)
+		return mux
+	}
+	if m.c.Protocol.Facts.Seals {
+		mux := http.NewServeMux()
+		mux.Handle("GET "+UnconfirmedPath, m.serveUnconfirmed(objects.NewUsers(m.store)))
 		mux.Handle("/", other)
 		return mux
 	}
@@ -144,6 +155,11 @@ func (m *Member) withObjects(other http.Handler) http.Handler {
 		}
 		other.ServeHTTP(w, r)
 	})
+}
+
+// served counts a request to the store like one to the group, so that the page has its throughput and latency.
+func (m *Member) served(kind process.Kind, took time.Duration) {
+	m.metrics.Done(operations[kind], took, nil)
 }
 
 // blankReceipt returns what is the same in all receipts.

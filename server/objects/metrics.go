@@ -50,6 +50,8 @@ func outcomeOf(err error) outcome {
 
 // metrics are the numbers of the store at one node.
 type metrics struct {
+	served func(process.Kind, time.Duration) // see OnServed
+
 	requests  *prometheus.CounterVec // kind, outcome
 	took      *prometheus.HistogramVec
 	offset    *prometheus.GaugeVec
@@ -113,15 +115,21 @@ func newMetrics(report func() (dynamo.Report, error), unapplied func() int64) *m
 
 // observe counts a request.
 func (m *metrics) observe(verb string, took time.Duration, err error) {
-	kind := "write"
+	kind, as := "write", process.Command
 	if verb == "get" || verb == "who" {
-		kind = "read"
+		kind, as = "read", process.Read
 	}
 	m.requests.WithLabelValues(kind, string(outcomeOf(err))).Inc()
 	if err == nil {
 		m.took.WithLabelValues(kind).Observe(took.Seconds())
+		if m.served != nil {
+			m.served(as, took)
+		}
 	}
 }
+
+// OnServed has f told of each request that succeeded. Call it before the first one.
+func (l *Local) OnServed(f func(kind process.Kind, took time.Duration)) { l.metrics.served = f }
 
 // Describe implements prometheus.Collector.
 func (m *metrics) Describe(c chan<- *prometheus.Desc) {

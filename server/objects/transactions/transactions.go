@@ -4,6 +4,8 @@
 //	GET  /tx?key=KEY       a Value
 //	GET  /tx/ID            an Answer: what became of a transaction, or what it waits for
 //	GET  /tx/ID/receipt    a Receipt
+//	GET  /tx/troubled      Answers about the last transactions that changed nothing, and those that are open
+//	GET  /tx/export        all data; see WriteExport
 //
 // A client that asks one member trusts that member; but a Receipt proves by itself what became of a transaction.
 package transactions
@@ -14,7 +16,9 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
+	"time"
 
 	"althing/process"
 	"althing/protocol/pnyx"
@@ -31,22 +35,27 @@ type Options struct {
 	Guard objects.Guard
 	// Receipt returns one without its proof: with the cluster and the keys of its members.
 	Receipt func() Receipt
+	// Served is told of each transaction that is done and of each read, with the time that it took.
+	Served func(kind process.Kind, took time.Duration)
 }
 
 // An Answer says what became of a transaction.
 type Answer struct {
 	ID string `json:"id,omitempty"`
-	// Outcome is "done", "refused" or "dropped": nothing of it was or will be done; "open", "unknown", or
+	// Outcome is "done", "refused", "dropped" or "void": nothing of it was or will be done; "open", "unknown", or
 	// "forgotten": it is finished, and this member does not know how.
 	Outcome string `json:"outcome"`
 	Text    string `json:"text,omitempty"`
+	// Operations has those of a transaction that was asked about, shortened.
+	Operations string `json:"operations,omitempty"`
 }
 
-// A Value is that of a key.
-type Value struct {
-	Key     string `json:"key"`
-	Value   string `json:"value"`
-	Version uint64 `json:"version"` // how often it was written; 0: never
+// NoncePrefix begins the keys by which clients make a transaction unique, so that no earlier receipt fits it. Every
+// user may require that such a key was never written.
+const NoncePrefix = "althing/nonce/"
+
+func isNonce(o *pnyx.Op) bool {
+	return o.Verb == pnyx.At && string(o.Value) == "0" && strings.HasPrefix(o.Key, NoncePrefix)
 }
 
 // New returns the API.
@@ -57,6 +66,8 @@ func New(o Options) http.Handler {
 	mux.HandleFunc("GET /tx", a.get)
 	mux.HandleFunc("GET /tx/{id}", a.explain)
 	mux.HandleFunc("GET /tx/{id}/receipt", a.receipt)
+	mux.HandleFunc("GET /tx/troubled", a.troubled)
+	mux.HandleFunc("GET /tx/export", a.export)
 	return mux
 }
 
@@ -83,6 +94,17 @@ func (a *api) may(w http.ResponseWriter, r *http.Request, write bool, keys ...st
 	return true
 }
 
+// reads reports whether the user of a request, who has logged in, may read a key.
+func (a *api) reads(r *http.Request, key string) bool {
+	name, _, _ := r.BasicAuth()
+	return !a.Guard.Enabled() || a.Guard.Allows(name, "/tx/"+key, false)
+}
+
+// sees is reads for all keys of a transaction: its receipt and its explanation show them, with values.
+func (a *api) sees(r *http.Request, t *pnyx.Transaction) bool {
+	return t == nil || !slices.ContainsFunc(t.Ops, func(o pnyx.Op) bool { return !isNonce(&o) && !a.reads(r, o.Key) })
+}
+
 func answer(w http.ResponseWriter, code int, x any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
@@ -90,6 +112,9 @@ func answer(w http.ResponseWriter, code int, x any) {
 }
 
 func (a *api) submit(w http.ResponseWriter, r *http.Request) {
+	if !a.may(w, r, false) {
+		return
+	}
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
 	if err != nil {
 		http.Error(w, fmt.Sprintf("the operations have more than %d bytes, or did not come whole", maxBody),
@@ -102,14 +127,16 @@ func (a *api) submit(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	for i := range ops {
-		if !a.may(w, r, !ops[i].Verb.Requires(), ops[i].Key) {
+		if !isNonce(&ops[i]) && !a.may(w, r, !ops[i].Verb.Requires(), ops[i].Key) {
 			return
 		}
 	}
+	began := time.Now()
 	data, err := a.Store.Do(r.Context(), process.Command, append([]byte("do "), body...))
 	var refused *node.RefusedError
 	switch {
 	case err == nil:
+		a.Served(process.Command, time.Since(began))
 		_, id, _ := strings.Cut(string(data[strings.LastIndexByte(string(data), ' '):]), " ")
 		answer(w, http.StatusOK, Answer{ID: id, Outcome: "done"})
 	case errors.As(err, &refused):
@@ -138,16 +165,15 @@ func (a *api) look(w http.ResponseWriter, f func(*pnyx.Replica)) bool {
 }
 
 func (a *api) get(w http.ResponseWriter, r *http.Request) {
-	v := Value{Key: r.URL.Query().Get("key")}
+	v := pnyx.Item{Key: r.URL.Query().Get("key")}
 	if v.Key == "" {
 		http.Error(w, "expected a key, as in /tx?key=KEY", http.StatusBadRequest)
 		return
 	}
-	if a.may(w, r, false, v.Key) && a.look(w, func(p *pnyx.Replica) {
-		value, version := p.Value(v.Key)
-		v.Value, v.Version = string(value), version
-	}) {
-		answer(w, http.StatusOK, v)
+	began := time.Now()
+	if a.may(w, r, false, v.Key) && a.look(w, func(p *pnyx.Replica) { v.Value, v.Version = p.Value(v.Key) }) {
+		a.Served(process.Read, time.Since(began))
+		answer(w, http.StatusOK, valueOf(v))
 	}
 }
 
@@ -159,12 +185,50 @@ func (a *api) account(w http.ResponseWriter, r *http.Request) (id pnyx.ID, known
 		return id, known, false
 	}
 	ok = a.may(w, r, false) && a.look(w, func(p *pnyx.Replica) { known = p.Account(id) })
+	if ok && !a.sees(r, known.Transaction) {
+		http.Error(w, fmt.Sprintf("this user may not read all keys of transaction %v", id), http.StatusForbidden)
+		return id, known, false
+	}
 	return id, known, ok
+}
+
+// maxShown bounds Answer.Operations, in characters.
+const maxShown = 200
+
+func answerOf(id pnyx.ID, known *pnyx.Account) Answer {
+	x := Answer{ID: id.String(), Outcome: known.Outcome, Text: known.Text}
+	if known.Transaction != nil {
+		text := known.Transaction.Text()
+		if x.Operations = fmt.Sprintf("%.*s", maxShown, text); x.Operations != text {
+			x.Operations += "…"
+		}
+	}
+	return x
+}
+
+func (a *api) troubled(w http.ResponseWriter, r *http.Request) {
+	var ids []pnyx.ID
+	var known []pnyx.Account
+	if !a.may(w, r, false) || !a.look(w, func(p *pnyx.Replica) {
+		ids = p.Troubled()
+		for _, id := range ids {
+			known = append(known, p.Account(id))
+		}
+	}) {
+		return
+	}
+	all := []Answer{}
+	for i, id := range ids {
+		if a.sees(r, known[i].Transaction) {
+			all = append(all, answerOf(id, &known[i]))
+		}
+	}
+	answer(w, http.StatusOK, all)
 }
 
 func (a *api) explain(w http.ResponseWriter, r *http.Request) {
 	if id, known, ok := a.account(w, r); ok {
-		answer(w, http.StatusOK, Answer{ID: id.String(), Outcome: known.Outcome, Text: known.Text})
+		answer(w, http.StatusOK, answerOf(id, &known))
 	}
 }
 
