@@ -23,6 +23,9 @@ var help = terminal.Help{
 		"protocol": "Protocol of a new cluster (default raft); althing sim --list prints them all.",
 		"quorums": "Quorum sizes of a new cluster with multipaxos: for elections, then for writes (default: " +
 			"majorities). Their sum must exceed the number of members.",
+		"initial-data":  "With --protocol=pnyx: a file of althing tx export that a new cluster begins with.",
+		"risk":          helpRisk,
+		"attacker":      helpAttacker,
 		"policies":      "With --protocol=pnyx: a file with the policies of a new cluster (docs/consortium.md).",
 		"block-time":    "Time between two blocks of a new cluster with nakamoto (default 2s).",
 		"confirmations": "Blocks that confirm a write before it is answered, with nakamoto (default 6).",
@@ -32,6 +35,10 @@ var help = terminal.Help{
 	"serve": {
 		"config-file": "YAML file with values for the other flags, under their names, or one of etcd. Flags and " +
 			"environment variables override it, unless the program is called etcd.",
+		"initial-data": "With --protocol=pnyx: a file of althing tx export that the cluster began with, the same " +
+			"for all members, for good.",
+		"risk":     helpRisk,
+		"attacker": helpAttacker,
 		"policies": "With --protocol=pnyx: a file with policies, the same for all members, for good " +
 			"(docs/consortium.md).",
 		"version":               "Print the version of etcd's API that clients are told, and that of Althing.",
@@ -195,55 +202,13 @@ var help = terminal.Help{
 		"cert":      "Certificate of this client.",
 		"key":       "Private key of --cert.",
 	},
-	"tx submit": {
-		"url":        "Client URL of a member.",
-		"user":       "User of the cluster, if it asks for one.",
-		"timeout":    "Time limit.",
-		"cacert":     helpCACert,
-		"cert":       "Certificate of this client.",
-		"key":        "Private key of --cert.",
-		"operations": "What to do; see below.",
-		"member-keys": "Public keys that you know to be those of the members: NAME=KEY, with commas between them, as " +
-			"for serve.",
-	},
-	"tx wait": {
-		"url":     "Client URL of a member.",
-		"user":    "User of the cluster, if it asks for one.",
-		"timeout": "Time limit.",
-		"cacert":  helpCACert,
-		"cert":    "Certificate of this client.",
-		"key":     "Private key of --cert.",
-		"id":      "Transaction, as submit printed it.",
-	},
-	"tx get": {
-		"url":      "Client URL of a member.",
-		"user":     "User of the cluster, if it asks for one.",
-		"timeout":  "Time limit.",
-		"cacert":   helpCACert,
-		"cert":     "Certificate of this client.",
-		"key":      "Private key of --cert.",
-		"key-name": "Key.",
-	},
-	"tx explain": {
-		"url":     "Client URL of a member.",
-		"user":    "User of the cluster, if it asks for one.",
-		"timeout": "Time limit.",
-		"cacert":  helpCACert,
-		"cert":    "Certificate of this client.",
-		"key":     "Private key of --cert.",
-		"id":      "Transaction, as submit printed it.",
-	},
-	"tx receipt": {
-		"url":        "Client URL of a member.",
-		"user":       "User of the cluster, if it asks for one.",
-		"timeout":    "Time limit.",
-		"cacert":     helpCACert,
-		"cert":       "Certificate of this client.",
-		"key":        "Private key of --cert.",
-		"id-or-file": "Transaction, as submit printed it; or a file with a receipt.",
-		"member-keys": "Public keys that you know to be those of the members: NAME=KEY, with commas between them, as " +
-			"for serve.",
-	},
+	"tx submit":  txHelp("operations", "What to do; see below.", "member-keys", helpKnownKeys),
+	"tx wait":    txHelp("id", "Transaction, as submit or explain printed it."),
+	"tx get":     txHelp("key-name", "Key.", "member-keys", helpKnownKeys),
+	"tx explain": txHelp("id", "Transaction (default: those that are open, and the last that failed)."),
+	"tx export":  txHelp(),
+	"tx receipt": txHelp("id-or-file", "Transaction, as submit printed it; or a file with a receipt.",
+		"member-keys", helpKnownKeys),
 	"ring": {
 		"url":     "Client or metrics URL of a member.",
 		"without": "Show also what moves if these members are removed.",
@@ -315,12 +280,14 @@ var help = terminal.Help{
 			"how many replicas a read waits for, then a write (default: most).",
 		"bucket": "Bucket of dynamo that the keys are in: lww if the last writer wins, and the number of replicas of " +
 			"a key (default 3), as in 5 or lww5.",
-		"wide": "Compare decisions among up to 256 replicas all over the world, without faults, and what attackers " +
-			"of each size can do. Only --protocols, --nodes, --regions, --flush and --seed matter then.",
+		"wide": "Compare decisions among up to 256 replicas (nakamoto: 4096) all over the world, without faults, " +
+			"and what attackers of each size can do. Of the flags above, only --protocols, --nodes, --regions, " +
+			"--flush and --seed change the result then.",
 		"attacker": "With --wide: share of the power of an attacker against whom decisions of nakamoto are to be " +
 			"safe (default 0.1).",
 		"risk":     "With --wide: chance that such an attacker undoes one (default 0.001).",
 		"interval": "With --wide: mean time from block to block (default 10m).",
+		"page":     "Also write the comparison as one HTML page to this file.",
 		"output":   helpOutput,
 	},
 	"sim run": {

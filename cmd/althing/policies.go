@@ -10,16 +10,19 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"althing/internal/terminal"
+	"althing/internal/textfile"
 	"althing/policy"
 	"althing/process"
 	"althing/protocol/pnyx"
 	"althing/server/member"
+	"althing/server/objects/transactions"
 )
 
-// policiesFile has the policies of a cluster of althing up, in its directory.
-const policiesFile = "policies.yaml"
+// The policies and the initial data of a cluster of althing up, in its directory.
+const policiesFile, initialDataFile = "policies.yaml", "initial-data.jsonl"
 
 // rulesOf makes the rules of a member. Tests have a member that keeps to none.
 var rulesOf = pnyx.Policed
@@ -52,28 +55,62 @@ func policed(p process.Protocol, file string, founders []string) (process.Protoc
 	return p, nil
 }
 
-// policies gives the protocol the policies that the command line names.
+// founded returns the protocol for a cluster that begins with the data of an export.
+func founded(p process.Protocol, file string) (process.Protocol, error) {
+	if file == "" {
+		return p, nil
+	}
+	if p.Name != pnyx.Protocol.Name {
+		return p, terminal.Wrong("initial-data", file, "works only with --protocol=%s; other clusters begin with "+
+			"althing restore", pnyx.Protocol.Name)
+	}
+	text, err := textfile.ReadFile(file, transactions.MaxExportBytes)
+	if err != nil {
+		return p, terminal.Wrong("initial-data", file, "the file cannot be read: %v", err)
+	}
+	items, err := transactions.ParseExport(text)
+	if err == nil {
+		p, err = pnyx.Founded(p, items)
+	}
+	if err != nil {
+		return p, terminal.Wrong("initial-data", file, "%v", err)
+	}
+	return p, nil
+}
+
+// policies gives the protocol the policies and the initial data that the command line names.
 func (s *serveCommand) policies(p *plan) (err error) {
 	p.config.Protocol, err = policed(p.config.Protocol, s.Policies, slices.Sorted(maps.Keys(p.config.Founders)))
+	if err == nil {
+		p.config.Protocol, err = founded(p.config.Protocol, s.InitialData)
+	}
 	return err
 }
 
-// keepPolicies copies the policies of a new cluster into its directory, and refuses others for one that exists.
+// keepPolicies copies the policies and the initial data of a new cluster into its directory, and refuses others for one
+// that exists.
 func (u *upCommand) keepPolicies(isNew bool) error {
-	if u.Policies == "" {
+	if err := u.keepFile("policies", u.Policies, policiesFile, isNew); err != nil {
+		return err
+	}
+	return u.keepFile("initial-data", u.InitialData, initialDataFile, isNew)
+}
+
+func (u *upCommand) keepFile(flag, file, as string, isNew bool) error {
+	if file == "" {
 		return nil
 	}
-	text, err := os.ReadFile(u.Policies)
+	text, err := os.ReadFile(file)
 	if err != nil {
-		return terminal.Wrong("policies", u.Policies, "the file cannot be read: %v", err)
+		return terminal.Wrong(flag, file, "the file cannot be read: %v", err)
 	}
-	kept := filepath.Join(u.Data, policiesFile)
+	kept := filepath.Join(u.Data, as)
 	if isNew {
 		return member.WriteFile(kept, text)
 	}
 	if old, err := os.ReadFile(kept); errors.Is(err, fs.ErrNotExist) || err == nil && !bytes.Equal(old, text) {
-		return terminal.Wrong("policies", u.Policies, "%s holds a cluster with other policies, and they cannot "+
-			"change: leave out this flag, or use another --data", u.Data)
+		return terminal.Wrong(flag, file, "%s holds a cluster with other %s, and they cannot "+
+			"change: leave out this flag, or use another --data", u.Data, strings.ReplaceAll(flag, "-", " "))
 	}
 	return nil
 }

@@ -43,6 +43,7 @@ type serveCommand struct {
 	LeaseReads        bool
 	Acks              int     `default:"1" placeholder:"N"`
 	Quorums           quorums `placeholder:"Q1,Q2"`
+	InitialData       string  `placeholder:"FILE"`
 	Policies          string  `placeholder:"FILE"`
 
 	QuotaBackendBytes int64  `default:"2147483648"`

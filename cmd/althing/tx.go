@@ -2,7 +2,9 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -24,6 +26,21 @@ type txCommands struct {
 	Get     txGetCommand     `cmd:"" help:"Print the value of a key."`
 	Explain txExplainCommand `cmd:"" help:"Say who endorsed a transaction, who did not and why, and what it waits for."`
 	Receipt txReceiptCommand `cmd:"" help:"Print or check the proof of what became of a transaction."`
+	Export  txExportCommand  `cmd:"" help:"Print all data, as a backup or to found a cluster with other members."`
+}
+
+const helpKnownKeys = "Public keys that you know to be those of the members: NAME=KEY, with commas between them, as " +
+	"for serve."
+
+// txHelp returns the help for txFlags, and for more flags: a name, then its text.
+func txHelp(more ...string) map[string]string {
+	all := map[string]string{"url": "Client URL of a member.", "user": "User of the cluster, if it asks for one.",
+		"timeout": "Time limit.", "cacert": helpCACert, "cert": "Certificate of this client.",
+		"key": "Private key of --cert."}
+	for i := 0; i < len(more); i += 2 {
+		all[more[i]] = more[i+1]
+	}
+	return all
 }
 
 // txFlags say which member is asked.
@@ -33,6 +50,12 @@ type txFlags struct {
 	Timeout time.Duration `default:"30s"`
 	tlsFlags
 }
+
+const (
+	exportPath = "/tx/export"
+	// maxTxAnswer bounds other answers, in bytes: a receipt has the operations, which may have 4 MiB.
+	maxTxAnswer = 32 << 20
+)
 
 // ask sends a request to the member, and returns its answer: the status, and the body.
 func (c *txFlags) ask(method, path, body string) (int, []byte, error) {
@@ -66,11 +89,27 @@ func (c *txFlags) ask(method, path, body string) (int, []byte, error) {
 		return 0, nil, err
 	}
 	defer answer.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(answer.Body, maxAnswer))
+	limit := int64(maxTxAnswer)
+	if path == exportPath {
+		limit = transactions.MaxExportBytes
+	}
+	b, err := io.ReadAll(io.LimitReader(answer.Body, limit))
+	if answer.StatusCode == http.StatusUnauthorized && c.User == "" {
+		b = []byte("the cluster has users: add --user=NAME:PASSWORD")
+	}
 	if err == nil && answer.StatusCode == http.StatusNotFound && bytes.HasPrefix(b, []byte("404")) {
 		err = fmt.Errorf("%s has no transactions: its cluster needs --protocol=pnyx", c.URL)
 	}
 	return answer.StatusCode, b, err
+}
+
+// fetch is ask for a GET that has to succeed.
+func (c *txFlags) fetch(path string) ([]byte, error) {
+	status, b, err := c.ask(http.MethodGet, path, "")
+	if err == nil && status != http.StatusOK {
+		err = errors.New(printable(strings.TrimSpace(string(b))))
+	}
+	return b, err
 }
 
 // answer is ask for an answer about a transaction.
@@ -122,13 +161,7 @@ func (c *txSubmitCommand) Run(to *terminal.Output) error {
 	if _, err := pnyx.ParseCommand(text); err != nil {
 		return terminal.Usage(err)
 	}
-	a, err := c.answer(http.MethodPost, "/tx", text)
-	if err == nil {
-		err = failed(&a)
-	}
-	if err == nil && len(c.MemberKeys) > 0 {
-		err = c.prove(a.ID, text)
-	}
+	a, err := c.submit(text, c.MemberKeys)
 	if err != nil {
 		return err
 	}
@@ -136,19 +169,41 @@ func (c *txSubmitCommand) Run(to *terminal.Output) error {
 	return nil
 }
 
+// submit returns an error unless the operations are done. With keys, the member has to prove that. A nonce among the
+// operations keeps it from showing the receipt of an earlier transaction with the same ones.
+func (c *txFlags) submit(text string, known memberKeys) (transactions.Answer, error) {
+	if len(known) > 0 {
+		text += " ; at " + transactions.NoncePrefix + rand.Text() + " 0"
+	}
+	a, err := c.answer(http.MethodPost, "/tx", text)
+	if errors.Is(err, context.DeadlineExceeded) {
+		return a, fmt.Errorf("no answer after %v, and the transaction may still be done: althing tx explain shows "+
+			"its ID and what it waits for", c.Timeout)
+	}
+	if err == nil {
+		err = failed(&a)
+	}
+	if err == nil && len(known) > 0 {
+		if err = c.prove(a.ID, text, known); err != nil {
+			err = fmt.Errorf("the member says that transaction %s is done, but has not proved it: %w", a.ID, err)
+		}
+	}
+	return a, err
+}
+
 // prove fetches the receipt of a transaction, and checks that it is for these operations.
-func (c *txSubmitCommand) prove(id, text string) error {
-	_, b, err := c.ask(http.MethodGet, "/tx/"+url.PathEscape(id)+"/receipt", "")
+func (c *txFlags) prove(id, text string, known memberKeys) error {
+	b, err := c.fetch("/tx/" + url.PathEscape(id) + "/receipt")
 	if err != nil {
 		return err
 	}
-	p, err := proven(b, c.MemberKeys)
+	p, err := proven(b, known)
 	if err != nil {
 		return err
 	}
 	ops, err := pnyx.ParseCommand(text)
 	if want := (&pnyx.Transaction{Ops: ops}).Text(); err != nil || p.Outcome != "done" || p.Operations != want {
-		return fmt.Errorf("the member proved another transaction: %s", p.String())
+		return fmt.Errorf("the receipt is of another transaction: %s", p.String())
 	}
 	return nil
 }
@@ -183,38 +238,116 @@ func (c *txWaitCommand) Run(to *terminal.Output) error {
 
 type txGetCommand struct {
 	txFlags
-	Name string `arg:"" name:"key-name" placeholder:"KEY"`
+	Name       string     `arg:"" name:"key-name" placeholder:"KEY"`
+	MemberKeys memberKeys `placeholder:"NAME=KEY,..."`
 }
+
+// Help says whom the command trusts.
+func (txGetCommand) Help() string {
+	return `Without --member-keys you trust the member that you ask, and its value may be a moment old. With them, a
+quorum has to sign that the key has this value now, which takes as long as a transaction.`
+}
+
+// readTries is how often a value is read that has changed before a quorum could sign it.
+const readTries = 4
 
 // Run prints the value as it is.
 func (c *txGetCommand) Run(to *terminal.Output) error {
-	status, b, err := c.ask(http.MethodGet, "/tx?key="+url.QueryEscape(c.Name), "")
+	x, err := c.read()
 	if err != nil {
 		return err
 	}
-	var v transactions.Value
-	if json.Unmarshal(b, &v) != nil || status != http.StatusOK {
-		return errors.New(printable(strings.TrimSpace(string(b))))
-	}
-	if v.Version == 0 {
+	if x.Version == 0 {
 		return fmt.Errorf("%s has no value", c.Name)
 	}
-	fmt.Fprintln(to.Out, v.Value)
+	fmt.Fprintf(to.Out, "%s\n", x.Value)
 	return nil
+}
+
+// read asks for the value. With keys it then submits a transaction that requires this value, and changes nothing.
+func (c *txGetCommand) read() (x pnyx.Item, err error) {
+	for try := 1; ; try++ {
+		b, err := c.fetch("/tx?key=" + url.QueryEscape(c.Name))
+		if err != nil {
+			return x, err
+		}
+		var v transactions.Value
+		if err := json.Unmarshal(b, &v); err != nil {
+			return x, fmt.Errorf("read the answer of %s: %w", c.URL, err)
+		}
+		if x = v.Item(); len(c.MemberKeys) == 0 {
+			return x, nil
+		}
+		text := fmt.Sprintf("equal %q %q", c.Name, x.Value)
+		if x.Version == 0 {
+			text = fmt.Sprintf("at %q 0", c.Name)
+		}
+		a, err := c.submit(text, c.MemberKeys)
+		if err == nil {
+			return x, nil
+		}
+		if a.Outcome != "refused" || try == readTries {
+			return x, fmt.Errorf("no quorum has confirmed the value of %s at %s; try again, or another --url: %w",
+				c.Name, c.URL, err)
+		}
+	}
 }
 
 type txExplainCommand struct {
 	txFlags
-	ID string `arg:""`
+	ID string `arg:"" optional:""`
 }
 
 // Run prints what the member knows.
 func (c *txExplainCommand) Run(to *terminal.Output) error {
-	a, err := c.answer(http.MethodGet, "/tx/"+url.PathEscape(c.ID), "")
-	if err == nil && a.Text != "" {
-		fmt.Fprintln(to.Out, a.Text)
-	} else if err == nil {
-		fmt.Fprintf(to.Out, "transaction %s is %s\n", a.ID, a.Outcome)
+	all, err := c.answers()
+	if err != nil {
+		return err
+	}
+	if len(all) == 0 {
+		fmt.Fprintln(to.Out, "No transaction is open at this member, and none has failed since it was started.")
+	}
+	for _, a := range all {
+		fmt.Fprintln(to.Out, printable(cmp.Or(a.Text, "transaction "+a.ID+" is "+a.Outcome)))
+		if a.Operations != "" {
+			fmt.Fprintln(to.Out, " ", printable(a.Operations))
+		}
+	}
+	return nil
+}
+
+func (c *txExplainCommand) answers() (all []transactions.Answer, err error) {
+	if c.ID != "" {
+		a, err := c.answer(http.MethodGet, "/tx/"+url.PathEscape(c.ID), "")
+		return append(all, a), err
+	}
+	b, err := c.fetch("/tx/troubled")
+	if err == nil {
+		err = json.Unmarshal(b, &all)
+	}
+	return all, err
+}
+
+type txExportCommand struct{ txFlags }
+
+// Help shows the way to a new cluster.
+func (txExportCommand) Help() string {
+	return `etcdctl snapshot save lacks these data. A new cluster, with any members and policies, begins with them:
+
+  althing tx export > data.jsonl
+  althing up --protocol=pnyx --nodes=7 --data=new --initial-data=data.jsonl
+
+You trust the member that you ask. While nothing is written, all honest members print the same bytes.`
+}
+
+// Run prints the data, if they have come whole.
+func (c *txExportCommand) Run(to *terminal.Output) error {
+	b, err := c.fetch(exportPath)
+	if err == nil {
+		_, err = transactions.ParseExport(b)
+	}
+	if err == nil {
+		_, err = to.Out.Write(b)
 	}
 	return err
 }
@@ -251,12 +384,9 @@ func (c *txReceiptCommand) Run(to *terminal.Output) error {
 	} else if _, bad := pnyx.ParseID(c.ID); bad != nil {
 		return terminal.Usage(fmt.Errorf("%w; and there is no such file", bad))
 	}
-	status, b, err := c.ask(http.MethodGet, "/tx/"+url.PathEscape(c.ID)+"/receipt", "")
+	b, err := c.fetch("/tx/" + url.PathEscape(c.ID) + "/receipt")
 	if err != nil {
 		return err
-	}
-	if status != http.StatusOK {
-		return errors.New(printable(strings.TrimSpace(string(b))))
 	}
 	if _, err := proven(b, c.MemberKeys); err != nil {
 		return err

@@ -50,8 +50,11 @@ type upCommand struct {
 	Quorums   quorums `placeholder:"Q1,Q2"`
 	Policies  string  `placeholder:"FILE"`
 
+	InitialData string `placeholder:"FILE"`
+
 	BlockTime     time.Duration `placeholder:"TIME"`
 	Confirmations int           `placeholder:"N"`
+	riskFlags
 
 	LogLevel string `enum:"debug,info,warn,error" default:"info"`
 }
@@ -164,6 +167,9 @@ func (u *upCommand) cluster() (*cluster, error) {
 		return nil, terminal.Wrong("block-time", u.BlockTime, "%s holds a cluster with another block time: leave out "+
 			"this flag, or use another --data", u.Data)
 	}
+	if err := u.choose(&u.Confirmations, u.Confirmations != 0, c.BlockTime != 0); err != nil {
+		return nil, err
+	}
 	if u.Confirmations != 0 && c.BlockTime != 0 {
 		c.Confirmations = u.Confirmations
 	}
@@ -213,6 +219,9 @@ func (u *upCommand) layOut() (*cluster, error) {
 		return nil, err
 	}
 	if _, err = policed(p, u.Policies, nil); err != nil {
+		return nil, err
+	}
+	if _, err = founded(p, u.InitialData); err != nil {
 		return nil, err
 	}
 	if err := u.blocks(&p); err != nil {
@@ -285,6 +294,9 @@ func (u *upCommand) serve(c *cluster, i int) []string {
 	}
 	if policies := filepath.Join(u.Data, policiesFile); isThere(policies) {
 		flags = append(flags, "--policies="+policies)
+	}
+	if data := filepath.Join(u.Data, initialDataFile); isThere(data) {
+		flags = append(flags, "--initial-data="+data)
 	}
 	if c.Quorums != nil {
 		flags = append(flags, "--quorums="+c.Quorums.String())
@@ -388,7 +400,10 @@ func (u *upCommand) tell(c *cluster, link string, to *terminal.Output) {
 		try = tryChain(c, all)
 	case p.Name == pnyx.Protocol.Name:
 		try = fmt.Sprintf("  althing tx submit --url http://%s set greeting hello\n"+
-			"  althing tx get --url http://%s greeting\n", c.Members[0].Client, c.Members[1%len(c.Members)].Client)
+			"  althing tx get --url http://%s greeting\n"+
+			"  # A backup, which etcdctl cannot make. Members are fixed; others begin with it by --initial-data:\n"+
+			"  althing tx export --url http://%[1]s > data.jsonl\n",
+			c.Members[0].Client, c.Members[1%len(c.Members)].Client)
 	case p.Facts.Stores:
 		first, last := c.Members[0], c.Members[len(c.Members)-1]
 		try = fmt.Sprintf("  curl -X PUT http://%s/buckets/fruit/keys/apple -H 'Content-Type: text/plain' -d green\n"+

@@ -18,8 +18,12 @@ import (
 // view starts the command of that name, and returns the address that it prints.
 func view(t *testing.T, args ...string) string {
 	t.Helper()
+	return serve(t, exec.Command(binary, append([]string{"view"}, args...)...))
+}
+
+func serve(t *testing.T, run *exec.Cmd) string {
+	t.Helper()
 	needBrowser(t)
-	run := exec.Command(binary, append([]string{"view"}, args...)...)
 	run.Stderr = os.Stderr
 	out, err := run.StdoutPipe()
 	if err != nil {
@@ -90,6 +94,8 @@ func TestPlay(t *testing.T) {
 	other := leader%3 + 1
 
 	p.act(fmt.Sprintf("Submit to replica %d", leader), 1)
+	p.says("AppendEntries – from, to: leader, follower")
+	p.says("In the protocol: Step 3 Step 4")
 	p.shoot("view")
 	flights := p.number("document.querySelectorAll('#flights tbody tr').length")
 	p.push("Lose")
@@ -134,16 +140,17 @@ func linkOf(p *page) string {
 func TestRecordedRun(t *testing.T) {
 	dir := t.TempDir()
 	run := filepath.Join(dir, "run.jsonl")
-	if out, err := exec.Command(binary, "sim", "raft", "--seed=7", "--duration=20s", "--trace="+run).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	althing(t, 0, "sim", "raft", "--seed=7", "--nodes=5", "--duration=110s", "--faults=none", "--rate=400",
+		"--clients=8", "--trace="+run)
 	file := filepath.Join(dir, "run.html")
-	if out, err := exec.Command(binary, "view", run, "-o", file).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	althing(t, 0, "view", run, "-o", file)
 	for _, from := range []string{view(t, run), "file://" + file} {
+		began := time.Now()
 		p := open(t, from)
 		p.says("run.jsonl: raft, seed 7")
+		p.until("parseInt(document.querySelector('#now').textContent) > 100000")
+		t.Logf("%s: shown after %v", from, time.Since(began))
+		p.pan()
 		p.says("How raft works")
 		p.press("application", "Events, one below the other. Up and Down select one, and it is read.", kb.Home)
 		p.until("document.querySelector('#event').innerText.startsWith('start 1')")
@@ -153,4 +160,72 @@ func TestRecordedRun(t *testing.T) {
 		p.until("document.querySelector('#lanes').scrollTop > 10000")
 		p.shoot("run")
 	}
+}
+
+// pan scrolls through a whole run in 120 frames. Each may draw what is visible, and no more. The times are logged.
+func (p *page) pan() {
+	p.t.Helper()
+	p.until(`(async () => {
+		const lanes = document.querySelector('#lanes'), c = lanes.firstChild.getContext('2d'), times = []
+		let drawn = 0, most = 0
+		c.beginPath = () => { drawn++; CanvasRenderingContext2D.prototype.beginPath.call(c) }
+		for (let i = 0, last = await new Promise(requestAnimationFrame); i < 120; i++, drawn = 0) {
+			lanes.scrollTop = lanes.scrollHeight * i / 120
+			const now = await new Promise(requestAnimationFrame)
+			times.push(Math.round(now - last))
+			last = now
+			most = Math.max(most, drawn)
+		}
+		window.panned = { most, times: times.sort((a, b) => a - b) }
+	})()`)
+	p.until("window.panned")
+	if most := p.number("panned.most"); most < 10 || most > 2000 {
+		p.t.Errorf("a frame drew %d shapes", most)
+	}
+	p.t.Logf("between frames: p50 %d ms, p95 %d ms", p.number("panned.times[60]"), p.number("panned.times[114]"))
+}
+
+// TestCounterexample marks the violation with the events that it takes, and leads from it to the protocol's steps.
+func TestCounterexample(t *testing.T) {
+	run := filepath.Join(t.TempDir(), "run.jsonl")
+	althing(t, 1, "explore", "pbft", "--elections=0", "--requests=2", "--liar=2", "--trace="+run)
+	p := open(t, view(t, run))
+	p.says("The protocol broke a promise: ")
+	const events = "parseInt(document.querySelector('#now').textContent)"
+	whole := p.number(events)
+	p.press("checkbox", "Only the events that it takes", " ")
+	p.until(fmt.Sprintf("%s < %d", events, whole))
+	p.shoot("violation")
+	p.push("Go to its cause")
+	p.says("without it: no promise is broken")
+	p.says("In the protocol: Step")
+	step := p.number("Number(document.querySelector('#event a').hash.slice(6))")
+	p.press("link", fmt.Sprint("Step ", step), enter)
+	p.until("document.activeElement.matches('#about li.now')")
+}
+
+// TestOwnProtocol steps a protocol of twenty lines that the page has never heard of.
+func TestOwnProtocol(t *testing.T) {
+	echo := filepath.Join(t.TempDir(), "echo")
+	build := exec.Command("go", "build", "-buildvcs=false", "-o", echo, "./server/stage/testdata/echo")
+	build.Dir = "../.."
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	p := open(t, serve(t, exec.Command(echo)))
+	p.says("and 0 things were done")
+	p.act("Submit to replica 1", 1)
+	p.act("Step", 1)
+	p.says("2→1 Said")
+}
+
+// TestChoice begins a play of another protocol.
+func TestChoice(t *testing.T) {
+	p := open(t, view(t))
+	p.says("and 0 things were done")
+	p.press("combobox", "Protocol", "n")
+	p.push("Begin")
+	p.says("How nakamoto works")
+	p.act("Have replica 2 find a block", 1)
+	p.until("document.querySelector('#flights').innerText.includes('Headers')")
 }

@@ -5,7 +5,6 @@ package compare
 import (
 	"errors"
 	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strconv"
@@ -17,6 +16,7 @@ import (
 	"althing/process"
 	"althing/protocol"
 	"althing/region"
+	"althing/server/web"
 	"althing/sim"
 )
 
@@ -43,6 +43,7 @@ type Command struct {
 	Quorums   []int         `placeholder:"Q1,Q2"`
 	Bucket    string        `placeholder:"NAME"`
 	Output    string        `short:"o" default:"text" placeholder:"FORM"`
+	Page      string        `placeholder:"FILE"`
 	Wide
 }
 
@@ -215,6 +216,7 @@ func (c *Command) Run(to *terminal.Output) error {
 		return err
 	}
 	var all []sim.Measured
+	var sections []web.Section
 	broken := false
 	for _, s := range ss {
 		for _, p := range ps {
@@ -223,21 +225,25 @@ func (c *Command) Run(to *terminal.Output) error {
 			all = append(all, m)
 			broken = broken || m.Violation != ""
 		}
+		section := table(&s, all[len(all)-len(ps):])
+		sections = append(sections, section)
 		if c.Output == "text" {
 			fmt.Fprintf(to.Out, "%s: %s\n", s.Name, s.About)
-			table(to.Out, all[len(all)-len(ps):])
+			printTable(to.Out, section, tabwriter.AlignRight)
 			fmt.Fprintln(to.Out)
 		}
 	}
-	if c.Output == "json" {
-		if err := to.JSON(all); err != nil {
-			return err
-		}
-	} else {
-		fmt.Fprintf(to.Out, "%d replicas, %d operations per second, %d%% reads, %v of virtual time in thirds: "+
-			"before,\n"+
-			"during and after the fault. Latency as a client sees it; outage: the longest time without an\n"+
-			"answer; messages, bytes and flushes of all replicas per answer.\n", c.Nodes, c.Rate, c.Reads, c.Duration)
+	method := fmt.Sprintf("%d replicas, %d operations per second, %d%% reads, %v of virtual time in thirds: before,\n"+
+		"during and after the fault. Latency as a client sees it; outage: the longest time without an\n"+
+		"answer; messages, bytes and flushes of all replicas per answer.\n", c.Nodes, c.Rate, c.Reads, c.Duration)
+	if c.Output == "text" {
+		fmt.Fprint(to.Out, method)
+	} else if err := to.JSON(all); err != nil {
+		return err
+	}
+	sections = append(sections, web.Section{Title: "Method", Text: []string{method}})
+	if err := c.page("Protocols under the same fault", sections); err != nil {
+		return err
 	}
 	if broken {
 		return errBroken
@@ -245,14 +251,16 @@ func (c *Command) Run(to *terminal.Output) error {
 	return nil
 }
 
-// table prints the measurements under one scenario.
-func table(w io.Writer, ms []sim.Measured) {
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(t, "protocol\tp50\tp99\tp50 during\tp99 during\toutage\telections\tmessages\tbytes\tflushes\tlost\t")
+// table returns the measurements under one scenario.
+func table(s *sim.Scenario, ms []sim.Measured) web.Section {
+	t := web.Section{Title: s.Name, Text: []string{s.About}, Columns: []string{"protocol", "p50", "p99", "p50 during",
+		"p99 during", "outage", "elections", "messages", "bytes", "flushes", "lost"}}
 	for i := range ms {
 		m := &ms[i]
 		if m.Unable != "" {
-			fmt.Fprintf(t, "%s\t\t\t\t\t\t\t\t\t\tnot run: %s\t\n", m.Protocol, m.Unable)
+			row := make([]web.Cell, len(t.Columns))
+			row[0].Text, row[len(row)-1].Text = m.Protocol, "not run: "+m.Unable
+			t.Rows = append(t.Rows, row)
 			continue
 		}
 		keys := len(slices.Compact(slices.Clone(m.Lost)))
@@ -269,11 +277,12 @@ func table(w io.Writer, ms []sim.Measured) {
 		if m.Violation != "" {
 			lost += ", BROKEN: " + m.Violation
 		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%d\t%.1f\t%.0f\t%.1f\t%s\t\n", m.Protocol,
-			brief(m.Phases[0].P50), brief(m.Phases[0].P99), brief(m.Phases[1].P50), brief(m.Phases[1].P99),
-			brief(m.Outage), m.Elections, m.Messages, m.Bytes, m.Flushes, lost)
+		t.Rows = append(t.Rows, []web.Cell{{Text: m.Protocol}, timeCell(m.Phases[0].P50), timeCell(m.Phases[0].P99),
+			timeCell(m.Phases[1].P50), timeCell(m.Phases[1].P99), timeCell(m.Outage),
+			numberCell(float64(m.Elections), 0), numberCell(m.Messages, 1), numberCell(m.Bytes, 0),
+			numberCell(m.Flushes, 1), {Text: lost, Bad: keys > 0 || m.Stale > 0 || m.Violation != ""}})
 	}
-	t.Flush()
+	return t
 }
 
 // brief is a time in three digits.

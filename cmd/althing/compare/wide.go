@@ -3,7 +3,6 @@ package compare
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -15,6 +14,7 @@ import (
 	"althing/protocol"
 	"althing/quorum"
 	"althing/region"
+	"althing/server/web"
 	"althing/sim/wide"
 	"althing/world"
 )
@@ -106,20 +106,17 @@ func (c *Command) besides(to *terminal.Output) error {
 	if err != nil {
 		return terminal.Wrong("attacker", c.Attacker, "%s", strings.TrimPrefix(err.Error(), "confirm: "))
 	}
-	if len(c.Protocols) == 0 {
-		c.Protocols = sides
+	ps, err := c.sides()
+	if err != nil {
+		return err
 	}
-	for _, name := range c.Protocols {
-		p, ok := protocol.Find(name)
-		if !ok || !p.Facts.Serves() && !(p.Facts.Stores && p.Facts.Order == process.Partial) {
-			return terminal.Wrong("protocols", name, "expected some of %s", strings.Join(sides, ", "))
-		}
-		o, d := o, decided{Protocol: name, facts: &p.Facts}
+	for _, p := range ps {
+		o, d := o, decided{Protocol: p.Name, facts: &p.Facts}
 		if p.Facts.Seals {
 			d.Depth, o.Depth, o.Interval, o.Every = depth, depth, c.Interval, c.Interval
 		}
 		if terminal.Interactive(to.Err) && c.Nodes > 32 {
-			fmt.Fprintf(to.Err, "%s …\n", name)
+			fmt.Fprintf(to.Err, "%s …\n", p.Name)
 		}
 		if d.Result, err = wide.Measure(p, o); err != nil {
 			return err
@@ -128,11 +125,35 @@ func (c *Command) besides(to *terminal.Output) error {
 	}
 	a.compare()
 	a.attack(depth)
-	if c.Output == "json" {
-		return to.JSON(a)
+	times, attackers := a.times(c.Attacker), a.attackers()
+	if c.Output == "text" {
+		printTable(to.Out, times, tabwriter.AlignRight)
+		fmt.Fprintf(to.Out, "\n%s\n%s:\n", strings.Join(times.Text, ""), attackers.Title)
+		printTable(to.Out, attackers, 0)
+		fmt.Fprint(to.Out, "\n", attackers.Text[0])
+	} else if err := to.JSON(a); err != nil {
+		return err
 	}
-	a.print(to.Out, c.Attacker)
-	return nil
+	return c.page("Protocols over a wide area", []web.Section{times, attackers})
+}
+
+// sides returns the protocols to compare over a wide area.
+func (c *Command) sides() (ps []process.Protocol, err error) {
+	if len(c.Protocols) == 0 {
+		c.Protocols = sides
+	}
+	for _, name := range c.Protocols {
+		p, ok := protocol.Find(name)
+		if !ok || !p.Facts.Serves() && !(p.Facts.Stores && p.Facts.Order == process.Partial) {
+			return nil, terminal.Wrong("protocols", name, "expected some of %s", strings.Join(sides, ", "))
+		}
+		if most := wide.MaxNodes(p); c.Nodes > most {
+			return nil, terminal.Wrong("nodes", c.Nodes, "expected from 1 to %d with %s; --protocols=nakamoto takes "+
+				"up to %d", most, name, world.MaxReplicas)
+		}
+		ps = append(ps, p)
+	}
+	return ps, nil
 }
 
 // every is the time between two requests.
@@ -226,18 +247,22 @@ func short(d time.Duration) string {
 	return s
 }
 
-func (a *comparison) print(w io.Writer, share float64) {
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(t, "protocol\tmean\tp50\tp99\tmessages\t")
+// times returns how long decisions took. Those of a chain have no bars: the others' would be too short to see.
+func (a *comparison) times(share float64) web.Section {
+	t := web.Section{Title: "Time to a decision", Columns: []string{"protocol", "mean", "p50", "p99", "messages"}}
 	for _, d := range a.Protocols {
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%.0f\t\n", d.Protocol, long(d.Mean), long(d.P50), long(d.P99), d.Messages)
+		row := web.Cells(d.Protocol, long(d.Mean), long(d.P50), long(d.P99))
+		if !d.facts.Seals {
+			row[1].Amount, row[2].Amount, row[3].Amount = float64(d.Mean), float64(d.P50), float64(d.P99)
+		}
+		t.Rows = append(t.Rows, append(row, numberCell(d.Messages, 0)))
 	}
-	t.Flush()
-	fmt.Fprintf(w, "\n%d replicas in %d regions. Time from a request to its answer, at the same replica; messages\n"+
+	say := func(format string, args ...any) { t.Text = append(t.Text, fmt.Sprintf(format, args...)) }
+	say("%d replicas in %d regions. Time from a request to its answer, at the same replica; messages\n"+
 		"of all replicas per answer. No request conflicts with another, and nothing fails.\n", a.Nodes,
 		min(a.Nodes, len(a.Regions)))
 	if d := a.find("nakamoto"); d != nil {
-		fmt.Fprintf(w, "nakamoto answers after %d blocks, one every %s: an attacker with %s of the power undoes\n"+
+		say("nakamoto answers after %d blocks, one every %s: an attacker with %s of the power undoes\n"+
 			"less than %s of the answers then.\n", d.Depth, short(a.chain.Interval), percent(share), percent(a.risk))
 	}
 	if s := a.Sooner; s != nil {
@@ -245,15 +270,14 @@ func (a *comparison) print(w io.Writer, share float64) {
 		if by < 0 {
 			word, by = "later", -by
 		}
-		fmt.Fprintf(w, "\npnyx decides transactions that do not conflict %s %s than tendermint: %.2f times as fast.\n",
+		say("\npnyx decides transactions that do not conflict %s %s than tendermint: %.2f times as fast.\n",
 			brief(by), word, s.Times)
 	}
-	fmt.Fprintln(w, "\nWhat an attacker can do:")
-	a.printAttackers(w)
+	return t
 }
 
-// printAttackers prints one column for all protocols of which the same is true.
-func (a *comparison) printAttackers(w io.Writer) {
+// attackers returns what they can do, with one column for all protocols of which the same is true.
+func (a *comparison) attackers() web.Section {
 	var heads []string // names of protocols, with commas
 	var firsts []string
 	for _, d := range a.Protocols {
@@ -266,19 +290,18 @@ func (a *comparison) printAttackers(w io.Writer) {
 			heads[i] += ", " + d.Protocol
 		}
 	}
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(t, "members\t%s\n", strings.Join(heads, "\t"))
+	t := web.Section{Title: "What an attacker can do", Columns: append([]string{"members"}, heads...), Text: []string{
+		"anything: each member is believed; stop: nothing is decided any more; divide: members decide\n" +
+			"differently; undo: that share of the answers, and less if one waits for longer. Who has a share of\n" +
+			"the members has the same share of the power.\n"}}
 	for _, x := range a.Attackers {
-		fmt.Fprintf(t, "%d (%.3g%%)", x.Members, 100*float64(x.Members)/float64(a.Nodes))
+		row := web.Cells(fmt.Sprintf("%d (%.3g%%)", x.Members, 100*float64(x.Members)/float64(a.Nodes)))
 		for _, name := range firsts {
-			fmt.Fprintf(t, "\t%s", x.Can[name])
+			row = append(row, web.Cell{Text: x.Can[name]})
 		}
-		fmt.Fprintln(t)
+		t.Rows = append(t.Rows, row)
 	}
-	t.Flush()
-	fmt.Fprint(w, "\nanything: each member is believed; stop: nothing is decided any more; divide: members decide\n",
-		"differently; undo: that share of the answers, and less if one waits for longer. Who has a share of\n",
-		"the members has the same share of the power.\n")
+	return t
 }
 
 // long is a time as brief prints it, or in minutes and hours.

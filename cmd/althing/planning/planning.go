@@ -33,6 +33,7 @@ type Command struct {
 	Emit    string   `placeholder:"FORM"`
 	Image   string   `placeholder:"NAME"`
 	Hosts   []string `placeholder:"HOST,…"`
+	Page    string   `placeholder:"FILE"`
 	Output  string   `short:"o" enum:"text,json,yaml,md" default:"text"`
 
 	proof prove.Options // tests have their own
@@ -103,6 +104,7 @@ var Help = terminal.Help{"plan": {
 	"emit":           "Print what starts the cluster instead: serve (command lines), compose or kubernetes.",
 	"image":          "Container image of althing, for compose and kubernetes (default " + emit.DefaultImage + ").",
 	"hosts":          "Addresses of the nodes, for serve: HOST or HOST:PORT (default n1, n2, …).",
+	"page":           "Also write the plan as one HTML page to this file.",
 	"output":         "text, json, yaml, or md (Markdown).",
 }}
 
@@ -124,13 +126,17 @@ func (c *Command) Run(to *terminal.Output) error {
 		return c.refuse(to, err)
 	}
 	if c.Emit != "" {
-		return c.emit(to, p)
+		return errors.Join(c.emit(to, p), c.page(p))
 	}
 	proved := c.prove(to, p)
 	if proved != nil && !errors.Is(proved, prove.ErrContradicted) {
 		return proved
 	}
-	return errors.Join(c.show(to, p), proved)
+	return errors.Join(c.show(to, p), c.page(p), proved)
+}
+
+func (c *Command) page(p *plan.Plan) error {
+	return terminal.WriteFile("page", c.Page, func(w io.Writer) error { return report.Page(w, p) })
 }
 
 // prove tests the plan in the simulator: with --prove, or on a terminal without
