@@ -28,10 +28,27 @@ func (r *Nakamoto) recent() *Ledger {
 	return &l
 }
 
+// setDate records an input's date. After a pause of all replicas, one block with the true date would put the chain
+// so far behind its schedule that the next ones cost nothing, and come faster than they spread. So the time of new
+// blocks goes on from where it was, and runs twice as fast until it has reached the date.
+func (r *Nakamoto) setDate(in *process.Input) {
+	if in.Kind == process.Start {
+		r.date, r.lag = int64(r.tip().header.Time), 0 // the first block has no time
+	}
+	pause := max(maxAhead, int64(retargetAfter*r.cfg.Interval.Seconds()))
+	if passed := in.Date - r.date; passed > pause && r.date != 0 {
+		r.lag += passed
+	} else if passed > 0 {
+		r.lag = max(0, r.lag-passed)
+	}
+	r.date = in.Date
+}
+
 // mine has a block sealed after the last one of the chain, with what waits.
 func (r *Nakamoto) mine(out *process.Output) {
 	tip := r.tip()
-	time := max(int64(r.median(tip))+1, r.date)
+	r.lag = max(0, min(r.lag, r.date-int64(tip.header.Time))) // others may have gone on meanwhile
+	time := max(int64(r.median(tip))+1, r.date-r.lag)
 	if r.mining, r.stale = false, false; r.date != 0 && time > r.latest(r.date) || time > math.MaxUint32 {
 		return // blocks came faster than seconds: a later tick tries again
 	}

@@ -64,14 +64,15 @@ type Nakamoto struct {
 	images  signed.Images
 	pool    pool
 	date    int64
-	opened  int  // the blocks of path that were asked for
-	turn    int  // of the peer to ask next
-	silent  int  // ticks since another replica was heard
-	missed  int  // ticks since the last content came that was asked for
-	moved   bool // the chain has another end, in this Step
-	stale   bool // the block that is sealed lacks transactions that wait
-	mining  bool // there is one
-	lone    bool // it has no transactions
+	lag     int64 // seconds by which the time of new blocks is before date; see setDate
+	opened  int   // the blocks of path that were asked for
+	turn    int   // of the peer to ask next
+	silent  int   // ticks since another replica was heard
+	missed  int   // ticks since the last content came that was asked for
+	moved   bool  // the chain has another end, in this Step
+	stale   bool  // the block that is sealed lacks transactions that wait
+	mining  bool  // there is one
+	lone    bool  // it has no transactions
 }
 
 // New returns a replica that has never run.
@@ -95,7 +96,7 @@ func New(c process.Config) process.Process {
 
 // Step implements process.Process.
 func (r *Nakamoto) Step(in process.Input, out *process.Output) {
-	r.date = in.Date
+	r.setDate(&in)
 	switch in.Kind {
 	case process.Recover:
 		r.recover(in.Msg)
@@ -335,7 +336,7 @@ func (r *Nakamoto) AppendState(b []byte) []byte {
 	b = r.tree.appendState(wire.AppendUints(b, uint64(r.cfg.Self), r.life))
 	b = r.settled.append(r.base.append(b))
 	b = wire.AppendUints(r.ledger.append(b), r.applied, uint64(r.opened), uint64(r.turn))
-	b = wire.AppendUints(b, uint64(r.missed), uint64(r.silent))
+	b = wire.AppendUints(b, uint64(r.missed), uint64(r.silent), uint64(r.lag))
 	b = signed.AppendOptional(b, r.adrift, signed.Append)
 	b = append(b, wire.Flag(r.stale, 2)|wire.Flag(r.mining, 4)|wire.Flag(r.lone, 8))
 	b = signed.AppendList(b, r.points, func(b []byte, l Ledger) []byte { return l.append(b) })

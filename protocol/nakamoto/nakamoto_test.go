@@ -319,3 +319,40 @@ func TestARestartForgetsNoCommit(t *testing.T) {
 	}
 	t.Errorf("nothing is said to be undone: %+v", r.Status())
 }
+
+// After all replicas were stopped or suspended, the chain is far behind its schedule. Blocks must not become so easy
+// that they come faster than they spread: replicas would commit different ones.
+func TestAPauseKeepsBlocksHard(t *testing.T) {
+	for _, restart := range []bool{false, true} {
+		c := process.Config{Self: 1, Effort: 256, Interval: 4 * time.Second}
+		r, out, date := New(c).(*Nakamoto), &process.Output{}, int64(1_800_000_000)
+		step := func(in process.Input) { in.Date = date; r.Step(in, out) }
+		start := process.Input{Kind: process.Start,
+			State: &process.State{Group: process.Group{Voters: []process.ID{1}}}}
+		mine := func(blocks int) { // with 64 tries a second
+			for range blocks {
+				m := mined(t, out)
+				if m.Work() < 256/4 {
+					t.Fatalf("restart %t: block %d takes %.0f tries", restart, len(r.chain), m.Work())
+				}
+				for range int(m.Work()/64 + 0.5) {
+					date++
+					step(process.Input{Kind: process.Timeout, Timer: tickTimer})
+				}
+				step(process.Input{Kind: process.Receive, From: 1, Msg: m})
+			}
+		}
+		step(start)
+		mine(3)
+		if date += 600; restart {
+			saved := r.snapshot()
+			r = New(c).(*Nakamoto)
+			step(process.Input{Kind: process.Recover, Msg: saved})
+			step(start)
+		}
+		mine(400)
+		if late := date - int64(r.tip().header.Time); late > 10 {
+			t.Errorf("restart %t: the time of blocks stays %d s behind", restart, late)
+		}
+	}
+}

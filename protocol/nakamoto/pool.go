@@ -52,7 +52,7 @@ func (r *Nakamoto) submit(reqs []process.Request, out *process.Output) {
 		case q.Kind != process.Read && !requests.Command(q):
 			out.Refuse(one, process.Unsupported, 0)
 		case r.adrift != nil:
-			out.Refuse(one, process.Behind, 0)
+			out.Refuse(one, process.NotLeader, 0) // as Status says: the host asks again
 		case len(r.pool.own) >= maxWaiting:
 			out.Refuse(one, process.Busy, 0)
 		case r.pool.waits(&q):
