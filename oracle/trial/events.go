@@ -131,6 +131,7 @@ func (r *run) follow(id process.ID) {
 
 func (r *run) route(id world.FlightID) {
 	f, _ := r.w.Flight(id)
+	r.overhear(&f)
 	delay := r.dice.Between(0, period/40)
 	switch {
 	case f.From == f.To:

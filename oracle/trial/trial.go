@@ -72,8 +72,9 @@ type run struct {
 	liars  []process.ID
 
 	weather
-	nodes   []node                  // by ID, from 1; twins follow the operators
-	holders map[uint64][]process.ID // the honest operators that got the report of a round
+	nodes   []node                    // by ID, from 1; twins follow the operators
+	votes   map[[2]uint64]oracle.Head // of honest operators, by operator and round
+	holders map[uint64][]process.ID   // the honest operators that got the report of a round
 }
 
 // Run simulates one seed. It returns an error only if the trace cannot be written.
@@ -97,7 +98,7 @@ func Run(o Options) (Result, error) {
 }
 
 func newRun(o *Options) *run {
-	r := &run{dice: dice.New(o.Seed, 0), holders: map[uint64][]process.ID{}}
+	r := &run{dice: dice.New(o.Seed, 0), holders: map[uint64][]process.ID{}, votes: map[[2]uint64]oracle.Head{}}
 	r.Result = Result{Seed: o.Seed, Faults: map[string]int{}, Deviations: map[ocr.DeviationKind]int{},
 		Operators: cmp.Or(o.Operators, dice.Pick(&r.dice, []int{4, 4, 4, 5, 6, 7})),
 		Sources:   cmp.Or(o.Sources, 3+r.dice.Below(5))}
@@ -158,61 +159,3 @@ func (r *run) did(err error) {
 
 // number returns that of the n-th round.
 func number(n int) uint64 { return uint64(n) * uint64(period.Milliseconds()) }
-
-type monitor interface {
-	process.Monitor
-	Lies(process.ID)
-}
-
-// A judge compares each report that an honest operator takes with the sources.
-type judge struct {
-	monitor
-	run *run
-}
-
-func (j judge) Stepped(id process.ID, p process.Process, in *process.Input, effects []process.Effect) error {
-	news := p.(*ocr.Operator).News()
-	for _, d := range news.Deviations {
-		if slices.Contains(j.run.liars, d.By) {
-			j.run.Deviations[d.Kind]++
-		}
-	}
-	for _, report := range news.Reports {
-		if err := j.run.take(id, report); err != nil {
-			return err
-		}
-	}
-	return j.monitor.Stepped(id, p, in, effects)
-}
-
-func (r *run) take(id process.ID, report *oracle.Report) error {
-	if r.holders[report.Round] == nil {
-		r.Reports++
-		r.Values += len(report.Entries)
-	}
-	r.holders[report.Round] = append(r.holders[report.Round], id)
-	return r.market.judge(report)
-}
-
-func (r *run) judgeEnd() *world.Violation {
-	for id := process.ID(1); int(id) <= r.Operators; id++ {
-		if r.w.Lies(id) {
-			continue
-		}
-		for n := r.faultyRounds + fadingRounds + 1; n <= r.Rounds; n++ {
-			leader := process.ID(1 + n%r.Operators)
-			if !r.w.Lies(leader) && !slices.Contains(r.holders[number(n)], id) {
-				return &world.Violation{Name: "Liveness", Detail: fmt.Sprintf("operator %d has no report of round %d, "+
-					"whose leader %d is honest", id, number(n), leader)}
-			}
-		}
-		for _, f := range r.market.config.Rules() {
-			last := r.w.Process(id).(*ocr.Operator).Latest(f.Name)
-			if last == nil || last.Round+uint64(f.Heartbeat.Milliseconds()) < number(r.Rounds-r.Operators) {
-				return &world.Violation{Name: "CatchUp",
-					Detail: fmt.Sprintf("operator %d has no recent report of %s", id, f.Name)}
-			}
-		}
-	}
-	return nil
-}
