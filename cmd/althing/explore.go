@@ -12,6 +12,7 @@ import (
 
 	"althing/explore"
 	"althing/explore/group"
+	"althing/internal/campaign"
 	"althing/internal/terminal"
 	"althing/process"
 	"althing/protocol"
@@ -49,6 +50,7 @@ type exploreCommand struct {
 	Timeout   time.Duration `placeholder:"TIME"`
 	Workers   int           `placeholder:"N"`
 	Seed      uint64        `default:"0"`
+	Part      campaign.Part `placeholder:"I/N"`
 	Trace     string        `placeholder:"FILE"`
 	Short     string        `placeholder:"FILE"`
 	Script    string        `placeholder:"FILE"`
@@ -106,7 +108,11 @@ func (e *exploreCommand) explore(p process.Protocol, to *terminal.Output) error 
 	}
 	e.said = bounds(&b)
 	fmt.Fprintf(to.Out, "%s, %s\n", p.Name, e.said)
-	r, err := explore.Run(ctx, g, o)
+	m, err := e.divide(g, &o)
+	if err != nil {
+		return err
+	}
+	r, err := explore.Run(ctx, m, o)
 	if o.Progress != nil {
 		fmt.Fprintln(to.Err)
 	}
@@ -114,6 +120,7 @@ func (e *exploreCommand) explore(p process.Protocol, to *terminal.Output) error 
 		return err
 	}
 	e.summary(p, g, &r, to)
+	e.result(p, &o, &r).Print(to.Out)
 	if f := r.Broken(); f != nil {
 		return errors.Join(errBroken, e.broken(p, g, f, to))
 	}
@@ -167,6 +174,9 @@ func count(n int, what string) string {
 
 func (e *exploreCommand) summary(p process.Protocol, g *group.Model, r *explore.Result, to *terminal.Output) {
 	seen := "complete"
+	if e.Part.Divided() {
+		seen = fmt.Sprintf("all of part %v", e.Part)
+	}
 	if r.Stopped != "" {
 		seen = "incomplete: stopped at " + stops[r.Stopped]
 	}
@@ -219,7 +229,7 @@ func (e *exploreCommand) summary(p process.Protocol, g *group.Model, r *explore.
 // broken prints a counterexample, step by step and as the World shows it.
 func (e *exploreCommand) broken(p process.Protocol, g *group.Model, f *explore.Finding, to *terminal.Output) error {
 	how := "Steps that lead to it"
-	if e.Search == "breadth" {
+	if e.Search == "breadth" && !e.Part.Divided() {
 		how = "The fewest steps that lead to it"
 	}
 	fmt.Fprintf(to.Out, "\nBROKEN: %v\n%s (%s):\n\n", f.Err, how, count(len(f.Trace)-1, "step"))

@@ -11,10 +11,6 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"althing/cmd/althing/calc"
-	"althing/cmd/althing/manual"
-	"althing/cmd/althing/mining"
-	"althing/cmd/althing/planning"
 	"althing/internal/terminal"
 )
 
@@ -246,7 +242,7 @@ func TestPrecedence(t *testing.T) {
 // Every flag says what it is for, and nothing is said of flags that are gone.
 func TestHelp(t *testing.T) {
 	parser, err := kong.New(new(commands), kong.PostBuild(new(invocation).environment),
-		terminal.Explain(help, planning.Help, calc.Help, mining.Help, manual.Help))
+		terminal.Explain(allHelp...))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -268,7 +264,7 @@ func TestHelp(t *testing.T) {
 			said++
 		}
 	}
-	for _, texts := range []terminal.Help{help, planning.Help, calc.Help, mining.Help, manual.Help} {
+	for _, texts := range allHelp {
 		for _, flags := range texts {
 			said -= len(flags)
 		}

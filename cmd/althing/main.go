@@ -16,6 +16,7 @@
 //	althing snapshot the contents of a backup
 //	althing sim      a protocol under simulated faults
 //	althing explore  a protocol in every state of a small group
+//	althing parts    a simulation or an exploration, divided between machines
 //	althing view     a protocol to play with, or a recorded run, in the browser
 //	althing trace    converts recorded runs for other tools
 //	althing check    a recorded history, headers of a chain, a proof of time
@@ -43,6 +44,7 @@ import (
 	"althing/cmd/althing/manual"
 	"althing/cmd/althing/mining"
 	"althing/cmd/althing/oracles"
+	"althing/cmd/althing/parts"
 	"althing/cmd/althing/planning"
 	"althing/internal/terminal"
 )
@@ -64,6 +66,7 @@ type commands struct {
 	Snapshot  snapshotCommands `cmd:"" help:"Inspect a backup."`
 	Sim       simCommands      `cmd:"" help:"Simulate a protocol under faults, from a seed."`
 	Explore   exploreCommands  `cmd:"" help:"Visit every state of a small group of replicas."`
+	Parts     parts.Commands   `cmd:"" help:"Divide a long simulation or exploration between machines."`
 	View      viewCommand      `cmd:"" help:"Play with a protocol in the browser, or look at a recorded run."`
 	Trace     traceCommand     `cmd:"" help:"Draw, check or convert a recorded run."`
 	Check     checkCommands    `cmd:"" help:"Check a recorded history, headers of a chain, or a proof of time."`
@@ -74,6 +77,9 @@ type commands struct {
 	Version   versionCommand   `cmd:"" help:"Print the version."`
 	manual.Commands
 }
+
+// allHelp has the texts of flags, from each package with commands.
+var allHelp = []terminal.Help{help, planning.Help, calc.Help, mining.Help, oracles.Help, parts.Help, manual.Help}
 
 func main() {
 	name := strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe")
@@ -104,7 +110,7 @@ func runAs(name string, args []string, to terminal.Output) (code int) {
 		kong.Writers(to.Out, to.Err), kong.Exit(func(code int) { panic(ended(code)) }),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true}), kong.ValueFormatter(formatHelp),
 		kong.Bind(kong.HelpValueFormatter(formatHelp)), kong.PostBuild(line.environment), quantities(),
-		terminal.Explain(help, planning.Help, calc.Help, mining.Help, oracles.Help, manual.Help))
+		terminal.Explain(allHelp...))
 	if err != nil {
 		return to.Fail(err)
 	}

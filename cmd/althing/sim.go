@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"althing/cmd/althing/mining"
+	"althing/internal/campaign"
 	"althing/internal/terminal"
 	"althing/process"
 	"althing/protocol"
@@ -25,6 +26,7 @@ type simCommand struct {
 
 	Seed     uint64        `default:"1"`
 	Seeds    int           `default:"1" placeholder:"N"`
+	Part     campaign.Part `placeholder:"I/N"`
 	Nodes    positive      `placeholder:"N"`
 	Quorums  quorums       `placeholder:"Q1,Q2"`
 	Faults   string        `default:"all" placeholder:"LIST"`
@@ -49,6 +51,10 @@ var errBroken = errors.New("a promise was broken")
 
 // Run simulates, and prints any violation.
 func (s *simCommand) Run(to *terminal.Output) error {
+	if s.Part.Divided() && (s.List || s.Network.Wanted() || s.Race.Wanted() || s.Replay+s.Trace != "") {
+		return terminal.Wrong("part", s.Part,
+			"only the seeds of a simulation under faults can be divided, without a trace")
+	}
 	if s.List {
 		return catalog(to.Out)
 	}
@@ -65,7 +71,7 @@ func (s *simCommand) Run(to *terminal.Output) error {
 	if err != nil {
 		return err
 	}
-	if s.Seeds == 1 {
+	if s.Seeds == 1 && !s.Part.Divided() {
 		return s.one(p, o, to)
 	}
 	return s.swarm(p, o, to)
@@ -155,14 +161,16 @@ func (s *simCommand) swarm(p process.Protocol, o sim.Options, to *terminal.Outpu
 	var failed []sim.Result
 	began, told := time.Now(), time.Time{}
 	show := terminal.Interactive(to.Err)
-	sim.Swarm(p, s.Seeds, o, func(r sim.Result) bool {
+	first, share := s.Part.Share(uint64(s.Seeds))
+	o.Seed += first
+	n := int(share)
+	sim.Swarm(p, n, o, func(r sim.Result) bool {
 		if t.add(&r); r.Violation != nil {
 			failed = append(failed, r)
 		}
-		if now := time.Now(); show && (now.Sub(told) > 100*time.Millisecond || t.seeds == s.Seeds) {
+		if now := time.Now(); show && (now.Sub(told) > 100*time.Millisecond || t.seeds == n) {
 			told = now
-			fmt.Fprintf(to.Err, "\r%s %d/%d seeds, %d failed ", terminal.Bar(t.seeds, s.Seeds), t.seeds, s.Seeds,
-				len(failed))
+			fmt.Fprintf(to.Err, "\r%s %d/%d seeds, %d failed ", terminal.Bar(t.seeds, n), t.seeds, n, len(failed))
 		}
 		return s.KeepOn || len(failed) == 0
 	})
@@ -170,6 +178,7 @@ func (s *simCommand) swarm(p process.Protocol, o sim.Options, to *terminal.Outpu
 		fmt.Fprintln(to.Err)
 	}
 	t.print(to, p.Name, time.Since(began))
+	s.result(p, o, &t, failed).Print(to.Out)
 	if len(failed) == 0 {
 		return nil
 	}
@@ -181,6 +190,19 @@ func (s *simCommand) swarm(p process.Protocol, o sim.Options, to *terminal.Outpu
 	o.Seed = failed[0].Seed
 	s.broken(p, o, &failed[0], to)
 	return errBroken
+}
+
+// result returns what a part of the seeds has found.
+func (s *simCommand) result(p process.Protocol, o sim.Options, t *totals, failed []sim.Result) campaign.Result {
+	o.Seed = s.Seed
+	r := campaign.Result{Part: s.Part, Work: fmt.Sprintf("%s --seeds %d", s.line(p, o), s.Seeds),
+		Counts: map[string]uint64{"seeds": uint64(t.seeds), "events": t.events, "elections": t.elections,
+			"committed": uint64(t.entries), "answered": uint64(t.done)}}
+	for i := range failed {
+		o.Seed = failed[i].Seed
+		r.Failures = append(r.Failures, fmt.Sprintf("%s: %s", failed[i].Violation.Name, s.line(p, o)))
+	}
+	return r
 }
 
 // totals sum up runs.
@@ -243,24 +265,7 @@ func (t *totals) print(to *terminal.Output, name string, took time.Duration) {
 // found that shows it.
 func (s *simCommand) broken(p process.Protocol, o sim.Options, r *sim.Result, to *terminal.Output) {
 	fmt.Fprintf(to.Out, "\nBROKEN: %v\n  %s\n", r.Violation, r.Options)
-	again := fmt.Sprintf("althing sim %s --seed %d --faults %s --duration %v", p.Name, o.Seed, o.Faults,
-		o.Duration)
-	if o.Nodes != 0 {
-		again += fmt.Sprintf(" --nodes %d", o.Nodes)
-	}
-	if o.Liars != 0 {
-		again += fmt.Sprintf(" --liars %d", o.Liars)
-	}
-	if s.Quorums != nil {
-		again += " --quorums " + s.Quorums.String()
-	}
-	if o.Clients != 0 {
-		again += fmt.Sprintf(" --clients %d", o.Clients)
-	}
-	if o.Rate != 0 {
-		again += fmt.Sprintf(" --rate %d", o.Rate)
-	}
-	fmt.Fprintf(to.Out, "  repeat: %s\n", again)
+	fmt.Fprintf(to.Out, "  repeat: %s\n", s.line(p, o))
 	if s.NoShrink {
 		return
 	}
@@ -281,4 +286,26 @@ func (s *simCommand) broken(p process.Protocol, o sim.Options, r *sim.Result, to
 	case err != nil:
 		fmt.Fprintf(to.Out, "  its causes could not be determined: %v\n", err)
 	}
+}
+
+// line returns the command that runs one seed with these options.
+func (s *simCommand) line(p process.Protocol, o sim.Options) string {
+	again := fmt.Sprintf("althing sim %s --seed %d --faults %s --duration %v", p.Name, o.Seed, o.Faults,
+		o.Duration)
+	if o.Nodes != 0 {
+		again += fmt.Sprintf(" --nodes %d", o.Nodes)
+	}
+	if o.Liars != 0 {
+		again += fmt.Sprintf(" --liars %d", o.Liars)
+	}
+	if s.Quorums != nil {
+		again += " --quorums " + s.Quorums.String()
+	}
+	if o.Clients != 0 {
+		again += fmt.Sprintf(" --clients %d", o.Clients)
+	}
+	if o.Rate != 0 {
+		again += fmt.Sprintf(" --rate %d", o.Rate)
+	}
+	return again
 }

@@ -38,7 +38,7 @@ func TestExplored(t *testing.T) {
 		}
 		if _, ok := sound[m.explored]; !ok {
 			sound[m.explored] = ""
-			t.Run("none/"+m.explored, func(t *testing.T) {
+			runCounted(t, "none/"+m.explored, func(t *testing.T) {
 				out, _, err := explore(t, nil, m.explored)
 				if err != nil {
 					t.Fatalf("it fails though nothing is wrong: %v\n%s", err, out)
@@ -46,7 +46,7 @@ func TestExplored(t *testing.T) {
 				sound[m.explored] = statesSeen.FindString(out)
 			})
 		}
-		t.Run(m.name, func(t *testing.T) {
+		runCounted(t, m.name, func(t *testing.T) {
 			out, took, err := explore(t, &m, m.explored)
 			var exit *exec.ExitError
 			broken, states, takes := brokenLine.FindStringSubmatch(out), statesSeen.FindStringSubmatch(out),
@@ -62,7 +62,7 @@ func TestExplored(t *testing.T) {
 				m.explored, states[1], took.Seconds(), takes[1], seeds[m.name]))
 		})
 	}
-	if *tableFile != "" && !t.Failed() && *onlyMutant == "" {
+	if *tableFile != "" && !t.Failed() && *onlyMutant == "" && !part.Part.Divided() {
 		writeExplored(t, rows, len(sound))
 	}
 }

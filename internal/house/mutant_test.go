@@ -32,6 +32,7 @@ type mutant struct {
 	row                      string  // of the catalog, whose seeds find it
 	explored                 string  // arguments of "althing explore" that find it, too
 	pkg, tests               string  // what must fail, where dice are not what finds it
+	number                   int     // in the file, from 0
 	also                     *mutant // the same, for another that must find it too
 }
 
@@ -49,7 +50,7 @@ func mutants(t *testing.T) (ms []mutant) {
 			continue
 		case word == "mutant":
 			name, why, _ := strings.Cut(rest, " ")
-			ms = append(ms, mutant{name: name, why: strings.TrimSpace(why), row: "raft"})
+			ms = append(ms, mutant{name: name, why: strings.TrimSpace(why), row: "raft", number: len(ms)})
 			continue
 		case len(ms) == 0:
 			t.Fatalf("mutants.txt:%d: a line before the first mutant", n+1)
@@ -82,7 +83,7 @@ func mutants(t *testing.T) (ms []mutant) {
 // chosen reports whether the mutant is to be tried.
 func (m *mutant) chosen() bool {
 	ok, err := path.Match(*onlyMutant, m.name)
-	return *onlyMutant == "" || err == nil && ok
+	return part.Part.Has(m.number) && (*onlyMutant == "" || err == nil && ok)
 }
 
 // apply returns the file with the mistake in it.
@@ -145,13 +146,13 @@ func TestMutants(t *testing.T) {
 		pkg, args := m.command()
 		if key := pkg + strings.Join(args, " "); !sound[key] && *tryMutants {
 			sound[key] = true
-			t.Run("none/"+m.row+m.tests, func(t *testing.T) {
+			runCounted(t, "none/"+m.row+m.tests, func(t *testing.T) {
 				if out, err := execute(t, nil, pkg, args); err != nil {
 					t.Fatalf("it fails though nothing is wrong: %s", firstViolation(out))
 				}
 			})
 		}
-		t.Run(m.name, func(t *testing.T) {
+		runCounted(t, m.name, func(t *testing.T) {
 			began := time.Now()
 			out, err := execute(t, &m, pkg, args)
 			if err == nil {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"althing/internal/campaign"
 	"althing/internal/parallel"
 	"althing/internal/terminal"
 	"althing/oracle"
@@ -19,14 +20,15 @@ import (
 
 // Sim is the command althing sim oracle.
 type Sim struct {
-	Seed         uint64 `default:"1"`
-	Seeds        int    `default:"1" placeholder:"N"`
-	Nodes        int    `placeholder:"N"`
-	Liars        *int   `placeholder:"N"`
-	Sources      int    `placeholder:"N"`
-	LyingSources *int   `placeholder:"N"`
-	Rounds       int    `default:"21" placeholder:"N"`
-	Trace        string `placeholder:"FILE"`
+	Seed         uint64        `default:"1"`
+	Seeds        int           `default:"1" placeholder:"N"`
+	Part         campaign.Part `placeholder:"I/N"`
+	Nodes        int           `placeholder:"N"`
+	Liars        *int          `placeholder:"N"`
+	Sources      int           `placeholder:"N"`
+	LyingSources *int          `placeholder:"N"`
+	Rounds       int           `default:"21" placeholder:"N"`
+	Trace        string        `placeholder:"FILE"`
 }
 
 const (
@@ -72,14 +74,15 @@ func (s *Sim) Run(to *terminal.Output) error {
 	var last trial.Result
 	sum := trial.Result{Faults: map[string]int{}, Deviations: map[ocr.DeviationKind]int{}}
 	began, show := time.Now(), terminal.Interactive(to.Err)
-	seeds := parallel.InOrder(s.Seeds, func(i int) trial.Result {
-		r, _ := trial.Run(s.options(i)) // without a trace there is no error
+	first, share := s.Part.Share(uint64(s.Seeds))
+	seeds := parallel.InOrder(int(share), func(i int) trial.Result {
+		r, _ := trial.Run(s.options(int(first) + i)) // without a trace there is no error
 		return r
 	}, func(r trial.Result) bool {
 		last = r
 		if add(&sum, &r); show {
-			done := int(r.Seed-s.Seed) + 1
-			fmt.Fprintf(to.Err, "\r%s %d/%d seeds ", terminal.Bar(done, s.Seeds), done, s.Seeds)
+			done := int(r.Seed-s.Seed-first) + 1
+			fmt.Fprintf(to.Err, "\r%s %d/%d seeds ", terminal.Bar(done, int(share)), done, share)
 		}
 		return r.Violation == nil
 	})
@@ -93,14 +96,42 @@ func (s *Sim) Run(to *terminal.Output) error {
 	fmt.Fprintf(to.Out, "  reports        %d in %d rounds, with %d values\n", sum.Reports, sum.Rounds, sum.Values)
 	fmt.Fprintf(to.Out, "  faults         %s\n  noticed        %s\n", counts(sum.Faults), counts(sum.Deviations))
 	fmt.Fprintf(to.Out, "  proofs         that %d of %d liars signed two reports for a round\n", sum.Accused, sum.Liars)
+	s.result(seeds, &sum, &last).Print(to.Out)
 	if last.Violation == nil {
 		fmt.Fprintln(to.Out, "Each value lies within what honest sources said in its round.")
 		return nil
 	}
-	fmt.Fprintf(to.Out, "\nBROKEN: %v\n  repeat: althing sim oracle --seed %d --nodes %d --liars %d --sources %d "+
-		"--lying-sources %d --rounds %d --trace run.jsonl\n  look:   althing view run.jsonl\n", last.Violation,
-		last.Seed, last.Operators, last.Liars, last.Sources, last.LyingSources, s.Rounds)
+	fmt.Fprintf(to.Out, "\nBROKEN: %v\n  repeat: %s --trace run.jsonl\n  look:   althing view run.jsonl\n",
+		last.Violation, s.line(last.Seed))
 	return errors.New("a promise was broken")
+}
+
+// line returns the command that runs one seed with these options.
+func (s *Sim) line(seed uint64) string {
+	line := fmt.Sprintf("althing sim oracle --seed %d --rounds %d", seed, s.Rounds)
+	if s.Nodes != 0 {
+		line += fmt.Sprintf(" --nodes %d", s.Nodes)
+	}
+	if s.Liars != nil {
+		line += fmt.Sprintf(" --liars %d", *s.Liars)
+	}
+	if s.Sources != 0 {
+		line += fmt.Sprintf(" --sources %d", s.Sources)
+	}
+	if s.LyingSources != nil {
+		line += fmt.Sprintf(" --lying-sources %d", *s.LyingSources)
+	}
+	return line
+}
+
+// result returns what a part of the seeds has found.
+func (s *Sim) result(seeds int, sum, last *trial.Result) campaign.Result {
+	r := campaign.Result{Part: s.Part, Work: fmt.Sprintf("%s --seeds %d", s.line(s.Seed), s.Seeds),
+		Counts: map[string]uint64{"seeds": uint64(seeds), "events": sum.Events, "reports": uint64(sum.Reports)}}
+	if last.Violation != nil {
+		r.Failures = []string{last.Violation.Name + ": " + s.line(last.Seed)}
+	}
+	return r
 }
 
 // record writes the trace of the seed.
