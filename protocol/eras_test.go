@@ -76,3 +76,78 @@ func TestWhoJoinsBelievesSeveral(t *testing.T) {
 		}
 	}
 }
+
+// A host reads a state only if a quorum has signed it: else one replica that lies could have all others read for ever.
+func TestStatesNeedVouchers(t *testing.T) {
+	r := pbft.Protocol.New(process.Config{Self: 1}).(*eras.Replica)
+	group := process.Group{Voters: []process.ID{1, 2, 3, 4}}
+	r.Step(process.Input{Kind: process.Start, State: &process.State{Group: group}}, new(process.Output))
+	votes := []signed.Voter{{By: 2}, {By: 3}, {By: 4}}
+	state := func(signedAt, claimed uint64, voters int) process.Msg {
+		m := &signed.State{By: 2}
+		m.Summary.Index = signedAt
+		m.Proof = &signed.Certificate{Phase: signed.Stable, Digest: m.Checkpoint.Digest(), Votes: votes[:voters]}
+		m.Summary.Index = claimed
+		return m
+	}
+	news := func(index uint64, voters int) process.Msg {
+		return &eras.News{Links: []*eras.Link{{Era: 2, Index: index, Votes: votes[:voters]}}}
+	}
+	for name, c := range map[string]struct {
+		m    process.Msg
+		want bool
+	}{
+		"a quorum":                 {state(9, 9, 3), true},
+		"one replica":              {state(9, 9, 1), false},
+		"an old checkpoint":        {state(5, 5, 3), false},
+		"the proof of an old one":  {state(5, 9, 3), false},
+		"another era":              {&eras.In{Era: 2, Msg: state(9, 9, 3)}, false},
+		"a link":                   {news(9, 2), true},
+		"a link of one replica":    {news(9, 1), false},
+		"a link to another state":  {news(5, 3), false},
+		"a message with no proofs": {&signed.Vote{}, false},
+	} {
+		if got := r.Vouched(c.m, 9); got != c.want {
+			t.Errorf("%s: vouched is %v", name, got)
+		}
+	}
+}
+
+// Those who may lie cannot make a replica of their own group believe in another era: they would choose its group and
+// its state.
+func TestLiarsFoundNoEra(t *testing.T) {
+	const forged, real = 666, 7 // indexes
+	link := func(index uint64, votes ...process.ID) *eras.Link {
+		l := &eras.Link{Era: 2, Index: index, Voters: signed.Group{1, 2, 3, 4}}
+		for _, id := range votes {
+			l.Votes = append(l.Votes, signed.Voter{By: id})
+		}
+		return l
+	}
+	for name, c := range map[string]struct {
+		members int
+		links   []*eras.Link
+		want    uint64 // index of the link that is saved
+	}{
+		"two of four":          {4, []*eras.Link{link(real, 2, 3)}, real},
+		"one of four":          {4, []*eras.Link{link(forged, 2)}, 0},
+		"two of seven":         {7, []*eras.Link{link(forged, 2, 3)}, 0},
+		"two of seven, twice":  {7, []*eras.Link{link(forged, 2, 3, 2, 3)}, 0},
+		"before the real link": {4, []*eras.Link{link(forged, 2), link(real, 2, 3, 4)}, 0},
+	} {
+		var out process.Output
+		r := pbft.Protocol.New(process.Config{Self: 1})
+		group := process.Group{Voters: []process.ID{1, 2, 3, 4, 5, 6, 7}[:c.members]}
+		r.Step(process.Input{Kind: process.Start, State: &process.State{Group: group}}, &out)
+		r.Step(process.Input{Kind: process.Receive, From: 2, Msg: &eras.News{By: 2, Links: c.links}}, &out)
+		var got uint64
+		for _, e := range out.Effects {
+			if l, ok := e.Msg.(*eras.Link); ok {
+				got = l.Index
+			}
+		}
+		if got != c.want {
+			t.Errorf("%s: the replica believes the link at %d, want %d", name, got, c.want)
+		}
+	}
+}

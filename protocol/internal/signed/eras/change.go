@@ -184,10 +184,19 @@ func (r *Replica) known() signed.Group {
 // a group that such a one has signed.
 func (r *Replica) believes(links []*Link) (last bool) {
 	known := r.known()
-	for _, l := range links {
+	if r.now != nil && !r.late() || r.link() != nil && r.link().Voters.Has(r.cfg.Self) {
+		known = append(known, r.cfg.Self) // of four one may lie, also if this replica is one of the four
+	}
+	for i, l := range links {
+		if i > 0 && links[i-1].Era >= l.Era {
+			return false // of two links to one era, the first would be learned
+		}
+		if l.Era <= r.latest() {
+			continue // its group is trusted no more
+		}
 		n := 0
-		for i, v := range l.Votes {
-			if known.Has(v.By) && (i == 0 || l.Votes[i-1].By < v.By) {
+		for _, id := range known {
+			if slices.ContainsFunc(l.Votes, func(v signed.Voter) bool { return v.By == id }) {
 				n++
 			}
 		}
@@ -353,6 +362,28 @@ func (r *Replica) adopt(m *signed.State, in *process.Input, out *process.Output)
 	out.Checkpoint(&Snapshot{slices.Clone(r.links), saved})
 	r.step(r.now, process.Input{Kind: process.Start, Now: in.Now,
 		State: &process.State{Index: r.applied, Group: voters}}, out)
+}
+
+// Vouched reports whether a message proves that an honest replica had a state of the application at an index. A host
+// asks before it reads the state that comes with the message; Step compares the digest.
+func (r *Replica) Vouched(m process.Msg, index uint64) bool {
+	number := uint64(1)
+	if in, ok := m.(*In); ok {
+		number, m = in.Era, in.Msg
+	}
+	switch m := m.(type) {
+	case *News:
+		n := len(m.Links)
+		return r.link() != nil && r.link().Index == index || n > 0 && m.Links[n-1].Index == index && r.believes(m.Links)
+	case *signed.State:
+		l := r.link()
+		if e := r.in(number); e != nil {
+			l = e.Link
+		}
+		return l != nil && l.Era == number && m.Summary.Index == index && m.Proof.Digest == m.Checkpoint.Digest() &&
+			l.Voters.Valid(m.Proof, signed.Stable)
+	}
+	return false
 }
 
 // Explain implements process.Explainer.
