@@ -18,7 +18,7 @@ import (
 type Ring struct {
 	context []byte // what each signed message begins with
 	private fast.PrivateKey
-	public  atomic.Pointer[map[process.ID]*fast.ExpandedPublicKey]
+	public  atomic.Pointer[map[process.ID]*memberKey]
 	self    atomic.Uint32 // who has the public part of private; 0: nobody yet
 
 	mu     sync.Mutex
@@ -42,7 +42,7 @@ func NewRing(
 	k ed25519.PrivateKey, public map[process.ID]Public, cluster uint64, protocol string, group uint32,
 ) (*Ring, error) {
 	r := &Ring{private: fast.PrivateKey(k)}
-	r.public.Store(new(map[process.ID]*fast.ExpandedPublicKey))
+	r.public.Store(new(map[process.ID]*memberKey))
 	for id, p := range public {
 		if err := r.Learn(id, p); err != nil {
 			return nil, err
@@ -56,13 +56,13 @@ func NewRing(
 
 // Learn takes in the public key of a member that has joined. One call runs at a time.
 func (r *Ring) Learn(id process.ID, p Public) error {
-	x, err := fast.NewExpandedPublicKey(p[:])
+	x, err := newMemberKey(p)
 	if err != nil {
 		return fmt.Errorf("the public key %s of member %d is none: %w", p, id, err)
 	}
 	public := maps.Clone(*r.public.Load())
 	if public == nil {
-		public = make(map[process.ID]*fast.ExpandedPublicKey)
+		public = make(map[process.ID]*memberKey)
 	}
 	public[id] = x
 	r.public.Store(&public)
@@ -102,7 +102,7 @@ func (r *Ring) Verify(by process.ID, digest, signature []byte) bool {
 	if r.knows(&c) {
 		return true
 	}
-	if !fast.VerifyExpandedWithOptions(k, r.message(c.digest[:]), c.signature[:], rules) {
+	if !k.verify(r.message(c.digest[:]), &c.signature) {
 		return false
 	}
 	r.remember(&c)
