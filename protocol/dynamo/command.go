@@ -272,7 +272,9 @@ func (r *Replica) Needs(in *process.Input, keys []string) []string {
 	case *Get:
 		add(m.Key)
 	case *Done:
-		add(m.Key)
+		if !m.bare() {
+			add(m.Key)
+		}
 	case *Open:
 		add(m.Key)
 	case *Resume:

@@ -108,6 +108,7 @@ type key struct {
 	place  place
 	leaf   int
 	record string // key of the record with its data: those of a place, and of a leaf, are one range
+	copied bool   // its versions come from a comparison
 }
 
 // parseKey takes the name of a key apart. partitions is that of the ring.

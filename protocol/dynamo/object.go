@@ -90,7 +90,8 @@ func digest(name string, vs []Version) uint64 {
 	if len(vs) == 0 {
 		return 0
 	}
-	b := append(append(make([]byte, 0, len(name)+1+8*len(vs)), name...), 0)
+	var room [96]byte
+	b := append(append(room[:0], name...), 0)
 	for i := range vs {
 		b = wire.AppendUints(b, vs[i].Dot.Actor, vs[i].Dot.Seq)
 	}
@@ -125,6 +126,19 @@ func (e *entry) append(b []byte) []byte {
 	}
 	b = roster.AppendIDs(appendContext(b, &e.Past), e.owed)
 	return appendVersions(b, e.Versions)
+}
+
+// room returns memory of about the size of the record.
+func (e *entry) room() []byte {
+	const head, span, version = 4, 8, 20 // usual sizes
+	if len(e.Versions) == 0 {
+		return nil
+	}
+	n := head + span*e.Past.Len()
+	for i := range e.Versions {
+		n += version + len(e.Versions[i].Value)
+	}
+	return make([]byte, 0, n)
 }
 
 // parseEntry reads what append wrote. It panics if the host returns anything else: see rule 13

@@ -15,6 +15,10 @@ import (
 // there, but only with their keys, until a comparison closes the gaps.
 const maxCloud = 64
 
+// copiedCloud takes its place for writes that a comparison brings. These come in no order, and each gap is in the
+// record of every key that is copied after it.
+const copiedCloud = 2
+
 // A holding is what a replica remembers of a place beside its records.
 type holding struct {
 	place place
@@ -52,9 +56,13 @@ func (r *Replica) holding(p place) *holding {
 func comparePlace(h holding, p place) int { return cmp.Compare(h.place, p) }
 
 // note adds a write to those seen, and reports whether it did.
-func (h *holding) note(d clock.Dot) bool {
+func (h *holding) note(d clock.Dot, copied bool) bool {
+	most := maxCloud
+	if copied {
+		most = copiedCloud
+	}
 	if h.seen.Has(d) || d.Seq > 1 && !h.seen.Has(clock.Dot{Actor: d.Actor, Seq: d.Seq - 1}) &&
-		h.seen.Cloud() >= maxCloud {
+		h.seen.Cloud() >= most {
 		return false
 	}
 	h.seen.Add(d)
@@ -143,7 +151,7 @@ func (r *Replica) store(k *key, was, e *entry, out *process.Output) {
 		if d.Actor == r.actor() {
 			h.count = max(h.count, d.Seq)
 		}
-		if whole && h.note(d) {
+		if whole && h.note(d, k.copied) {
 			m.Dots = append(m.Dots, d)
 		}
 	}
@@ -154,7 +162,7 @@ func (r *Replica) store(k *key, was, e *entry, out *process.Output) {
 	} else {
 		rest.Versions, m.Hash = nil, digest(k.name, was.Versions)
 	}
-	b, name := rest.append(nil), k.record
+	b, name := rest.append(rest.room()), k.record
 	rest.count(b)
 	m.Hints, m.Empty = rest.hints-was.hints, rest.empty-was.empty
 	if rest.empty > 0 && whole && len(r.bare) < maxBare && !slices.Contains(r.bare, k.name) {

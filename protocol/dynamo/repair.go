@@ -32,7 +32,9 @@ const (
 	// maxLists bounds the comparisons that others have begun.
 	maxLists = 16
 	// maxKeys bounds the keys that are exchanged together: requests of clients wait for them.
-	maxKeys = 128
+	maxKeys = 1024
+	// farKeys that differ in one List suggest that other places differ, too.
+	farKeys = 64
 )
 
 // tendSession begins the next session, or ends one that is stuck.
@@ -314,7 +316,7 @@ func (r *Replica) onKeys(from process.ID, m *Keys, out *process.Output) {
 	if s.id != m.ID || s.with != from || len(s.open) > 0 || m.To <= s.rest.From {
 		return
 	}
-	s.quiet, s.rest.From, s.far = 0, m.To, s.far || len(m.Keys) > maxKeys/2
+	s.quiet, s.rest.From, s.far = 0, m.To, s.far || len(m.Keys) > farKeys
 	for _, name := range m.Keys {
 		r.open(name, out)
 	}
@@ -341,9 +343,13 @@ func (r *Replica) onExchanged(from process.ID, m *Done, out *process.Output) {
 	if err != nil {
 		return
 	}
-	s, was := &r.session, r.load(&k)
+	s, was := &r.session, &entry{}
+	if !m.bare() {
+		was = r.load(&k)
+	}
 	if i := slices.Index(s.open, m.Key); i >= 0 && s.id == m.ID {
-		s.open, s.quiet = slices.Concat(s.open[:i], s.open[i+1:]), 0
+		copy(s.open[1:], s.open[:i]) // answers mostly come in order
+		s.open, s.quiet = s.open[1:], 0
 	}
 	if i := slices.Index(was.owed, from); i >= 0 {
 		if m.Past.Covers(&was.Past) {
@@ -351,12 +357,16 @@ func (r *Replica) onExchanged(from process.ID, m *Done, out *process.Output) {
 			r.store(&k, was, &entry{Object: was.Object, owed: slices.Concat(was.owed[:i], was.owed[i+1:])}, out)
 		}
 	} else if !m.Brief && r.whole(k.place) {
+		k.copied = true
 		r.merge(&k, was, &m.Object, r.cfg.Self, out)
 	}
 	if s.id == m.ID {
 		r.proceed(out)
 	}
 }
+
+// bare reports whether the answer only confirms an exchange, so that the record of the key is not needed.
+func (m *Done) bare() bool { return m.Brief && m.Past.Len() == 0 }
 
 func (s *session) clone() session {
 	c := *s

@@ -234,6 +234,7 @@ func (r *Replica) onPut(from process.ID, m *Put, out *process.Output) {
 	} else if !slices.Contains(owners, owner) {
 		owner = owners[0]
 	}
+	k.copied = m.Back
 	e := r.merge(&k, r.load(&k), &m.Object, owner, out)
 	if m.Early {
 		// Now: the client asked for fewer disks than copies, and this one does not count as a disk.

@@ -74,7 +74,7 @@ func TestShareComesSoon(t *testing.T) {
 	}
 	k, err := parseKey("k1", Partitions)
 	c.do(err)
-	for n, in := 0, 0; in < 2*maxKeys; n++ {
+	for n, in := 0, 0; in <= maxKeys; n++ {
 		name := fmt.Sprint("more", n)
 		if m, err := parseKey(name, Partitions); err != nil || m.place != k.place {
 			continue

@@ -32,7 +32,9 @@ func appendMark(b []byte, key string) []byte {
 }
 
 func (t *token) append(b []byte, key string) []byte {
+	const usual = 64 // bytes
 	first := len(b)
+	b = slices.Grow(b, usual)
 	b, _ = t.past.AppendText(b) // never fails
 	for i := first; i < len(b); i++ {
 		if b[i] == ' ' {

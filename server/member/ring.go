@@ -38,6 +38,10 @@ const (
 	dataDir = "data"
 	// defaultDataCache is how much of the records is kept in memory by the node, and as much again by the database.
 	defaultDataCache = 64 << 20
+	// ringLog is how many records of the log lie between two checkpoints, each of which has the database write a file.
+	ringLog = 1 << 17
+	// ringScanBytes is how much two members compare at a time: each such step waits for their disks.
+	ringScanBytes = 256 << 10
 	// leastMemTable is what is gathered at least before it is written to a file of the database.
 	leastMemTable = 4 << 20
 )
@@ -70,6 +74,9 @@ func (m *Member) storeOptions() (map[uint32]node.StoreOptions, error) {
 		Config: process.Config{Election: process.Span{Min: c.Election / 2, Max: c.Election}}}
 	if consortium(c.Protocol) {
 		o.Config.Heartbeat = c.Heartbeat
+	}
+	if c.Protocol.Name == dynamo.Protocol.Name {
+		o.Config.Trailing, o.Config.BatchBytes = ringLog, ringScanBytes
 	}
 	if c.DataCache != 0 {
 		o.CacheBytes = c.DataCache
