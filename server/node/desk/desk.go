@@ -164,11 +164,7 @@ func (d *Desk) Erase(r process.Range, lsn uint64) {
 			l.value, l.gone = nil, true
 		}
 	}
-	for key := range d.cache.entries {
-		if r.Has(key) {
-			d.cache.put(key, nil, lsn)
-		}
-	}
+	d.cache.erase(r)
 }
 
 // Applied says that the database has all changes up to lsn.
