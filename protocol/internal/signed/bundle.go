@@ -2,7 +2,6 @@ package signed
 
 import (
 	"crypto/sha256"
-	"encoding/binary"
 	"slices"
 
 	"althing/internal/wire"
@@ -28,10 +27,23 @@ func (*Bundle) Kind() string { return "Request" }
 // Bulk implements process.Bulk.
 func (*Bundle) Bulk() {}
 
-// hash does as Hash does, but copies the requests only once: they are most of what a member hashes.
-func (b *Bundle) hash() Digest {
-	const most = 1 + 4*binary.MaxVarintLen64 // of the bundle, and of each request, besides the commands
-	return sha256.Sum256(b.appendContent(named("request", b.size()+most*(1+len(b.Reqs)))))
+// hash does as Hash does, but piece by piece: requests are most of what a member hashes.
+func (b *Bundle) hash() (d Digest) {
+	var room [2048]byte
+	h, piece := sha256.New(), b.appendHead(wire.AppendString(room[:0], "request"))
+	for i := range b.Reqs {
+		if piece = oplog.AppendRequest(piece, &b.Reqs[i]); len(piece) >= len(room)/2 {
+			h.Write(piece)
+			piece = piece[:0]
+		}
+	}
+	h.Write(piece)
+	h.Sum(d[:0])
+	return d
+}
+
+func (b *Bundle) appendHead(to []byte) []byte {
+	return wire.AppendUints(to, uint64(b.By), b.Life, b.Number, uint64(len(b.Reqs)))
 }
 
 // digest does not store what it computes: several goroutines may have the bundle.
@@ -43,7 +55,7 @@ func (b *Bundle) digest() Digest {
 }
 
 func (b *Bundle) appendContent(to []byte) []byte {
-	to = wire.AppendUints(to, uint64(b.By), b.Life, b.Number, uint64(len(b.Reqs)))
+	to = b.appendHead(to)
 	for i := range b.Reqs {
 		to = oplog.AppendRequest(to, &b.Reqs[i])
 	}

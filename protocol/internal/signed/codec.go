@@ -89,8 +89,13 @@ func (d *Decoder) State() *State {
 
 // List reads items behind their number, each of one byte or more.
 func List[T any](d *Decoder, read func() T) []T {
-	var xs []T
-	for range d.Count(1) {
+	const believed = 1024 // items that get memory for their number alone
+	n := d.Count(1)
+	if n == 0 {
+		return nil
+	}
+	xs := make([]T, 0, min(n, believed))
+	for range n {
 		if d.Bad {
 			return nil
 		}

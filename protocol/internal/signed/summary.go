@@ -67,7 +67,7 @@ func (s *Summary) Next(batch []*Bundle, g Group, last process.ID, done func(Outc
 	d := DigestOf(batch)
 	t := Summary{N: s.N + 1, Index: s.Index, History: Hash("history", append(s.History[:], d[:]...)),
 		Done: slices.Clone(s.Done), over: s.over}
-	var es []process.Entry
+	es := slices.Grow([]process.Entry(nil), Requests(batch))
 	for _, b := range batch {
 		m := b.Mark()
 		if t.over || t.Has(m) {
