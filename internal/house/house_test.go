@@ -44,6 +44,9 @@ var levels = map[string]int{
 	"server/kv": 3, "server/gateway": 3, "server/etcd": 4, "server/etcd/queue": 2, "server/etcd/batches": 2,
 	"server/member": 5, "server/proxy": 5, "server/objects": 4, "server/records": 4, "server/doctor": 3,
 	"server/web": 1, "server/page": 4, "server/stage": 5,
+	// Parts of oracles that programs can import on their own.
+	"oracle/attack": 1, "oracle/attest": 1, "oracle/beacon": 1, "oracle/reputation": 1, "oracle/reveal": 1,
+	"oracle/twap": 1, "oracle/vrf": 1, "oracle/optimistic": 2,
 	// Small parts of the product.
 	"internal/freeport": 1, "internal/intake": 1, "internal/stuck": 1, "internal/session": 2, "internal/supervise": 2,
 	"internal/load": 4, "internal/maelstrom": 5, "internal/migrate": 5, "internal/terminal": 5,
