@@ -25,6 +25,10 @@ type Commands struct {
 	Replication   replicationCommand   `cmd:"" help:"Latency of each replication mode, and the lag of a replica."`
 	Ring          ringCommand          `cmd:"" help:"How evenly consistent hashing spreads keys, and how many move."`
 	Confirmations confirmationsCommand `cmd:"" help:"Risk that a payment is reversed after a number of blocks."`
+	Corruption    corruptionCommand    `cmd:"" help:"Cost of the cheapest coalition that can move an oracle's feed."`
+	Flashloan     flashloanCommand     `cmd:"" help:"What a flash loan does to the price of a pool, and what it costs."`
+	Twap          twapCommand          `cmd:"" help:"Cost of moving the time-weighted average price of a pool."`
+	Bribe         bribeCommand         `cmd:"" help:"Bribe at which a vote tips, and what the attacker pays."`
 }
 
 // form is the flag that all have.

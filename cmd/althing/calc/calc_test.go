@@ -198,7 +198,7 @@ func TestWrong(t *testing.T) {
 func TestExamples(t *testing.T) {
 	examples := 0
 	for _, name := range []string{"quorum", "availability", "staleness", "timeouts", "latency", "replication",
-		"confirmations"} {
+		"confirmations", "corruption", "flashloan", "twap", "bribe"} {
 		_, text, _ := command(t, name, "--help")
 		for l := range strings.Lines(text) {
 			l, found := strings.CutPrefix(strings.TrimSpace(l), "althing calc ")

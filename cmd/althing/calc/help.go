@@ -4,6 +4,15 @@ import "althing/internal/terminal"
 
 const output = "text or json."
 
+// Texts of flags that several attacks have.
+const (
+	helpProfit   = "What the attacker gains if it succeeds."
+	helpReserve  = "Value of one side of the pool: half of its liquidity."
+	helpFee      = "Fee of the pool for a trade."
+	helpWindow   = "Time over which the price is averaged; whole blocks count."
+	helpInterval = "Time from block to block."
+)
+
 // Help has the text of each flag of each calculator.
 var Help = terminal.Help{
 	"calc quorum": {
@@ -90,5 +99,46 @@ var Help = terminal.Help{
 		"delay":    "Time until all honest miners have a new block.",
 		"interval": "Mean time between two blocks.",
 		"output":   output,
+	},
+	"calc corruption": {
+		"stakes":   "Stake of each operator, separated by commas.",
+		"weights":  "Weight of each operator in the median (default: equal).",
+		"slashed":  "Part of its stake that a liar expects to lose.",
+		"income":   "Future income that each liar loses.",
+		"failures": "Number of liars that the protocol tolerates (default: the most that are possible).",
+		"sources":  "Cost of falsifying each source, separated by commas.",
+		"profit":   helpProfit,
+		"output":   output,
+	},
+	"calc flashloan": {
+		"move":     "Change of the price; for a fall write --move=-50% (default 100%).",
+		"loan":     "Amount that the attacker borrows and buys with, instead of --move.",
+		"loan-fee": "Fee of the lender.",
+		"reserve":  helpReserve,
+		"fee":      helpFee,
+		"window":   helpWindow,
+		"interval": helpInterval,
+		"profit":   helpProfit,
+		"output":   output,
+	},
+	"calc twap": {
+		"move":       "Change of the average; for a fall write --move=-5%.",
+		"mean":       "arithmetic, as in Uniswap v2, or geometric, as in v3.",
+		"controlled": "Number of blocks in a row that the attacker makes; it matters from 2.",
+		"reserve":    helpReserve,
+		"fee":        helpFee,
+		"window":     helpWindow,
+		"interval":   helpInterval,
+		"profit":     helpProfit,
+		"output":     output,
+	},
+	"calc bribe": {
+		"voters":  "Number of voters.",
+		"reward":  "What a voter gets for agreeing with the result.",
+		"penalty": "What a voter loses otherwise.",
+		"appeal":  "Probability that judges who are not bribed overturn a false result.",
+		"promise": "A bribe for each voter; prints at which belief a voter takes it.",
+		"profit":  helpProfit,
+		"output":  output,
 	},
 }
