@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"althing/cmd/althing/beacons"
 	"althing/cmd/althing/mining"
 	"althing/history"
 	"althing/history/format"
@@ -22,6 +23,7 @@ type checkCommands struct {
 	Headers mining.Headers `cmd:"" help:"Check the headers of a chain with proof of work, such as Bitcoin's."`
 
 	Timestamp mining.Timestamp `cmd:"" help:"Check a proof of OpenTimestamps, without a connection."`
+	Beacon    beacons.Check    `cmd:"" help:"Check rounds of the random beacon drand, without a connection."`
 }
 
 // Help is that of the default command.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"althing/cmd/althing/beacons"
 	"althing/cmd/althing/calc"
 	"althing/cmd/althing/manual"
 	"althing/cmd/althing/mining"
@@ -246,7 +247,7 @@ func TestPrecedence(t *testing.T) {
 // Every flag says what it is for, and nothing is said of flags that are gone.
 func TestHelp(t *testing.T) {
 	parser, err := kong.New(new(commands), kong.PostBuild(new(invocation).environment),
-		terminal.Explain(help, planning.Help, calc.Help, mining.Help, manual.Help))
+		terminal.Explain(help, planning.Help, calc.Help, mining.Help, beacons.Help, manual.Help))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -268,7 +269,7 @@ func TestHelp(t *testing.T) {
 			said++
 		}
 	}
-	for _, texts := range []terminal.Help{help, planning.Help, calc.Help, mining.Help, manual.Help} {
+	for _, texts := range []terminal.Help{help, planning.Help, calc.Help, mining.Help, beacons.Help, manual.Help} {
 		for _, flags := range texts {
 			said -= len(flags)
 		}

@@ -38,6 +38,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"althing/cmd/althing/beacons"
 	"althing/cmd/althing/calc"
 	"althing/cmd/althing/manual"
 	"althing/cmd/althing/mining"
@@ -101,7 +102,7 @@ func runAs(name string, args []string, to terminal.Output) (code int) {
 		kong.Writers(to.Out, to.Err), kong.Exit(func(code int) { panic(ended(code)) }),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true}), kong.ValueFormatter(formatHelp),
 		kong.Bind(kong.HelpValueFormatter(formatHelp)), kong.PostBuild(line.environment), quantities(),
-		terminal.Explain(help, planning.Help, calc.Help, mining.Help, manual.Help))
+		terminal.Explain(help, planning.Help, calc.Help, mining.Help, beacons.Help, manual.Help))
 	if err != nil {
 		return to.Fail(err)
 	}
