@@ -23,6 +23,8 @@ func TestAttacks(t *testing.T) {
 		{"corruption --slashed 0 --profit 1", 1, "protects nothing", `"cost": 0`},
 		{"corruption --slashed 50% --income 100k --profit 1M", 1, "stake above 800k", `"attack_pays": true`},
 		{"corruption --slashed 50% --income 100k --profit 1M --stakes 801k,801k,801k,801k", 0, "not pay", "1001000"},
+		{"corruption --stakes 1k,1k,1k,9k --weights 1,1,1,4 --profit 1M", 1, "stake above 1M", `"cost": 2000,`},
+		{"corruption --sources 300k --profit 1M", 1, "sources must cost more than 1M", `"cheapest": "protocol"`},
 		{"flashloan", 0, "17.6k to the pool", `"spot_factor": 2`},
 		{"flashloan --move=-50% --profit 20k", 1, "17.6k to the pool", `"spot_factor": 0.5`},
 		{"flashloan --loan 10M --fee 0 --window 24s", 0, "×2.5, geometric ×2; arbitrage takes 5M", `"cost": 5000,`},

@@ -92,7 +92,7 @@ func (c *corruptionCommand) Run(to *terminal.Output) error {
 	}
 	cheapest := slices.MinFunc(a.Coalitions, func(x, y coalition) int { return cmp.Compare(x.Cost, y.Cost) })
 	a.Cheapest, a.verdict = cheapest.Target, judge(cheapest.Cost, c.Profit)
-	c.advise(&a)
+	c.advise(&a, weighted)
 	return errors.Join(c.print(to, a), a.outcome())
 }
 
@@ -108,7 +108,17 @@ func (a *corruption) add(target, about string, members []attack.Member, needed u
 	return err
 }
 
-func (c *corruptionCommand) advise(a *corruption) {
+// fewest returns how many of the heaviest members have half of the weight.
+func fewest(members []attack.Member) (n int) {
+	members = slices.Clone(members)
+	slices.SortFunc(members, func(a, b attack.Member) int { return cmp.Compare(b.Weight, a.Weight) })
+	for missing := attack.Half(members); missing > 0; n++ {
+		missing -= min(missing, members[n].Weight)
+	}
+	return n
+}
+
+func (c *corruptionCommand) advise(a *corruption, weighted []attack.Member) {
 	switch {
 	case a.Cheapest == "sources":
 		a.advise("add independent sources: more stake does not help while the sources are cheaper")
@@ -119,12 +129,15 @@ func (c *corruptionCommand) advise(a *corruption) {
 	case c.Slashed == 0:
 		a.advise("a stake that cannot be slashed protects nothing")
 	case a.pays():
-		a.advise("demand a stake above %v of each operator", (*c.Profit/money(a.Failures+1)-c.Income)/money(c.Slashed))
+		each := *c.Profit / money(min(a.Failures+1, fewest(weighted)))
+		a.advise("demand a stake above %v of each operator", (each-c.Income)/money(c.Slashed))
 	default:
 		a.advise("for more margin, raise the smallest stakes: the others do not count")
 	}
 	if len(c.Sources) == 0 {
 		a.advise("add --sources: honest operators repeat what false sources say")
+	} else if sources := a.Coalitions[len(a.Coalitions)-1]; a.pays() && sources.Cost < *c.Profit {
+		a.advise("half of the sources must cost more than %v, whatever the stakes", *c.Profit)
 	}
 	a.advise("limit what one report can pay out, and count bets elsewhere as profit too")
 }

@@ -132,7 +132,7 @@ type twapCommand struct {
 
 // Help has examples.
 func (twapCommand) Help() string {
-	return `What it costs to move the time-weighted average of a pool's price:
+	return `The attacker holds a false price for one block, or a less false one for longer:
 
   althing calc twap --reserve 10M --window 30m --move 5%
   althing calc twap --mean geometric --move=-20% --profit 2M
@@ -193,7 +193,7 @@ func (c *twapCommand) Run(to *terminal.Output) error {
 		a.advise("use a pool with a reserve above %v: the cost grows in proportion", *c.Profit/a.Cost*c.Reserve)
 	}
 	if !average.Geometric && c.Move > 0 {
-		a.advise("a geometric mean needs a higher peak for the same rise: compare --mean=geometric")
+		a.advise("--mean=geometric makes a short peak need more capital, but a short fall less")
 	}
 	a.advise("compare the average with other markets; a longer window also lags more (now %v)", c.Window/2)
 	return errors.Join(c.print(to, a), a.outcome())
