@@ -83,8 +83,8 @@ func (doc *Document) readObject(d *json.Decoder) error {
 		return err
 	}
 	if seen["round"] || seen["signature"] || seen["randomness"] || !seen["public_key"] {
-		if !seen["round"] || len(r.Signature) == 0 {
-			return errors.New(`expected a round with "round" and "signature", or a chain with "public_key"`)
+		if r.Number == 0 || len(r.Signature) == 0 {
+			return errors.New(`expected a round with "round" from 1 and "signature", or a chain with "public_key"`)
 		}
 		doc.Rounds = append(doc.Rounds, r)
 	}
@@ -122,7 +122,7 @@ func readFields(d *json.Decoder, targets map[string]any) (seen map[string]bool, 
 		seen[name] = true
 		if err := d.Decode(target); err != nil {
 			if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-				err = fmt.Errorf("drand writes no %.40s here", wrong.Value)
+				err = fmt.Errorf("found %.40s; numbers are plain digits, and bytes are hexadecimal text", wrong.Value)
 			}
 			return nil, fmt.Errorf("field %.40q: %w", token, err)
 		}

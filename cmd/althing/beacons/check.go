@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"runtime"
 	"slices"
 	"strings"
@@ -108,8 +109,10 @@ func (c *Check) read() (all beacon.Document, err error) {
 			return all, fmt.Errorf("%s is not a file: fetch it with curl, and pass - for standard input", name)
 		}
 		text, err := textfile.ReadFile(name, maxFileBytes)
-		if err != nil {
+		if _, named := errors.AsType[*fs.PathError](err); named {
 			return all, err
+		} else if err != nil {
+			return all, fmt.Errorf("%s: %w", name, err)
 		}
 		doc, err := beacon.Read(text)
 		if err != nil {
