@@ -23,6 +23,8 @@ var patterns = []string{
 	"./clock", "./clock/itc", "./confirm", "./crdt", "./explore", "./history/...", "./lease", "./oplog/lanes",
 	"./partition", "./process", "./process/processtest", "./protocol/...", "./quorum/...", "./region",
 	"./replication", "./retry", "./sim", "./timing", "./trace", "./trace/replay", "./world",
+	"./oracle/attack", "./oracle/attest/...", "./oracle/beacon", "./oracle/optimistic", "./oracle/reputation",
+	"./oracle/reveal", "./oracle/twap", "./oracle/vrf",
 }
 
 // record is a zip archive with the types of each offered package at the last release, written by
