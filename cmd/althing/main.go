@@ -40,6 +40,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"althing/cmd/althing/beacons"
 	"althing/cmd/althing/calc"
 	"althing/cmd/althing/manual"
 	"althing/cmd/althing/mining"
@@ -79,7 +80,8 @@ type commands struct {
 }
 
 // allHelp has the texts of flags, from each package with commands.
-var allHelp = []terminal.Help{help, planning.Help, calc.Help, mining.Help, oracles.Help, parts.Help, manual.Help}
+var allHelp = []terminal.Help{help, planning.Help, calc.Help, mining.Help, beacons.Help, oracles.Help,
+	parts.Help, manual.Help}
 
 func main() {
 	name := strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe")
