@@ -107,12 +107,6 @@ func (a *applier) await(index uint64, b *readBatch) {
 	}
 }
 
-func (b *readBatch) finish(d barrierDone) {
-	for _, w := range b.barriers {
-		w.done <- d
-	}
-}
-
 // broken makes an error of what a panic brought. An error of a disk names its cause by itself;
 // for a mistake in the program it takes the stack.
 func broken(r any) error {

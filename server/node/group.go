@@ -86,7 +86,7 @@ type hold struct {
 type inbox struct {
 	msgs      []received
 	calls     []*call
-	barriers  []*barrier
+	read      *readBatch // for the barriers; nil: none has begun
 	forwards  []forward
 	answers   []*answer
 	served    []*served
@@ -119,7 +119,6 @@ const maxInbox = 4096
 func (i *inbox) reset() {
 	clear(i.msgs)
 	clear(i.calls)
-	clear(i.barriers)
 	clear(i.forwards)
 	clear(i.answers)
 	clear(i.served)
@@ -128,7 +127,7 @@ func (i *inbox) reset() {
 	clear(i.chain)
 	*i = inbox{
 		certified: i.certified[:0], asked: i.asked[:0], chain: i.chain[:0],
-		msgs: i.msgs[:0], calls: i.calls[:0], barriers: i.barriers[:0],
+		msgs: i.msgs[:0], calls: i.calls[:0],
 		forwards: i.forwards[:0], answers: i.answers[:0], served: i.served[:0],
 	}
 }

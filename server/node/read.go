@@ -4,23 +4,59 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"althing/process"
 	"althing/retry"
 )
 
-// A readBatch is barriers that one read serves.
+// A readBatch is one read of the protocol. It serves all barriers that began before the loop took it from the inbox.
 type readBatch struct {
-	id       uint64
-	barriers []*barrier
+	id uint64
 	attempt
+
+	once   sync.Once
+	result barrierDone
+	done   chan struct{} // closed when result is set
+	woken  chan struct{} // closed with done, or by alarm
+	alarm  *time.Timer
 }
 
-// A barrier is one caller of Barrier.
-type barrier struct {
-	began time.Duration
-	done  chan barrierDone // room for one
+// deafTime is how long a barrier may wait without a look at its context. To wait for a context takes timers and several
+// allocations, which is more than all else that a read costs here, and nearly all reads are done sooner.
+const deafTime = 50 * time.Millisecond
+
+func newReadBatch() *readBatch {
+	b := &readBatch{done: make(chan struct{}), woken: make(chan struct{})}
+	b.alarm = time.AfterFunc(deafTime, func() { close(b.woken) })
+	return b
+}
+
+// finish answers the barriers. Only the first call counts.
+func (b *readBatch) finish(d barrierDone) {
+	b.once.Do(func() {
+		b.result = d
+		close(b.done)
+		if b.alarm.Stop() {
+			close(b.woken)
+		}
+	})
+}
+
+func (b *readBatch) wait(ctx context.Context) barrierDone {
+	<-b.woken
+	select {
+	case <-b.done:
+		return b.result
+	default:
+	}
+	select {
+	case <-b.done:
+		return b.result
+	case <-ctx.Done():
+		return barrierDone{err: ctx.Err()}
+	}
 }
 
 type barrierDone struct {
@@ -36,18 +72,20 @@ func (g *Group) barrier(ctx context.Context) (uint64, error) {
 	if g.n.closing.Load() {
 		return 0, ErrClosed
 	}
-	b := &barrier{began: g.n.clock(), done: make(chan barrierDone, 1)}
-	if !g.bring(func(in *inbox) { in.barriers = append(in.barriers, b) }) {
+	var b *readBatch
+	join := func(in *inbox) {
+		if in.read == nil {
+			in.read = newReadBatch()
+		}
+		b = in.read
+	}
+	began := g.n.clock()
+	if !g.bring(join) {
 		return 0, ErrClosed
 	}
-	var d barrierDone
-	select {
-	case d = <-b.done:
-	case <-ctx.Done():
-		d.err = ctx.Err()
-	}
+	d := b.wait(ctx)
 	if hook := g.n.o.Hooks.Done; hook != nil {
-		hook(g.id, process.Read, g.n.clock()-b.began, d.err)
+		hook(g.id, process.Read, g.n.clock()-began, d.err)
 	}
 	return d.index, d.err
 }
@@ -64,9 +102,9 @@ func (g *Group) takeReads(in *inbox) {
 			}
 		}
 	}
-	if len(in.barriers) > 0 {
+	if b := in.read; b != nil {
 		r.readSeq++
-		b := &readBatch{id: r.readSeq, barriers: slices.Clone(in.barriers)}
+		b.id = r.readSeq
 		r.reads[b.id] = b
 		g.submitReads([]*readBatch{b})
 	}

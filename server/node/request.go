@@ -438,7 +438,7 @@ func (g *Group) failAll(err error) {
 	g.mu.Lock()
 	g.over = true
 	r.unstamped = append(append(r.unstamped, g.in.calls...), g.spare.calls...)
-	barriers := append(slices.Clone(g.in.barriers), g.spare.barriers...)
+	reads := []*readBatch{g.in.read, g.spare.read}
 	g.mu.Unlock()
 	for _, c := range append(r.unstamped, r.lane.waiting...) {
 		if c != nil {
@@ -451,12 +451,9 @@ func (g *Group) failAll(err error) {
 	for _, c := range calls {
 		r.finish(g, c, nil, err)
 	}
-	for _, b := range r.reads {
-		barriers = append(barriers, b.barriers...)
-	}
-	for _, b := range barriers {
+	for _, b := range slices.AppendSeq(reads, maps.Values(r.reads)) {
 		if b != nil {
-			b.done <- barrierDone{err: err}
+			b.finish(barrierDone{err: err})
 		}
 	}
 }
