@@ -11,7 +11,7 @@ import (
 )
 
 type benchCommand struct {
-	Workload  string   `arg:"" enum:"put,get,get-serializable,mixed,watch"`
+	Workload  string   `arg:"" enum:"put,get,get-serializable,mixed,watch,txn,range,lease"`
 	Endpoints []string `default:"127.0.0.1:2379"`
 	Clients   int      `default:"64"`
 	Conns     int      `default:"8"`

@@ -437,7 +437,8 @@ var help = terminal.Help{
 		"output": "Write the run as one page, which needs no server, to this file instead.",
 	},
 	"bench": {
-		"workload":  "put, get, get-serializable, mixed or watch.",
+		"workload": "put, get, get-serializable, mixed, watch, txn (compare, put, else get), range (of 500 keys), " +
+			"or lease (grant, put, keep alive, revoke).",
 		"endpoints": "Client addresses of the servers.",
 		"clients":   "Largest number of requests in flight.",
 		"conns":     "Number of connections, spread over the endpoints.",

@@ -348,7 +348,7 @@ func TestBench(t *testing.T) {
 	if r := bench("put", "--rate=200", "--duration=500ms"); r.Series[0].Count != 100 {
 		t.Errorf("at 200 a second for half a second: %+v", r)
 	}
-	for _, w := range []string{"get", "get-serializable", "mixed"} {
+	for _, w := range []string{"get", "get-serializable", "mixed", "txn", "range", "lease"} {
 		total := int64(0)
 		for _, s := range bench(w, "--requests=50", "--keys=10").Series {
 			total += s.Count

@@ -27,10 +27,16 @@ const (
 	GetSerializable Workload = "get-serializable" // of whichever member is asked
 	Mixed           Workload = "mixed"            // get and put
 	Watch           Workload = "watch"            // put, and watchers that are told
+	Txn             Workload = "txn"              // as Kubernetes updates an object: compare, put, else get
+	Range           Workload = "range"            // linearizable, of RangeKeys keys
+	Lease           Workload = "lease"            // grant, put with it, keep alive, revoke: together one operation
 )
 
 // Workloads are all of them.
-var Workloads = []Workload{Put, Get, GetSerializable, Mixed, Watch}
+var Workloads = []Workload{Put, Get, GetSerializable, Mixed, Watch, Txn, Range, Lease}
+
+// RangeKeys is the size of a page in which Kubernetes lists objects.
+const RangeKeys = 500
 
 const (
 	minKeyBytes = 16 // room for the prefix and a number
@@ -142,7 +148,9 @@ type generator struct {
 	warm    time.Duration // since began, like all times here: from when on it counts
 	end     time.Duration
 	next    atomic.Uint64 // number of the next request
-	tallies []tally       // one for each connection
+	// revisions has the last that was seen of each key, for Txn.
+	revisions []atomic.Int64
+	tallies   []tally // one for each connection
 }
 
 // Run asks until it is done or ctx ends, and reports. It tells progress, if
@@ -156,10 +164,13 @@ func Run(ctx context.Context, o Options, progress func(Progress)) (*Report, erro
 	if err := g.connect(ctx); err != nil {
 		return nil, err
 	}
-	if o.Workload == Get || o.Workload == GetSerializable || o.Workload == Mixed {
+	if o.Workload == Get || o.Workload == GetSerializable || o.Workload == Mixed || o.Workload == Range {
 		if err := g.fill(ctx); err != nil {
 			return nil, fmt.Errorf("put the keys that are to be read: %w", err)
 		}
+	}
+	if o.Workload == Txn {
+		g.revisions = make([]atomic.Int64, o.Keys)
 	}
 	stopWatching := func() {}
 	if o.Workload == Watch {

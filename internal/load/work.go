@@ -22,11 +22,14 @@ type operation int
 const (
 	opPut operation = iota
 	opGet
+	opTxn
+	opRange
+	opLease
 	opEvent
 	operations
 )
 
-var operationNames = [operations]string{"put", "get", "event"}
+var operationNames = [operations]string{"put", "get", "txn", "range", "lease", "event"}
 
 // A tally is what the clients of one connection have seen.
 type tally struct {
@@ -55,25 +58,11 @@ type worker struct {
 
 // request makes one request that was due at the time given.
 func (w *worker) request(ctx context.Context, due time.Duration) {
-	o := &w.g.o
-	key := w.g.key(w.rand.IntN(o.Keys))
-	op := opPut
-	if o.Workload == Get || o.Workload == GetSerializable || o.Workload == Mixed && w.rand.Float64() < o.Reads {
-		op = opGet
-	}
+	n, op := w.rand.IntN(w.g.o.Keys), w.next()
+	binary.BigEndian.PutUint64(w.value, uint64(due))
 	sent := time.Since(w.g.began)
-	err := w.g.try(ctx, w.tally, op == opGet, func(ctx context.Context) error {
-		if op == opPut {
-			binary.BigEndian.PutUint64(w.value, uint64(due))
-			_, err := w.client.Put(ctx, key, string(w.value))
-			return err
-		}
-		var options []clientv3.OpOption
-		if o.Workload == GetSerializable {
-			options = append(options, clientv3.WithSerializable())
-		}
-		_, err := w.client.Get(ctx, key, options...)
-		return err
+	err := w.g.try(ctx, w.tally, op == opGet || op == opRange, func(ctx context.Context) error {
+		return w.do(ctx, op, n)
 	})
 	if ctx.Err() != nil {
 		return // cut off by us: neither an answer nor an error
