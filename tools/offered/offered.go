@@ -23,6 +23,7 @@ var patterns = []string{
 	"./clock", "./clock/itc", "./confirm", "./crdt", "./explore", "./history/...", "./lease", "./oplog/lanes",
 	"./partition", "./process", "./process/processtest", "./protocol/...", "./quorum/...", "./region",
 	"./replication", "./retry", "./sim", "./timing", "./trace", "./trace/replay", "./world",
+	"./oracle", "./oracle/aggregate", "./oracle/oracletest",
 	"./oracle/attack", "./oracle/attest/...", "./oracle/beacon", "./oracle/optimistic", "./oracle/reputation",
 	"./oracle/reveal", "./oracle/twap", "./oracle/vrf",
 }
