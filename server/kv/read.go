@@ -33,6 +33,7 @@ type walker struct {
 	it    *pebble.Iterator
 	rev   int64
 	began bool
+	one   bool   // the span is one key
 	key   []byte // scratch
 	room  []byte // for copies of keys and values: few large pieces, not many small
 	piece int    // size of the last piece
@@ -64,14 +65,14 @@ func (v *view) walk(s Span, rev int64) (*walker, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &walker{it: it, rev: rev}, nil
+	return &walker{it: it, rev: rev, one: s.one()}, nil
 }
 
 // next moves on; kv and value then read where it is.
 func (w *walker) next() bool {
 	ok := false
 	if w.began {
-		ok = w.it.NextPrefix()
+		ok = w.nextKey()
 	} else {
 		ok, w.began = w.it.First(), true
 	}
@@ -81,13 +82,16 @@ func (w *walker) next() bool {
 		case rev > w.rev:
 			ok = w.older()
 		case tombstone:
-			ok = w.it.NextPrefix()
+			ok = w.nextKey()
 		default:
 			return true
 		}
 	}
 	return false
 }
+
+// nextKey skips the older versions of the key, which takes a seek in each level of the engine.
+func (w *walker) nextKey() bool { return !w.one && w.it.NextPrefix() }
 
 // older goes on from a version that is too new to the newest of its key that is
 // not, or to the next key.
@@ -296,10 +300,10 @@ type choice struct {
 	in   []*choice
 }
 
-func (v *view) choose(t *Txn) (*choice, error) {
+func choose(t *Txn, holds func(*Compare) (bool, error)) (*choice, error) {
 	c := &choice{then: true}
 	for i := range t.Compare {
-		ok, err := v.holds(&t.Compare[i])
+		ok, err := holds(&t.Compare[i])
 		if err != nil {
 			return nil, err
 		}
@@ -310,7 +314,7 @@ func (v *view) choose(t *Txn) (*choice, error) {
 	}
 	for _, o := range ops(t, c) {
 		if in, ok := o.(*Txn); ok {
-			deeper, err := v.choose(in)
+			deeper, err := choose(in, holds)
 			if err != nil {
 				return nil, err
 			}

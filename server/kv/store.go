@@ -441,7 +441,7 @@ func (s *Store) Txn(t *Txn) (reply *TxnReply, err error) {
 		return nil, fmt.Errorf("read with a transaction that writes: %w", ErrCommand)
 	}
 	err = s.view(func(v *view) error {
-		c, err := v.choose(t)
+		c, err := choose(t, v.holds)
 		if err == nil {
 			reply, err = v.read(t, c)
 		}

@@ -226,6 +226,12 @@ func SpanOf(key, end []byte) Span {
 	return Span{First: key, End: end}
 }
 
+// one reports whether First is the only key in s.
+func (s *Span) one() bool {
+	n := len(s.First)
+	return !s.Open && len(s.End) == n+1 && s.End[n] == 0 && bytes.HasPrefix(s.End, s.First)
+}
+
 // has reports whether k, at or after first, is in s.
 func (s *Span) has(k []byte) bool { return s.Open || bytes.Compare(k, s.End) < 0 }
 

@@ -161,10 +161,9 @@ func (w *writer) onTxn(t *Txn) (Reply, error) {
 			return nil, err
 		}
 	}
-	v := w.view()
-	c, err := v.choose(t)
+	c, err := choose(t, w.holds)
 	must(err)
-	if err := w.mayDo(v, t, c); err != nil {
+	if err := w.mayDo(t, c); err != nil {
 		return nil, err
 	}
 	before := w.did.Operations()
@@ -176,16 +175,26 @@ func (w *writer) onTxn(t *Txn) (Reply, error) {
 	return reply, nil
 }
 
-func (w *writer) mayDo(v *view, t *Txn, c *choice) (err error) {
+// holds reports whether c holds of the store. The numbers of one key come from its head, which the put that usually
+// follows needs anyway: so the transactions of Kubernetes need no iterator, and no index of the batch.
+func (w *writer) holds(c *Compare) (bool, error) {
+	if len(c.End) > 0 || c.Target == CompareValue {
+		return w.view().holds(c)
+	}
+	h := w.lookup(c.Key)
+	return c.Holds(&KeyValue{Create: h.create, Mod: h.mod, Version: h.version, Lease: h.lease}), nil
+}
+
+func (w *writer) mayDo(t *Txn, c *choice) (err error) {
 	deeper := c.in
 	for _, o := range ops(t, c) {
 		switch o := o.(type) {
 		case *Put:
 			err = w.mayPut(o)
 		case *Range:
-			_, err = v.at(o.Revision)
+			_, err = w.view().at(o.Revision)
 		case *Txn:
-			err = w.mayDo(v, o, deeper[0])
+			err = w.mayDo(o, deeper[0])
 			deeper = deeper[1:]
 		}
 		if err != nil {
