@@ -49,6 +49,7 @@ type Server struct {
 type Cluster struct {
 	name      string
 	members   []*child.Child
+	args      [][]string // of each member
 	log       *os.File
 	endpoints []string
 	id        uint64   // as answers are headed
@@ -121,7 +122,7 @@ func (c *Cluster) start(ctx context.Context, s Server, dir string) error {
 		if err != nil {
 			return err
 		}
-		c.members = append(c.members, m)
+		c.members, c.args = append(c.members, m), append(c.args, args)
 		c.endpoints = append(c.endpoints, ports[i])
 	}
 	if len(s.Proxy) == 0 {

@@ -152,8 +152,15 @@ const there = "there/"
 
 // fill puts n keys, as many in a transaction as servers take by default.
 func fill(ctx context.Context, clients []*clientv3.Client, n int) error {
-	const most = 128
 	value := string(make([]byte, 100))
+	return fillWith(ctx, clients, n, func(key int) clientv3.Op {
+		return clientv3.OpPut(fmt.Sprintf("%s%08d", there, key), value)
+	})
+}
+
+// fillWith is fill with other keys and values.
+func fillWith(ctx context.Context, clients []*clientv3.Client, n int, put func(int) clientv3.Op) error {
+	const most = 128
 	var next atomic.Int64
 	var work sync.WaitGroup
 	errs := make([]error, len(clients))
@@ -166,7 +173,7 @@ func fill(ctx context.Context, clients []*clientv3.Client, n int) error {
 				}
 				var ops []clientv3.Op
 				for key := at; key < min(at+most, n); key++ {
-					ops = append(ops, clientv3.OpPut(fmt.Sprintf("%s%08d", there, key), value))
+					ops = append(ops, put(key))
 				}
 				_, errs[i] = c.Txn(ctx).Then(ops...).Commit()
 			}

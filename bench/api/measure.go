@@ -27,17 +27,25 @@ type Load struct {
 
 // Loads are what is measured.
 var Loads = []Load{
+	{"put, 1 client", load.Put, 1, 0},
 	{"put, 64 clients", load.Put, 64, 0},
 	{"put, 256 clients", load.Put, 256, 0},
 	{"put, 1000 clients", load.Put, 1000, 0},
+	{"linearizable get, 1 client", load.Get, 1, 0},
 	{"linearizable get, 256 clients", load.Get, 256, 0},
 	{"linearizable get, 1000 clients", load.Get, 1000, 0},
 	{"serializable get, 256 clients", load.GetSerializable, 256, 0},
 	{"events, 1 writer, 1000 watchers", load.Watch, 1, 1000},
+	{"events, 1 writer, 10,000 watchers", load.Watch, 1, 10_000},
+	{"compare, put, else get, 256 clients", load.Txn, 256, 0},
+	{"range of 500 keys, 16 clients", load.Range, 16, 0},
+	{"life of a lease, 64 clients", load.Lease, 64, 0},
 }
 
 // Options say how to measure.
 type Options struct {
+	Tool string // of Measure: etcd's own program benchmark
+
 	Dir           string // on the disk that is to be measured
 	Warm, Measure time.Duration
 	Loads         string // only those of LargeLoads and of MeasureLiars that have this in their name
@@ -78,7 +86,8 @@ func Measure(ctx context.Context, servers []Server, o Options) (rows []result.Ro
 			rows = append(rows, row)
 		}
 	}
-	return rows, nil
+	independent, err := measureByTool(ctx, clusters, o.Tool)
+	return append(rows, independent...), err
 }
 
 func (c *Cluster) measure(ctx context.Context, l Load, o Options) (result.Row, error) {

@@ -63,6 +63,7 @@ type Options struct {
 	Warmup      time.Duration // before it: 1 s; less than 0: none
 	Requests    uint64        // end after so many, warm-up included; 0: no bound
 	Keys        int           // distinct ones: 10,000
+	Filled      bool          // they exist, so they are not put before they are read
 	KeyBytes    int           // 24, at least 16
 	ValueBytes  int           // 256, at least 8
 	Reads       float64       // part of a mixed workload that reads, from 0 to 1
@@ -164,7 +165,7 @@ func Run(ctx context.Context, o Options, progress func(Progress)) (*Report, erro
 	if err := g.connect(ctx); err != nil {
 		return nil, err
 	}
-	if o.Workload == Get || o.Workload == GetSerializable || o.Workload == Mixed || o.Workload == Range {
+	if !o.Filled && slices.Contains([]Workload{Get, GetSerializable, Mixed, Range}, o.Workload) {
 		if err := g.fill(ctx); err != nil {
 			return nil, fmt.Errorf("put the keys that are to be read: %w", err)
 		}
@@ -232,9 +233,10 @@ func (g *generator) close() {
 	}
 }
 
-func (g *generator) key(n int) string {
-	return fmt.Sprintf("%s%0*d", prefix, g.o.KeyBytes-len(prefix), n)
-}
+// Key returns the n-th key of a load whose keys have so many bytes.
+func Key(n, keyBytes int) string { return fmt.Sprintf("%s%0*d", prefix, keyBytes-len(prefix), n) }
+
+func (g *generator) key(n int) string { return Key(n, g.o.KeyBytes) }
 
 // fill puts all keys in place.
 func (g *generator) fill(ctx context.Context) error {

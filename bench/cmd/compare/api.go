@@ -24,7 +24,7 @@ const (
 
 // api measures servers of the etcd API. They are built first, each within its
 // own module: from this tree, and from etcd's.
-func (r *run) api(ctx context.Context, dir string, large bool) ([]result.Row, error) {
+func (r *run) api(ctx context.Context, dir, part string) ([]result.Row, error) {
 	own, err := r.buildAlthing(ctx, dir)
 	if err != nil {
 		return nil, err
@@ -33,13 +33,18 @@ func (r *run) api(ctx context.Context, dir string, large bool) ([]result.Row, er
 	if err != nil {
 		return nil, err
 	}
-	measure := api.Measure
-	if large {
-		measure = api.MeasureLarge
+	servers := []api.Server{{Name: althing, Path: own, Args: []string{"serve"}}, {Name: etcd, Path: theirs}}
+	o := r.options(dir)
+	switch part {
+	case "large":
+		return api.MeasureLarge(ctx, servers, o)
+	case "stored":
+		return api.MeasureStored(ctx, servers, o, r.Keys)
 	}
-	return measure(ctx, []api.Server{
-		{Name: althing, Path: own, Args: []string{"serve"}}, {Name: etcd, Path: theirs},
-	}, r.options(dir))
+	if o.Tool, err = build(ctx, ".", "go.etcd.io/etcd/v3/tools/benchmark", filepath.Join(dir, "benchmark")); err != nil {
+		return nil, err
+	}
+	return api.Measure(ctx, servers, o)
 }
 
 func (r *run) options(dir string) api.Options {

@@ -82,14 +82,21 @@ func (j *judgement) proposals() {
 		for _, peer := range []string{durable.Hashicorp, durable.HashicorpTuned} {
 			for _, n := range []int{64, 256, 1000} {
 				a, b, ok := j.both(durable.Part, ours, peer, durable.Load(n))
+				goal := 3.0
+				if peer == durable.HashicorpTuned && n != 256 {
+					goal = 4
+				}
 				if ok && b.PerSecond > 0 {
 					j.add(result.AtLeast(fmt.Sprintf("%s against %s, %s", ours, peer, durable.Load(n)),
-						a.PerSecond/b.PerSecond, 3))
+						a.PerSecond/b.PerSecond, goal))
 				}
 			}
 		}
 		if a, ok := result.Find(j.rows, durable.Part, ours, durable.Load(1000)); ok {
 			j.add(result.AtMost(ours+": CPU µs a proposal, all members, 1000 in flight", a.CPU, 8))
+		}
+		if a, b, ok := j.both(durable.Part, ours, durable.Hashicorp, durable.Load(1)); ok && b.P50 > 0 {
+			j.add(result.AtMost(ours+": p50 against "+durable.Hashicorp+", 1 in flight", a.P50/b.P50, 0.6))
 		}
 		a, okA := result.Find(j.rows, durable.Part, ours, durable.Load(1))
 		f, okF := result.Find(j.rows, floor.Part, floor.Sum, floor.One)
@@ -103,9 +110,20 @@ func (j *judgement) groups() {
 	for _, n := range []int{64, 256, 1000} {
 		a, b, ok := j.both(durable.Part, durable.Althing48, durable.Althing, durable.Load(n))
 		if ok && b.PerSecond > 0 {
-			j.add(result.AtLeast(fmt.Sprintf("48 groups against 1, %d in flight", n), a.PerSecond/b.PerSecond, 0.6))
+			j.add(result.AtLeast(fmt.Sprintf("48 groups against 1, %d in flight", n), a.PerSecond/b.PerSecond, 0.85))
 		}
 	}
+}
+
+// callGoals are those of loads of the etcd API, against etcd; 0: none.
+var callGoals = map[string]struct{ rate, cpu, p50 float64 }{
+	"put, 1 client":                   {p50: 0.7},
+	"put, 256 clients":                {rate: 2, cpu: 3},
+	"put, 1000 clients":               {rate: 2.5, cpu: 3.5},
+	"linearizable get, 256 clients":   {rate: 1.5, cpu: 4},
+	"linearizable get, 1000 clients":  {rate: 2.5, cpu: 4},
+	"serializable get, 256 clients":   {rate: 1.5},
+	"events, 1 writer, 1000 watchers": {rate: 2},
 }
 
 // calls judges the etcd API.
@@ -115,13 +133,15 @@ func (j *judgement) calls() {
 		if !ok || b.PerSecond == 0 || b.P99 == 0 {
 			continue
 		}
-		switch goal := 2.0; {
-		case l.Workload == load.Put && l.Clients < 256:
-		case l.Workload == load.Get || l.Workload == load.GetSerializable:
-			goal = 1.5
-			fallthrough
-		case l.Workload == load.Put:
-			j.add(result.AtLeast(l.Name+", against etcd", a.PerSecond/b.PerSecond, goal))
+		goal := callGoals[l.Name]
+		if goal.cpu > 0 && a.CPU > 0 {
+			j.add(result.AtLeast(l.Name+": etcd's CPU time against ours", b.CPU/a.CPU, goal.cpu))
+		}
+		if goal.rate > 0 {
+			j.add(result.AtLeast(l.Name+", against etcd", a.PerSecond/b.PerSecond, goal.rate))
+		}
+		if goal.p50 > 0 {
+			j.add(result.AtMost(l.Name+", p50 against etcd", a.P50/b.P50, goal.p50))
 		}
 		if l.Workload == load.Put {
 			j.add(result.AtMost(l.Name+", p99 against etcd", a.P99/b.P99, 1))

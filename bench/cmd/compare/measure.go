@@ -19,7 +19,7 @@ import (
 )
 
 // parts are what can be measured, in this order.
-var parts = []string{"solo", "floor", "durable", "groups", "api", "large", "liars", "objects", "protocols"}
+var parts = []string{"solo", "floor", "durable", "groups", "api", "large", "stored", "liars", "objects", "protocols"}
 
 // served are the protocols that a store can stand on, and that survive such a
 // failure of a member.
@@ -103,7 +103,7 @@ func (r *run) part(ctx context.Context, part, path, dir string) ([]result.Row, e
 		stored, failed := objects.Stored(ctx, o, r.Keys)
 		return append(rows, stored...), errors.Join(err, failed)
 	}
-	return r.api(ctx, dir, part == "large")
+	return r.api(ctx, dir, part)
 }
 
 func (r *run) durable(ctx context.Context, path, dir string, members int, systems ...string) (rows []result.Row, err error) {
