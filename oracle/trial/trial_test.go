@@ -39,6 +39,16 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
+// TestWithoutLiars: liars call each feed due, and so hide from TestSeeds an operator that lacks a report.
+func TestWithoutLiars(t *testing.T) {
+	parallel.InOrder(60, seeded(Options{Liars: new(0)}), func(r Result) bool {
+		if r.Violation != nil {
+			t.Errorf("althing sim oracle --liars 0 --seed %d: %v", r.Seed, r.Violation)
+		}
+		return r.Violation == nil
+	})
+}
+
 // TestOneLiarTooMany shows that the checks can fail, and that the bounds are tight.
 func TestOneLiarTooMany(t *testing.T) {
 	for _, o := range []Options{{Operators: 4, Liars: new(2)}, {Sources: 4, LyingSources: new(2)}} {
