@@ -129,7 +129,7 @@ func TestWhatMakesNoSenseIsAnErrorWithItsLine(t *testing.T) {
 	for _, bad := range []string{
 		"fly 1", "timeout 1", "timeout x 1", "timeout 1 tea", "deliver 1", "deliver 1-2", "deliver 1->0", "sync",
 		"sync 1 x", "submit 1", "submit 1 nobody.1 put k v", "members 1", "members 1 x", "crash 1 keep=x",
-		"partition 1 2", "advance -1s", "clock 1 speed=3", "group", "group 999", "group 3 colour=red", "show all",
+		"partition 1 2", "advance -1s", "clock 1 speed=3", "group", "group 9999", "group 3 colour=red", "show all",
 		"quiet", "status all", "flying low", "join 4", "heal 1", "cut 1", "transfer 1", "session 1",
 	} {
 		_, err := Run(worldtest.Protocol(worldtest.NoBug), []byte("quiet group 3\n"+bad+"\n---\n"))
