@@ -42,6 +42,51 @@ func lieAs(name string) {
 		if honest := p.New; p.Facts.Faults == process.Byzantine {
 			p.New = func(c process.Config) process.Process { return &twister{honest(c), c.Self} }
 		}
+		if twisting := p.New; p.Name == os.Getenv(inventsIn) {
+			p.New = func(c process.Config) process.Process { return &inventor{Process: twisting(c), self: c.Self} }
+		}
+	}
+}
+
+// inventsIn names the protocol in which the liar is an inventor, too.
+const inventsIn = "TEST_INVENTS"
+
+// An inventor applies writes that nobody asked for, and offers the others that state, which seems ahead of theirs. It
+// also passes on a request in the name of a client that has not signed it.
+type inventor struct {
+	process.Process
+	self  process.ID
+	index uint64 // of its own application
+	ticks uint64
+}
+
+// Step implements process.Process.
+func (l *inventor) Step(in process.Input, out *process.Output) {
+	if l.Process.Step(in, out); in.Kind == process.Start {
+		l.index = in.State.Index
+	}
+	put := kv.Encode(&kv.Put{Key: []byte("k0"), Value: []byte("forged")})
+	for i := range out.Effects {
+		if e := &out.Effects[i]; e.Kind == process.Commit {
+			more := process.Entry{Epoch: e.Entries[0].Epoch, Req: process.Request{Cmd: put}}
+			e.Entries = slices.Concat(slices.Repeat([]process.Entry{more}, 100), e.Entries)
+			for j := range e.Entries {
+				l.index++
+				e.Entries[j].Index = l.index
+			}
+		}
+	}
+	if in.Kind != process.Timeout {
+		return
+	}
+	l.ticks++
+	if to := process.ID(l.ticks % 10); to >= 1 && to <= 4 && to != l.self {
+		state := &pbft.State{By: l.self}
+		state.Summary.N, state.Summary.Index = 1<<20, l.index
+		state.Proof = &pbft.Certificate{N: state.Summary.N, Digest: state.Checkpoint.Digest()}
+		out.SendState(to, state)
+		unsigned := kv.Encode(&kv.Signed{Client: [32]byte{9}, Number: 1, Signature: make([]byte, 65), Command: put})
+		out.Send(to, &pbft.Bundle{By: l.self, Life: 9, Number: l.ticks, Reqs: []process.Request{{Cmd: unsigned}}})
 	}
 }
 
@@ -165,11 +210,14 @@ func TestLiar(t *testing.T) {
 	}
 	const leads = "n2" // in the first view
 	t.Setenv(liarName, leads)
+	t.Setenv(inventsIn, "pbft")
 	dir := filepath.Join(t.TempDir(), "data")
 	up := launch(t, "up", "--processes", "--data", dir, "--protocol=pbft", "--nodes=4",
 		fmt.Sprintf("--client=127.0.0.1:%d", freeport.Block(t, 50)))
 	up.await(t, `Ready after`, 1)
 	up.await(t, `leader_elected .*node_id=n3`, 1) // the others have noticed
+	up.await(t, `too few members have signed a state`, 1)
+	up.await(t, `dropped messages that are forged`, 1)
 
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

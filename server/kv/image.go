@@ -190,6 +190,9 @@ func (s *Store) Stage(r io.Reader) (process.State, error) {
 	return state, nil
 }
 
+// StagesConcurrently implements node.ConcurrentStager: Stage writes to a database of its own.
+func (*Store) StagesConcurrently() {}
+
 // unstage drops the staged image, if there is one.
 func (s *Store) unstage() {
 	if s.staged != nil {

@@ -94,6 +94,7 @@ type inbox struct {
 	certified []*process.State
 	asked     []chan<- string // see Explain
 	chain     []chan<- []byte // see Headers
+	looks     []func()        // read the process
 	session   uint64          // a session was opened for us
 	reopen    bool            // ours is closed
 	met       bool            // another member was connected with
@@ -190,6 +191,7 @@ func (g *Group) turn() (on bool) {
 	g.now = g.n.clock() // after the inbox is in hand: rule 7
 	g.date = time.Now().Unix()
 	g.release()
+	g.accompany(in)
 	for i := range in.msgs {
 		m := &in.msgs[i]
 		g.step(process.Input{Kind: process.Receive, From: m.from, Msg: m.msg, State: m.state})
@@ -210,6 +212,9 @@ func (g *Group) turn() (on bool) {
 	g.waitForDisk()
 	g.publish()
 	g.explain(in.asked)
+	for _, look := range in.looks {
+		look()
+	}
 	for _, c := range in.chain {
 		c <- g.proc.(process.Chained).AppendHeaders(nil) // it has room for one
 	}
@@ -368,6 +373,9 @@ func (g *Group) nextTimer() time.Duration {
 	next := g.now + 20*tick
 	if !g.req.idle() {
 		next = g.now + tick
+	}
+	if r := &g.req; r.paced && len(r.unstamped) > 0 {
+		next = r.unstamped[0].began + maxPace
 	}
 	for _, at := range g.timers {
 		if at != 0 {

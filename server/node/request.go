@@ -21,6 +21,7 @@ import (
 type requester struct {
 	mu    sync.Mutex
 	calls map[uint64]*call // by number: submitted and not done
+	paced bool             // new calls wait for these; only the loop changes it
 
 	// direct says that the process sees to each request until it is done, once: there is no
 	// session, and nothing is submitted again. The signature of this member tells its requests.
@@ -144,7 +145,7 @@ func (g *Group) takeRequests(in *inbox) {
 	}
 	r.unstamped = append(r.unstamped, in.calls...)
 	g.takeReads(in)
-	if (r.direct || r.session != 0) && len(r.unstamped)+len(r.lane.waiting) > 0 {
+	if !g.paced() && (r.direct || r.session != 0) && len(r.unstamped)+len(r.lane.waiting) > 0 {
 		g.stamp()
 	}
 	if r.turned || g.now-r.swept >= tick {
@@ -417,13 +418,14 @@ func (r *requester) finish(g *Group, c *call, result any, err error) {
 	settled := c.settled
 	c.settled = true
 	delete(r.calls, c.seq)
+	last := r.paced && len(r.calls) == 0
 	r.mu.Unlock()
 	if settled {
 		return
 	}
 	g.pending.Add(-1)
 	g.pendingBytes.Add(-int64(len(c.cmd)))
-	if c.inLane && r.lane.done(c) {
+	if c.inLane && r.lane.done(c) || last {
 		g.rouse()
 	}
 	if hook := g.n.o.Hooks.Done; hook != nil {

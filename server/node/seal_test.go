@@ -32,11 +32,54 @@ func TestSealedGroup(t *testing.T) {
 	c.close(2)
 	ask(1, 3)
 	c.open(2, c.founder)
+	for len(c.apps[2].text()) < 25 { // until it hears of the others, it mines a chain of its own
+		c.barrier(2)
+	}
 	ask(2)
 	for id := range c.nodes {
 		c.barrier(id)
 		if n := len(c.apps[id].text()); n != 30 {
 			t.Errorf("member %d applied %d requests, want 30", id, n)
 		}
+	}
+}
+
+// A rewinder commits each request, and goes back to the state after the first one when there is a second.
+type rewinder struct {
+	process.Process
+	first, last uint64 // indexes
+}
+
+func (r *rewinder) Step(in process.Input, out *process.Output) {
+	switch in.Kind {
+	case process.Start:
+		r.Process.Step(in, new(process.Output))
+		r.first, r.last = in.State.Index+1, in.State.Index
+	case process.Submit:
+		r.last++
+		out.Commit([]process.Entry{{Epoch: 1, Index: r.last, Req: in.Reqs[0], By: 1}})
+		out.Certify(r.last)
+	case process.Certified:
+		if in.State.Index > r.first {
+			out.SendStateAt(1, &nakamoto.State{By: 1}, r.first)
+		}
+	case process.Receive:
+		out.LoadState()
+	}
+}
+
+// A miner whose blocks were replaced takes back an earlier state of its own. Without that it never applies entries again.
+func TestOwnEarlierState(t *testing.T) {
+	sign, sent := signing(t, 1, 0), make(chan error, 1)
+	c := newCluster(t, 1, func(o *node.Options) {
+		sign(o)
+		o.Protocol = nakamoto.Protocol
+		o.Protocol.New = func(c process.Config) process.Process { return &rewinder{Process: nakamoto.Protocol.New(c)} }
+		o.Hooks.State = func(_ uint32, _ process.ID, _ int64, err error) { sent <- err }
+	})
+	c.do(1, "a")
+	c.do(1, "b")
+	if err := <-sent; err != nil || c.apps[1].text() != "a" {
+		t.Errorf("the member has %q: %v", c.apps[1].text(), err)
 	}
 }

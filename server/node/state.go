@@ -17,6 +17,10 @@ type streams struct {
 	out     map[process.ID]bool
 	staging sync.Mutex // one state at a time comes in
 	wg      sync.WaitGroup
+
+	// Where members may lie.
+	in        sync.Map // IDs of the members whose state comes in, or waits for staging
+	doublings int      // of stageTime; guarded by staging
 }
 
 // sendState sends a message with an image of the machine's state. If one is on its way to that
@@ -59,6 +63,9 @@ func (g *Group) stream(to process.ID, m process.Msg, at uint64) (n int64, err er
 	if h.msg, err = m.AppendBinary(nil); err != nil {
 		return 0, fmt.Errorf("encode %s: %w", m.Kind(), err)
 	}
+	if to == g.n.o.Self {
+		return g.takeOwn(h, image)
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	stop := context.AfterFunc(g.n.ctx, cancel)
@@ -71,6 +78,22 @@ func (g *Group) stream(to process.ID, m process.Msg, at uint64) (n int64, err er
 		return n, err // the stream is left without its end, which the receiver notices
 	}
 	return n, w.Close()
+}
+
+// takeOwn gives the process a state that this member has kept: it goes back there when entries were undone.
+func (g *Group) takeOwn(h *stateHeader, image process.Image) (n int64, err error) {
+	header, _ := h.AppendBinary(nil) // never fails
+	r, w := io.Pipe()
+	var writer sync.WaitGroup
+	writer.Go(func() {
+		var err error
+		n, err = image.WriteTo(w)
+		w.CloseWithError(err)
+	})
+	err = g.n.takeState(g.n.o.Self, g.id, header, r)
+	r.Close()
+	writer.Wait()
+	return n, err
 }
 
 // takeState takes in a state from another member and steps the process with
@@ -91,12 +114,16 @@ func (n *Node) takeState(from process.ID, group uint32, header []byte, body io.R
 	if !g.authentic(from, m) {
 		return errors.New("its signatures do not hold")
 	}
-	if applied := g.applied.Load(); g.signer != nil && h.state.Index <= applied {
-		return fmt.Errorf("a state at %d is of no use to this member, which is at %d", h.state.Index, applied)
+	if g.signer != nil {
+		leave, err := g.admit(from, m, h.state.Index)
+		if err != nil {
+			return err
+		}
+		defer leave()
 	}
 	g.sending.staging.Lock()
 	defer g.sending.staging.Unlock()
-	s, err := g.app.stage(body)
+	s, err := g.stage(body, h.state.Index)
 	if err != nil {
 		return fmt.Errorf("stage: %w", err)
 	}
