@@ -247,6 +247,11 @@ func (n *Node) openLog() error {
 	if err != nil {
 		return err
 	}
+	for _, s := range n.stores {
+		if err := s.applyReplayed(); err != nil {
+			return errors.Join(err, log.Close())
+		}
+	}
 	n.log = log
 	n.durable.Store(log.Stats().Durable)
 	n.data = link.Data{Life: n.o.Life, Process: rand.Uint64() | 1, End: n.durable.Load()}

@@ -18,7 +18,8 @@ type shelf struct {
 	early queue[errand] // of the loop: the log does not have them durably
 
 	mu      sync.Mutex
-	ready   sync.Cond
+	ready   sync.Cond // for the writer
+	asked   sync.Cond // for the readers
 	errands []errand
 	wanted  []string // keys
 	closed  bool
@@ -41,14 +42,16 @@ const (
 	// readers is how many records are read simultaneously: enough to keep a solid state disk busy.
 	readers = 16
 	// readAtOnce is how many keys a reader takes: what is in memory costs less than to wake another one.
-	readAtOnce = 16
+	readAtOnce = 8
+	// leastRun ascending keys are no accident: a range is being copied. One reader takes all of them.
+	leastRun = 16
 	// maxUnapplied bounds the bytes of records that the database does not have yet: beyond it, messages of others wait.
 	maxUnapplied = 128 << 20
 )
 
 func newShelf(s *Store) *shelf {
 	h := &shelf{s: s}
-	h.ready.L = &h.mu
+	h.ready.L, h.asked.L = &h.mu, &h.mu
 	return h
 }
 
@@ -83,7 +86,7 @@ func (h *shelf) release(durable uint64) {
 		h.errands = append(h.errands, h.early.pop())
 	}
 	h.mu.Unlock()
-	h.ready.Broadcast()
+	h.ready.Signal()
 }
 
 // read has the readers bring records.
@@ -94,7 +97,7 @@ func (h *shelf) read(keys []string) {
 	h.mu.Lock()
 	h.wanted = append(h.wanted, keys...)
 	h.mu.Unlock()
-	h.ready.Broadcast()
+	h.asked.Signal()
 }
 
 // scan has the records of a range read, with all that was written before.
@@ -113,13 +116,14 @@ func (s *Store) scan(r process.Range, then func(scanned)) {
 // write is the writer.
 func (h *shelf) write() {
 	var changes []Change
+	var errands []errand
 	for {
 		h.mu.Lock()
 		for len(h.errands) == 0 && !h.closed {
 			h.ready.Wait()
 		}
-		errands := h.errands
-		h.errands = nil
+		clear(errands)
+		errands, h.errands = h.errands, errands[:0]
 		h.mu.Unlock()
 		if len(errands) == 0 {
 			return
@@ -147,7 +151,8 @@ func (h *shelf) write() {
 			case t.scan != nil:
 				h.work.Go(t.scan)
 			case t.sync:
-				h.work.Go(func() { h.sync(t.lsn) })
+				lsn := t.lsn // the errand is used again
+				h.work.Go(func() { h.sync(lsn) })
 			}
 		}
 	}
@@ -167,27 +172,53 @@ func (h *shelf) fetch() {
 	for {
 		h.mu.Lock()
 		for len(h.wanted) == 0 && !h.closed {
-			h.ready.Wait()
+			h.asked.Wait()
 		}
 		if h.closed {
 			h.mu.Unlock()
 			return
 		}
-		n := min(len(h.wanted), readAtOnce)
-		keys := h.wanted[:n:n]
-		h.wanted = h.wanted[n:]
-		h.mu.Unlock()
-		found := make([]process.Record, n)
-		for i, key := range keys {
-			value, err := h.s.o.Records.Read(key)
-			if err != nil {
-				h.s.n.fail(fmt.Errorf("store %d: read the record %q: %w", h.s.id, key, err))
-				return
-			}
-			found[i] = process.Record{Key: key, Value: value}
+		n := 1
+		for n < len(h.wanted) && h.wanted[n-1] < h.wanted[n] {
+			n++
 		}
-		h.s.bring(func(in *storeInbox) { in.loaded = append(in.loaded, found...) })
+		if n < leastRun {
+			n = min(len(h.wanted), readAtOnce)
+		}
+		keys := h.wanted[:n:n]
+		if h.wanted = h.wanted[n:]; len(h.wanted) > 0 {
+			h.asked.Signal()
+		}
+		h.mu.Unlock()
+		found, err := h.load(keys)
+		if err != nil {
+			h.s.n.fail(fmt.Errorf("store %d: %w", h.s.id, err))
+			return
+		}
+		h.s.bring(func(in *storeInbox) {
+			if len(found) >= leastRun {
+				in.runs = append(in.runs, found)
+			} else {
+				in.loaded = append(in.loaded, found...)
+			}
+		})
 	}
+}
+
+// load reads the records that a reader has taken on.
+func (h *shelf) load(keys []string) ([]process.Record, error) {
+	if r, ok := h.s.o.Records.(RunReader); ok && len(keys) >= leastRun {
+		return r.ReadRun(keys)
+	}
+	found := make([]process.Record, len(keys))
+	for i, key := range keys {
+		value, err := h.s.o.Records.Read(key)
+		if err != nil {
+			return nil, fmt.Errorf("read the record %q: %w", key, err)
+		}
+		found[i] = process.Record{Key: key, Value: value}
+	}
+	return found, nil
 }
 
 // close waits until what the log has is in the records, and ends all goroutines.
@@ -195,6 +226,7 @@ func (h *shelf) close() {
 	h.mu.Lock()
 	h.closed = true
 	h.mu.Unlock()
-	h.ready.Broadcast()
+	h.ready.Signal()
+	h.asked.Broadcast()
 	h.work.Wait()
 }

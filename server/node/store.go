@@ -40,6 +40,12 @@ type Records interface {
 	Close() error
 }
 
+// A RunReader is Records that read neighbours faster together than one by one.
+type RunReader interface {
+	// ReadRun returns one record for each key. The keys ascend.
+	ReadRun(keys []string) ([]process.Record, error)
+}
+
 // A Change is what one save changes: records, or all those of a range.
 type Change struct {
 	Records []process.Record
@@ -69,23 +75,29 @@ type Store struct {
 	dirty atomic.Int64  // bytes of records that the database does not have yet
 
 	// The loop.
-	out    process.Output
-	spare  storeInbox
-	now    time.Duration
-	date   time.Duration                       // what the process is told: the time since 1970
-	timers [process.MaxTimer + 1]time.Duration // when each fires; 0: not set
-	held   queue[hold]
-	lsn    uint64 // of the last save
-	saved  bool
-	own    queue[process.Msg]
-	asked  process.Msg // the last that was signed,
-	signed process.Msg // and with its signature
-	desk   *desk.Desk
-	shelf  *shelf
-	marked uint64 // LSN of the record that becomes a checkpoint when the records are durable; 0: none
-	logged int64  // bytes of records written since the last checkpoint
-	calls  map[uint64]*storeCall
-	seq    uint64
+	out      process.Output
+	spare    storeInbox
+	entering process.Input // these three are here to save an allocation for each input
+	needed   []string
+	record   saved
+	now      time.Duration
+	date     time.Duration                       // what the process is told: the time since 1970
+	timers   [process.MaxTimer + 1]time.Duration // when each fires; 0: not set
+	held     queue[hold]
+	lsn      uint64 // of the last save
+	saved    bool
+	own      queue[process.Msg]
+	asked    process.Msg // the last that was signed,
+	signed   process.Msg // and with its signature
+	desk     *desk.Desk
+	shelf    *shelf
+	marked   uint64 // LSN of the record that becomes a checkpoint when the records are durable; 0: none
+	logged   int64  // bytes of records written since the last checkpoint
+	calls    map[uint64]*storeCall
+	seq      uint64
+
+	replay      []Change // read from the log at the start, and not yet applied
+	replayBytes int
 
 	pending   atomic.Int64
 	inquiries inquiries
@@ -98,6 +110,7 @@ type storeInbox struct {
 	calls   []*storeCall
 	given   []*storeCall // nobody waits for them any more
 	loaded  []process.Record
+	runs    [][]process.Record // loaded, too; see leastRun
 	scanned []scanned
 	looks   []func(process.Process)
 	synced  uint64 // the records are durable that were written up to this LSN

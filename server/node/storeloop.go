@@ -106,6 +106,12 @@ func (s *Store) turn() (on bool) {
 	for _, r := range in.loaded {
 		s.desk.Loaded(r.Key, r.Value)
 	}
+	for _, run := range in.runs {
+		for _, r := range run {
+			s.desk.LoadedOnce(r.Key, r.Value)
+			s.settle()
+		}
+	}
 	s.settle()
 	for i := range in.msgs {
 		s.input(process.Input{Kind: process.Receive, From: in.msgs[i].from, Msg: in.msgs[i].msg})

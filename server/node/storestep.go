@@ -33,9 +33,9 @@ func (s *Store) settle() {
 
 func (s *Store) enter(in process.Input) {
 	if s.keeper != nil && (in.Kind == process.Receive || in.Kind == process.Submit) {
-		var room [4]string
-		if keys := s.keeper.Needs(&in, room[:0]); len(keys) > 0 {
-			records, now := s.desk.Enter(in, keys)
+		s.entering = in
+		if s.needed = s.keeper.Needs(&s.entering, s.needed[:0]); len(s.needed) > 0 {
+			records, now := s.desk.Enter(in, s.needed)
 			if !now {
 				s.readQuickly()
 				return
@@ -138,19 +138,20 @@ func (s *Store) release() {
 
 // save appends a record to the log.
 func (s *Store) save(e *process.Effect) {
-	r := saved{e.Msg, Change{slices.Clone(e.Records), e.Range}}
+	r := &s.record
+	*r = saved{e.Msg, Change{slices.Clone(e.Records), e.Range}}
 	s.saved = true
 	switch {
 	case e.Kind == process.Checkpoint && s.keeper == nil:
-		s.lsn = s.n.log.Append(s.id, true, &r)
+		s.lsn = s.n.log.Append(s.id, true, r)
 		return
 	case e.Kind == process.Checkpoint && s.marked == 0:
-		s.lsn = s.n.log.Mark(s.id, &r)
+		s.lsn = s.n.log.Mark(s.id, r)
 		s.marked, s.logged = s.lsn, 0
 		s.shelf.give(errand{lsn: s.lsn, sync: true})
 		return
 	}
-	s.lsn = s.n.log.Append(s.id, false, &r)
+	s.lsn = s.n.log.Append(s.id, false, r)
 	for _, x := range r.Records {
 		s.desk.Write(x, s.lsn)
 		s.logged += int64(len(x.Key) + len(x.Value))
@@ -199,20 +200,35 @@ func cutSaved(b []byte) (c Change, msg []byte, err error) {
 
 // recover replays one record of the log.
 func (s *Store) recover(rec []byte) error {
-	c, b, err := cutSaved(rec)
+	c, b, err := cutSaved(slices.Clone(rec))
 	if err != nil {
 		return err
 	}
 	if len(c.Records) > 0 || c.Erase != nil {
-		if err := s.o.Records.Apply([]Change{c}); err != nil {
+		s.replay, s.replayBytes = append(s.replay, c), s.replayBytes+len(rec)
+	}
+	if s.replayBytes >= maxReplayBytes {
+		if err := s.applyReplayed(); err != nil {
 			return err
 		}
 	}
-	m, err := s.o.Protocol.Decode(slices.Clone(b))
+	m, err := s.o.Protocol.Decode(b)
 	if err != nil {
 		return err
 	}
 	s.proc.Step(process.Input{Kind: process.Recover, Msg: m}, &s.out)
 	s.out.Reset()
 	return nil
+}
+
+// maxReplayBytes of the log are written to the database together.
+const maxReplayBytes = 256 << 10
+
+// applyReplayed writes the changes that recover has gathered.
+func (s *Store) applyReplayed() error {
+	changes := s.replay
+	if s.replay, s.replayBytes = nil, 0; len(changes) == 0 {
+		return nil
+	}
+	return s.o.Records.Apply(changes)
 }

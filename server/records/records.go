@@ -23,6 +23,8 @@ const formatVersion = 1
 const (
 	defaultMemTableBytes = 16 << 20
 	defaultCacheBytes    = 32 << 20
+	// blockBytes is what is read for one record. Smaller blocks would have their index fill the cache.
+	blockBytes = 8 << 10
 )
 
 // Options are where the records lie. Zeros stand for the defaults.
@@ -43,13 +45,13 @@ type DB struct {
 	fault *disk.Fault
 
 	cacheBytes int64
-	applies    atomic.Uint64
+	unmeasured atomic.Int64 // bytes written since measure
 	quick      atomic.Bool
 	present    present
 }
 
-// measureEvery is how many batches of changes lie between two looks at the size.
-const measureEvery = 4096
+// measureEvery is how many bytes of changes lie between two looks at the size.
+const measureEvery = 4 << 20
 
 // Quick implements node.Records.
 func (d *DB) Quick() bool { return d.quick.Load() }
@@ -81,11 +83,12 @@ func Open(o Options) (*DB, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the records: %w", err)
 	}
-	d := &DB{files: files, place: p, cache: pebble.NewCache(o.CacheBytes), fault: disk.NewFault(),
+	cache := pebble.NewCache(o.CacheBytes + 2*int64(o.MemTableBytes)) // the engine takes its write buffers off it
+	d := &DB{files: files, place: p, cache: cache, fault: disk.NewFault(),
 		cacheBytes: o.CacheBytes}
 	number := max(1, p.Number())
 	d.state, err = disk.Open(disk.Config{FS: files, Comparer: pebble.DefaultComparer, Cache: d.cache,
-		MemTableBytes: o.MemTableBytes, Log: o.Log, Fault: d.fault}, p.Path(number))
+		MemTableBytes: o.MemTableBytes, BlockBytes: blockBytes, Log: o.Log, Fault: d.fault}, p.Path(number))
 	if err != nil {
 		d.cache.Unref()
 		return nil, errors.Join(err, p.Close())
@@ -118,20 +121,49 @@ func (d *DB) Read(key string) ([]byte, error) {
 	if d.present.lacks(key) {
 		return nil, nil
 	}
-	value, closer, err := d.state.DB.Get([]byte(key))
-	if errors.Is(err, pebble.ErrNotFound) {
-		return nil, nil
-	}
+	// Get would not use the filters of the lowest level, and so read a block for each key that is new.
+	it, err := d.state.DB.NewIter(&pebble.IterOptions{UseL6Filters: true})
 	if err != nil {
 		return nil, fmt.Errorf("read a record: %w", err)
 	}
-	value = append([]byte(nil), value...)
-	return value, closer.Close()
+	var value []byte
+	if it.SeekPrefixGE([]byte(key)) {
+		value, err = it.ValueAndErr()
+		value = append([]byte(nil), value...)
+	}
+	if err = errors.Join(err, it.Close()); err != nil {
+		return nil, fmt.Errorf("read a record: %w", err)
+	}
+	return value, nil
+}
+
+// ReadRun implements node.RunReader.
+func (d *DB) ReadRun(keys []string) ([]process.Record, error) {
+	it, err := d.state.DB.NewIter(&pebble.IterOptions{UpperBound: []byte(keys[len(keys)-1] + "\x00")})
+	if err != nil {
+		return nil, fmt.Errorf("read records: %w", err)
+	}
+	found := make([]process.Record, len(keys))
+	more := it.SeekGE([]byte(keys[0]))
+	for i, key := range keys {
+		if more && string(it.Key()) < key {
+			more = it.Next() && (string(it.Key()) >= key || it.SeekGE([]byte(key)))
+		}
+		if found[i].Key = key; more && string(it.Key()) == key {
+			value, failed := it.ValueAndErr()
+			found[i].Value, err = append([]byte(nil), value...), errors.Join(err, failed)
+		}
+	}
+	if err = errors.Join(err, it.Close()); err != nil {
+		return nil, fmt.Errorf("read records: %w", err)
+	}
+	return found, nil
 }
 
 // Apply implements node.Records.
 func (d *DB) Apply(changes []node.Change) error {
-	if d.applies.Add(1)%measureEvery == 0 {
+	if d.unmeasured.Load() >= measureEvery {
+		d.unmeasured.Store(0)
 		d.measure()
 	}
 	b := d.state.DB.NewBatch()
@@ -150,6 +182,7 @@ func (d *DB) Apply(changes []node.Change) error {
 			}
 		}
 	}
+	d.unmeasured.Add(int64(b.Len()))
 	if err = errors.Join(err, d.state.Commit(b), b.Close()); err != nil {
 		return fmt.Errorf("change records: %w", err)
 	}
@@ -179,6 +212,11 @@ func (d *DB) Scan(r process.Range) (records []process.Record, rest process.Range
 		records = append(records, process.Record{Key: key, Value: append([]byte(nil), value...)})
 	}
 	return records, rest, it.Error()
+}
+
+// Settle moves all files to the lowest level of the database, where nearly all are after long use.
+func (d *DB) Settle(ctx context.Context) error {
+	return d.state.DB.Compact(ctx, []byte{0}, []byte{0xff}, true)
 }
 
 // Sync implements node.Records.

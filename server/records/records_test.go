@@ -180,3 +180,39 @@ func BenchmarkPut(b *testing.B) {
 		}
 	})
 }
+
+// Keys that are read together have the same values as one by one, with gaps of any size on either side.
+func TestReadRun(t *testing.T) {
+	db, err := records.Open(records.Options{Dir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	name, want := func(n int) string { return fmt.Sprintf("%03d", n) }, map[string]string{}
+	for n := 9; n < 200; n += 3 {
+		want[name(n)] = fmt.Sprint("v", n)
+		r := process.Record{Key: name(n), Value: []byte(want[name(n)])}
+		if err = db.Apply([]node.Change{{Records: []process.Record{r}}}); err == nil && n == 99 {
+			err = db.Settle(t.Context())
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	for step := 1; step < 12; step++ {
+		var keys []string
+		for n := range 40 {
+			keys = append(keys, name(n*step))
+		}
+		found, err := db.ReadRun(keys)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, key := range keys {
+			alone, err := db.Read(key)
+			if err != nil || found[i].Key != key || string(found[i].Value) != want[key] || string(alone) != want[key] {
+				t.Fatalf("%s: together %q, alone %q, want %q: %v", key, found[i], alone, want[key], err)
+			}
+		}
+	}
+}

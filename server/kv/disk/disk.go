@@ -3,6 +3,7 @@
 package disk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,6 +42,7 @@ type Config struct {
 	Comparer      *pebble.Comparer
 	Cache         *pebble.Cache
 	MemTableBytes int
+	BlockBytes    int          // 0: blockBytes
 	Log           *slog.Logger // of the storage engine's complaints
 	Fault         *Fault
 }
@@ -100,7 +102,7 @@ func Open(c Config, dir string) (*State, error) {
 	opts.Experimental.ValueSeparationPolicy = s.separation
 	for i := range opts.Levels {
 		opts.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
-		opts.Levels[i].BlockSize = blockBytes
+		opts.Levels[i].BlockSize = cmp.Or(c.BlockBytes, blockBytes)
 	}
 	err := c.Fault.unless(func() (err error) { s.DB, err = pebble.Open(dir, opts); return err })
 	if isDamage(err) && !errors.Is(err, ErrDamaged) {

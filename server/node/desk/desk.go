@@ -12,7 +12,8 @@ import "althing/process"
 type Item struct {
 	In    process.Input
 	lines []*line
-	left  int // lines in which it is not first, or whose record is not here
+	left  int      // lines in which it is not first, or whose record is not here
+	room  [1]*line // for lines: most inputs need one record
 }
 
 // A line is the inputs that need one record, in the order in which they came.
@@ -20,8 +21,9 @@ type line struct {
 	key   string
 	items []*Item
 	value []byte
-	here  bool // the value is that of the record
-	gone  bool // the record was erased while it was read
+	here  bool     // the value is that of the record
+	gone  bool     // the record was erased while it was read
+	room  [1]*Item // for items
 }
 
 // A Desk belongs to one goroutine.
@@ -60,10 +62,12 @@ func (d *Desk) Enter(in process.Input, keys []string) (records []process.Record,
 		return records, true
 	}
 	it := &Item{In: in}
+	it.lines, it.In.Records = it.room[:0], records[:0]
 	for _, key := range keys {
 		l := d.lines[key]
 		if l == nil {
 			l = &line{key: key}
+			l.items = l.room[:0]
 			if l.value, l.here = d.find(key); !l.here {
 				d.absent = append(d.absent, key)
 			}
@@ -98,7 +102,12 @@ func (d *Desk) Missing() []string {
 }
 
 // Loaded takes in what the database has under a key.
-func (d *Desk) Loaded(key string, value []byte) {
+func (d *Desk) Loaded(key string, value []byte) { d.load(key, value, true) }
+
+// LoadedOnce is Loaded for a record that is unlikely to be needed again: it displaces no other.
+func (d *Desk) LoadedOnce(key string, value []byte) { d.load(key, value, false) }
+
+func (d *Desk) load(key string, value []byte, keep bool) {
 	l := d.lines[key]
 	if l == nil || l.here {
 		return
@@ -106,7 +115,9 @@ func (d *Desk) Loaded(key string, value []byte) {
 	if l.here = true; !l.gone {
 		l.value = value
 	}
-	d.cache.put(key, l.value, 0)
+	if keep {
+		d.cache.put(key, l.value, 0)
+	}
 	d.advance(l)
 }
 

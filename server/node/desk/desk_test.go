@@ -84,7 +84,11 @@ func TestOrder(t *testing.T) {
 			}
 			for i := 0; i < len(asked) && r.IntN(2) == 0; {
 				i = r.IntN(len(asked))
-				d.Loaded(asked[i], []byte(database[asked[i]]))
+				load := d.Loaded
+				if r.IntN(4) == 0 {
+					load = d.LoadedOnce
+				}
+				load(asked[i], []byte(database[asked[i]]))
 				asked = slices.Delete(asked, i, i+1)
 			}
 			settle()
@@ -92,5 +96,27 @@ func TestOrder(t *testing.T) {
 		if d.Waiting() != 0 {
 			t.Fatalf("seed %d: %d records are still waited for", seed, d.Waiting())
 		}
+	}
+}
+
+// A record that is used again and again stays while many others come and go, and those do go.
+func TestHotStays(t *testing.T) {
+	d := desk.New(64 << 10)
+	here := func(key string) bool {
+		_, now := d.Enter(process.Input{}, []string{key})
+		if !now {
+			d.Loaded(d.Missing()[0], make([]byte, 100))
+			d.Done(d.Next())
+		}
+		return now
+	}
+	here("hot")
+	for n := range 10_000 {
+		if here(fmt.Sprint("cold", n)); n%50 == 0 && !here("hot") {
+			t.Fatalf("%d cold records displaced the hot one", n)
+		}
+	}
+	if here("cold0") {
+		t.Error("the first cold record is still there")
 	}
 }
