@@ -55,13 +55,15 @@ func (s *Store) Apply(es []process.Entry, result func(i int, r any)) {
 	p := s.pub.Load()
 	assert(p != nil, "apply to a closed store")
 	began := time.Now()
-	w := &writer{s: s, b: p.engine.DB.NewBatch(), before: p.engine, recent: p.recent}
+	w := &writer{s: s, b: p.engine.DB.NewBatch(), before: p.engine, recent: p.recent, changes: s.changes}
 	slots := make([]slot, len(es))
 	for i := range es {
 		w.entry(&es[i], &slots[i])
 	}
 	w.commit()
 	s.ring.add(w.changes)
+	clear(w.changes)
+	s.changes = w.changes[:0]
 	s.pub.Store(&published{engine: p.engine, meta: s.meta, recent: p.recent, given: p.given})
 	if s.meta.rev > p.meta.rev {
 		s.changed.set(s.meta.rev)

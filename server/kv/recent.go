@@ -2,6 +2,7 @@ package kv
 
 import (
 	"sync"
+	"sync/atomic"
 )
 
 const (
@@ -24,31 +25,43 @@ const (
 // nothing came between: it is the one in force.
 type recentVersions struct {
 	mu         sync.RWMutex
-	young, old map[string]*KeyValue // what they point to never changes
-	bytes      int                  // of young
+	young, old map[string]*recentVersion
+	bytes      int // of young
+}
+
+// A recentVersion is overwritten by the next version of its key, unless a reader has it.
+type recentVersion struct {
+	KeyValue
+	lent atomic.Bool
 }
 
 // put takes in a copy of what was made of a key: a version that is newer than
 // all before, or, with Version 0, the end of the key at revision Mod.
 func (v *recentVersions) put(kv *KeyValue) {
-	p := new(KeyValue)
-	*p = *kv
-	// The original may lie in a large piece, with all that came beside it.
-	b := append(append(make([]byte, 0, len(kv.Key)+len(kv.Value)), kv.Key...), kv.Value...)
-	p.Key, p.Value = b[:len(kv.Key):len(kv.Key)], nil
-	if len(kv.Value) > 0 {
-		p.Value = b[len(kv.Key):]
-	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.young == nil || v.bytes >= halfBytes {
-		v.old, v.young, v.bytes = v.young, make(map[string]*KeyValue), 0
+		v.old, v.young, v.bytes = v.young, make(map[string]*recentVersion), 0
 	}
-	if was := v.young[string(kv.Key)]; was != nil {
-		v.bytes -= size(was)
+	p := v.young[string(kv.Key)]
+	if p != nil {
+		v.bytes -= size(&p.KeyValue)
 	}
-	v.young[string(p.Key)] = p
-	v.bytes += size(p)
+	if p == nil || p.lent.Load() || len(p.Value) != len(kv.Value) {
+		// The original may lie in a large piece, with all that came beside it.
+		b, n := make([]byte, len(kv.Key)+len(kv.Value)), len(kv.Key)
+		copy(b, kv.Key)
+		p = &recentVersion{KeyValue: KeyValue{Key: b[:n:n]}}
+		if len(kv.Value) > 0 {
+			p.Value = b[n:]
+		}
+		v.young[string(p.Key)] = p
+	}
+	key, value := p.Key, p.Value
+	copy(value, kv.Value)
+	p.KeyValue = *kv
+	p.Key, p.Value = key, value
+	v.bytes += size(kv)
 }
 
 func size(kv *KeyValue) int { return len(kv.Key) + len(kv.Value) + overhead }
@@ -65,13 +78,16 @@ func (v *recentVersions) has(key []byte) bool {
 // returns nil if it does not know. Nobody may change what it returns.
 func (v *recentVersions) find(key []byte, rev int64) *KeyValue {
 	v.mu.RLock()
+	defer v.mu.RUnlock()
 	kv := v.young[string(key)]
 	if kv == nil {
 		kv = v.old[string(key)]
 	}
-	v.mu.RUnlock()
 	if kv == nil || kv.Mod > rev {
 		return nil
 	}
-	return kv
+	if !kv.lent.Load() {
+		kv.lent.Store(true)
+	}
+	return &kv.KeyValue
 }

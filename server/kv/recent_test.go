@@ -144,7 +144,7 @@ func TestForgets(t *testing.T) {
 		}
 		young = 0
 		for _, kv := range v.young {
-			young += size(kv)
+			young += size(&kv.KeyValue)
 		}
 		if young != v.bytes || young > halfBytes+200<<10 {
 			t.Fatalf("%d bytes are kept, and %d are counted", young, v.bytes)

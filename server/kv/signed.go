@@ -70,6 +70,9 @@ func (s *Store) Sensible(reqs []process.Request) bool {
 		if q.Kind != process.Command || q.Client != 0 { // these groups have no sessions
 			return false
 		}
+		if DecodePut(q.Cmd, new(Put)) { // nearly always, and without an allocation
+			continue
+		}
 		c, err := Decode(q.Cmd)
 		if err != nil {
 			return false

@@ -111,6 +111,7 @@ type Store struct {
 	signers   map[keys.Public]*numbers  // clients that sign
 	standings map[keys.Public]*standing // clients that are users
 	staged    *staged
+	changes   []Change // memory for those of the next batch
 	sweeper   *sweeper
 
 	mu      sync.RWMutex // of what follows; the goroutine that applies reads without
