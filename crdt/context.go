@@ -118,7 +118,8 @@ func (c *Context) Covers(o *Context) bool {
 
 // Without returns the dots of c that o does not contain.
 func (c *Context) Without(o *Context) Context {
-	var left Context
+	var room [16]span
+	left := room[:0]
 	for _, s := range c.spans {
 		for i := max(0, o.upTo(clock.Dot{Actor: s.actor, Seq: s.first})-1); i < len(o.spans); i++ {
 			t := o.spans[i]
@@ -129,17 +130,17 @@ func (c *Context) Without(o *Context) Context {
 				continue
 			}
 			if t.first > s.first {
-				left.spans = append(left.spans, span{s.actor, s.first, t.first - 1})
+				left = append(left, span{s.actor, s.first, t.first - 1})
 			}
 			if s.first = t.last + 1; t.last >= s.last {
 				break
 			}
 		}
 		if s.first <= s.last && s.first > 0 {
-			left.spans = append(left.spans, s)
+			left = append(left, s)
 		}
 	}
-	return left
+	return Context{append([]span(nil), left...)}
 }
 
 // common returns how many dots both have seen, if o has seen few at most, and
@@ -184,7 +185,14 @@ func (c *Context) Vector() []clock.Dot {
 
 // Cloud returns the number of spans after a gap. It is 0 again as soon as all deltas have
 // arrived.
-func (c *Context) Cloud() int { return len(c.spans) - len(c.Vector()) }
+func (c *Context) Cloud() (n int) {
+	for _, s := range c.spans {
+		if s.first != 1 {
+			n++
+		}
+	}
+	return n
+}
 
 // Len returns the number of spans.
 func (c *Context) Len() int { return len(c.spans) }

@@ -111,7 +111,8 @@
 //  6. Anti-entropy. With each tick a node compares one place with one other owner: hashes, then
 //     the keys of leaves that differ, then those keys. At the end it has seen all that the other
 //     had seen at the beginning, which closes the gaps that lost messages left. After a change of
-//     the members, and while much differs, it does not wait for the tick.
+//     the members, and while much differs, it does not wait for the tick. While one comparison brings
+//     a node many keys of a place, the node takes part in no further one of that place.
 //  7. Handover. A fallback sends each hint to its owner, to be merged, and deletes it when the
 //     owner's disk has it. It tries for ever.
 //  8. Members are two sets that only grow, so changes commute. A new owner gets its keys by

@@ -85,6 +85,7 @@ type Replica struct {
 	peers   []peer // the other members, by ID
 	session session
 	lists   []listed
+	fills   []fill
 	turn    uint64   // whose turn it is to be compared
 	hurry   uint64   // so many turns follow each other immediately
 	ticks   uint8    // since peers and calls were looked at
@@ -250,6 +251,7 @@ func (r *Replica) onTick(out *process.Output) {
 		r.tendPeers(out)
 		r.tendCalls(out)
 	}
+	r.tendFills()
 	r.tendSession(out)
 	r.tidy(out)
 	r.arm(out)
@@ -358,7 +360,7 @@ func (r *Replica) Clone() process.Process {
 	for id := range r.calls {
 		c.calls[id] = r.calls[id].clone()
 	}
-	c.session, c.lists = r.session.clone(), slices.Clone(r.lists)
+	c.session, c.lists, c.fills = r.session.clone(), slices.Clone(r.lists), slices.Clone(r.fills)
 	return &c
 }
 
@@ -375,6 +377,9 @@ func (r *Replica) AppendState(b []byte) []byte {
 		b = roster.AppendIDs(b, r.places[i].left)
 	}
 	b = append(wire.AppendStrings(r.session.append(b), r.bare), wire.Flag(r.swept, 1)|wire.Flag(r.born, 2), r.ticks)
+	for _, f := range r.fills {
+		b = wire.AppendUints(b, uint64(f.place), uint64(f.by), uint64(f.ticks))
+	}
 	for i := range r.lists {
 		b = r.lists[i].append(b)
 	}

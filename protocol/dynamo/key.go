@@ -131,7 +131,8 @@ func parseKey(name string, partitions int) (key, error) {
 		}
 		k.Content, rest = Content(at), after
 	}
-	if rest == "" || len(name) > maxKey || k.Key(rest) != name {
+	needless := strings.HasPrefix(name, "@/") && !strings.HasPrefix(rest, "@") // Bucket.Key leaves that out
+	if rest == "" || len(name) > maxKey || needless {
 		return key{}, errKey
 	}
 	point := uint64(partition.HashString(name))

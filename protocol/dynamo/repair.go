@@ -29,6 +29,8 @@ type session struct {
 const (
 	// sessionTicks is how long a session may go without progress.
 	sessionTicks = 10
+	// farTicks takes its place while much is exchanged: the disks are busy then.
+	farTicks = 40
 	// maxLists bounds the comparisons that others have begun.
 	maxLists = 16
 	// maxKeys bounds the keys that are exchanged together: requests of clients wait for them.
@@ -41,7 +43,7 @@ const (
 func (r *Replica) tendSession(out *process.Output) {
 	s := &r.session
 	if s.id != 0 {
-		if s.quiet++; s.quiet < sessionTicks {
+		if s.quiet++; s.quiet < sessionTicks || s.far && s.quiet < farTicks {
 			return
 		}
 		r.session = session{} // its turn comes again
@@ -53,7 +55,7 @@ func (r *Replica) tendSession(out *process.Output) {
 	for range turns {
 		r.turn, r.hurry = (r.turn+1)%turns, max(r.hurry, 1)-1
 		h, p := &r.places[r.turn/uint64(len(r.peers))], &r.peers[r.turn%uint64(len(r.peers))]
-		if !r.up(p.id) || !slices.Contains(r.ring.owners(h.place), p.id) {
+		if !r.up(p.id) || r.filler(h.place) != 0 || !slices.Contains(r.ring.owners(h.place), p.id) {
 			continue
 		}
 		if compares := r.whole(h.place); compares || h.hints > 0 {
@@ -98,8 +100,9 @@ func (r *Replica) scan(out *process.Output) {
 // onCompare says which leaves may differ.
 func (r *Replica) onCompare(from process.ID, m *Compare, out *process.Output) {
 	p := m.Place
-	if !r.owns(p) {
-		return
+	r.endFill(from)
+	if !r.owns(p) || r.filler(p) != 0 {
+		return // its turn comes again
 	}
 	h := r.find(p)
 	if h == nil {
@@ -233,6 +236,7 @@ func (r *Replica) open(name string, out *process.Output) {
 
 // items lists the keys that have versions, in the order of their records.
 func items(records []process.Record) (all []Item) {
+	all = slices.Grow(all, len(records))
 	for _, x := range records {
 		e, name := parseEntry(x.Value), recorded(x.Key)
 		if len(e.Versions) > 0 {
@@ -291,7 +295,45 @@ func (r *Replica) onListed(in *process.Input, out *process.Output) {
 		}
 		answer.Keys = append(answer.Keys, next.Key)
 	}
+	if len(answer.Keys) > farKeys {
+		r.endFill(l.from)
+		r.fills = append(r.fills, fill{l.list.Place, l.from, farTicks})
+	}
 	out.Send(l.from, answer)
+}
+
+// A fill is a comparison by another node in which much differs. No further comparison of the place begins here
+// meanwhile: it would catch up with the first, and from there on both would bring the same keys.
+type fill struct {
+	place place
+	by    process.ID
+	ticks uint8 // until it counts as ended
+}
+
+// filler returns the node whose comparison brings many keys of a place; 0 if there is none.
+func (r *Replica) filler(p place) process.ID {
+	if s := &r.session; s.far && s.place == p {
+		return r.cfg.Self
+	}
+	for _, f := range r.fills {
+		if f.place == p {
+			return f.by
+		}
+	}
+	return 0
+}
+
+// endFill forgets the fill by a node, which has one session at a time.
+func (r *Replica) endFill(by process.ID) {
+	r.fills = slices.DeleteFunc(r.fills, func(f fill) bool { return f.by == by })
+}
+
+// tendFills forgets the fills that have gone on no further.
+func (r *Replica) tendFills() {
+	for i := range r.fills {
+		r.fills[i].ticks--
+	}
+	r.fills = slices.DeleteFunc(r.fills, func(f fill) bool { return f.ticks == 0 })
 }
 
 // A located is an Item with the key of its record.
