@@ -53,6 +53,7 @@ import (
 	"althing/internal/intake"
 	"althing/quorum"
 	"althing/server/etcd/queue"
+	"althing/server/kv"
 )
 
 // Options are what a proxy talks to.
@@ -64,6 +65,8 @@ type Options struct {
 	Log      *slog.Logger
 	// Progress is how often idle watches that want it tell their clients how far they are. 0: 10 min.
 	Progress time.Duration
+	// Together bounds the commands that one signature is for. 0: kv.MaxBatch, which is the most.
+	Together int
 }
 
 // A Proxy answers clients. It implements the services of etcd but for Maintenance.
@@ -73,6 +76,7 @@ type Proxy struct {
 	cluster  uint64 // what each signature contains
 	log      *slog.Logger
 	progress time.Duration
+	together int
 	gate     intake.Gate
 	nobody   *signer // for clients that do not say who they are
 	sessions sessions
@@ -100,6 +104,7 @@ const startTimeout = 30 * time.Second
 // it does: what it has signed it can tell, and nobody else needs to.
 func New(ctx context.Context, o Options) (*Proxy, error) {
 	p := &Proxy{log: o.Log, operator: o.Operator, progress: cmp.Or(o.Progress, defaultProgress)}
+	p.together = min(cmp.Or(max(o.Together, 0), kv.MaxBatch), kv.MaxBatch)
 	p.life, p.end = context.WithCancel(context.Background())
 	p.gate.Wait, p.gate.Least, p.gate.Burst = maxWait, fewCalls, manyCalls
 	p.faults = quorum.MostFaults(len(o.Endpoints), quorum.Byzantine)

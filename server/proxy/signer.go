@@ -45,6 +45,10 @@ const (
 	// maxPending bounds the batches in flight. The fewer, the larger they are: most of what a batch
 	// costs does not depend on its size.
 	maxPending = 4
+	// maxFull bounds them if the next one is full: that gains nothing by waiting.
+	maxFull = 32
+	// maxFlying bounds the commands in those.
+	maxFlying = 2048
 	// maxBatchBytes bounds the commands of a batch. Members take messages of 512 KiB in any case.
 	maxBatchBytes = 384 << 10
 	// maxStreamed bounds a command in a batch. A larger one goes to the members by calls of its own: one that is too
@@ -139,11 +143,12 @@ func (s *signer) next() *batch {
 
 // cut makes a batch of what waits, if there is room for one in flight; nil if not. s.mu is held.
 func (s *signer) cut() *batch {
-	if len(s.waiting) == 0 || len(s.pending) >= maxPending {
+	full := len(s.waiting) >= s.together && len(s.pending) < maxFull && s.flying < maxFlying
+	if len(s.waiting) == 0 || len(s.pending) >= maxPending && !full {
 		return nil
 	}
 	n, size := 0, 0
-	for n < min(len(s.waiting), kv.MaxBatch) {
+	for n < min(len(s.waiting), s.together) {
 		c := s.waiting[n]
 		if size += c.size; n > 0 && (c.alone || size > maxBatchBytes) {
 			break
