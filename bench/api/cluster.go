@@ -37,10 +37,11 @@ type Server struct {
 	Path string
 	Args []string // before those that both servers know
 
-	Members int      // 3 if 0
-	Signs   bool     // each member needs a key, and the public keys of all
-	Proxy   []string // arguments that start a proxy, which clients ask instead of the members
-	Each    bool     // clients sign each command
+	Members  int      // 3 if 0
+	Signs    bool     // each member needs a key, and the public keys of all
+	Proxy    []string // arguments that start a proxy, which clients ask instead of the members
+	Each     bool     // clients sign each command
+	Together bool     // clients sign once for the commands that wait
 
 	Profiled bool // the members serve profiles
 }

@@ -77,6 +77,20 @@ func measureLiars(ctx context.Context, s Server, dir string, o Options) (rows []
 		}
 		dial = append(dial, grpc.WithChainUnaryInterceptor(signer.sign))
 	}
+	if s.Together {
+		client, err := newTogether(ctx, c.endpoints)
+		if err != nil {
+			return nil, err
+		}
+		defer client.Close()
+		dial = append(dial, grpc.WithChainUnaryInterceptor(client.sign))
+	}
+	if o.Ready > 0 { // until the processes have their memory, and the logs their files
+		l := load.Options{Clients: Crowds[1], Dial: dial}
+		if _, err := c.bear(ctx, "", l, Options{Warm: -1, Measure: o.Ready}); err != nil {
+			return nil, c.told(err)
+		}
+	}
 	add := func(name string, l load.Options) error {
 		if !strings.Contains(name, o.Loads) {
 			return nil
@@ -114,7 +128,9 @@ func (c *Cluster) bear(ctx context.Context, name string, l load.Options, o Optio
 	if err = errors.Join(err, profiled()); err != nil {
 		return result.Row{}, err
 	}
-	return row(report, LiarsPart, c.name, name), nil
+	r := row(report, LiarsPart, c.name, name)
+	r.PerSecond = report.Steady
+	return r, nil
 }
 
 // answers waits until each endpoint has answered a put. There may be no leader to ask for: in some

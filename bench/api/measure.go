@@ -40,8 +40,9 @@ var Loads = []Load{
 type Options struct {
 	Dir           string // on the disk that is to be measured
 	Warm, Measure time.Duration
-	Loads         string // only those of LargeLoads and of MeasureLiars that have this in their name
-	Profile       string // a directory for CPU profiles of members that sign; none if empty
+	Ready         time.Duration // of MeasureLiars: how long a load runs before all
+	Loads         string        // only those of LargeLoads and of MeasureLiars that have this in their name
+	Profile       string        // a directory for CPU profiles of members that sign; none if empty
 }
 
 // Measure starts a cluster of each server, and gives each load to one after

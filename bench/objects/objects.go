@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -49,8 +50,10 @@ type Options struct {
 	Warm    time.Duration
 	Measure time.Duration
 
-	Args []string // more flags for Althing
+	Systems []string // only those whose names begin so; none: all
+	Args    []string // more flags for Althing
 
+	env     []string   // more variables for Althing
 	started [][]string // how each member was started
 	clients []string   // where they serve HTTP
 }
@@ -78,7 +81,8 @@ func Measure(ctx context.Context, o Options) (rows []result.Row, err error) {
 		ask   asker
 		start starter
 	}{{Floor, put, o.relays}, {Althing, put, puts}, {Sets, set, o.members}, {Redis, set, o.redis}} {
-		if s.name == Redis && o.Redis == "" {
+		named := func(name string) bool { return strings.HasPrefix(s.name, name) }
+		if s.name == Redis && o.Redis == "" || len(o.Systems) > 0 && !slices.ContainsFunc(o.Systems, named) {
 			continue
 		}
 		own := filepath.Join(dir, strings.ReplaceAll(s.name, " ", "-"))
@@ -227,13 +231,18 @@ func (o *Options) members(ctx context.Context, log *os.File, dir string) (all []
 		args := append(member(i, dir, ports[i], ports[nodes+i], ports[2*nodes+i]),
 			"--initial-cluster="+strings.Join(founders, ","))
 		o.started, o.clients = append(o.started, append(args, o.Args...)), append(o.clients, ports[nodes+i])
-		c, err := child.Start(ctx, log, o.Althing, o.started[i]...)
+		c, err := o.start(ctx, log, o.started[i])
 		if err != nil {
 			return all, nil, err
 		}
 		all = append(all, c)
 	}
 	return all, ports[2*nodes:], nil
+}
+
+// start starts a member.
+func (o *Options) start(ctx context.Context, log *os.File, args []string) (*child.Child, error) {
+	return child.Start(ctx, log, "env", slices.Concat(o.env, []string{o.Althing}, args)...)
 }
 
 // member returns the arguments that start a member.

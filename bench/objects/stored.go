@@ -11,7 +11,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -21,105 +21,235 @@ import (
 
 	"althing/bench/child"
 	"althing/bench/result"
+	"althing/protocol/dynamo"
 )
 
 // StoredPart is what rows are of that measure members with more data than memory.
-const StoredPart = "much data: values of 250 B at three members, with 32 MB of cache each"
+const StoredPart = "much data: values of 250 B at three members, with 256 MB of memory each"
 
 // Loads of that part.
 const (
-	Fill     = "SETs of new keys, 16 in a row"
-	HotReads = "GETs of 1,000 keys"
-	HotCold  = "the same, beside GETs of all keys"
-	Restart  = "restart of a member"
-	Join     = "a fourth member takes its share"
+	HotReads  = "hot GETs"
+	HotHot    = "hot GETs, beside as many connections with hot ones"
+	HotCold   = "hot GETs, beside as many connections with cold ones"
+	Cold      = "those cold GETs"
+	Paced     = "1,000 hot GETs a second"
+	PacedCold = "the same, beside 1,000 cold ones a second"
+	Fill      = "SETs of new keys, 16 in a row"
+	Restart   = "restart of a member after kill -9"
+	Exchange  = "all trees compared, after a member missed 1,000 writes"
+	Join      = "a fourth member takes its share"
 )
 
 const (
 	storedValue = 250
 	hotKeys     = 1000
+	pacedRate   = 1000
+	missedKeys  = 1000
+	newKeys     = 100_000
 	inARow      = 16 // requests that a connection sends before it waits
 	fillers     = 48
 	readers     = 16
 )
 
-// Stored fills a cluster with so many keys, and measures what that costs: reads of a few keys beside reads of all, a
-// restart, and a new member.
+func keyName(n int) string { return "key:" + strconv.Itoa(n) }
+
+// A full is a cluster with many keys.
+type full struct {
+	Options
+	dir     string
+	log     *os.File
+	keys    int
+	running []*child.Child
+	addrs   []string
+	rows    []result.Row
+}
+
+// Stored gives a cluster so many keys, and measures reads of a few keys beside reads of all, writes, a restart, the
+// exchange of hash trees, and a new member.
 func Stored(ctx context.Context, o Options, keys int) (rows []result.Row, err error) {
-	dir, err := os.MkdirTemp(o.Dir, "stored-")
-	if err != nil {
+	f := &full{Options: o, keys: keys}
+	if f.dir, err = os.MkdirTemp(o.Dir, "stored-"); err != nil {
 		return nil, fmt.Errorf("make a directory: %w", err)
 	}
-	defer os.RemoveAll(dir)
-	log, err := os.Create(filepath.Join(dir, "log"))
-	if err != nil {
+	defer os.RemoveAll(f.dir)
+	if f.log, err = os.Create(filepath.Join(f.dir, "log")); err != nil {
 		return nil, err
 	}
-	defer log.Close()
-	o.Args = []string{"--data-cache-bytes=33554432"}
-	members, addrs, err := o.members(ctx, log, dir)
+	defer f.log.Close()
+	f.Args, f.env = []string{"--data-cache-bytes=33554432"}, []string{"GOMEMLIMIT=200MiB"}
 	defer func() {
-		for _, c := range members {
-			_ = c.Interrupt(grace) // its files go next
+		for i := range f.running {
+			f.kill(i) // its files go next
 		}
 	}()
-	if err == nil {
-		err = ready(ctx, set, addrs)
-	}
-	if err != nil {
-		return nil, err
-	}
-	add := func(load string, r result.Row) {
-		r.Part, r.System, r.Load = StoredPart, fmt.Sprintf("%d keys", keys), load
-		for _, c := range members {
-			if bytes, err := c.PeakMemory(); err == nil {
-				r.Memory = max(r.Memory, float64(bytes)/(1<<20))
-			}
+	for _, step := range []func(context.Context) error{f.found, f.read, f.write, f.exchange, f.grow} {
+		if err := step(ctx); err != nil {
+			said, _ := os.ReadFile(f.log.Name())
+			return f.rows, fmt.Errorf("%d keys: %w: %s", keys, err, said[max(0, len(said)-1000):])
 		}
-		rows = append(rows, r)
 	}
-	began := time.Now()
-	if err := fill(addrs, keys); err != nil {
-		return nil, err
+	return f.rows, nil
+}
+
+func (f *full) add(load string, r result.Row) {
+	r.Part, r.System, r.Load = StoredPart, fmt.Sprintf("%d keys", f.keys), load
+	for _, c := range f.running {
+		if bytes, err := c.PeakMemory(); err == nil {
+			r.Memory = max(r.Memory, float64(bytes)/(1<<20))
+		}
 	}
-	add(Fill, result.Row{PerSecond: float64(keys) / time.Since(began).Seconds()})
-	if _, err := reads(addrs, hotKeys, time.Second, nil); err != nil {
-		return rows, err
-	}
-	hot, err := reads(addrs, hotKeys, o.Measure, nil)
-	if err != nil {
-		return rows, err
-	}
-	add(HotReads, hot)
-	both, err := reads(addrs, hotKeys, o.Measure, func(d time.Duration) error {
-		_, err := reads(addrs, keys, d, nil)
+	f.rows = append(f.rows, r)
+	fmt.Fprintf(os.Stderr, "%s measured: %s\n", time.Now().Format(time.TimeOnly), load)
+}
+
+// found starts the members with their keys.
+func (f *full) found(ctx context.Context) (err error) {
+	if f.running, f.addrs, err = f.members(ctx, f.log, f.dir); err != nil {
 		return err
-	})
-	if err != nil {
-		return rows, err
 	}
-	add(HotCold, both)
+	for i := range nodes {
+		err = errors.Join(err, f.await(ctx, i, func(*stats) bool { return true }))
+	}
+	for _, c := range f.running {
+		err = errors.Join(err, c.Interrupt(patience))
+	}
+	if err == nil {
+		err = plant(ctx, f.dir, f.keys)
+	}
+	for i := 0; i < nodes && err == nil; i++ {
+		err = f.again(ctx, i)
+	}
+	if err != nil {
+		return err
+	}
+	return ready(ctx, probe, f.addrs)
+}
+
+// probe writes a key that nobody reads.
+var probe = asker{func(b []byte, _, value string) []byte { return set.request(b, "probe", value) }, set.answer}
+
+// kill ends a member without warning.
+func (f *full) kill(i int) {
+	_ = f.running[i].Stop(0) // the error says that it was killed
+}
+
+// again starts a member that was stopped.
+func (f *full) again(ctx context.Context, i int) error {
+	c, err := f.start(ctx, f.log, f.started[i])
+	if err == nil {
+		f.running[i] = c
+	}
+	return err
+}
+
+func (f *full) read(context.Context) error {
+	hot := min(hotKeys, f.keys)
+	if _, err := reads(f.addrs, f.keys, 0, f.Warm); err != nil { // until the caches are full
+		return err
+	}
+	if _, err := reads(f.addrs, hot, 0, f.Warm/4); err != nil {
+		return err
+	}
+	for _, l := range []struct {
+		name   string
+		beside int // keys that the other connections read
+		rate   float64
+	}{{HotReads, 0, 0}, {HotHot, hot, 0}, {HotCold, f.keys, 0}, {Paced, 0, pacedRate}, {PacedCold, f.keys, pacedRate}} {
+		var others sync.WaitGroup
+		var theirs result.Row
+		failed := evict(f.dir)
+		if l.beside > 0 && failed == nil {
+			others.Go(func() { theirs, failed = reads(f.addrs, l.beside, l.rate, f.Measure) })
+		}
+		row, err := reads(f.addrs, hot, l.rate, f.Measure)
+		if others.Wait(); err != nil || failed != nil {
+			return errors.Join(err, failed)
+		}
+		if f.add(l.name, row); l.name == HotCold {
+			f.add(Cold, theirs)
+		}
+	}
+	return nil
+}
+
+// write adds keys, and then restarts a member, which has them in its log.
+func (f *full) write(ctx context.Context) error {
+	began := time.Now()
+	if err := fill(f.addrs, f.keys, newKeys); err != nil {
+		return err
+	}
+	f.add(Fill, result.Row{PerSecond: newKeys / time.Since(began).Seconds()})
 	began = time.Now()
-	if err := members[2].Interrupt(patience); err != nil {
-		return rows, err
+	f.kill(2)
+	if err := f.again(ctx, 2); err != nil {
+		return err
 	}
-	again, err := child.Start(ctx, log, o.Althing, o.started[2]...)
+	if err := ready(ctx, probe, f.addrs[2:]); err != nil {
+		return err
+	}
+	f.add(Restart, result.Row{Seconds: time.Since(began).Seconds()})
+	return nil
+}
+
+// exchange has a member miss writes, and waits until it has compared each partition with each other member.
+func (f *full) exchange(ctx context.Context) error {
+	down := func(s *stats) bool { return s.Down > 0 }
+	f.kill(2)
+	err := errors.Join(f.await(ctx, 0, down), f.await(ctx, 1, down),
+		fill(f.addrs[:2], f.keys+newKeys, missedKeys), evict(f.dir))
+	began := time.Now()
+	if err = errors.Join(err, f.again(ctx, 2)); err != nil {
+		return err
+	}
+	if err := f.await(ctx, 2, func(s *stats) bool { return s.Comparisons >= dynamo.Partitions*(nodes-1) }); err != nil {
+		return err
+	}
+	f.add(Exchange, result.Row{Seconds: time.Since(began).Seconds()})
+	return nil
+}
+
+func (f *full) grow(ctx context.Context) error {
+	began, before := time.Now(), spent(f.running)
+	fourth, err := f.join(ctx, f.log, f.dir)
+	if f.running = append(f.running, fourth...); err != nil {
+		return err
+	}
+	moved := float64(f.keys+newKeys) * nodes / (nodes + 1)
+	f.add(Join, result.Row{Seconds: time.Since(began).Seconds(),
+		CPU: float64((spent(f.running) - before).Microseconds()) / moved})
+	_, err = reads(f.addrs, f.keys, 0, time.Second) // the keys are still there
+	return err
+}
+
+type stats struct {
+	Down        int `json:"members_down"`
+	Comparisons int `json:"comparisons_total"`
+}
+
+// await waits until a member answers with statistics that are good.
+func (f *full) await(ctx context.Context, member int, good func(*stats) bool) error {
+	ctx, cancel := context.WithTimeout(ctx, 10*patience)
+	defer cancel()
+	for ; ; time.Sleep(100 * time.Millisecond) {
+		var s stats
+		if err := getJSON(ctx, f.clients[member], "/stats", &s); err == nil && good(&s) || ctx.Err() != nil {
+			return errors.Join(err, ctx.Err())
+		}
+	}
+}
+
+func getJSON(ctx context.Context, addr, path string, v any) error {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+path, nil)
 	if err != nil {
-		return rows, err
+		return err
 	}
-	members[2] = again
-	if err := ready(ctx, set, addrs[2:3]); err != nil {
-		return rows, err
-	}
-	add(Restart, result.Row{Seconds: time.Since(began).Seconds()})
-	began = time.Now()
-	fourth, err := o.join(ctx, log, dir)
-	members = append(members, fourth...)
+	answer, err := http.DefaultClient.Do(r)
 	if err != nil {
-		return rows, err
+		return err
 	}
-	add(Join, result.Row{Seconds: time.Since(began).Seconds()})
-	return rows, nil
+	defer answer.Body.Close()
+	return json.NewDecoder(answer.Body).Decode(v)
 }
 
 // joinTimeout bounds how long a new member may take.
@@ -142,7 +272,7 @@ func (o *Options) join(ctx context.Context, log *os.File, dir string) (all []*ch
 		return nil, fmt.Errorf("add a member: %w", err)
 	}
 	args := append(member(nodes, dir, ports[0], ports[1], ports[2]), "--join=http://"+o.clients[0])
-	c, err := child.Start(ctx, log, o.Althing, append(args, o.Args...)...)
+	c, err := o.start(ctx, log, append(args, o.Args...))
 	if err != nil {
 		return nil, err
 	}
@@ -157,19 +287,10 @@ func (o *Options) join(ctx context.Context, log *os.File, dir string) (all []*ch
 
 // settled reports whether each of four members has its parts, and none has to hand any over.
 func (o *Options) settled(ctx context.Context) (bool, error) {
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+o.clients[0]+"/ring", nil)
-	if err != nil {
-		return false, err
-	}
-	answer, err := http.DefaultClient.Do(r)
-	if err != nil {
-		return false, err
-	}
-	defer answer.Body.Close()
 	var ring struct {
 		Members []struct{ Parts, Leaving int }
 	}
-	if err := json.NewDecoder(answer.Body).Decode(&ring); err != nil {
+	if err := getJSON(ctx, o.clients[0], "/ring", &ring); err != nil {
 		return false, err
 	}
 	for _, m := range ring.Members {
@@ -180,8 +301,8 @@ func (o *Options) settled(ctx context.Context) (bool, error) {
 	return len(ring.Members) == nodes+1, nil
 }
 
-// fill writes all keys once.
-func fill(addrs []string, keys int) (err error) {
+// fill writes so many keys, from the first on.
+func fill(addrs []string, first, keys int) (err error) {
 	var work sync.WaitGroup
 	var mu sync.Mutex
 	value := strings.Repeat("v", storedValue)
@@ -191,8 +312,7 @@ func fill(addrs []string, keys int) (err error) {
 				if n = n*fillers + i; n >= keys {
 					return b
 				}
-				key := fmt.Sprint("key:", n)
-				return fmt.Appendf(b, "*3\r\n$3\r\nSET\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n", len(key), key, len(value), value)
+				return set.request(b, keyName(first+n), value)
 			})
 			mu.Lock()
 			defer mu.Unlock()
@@ -238,63 +358,26 @@ func pipeline(addr string, next func(b []byte, n int) []byte) error {
 	}
 }
 
-// reads has some connections read random ones of the first keys for a while, and beside does something else meanwhile.
-func reads(addrs []string, keys int, d time.Duration, beside func(time.Duration) error) (row result.Row, err error) {
-	var work sync.WaitGroup
-	var mu sync.Mutex
-	var took []time.Duration
-	if beside != nil {
-		work.Go(func() {
-			failed := beside(d)
-			mu.Lock()
-			defer mu.Unlock()
-			err = errors.Join(err, failed)
-		})
+// reads has some connections read random ones of the first keys for a while, as bear does.
+func reads(addrs []string, keys int, rate float64, d time.Duration) (result.Row, error) {
+	want := fmt.Sprintf("$%d\r\n", storedValue)
+	get := asker{
+		request: func(b []byte, _, _ string) []byte {
+			key := keyName(rand.IntN(keys))
+			return fmt.Appendf(b, "*2\r\n$3\r\nGET\r\n$%d\r\n%s\r\n", len(key), key)
+		},
+		answer: func(r *bufio.Reader) error {
+			if line, err := r.ReadString('\n'); line != want {
+				return errors.Join(fmt.Errorf("a GET was answered by %q", line), err)
+			}
+			_, err := r.Discard(storedValue + len("\r\n"))
+			return err
+		},
 	}
-	began := time.Now()
-	for i := range readers {
-		work.Go(func() {
-			mine, failed := get(addrs[i%len(addrs)], keys, began.Add(d))
-			mu.Lock()
-			defer mu.Unlock()
-			took, err = append(took, mine...), errors.Join(err, failed)
-		})
-	}
-	work.Wait()
-	if err != nil || len(took) == 0 {
-		return row, errors.Join(err, errors.New("no read was answered"))
-	}
-	slices.Sort(took)
-	at := func(part int) float64 { return float64(took[len(took)*part/100].Nanoseconds()) / 1000 }
-	return result.Row{PerSecond: float64(len(took)) / d.Seconds(), P50: at(50), P99: at(99)}, nil
-}
-
-// get reads one key after another.
-func get(addr string, keys int, end time.Time) (took []time.Duration, err error) {
-	c, err := net.Dial("tcp", addr)
+	perSecond, took, err := bear(get, addrs, readers, rate, max(d, time.Second))
 	if err != nil {
-		return nil, err
+		return result.Row{}, err
 	}
-	defer c.Close()
-	r := bufio.NewReader(c)
-	want := fmt.Sprintf("$%d", storedValue)
-	for time.Now().Before(end) {
-		key := fmt.Sprint("key:", rand.IntN(keys))
-		began := time.Now()
-		if err := c.SetDeadline(began.Add(callTimeout)); err != nil {
-			return took, err
-		}
-		if _, err := fmt.Fprintf(c, "*2\r\n$3\r\nGET\r\n$%d\r\n%s\r\n", len(key), key); err != nil {
-			return took, err
-		}
-		line, err := r.ReadString('\n')
-		if err != nil || strings.TrimSpace(line) != want {
-			return took, fmt.Errorf("a GET of %s was answered by %q: %w", key, line, err)
-		}
-		if _, err := r.ReadString('\n'); err != nil {
-			return took, err
-		}
-		took = append(took, time.Since(began))
-	}
-	return took, nil
+	at := func(part int) float64 { return float64(took[len(took)*part/100].Nanoseconds()) / 1000 }
+	return result.Row{PerSecond: perSecond, P50: at(50), P99: at(99)}, nil
 }

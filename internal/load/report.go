@@ -22,6 +22,10 @@ type Report struct {
 	Retries     uint64   `json:"retries"` // those of the warm-up too
 	Series      []Series `json:"series"`
 	CPU         []CPU    `json:"cpu,omitempty"`
+
+	// Steady is the requests a second that succeeded within Options.Duration, whenever they were due. Throughput is
+	// lower if requests take long: it leaves out those that began in the warm-up, and waits for the last one.
+	Steady float64 `json:"-"`
 }
 
 // A Series is all requests, or events, of one kind.
@@ -98,6 +102,7 @@ func (g *generator) report(took time.Duration, spent []spending) *Report {
 	}
 	for i := range g.tallies {
 		r.Retries += g.tallies[i].retries
+		r.Steady += float64(g.tallies[i].within.Load()) / o.Duration.Seconds()
 	}
 	for _, s := range spent {
 		r.CPU = append(r.CPU, CPU{Name: s.name, Cores: s.cpu.Seconds() / max(s.over.Seconds(), 1e-9),

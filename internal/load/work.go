@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -33,9 +34,10 @@ type tally struct {
 	mu      sync.Mutex
 	series  [operations]series
 	retries uint64
-	recent  Histogram // since progress was last told, warm-up included
-	total   uint64    // requests and events, warm-up included
-	errors  uint64    // likewise
+	recent  Histogram     // since progress was last told, warm-up included
+	total   uint64        // requests and events, warm-up included
+	errors  uint64        // likewise
+	within  atomic.Uint64 // requests that succeeded between the end of the warm-up and the end of the run
 }
 
 type series struct {
@@ -78,7 +80,11 @@ func (w *worker) request(ctx context.Context, due time.Duration) {
 	if ctx.Err() != nil {
 		return // cut off by us: neither an answer nor an error
 	}
-	w.tally.add(op, due, sent, time.Since(w.g.began), w.g.warm, err)
+	now := time.Since(w.g.began)
+	w.tally.add(op, due, sent, now, w.g.warm, err)
+	if err == nil && now >= w.g.warm && now < w.g.end {
+		w.tally.within.Add(1)
+	}
 }
 
 func (t *tally) add(op operation, due, sent, now, warm time.Duration, err error) {

@@ -43,7 +43,7 @@ func (r *run) api(ctx context.Context, dir string, large bool) ([]result.Row, er
 }
 
 func (r *run) options(dir string) api.Options {
-	return api.Options{Dir: dir, Warm: r.Warm, Measure: r.Measure, Loads: r.Loads, Profile: r.Profile}
+	return api.Options{Dir: dir, Ready: r.Ready, Warm: r.Warm, Measure: r.Measure, Loads: r.Loads, Profile: r.Profile}
 }
 
 // liars measures the protocols that survive members that lie: with clients that ask the members, with
@@ -57,7 +57,9 @@ func (r *run) liars(ctx context.Context, dir string) ([]result.Row, error) {
 	var servers []api.Server
 	for _, name := range served(process.Byzantine) {
 		s := api.Server{Name: name, Path: own, Args: []string{"serve", "--protocol", name}, Signs: true}
-		servers = append(servers, s)
+		together := s
+		together.Name, together.Together = signedTogether(name), true
+		servers = append(servers, s, together)
 		if name != signing {
 			continue
 		}
@@ -85,11 +87,14 @@ func (r *run) liars(ctx context.Context, dir string) ([]result.Row, error) {
 	return api.MeasureLiars(ctx, servers, r.options(dir))
 }
 
-// signing is the protocol that is measured with clients that sign, too: they cost the same with each.
+// signing is the protocol that is measured with a proxy and with each command signed, too: they cost the same with each.
 const signing = "pbft"
 
 // proxied names a protocol whose clients ask a proxy.
 func proxied(protocol string) string { return protocol + " behind a proxy" }
+
+// signedTogether names a protocol whose clients sign once for up to 64 commands.
+func signedTogether(protocol string) string { return protocol + " with 64 signed together" }
 
 // eachSigned names a protocol whose clients sign each command.
 func eachSigned(protocol string) string { return protocol + " with each command signed" }

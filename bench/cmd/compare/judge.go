@@ -132,27 +132,39 @@ func (j *judgement) calls() {
 // liars judges the protocols that survive members that lie.
 func (j *judgement) liars() {
 	for _, name := range served(process.Byzantine) {
-		highest, together := j.highest(name), j.highest(proxied(name))
-		for _, peer := range []struct {
-			name string
-			goal float64
-		}{{comet, overComet}, {cometTuned, overTuned}} {
-			if theirs := j.highest(peer.name); highest > 0 && theirs > 0 {
-				j.add(result.AtLeast(name+" against "+peer.name+", highest rate", highest/theirs, peer.goal))
-			}
-			if theirs := j.highest(peer.name); together > 0 && theirs > 0 {
-				j.add(result.AtLeast(proxied(name)+" against "+peer.name+", highest rate", together/theirs, peer.goal))
-			}
+		for _, system := range []string{signedTogether(name), name, proxied(name)} {
+			j.againstComet(system)
 		}
 		if each := j.highest(eachSigned(name)); each > 0 {
 			j.add(result.AtLeast(eachSigned(name)+": highest rate", each, mostSigned))
+			j.underLoad(eachSigned(name), each)
 		}
-		if r, ok := result.Find(j.rows, api.LiarsPart, name, api.HalfLoad); ok {
-			j.add(result.AtMost(name+", "+api.HalfLoad+": p50 in ms", r.P50/1000, mostWait))
+	}
+}
+
+func (j *judgement) againstComet(system string) {
+	highest := j.highest(system)
+	if highest == 0 {
+		return
+	}
+	for _, peer := range []struct {
+		name string
+		goal float64
+	}{{comet, overComet}, {cometTuned, overTuned}} {
+		if theirs := j.highest(peer.name); theirs > 0 {
+			j.add(result.AtLeast(system+" against "+peer.name+", highest rate", highest/theirs, peer.goal))
 		}
-		if r, ok := result.Find(j.rows, api.LiarsPart, name, api.Overload); ok && highest > 0 {
-			j.add(result.AtLeast(name+", "+api.Overload+": part of the highest rate", r.PerSecond/highest, keptRate))
-		}
+	}
+	j.underLoad(system, highest)
+}
+
+// underLoad judges a system at half of its highest rate, and with too many clients.
+func (j *judgement) underLoad(system string, highest float64) {
+	if r, ok := result.Find(j.rows, api.LiarsPart, system, api.HalfLoad); ok {
+		j.add(result.AtMost(system+", "+api.HalfLoad+": p50 in ms", r.P50/1000, mostWait))
+	}
+	if r, ok := result.Find(j.rows, api.LiarsPart, system, api.Overload); ok {
+		j.add(result.AtLeast(system+", "+api.Overload+": part of the highest rate", r.PerSecond/highest, keptRate))
 	}
 }
 
@@ -165,13 +177,23 @@ func (j *judgement) objects() {
 		}
 		return rate
 	}
+	memory := 0.0
 	for _, r := range j.rows {
-		if r.Part != objects.StoredPart || r.Load != objects.HotReads {
-			continue
+		for _, g := range []struct{ name, with, without string }{
+			{"hot GETs beside cold ones, against hot ones alone: p99", objects.HotCold, objects.HotReads},
+			{"hot GETs beside cold ones, against beside hot ones: p99", objects.HotCold, objects.HotHot},
+			{"1,000 hot GETs a second beside 1,000 cold ones, against alone: p99", objects.PacedCold, objects.Paced},
+		} {
+			if with, ok := result.Find(j.rows, r.Part, r.System, g.with); ok && r.Load == g.without && r.P99 > 0 {
+				j.add(result.AtMost(g.name, with.P99/r.P99, 2))
+			}
 		}
-		if both, ok := result.Find(j.rows, r.Part, r.System, objects.HotCold); ok && r.P99 > 0 {
-			j.add(result.AtMost("reads of few keys, beside reads of all: p99", both.P99/r.P99, 2))
+		if r.Part == objects.StoredPart {
+			memory = max(memory, r.Memory)
 		}
+	}
+	if memory > 0 {
+		j.add(result.AtMost("much data: memory of a member in MB", memory, 256))
 	}
 	ours, floor := best(objects.Althing), best(objects.Floor)
 	if ours == 0 || floor == 0 {
