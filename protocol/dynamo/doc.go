@@ -96,8 +96,8 @@
 // # Steps
 //
 //  1. Write. A node of the preference list names the write, merges it into its record, and sends
-//     it to the other nodes of the list. Others refuse and name such a node. The client is
-//     answered when its quorums are met.
+//     it in a Put to the other nodes of the list, which answer Done. Others refuse and name such a node.
+//     The client is answered when its quorums are met.
 //  2. Read. Any node asks the whole list, merges the answers until the quorums are met and all is
 //     known that the client's token has seen, and answers. Owners that had something else get the
 //     result: read repair.

@@ -44,14 +44,14 @@
 //
 //  1. A replica that is asked something tells all. While requests wait, each sets a timer for the round.
 //  2. The leader makes a block of all requests that are in no open block before it. It saves the block,
-//     and proposes it with the certificate of the round before.
+//     and sends it in a Proposal, with the certificate of the round before.
 //  3. A replica votes for the first block of a round, if it has not ended the round, and if the block
 //     follows a certificate of the very round before. It saves the block before it votes.
 //  4. The next leader collects a quorum of votes. It is the certificate, and begins the next round.
 //  5. Two blocks of consecutive rounds that both have a certificate decide the first of them, and all
 //     before it. Decided blocks are executed in order.
 //  6. If requests are in an open block, the leader proposes even if there are no new ones. Otherwise it
-//     shows the certificate alone, and the group falls silent.
+//     shows the certificate alone, in an Advance, and the group falls silent.
 //  7. When the timer ends, the replica votes no more in the round, and sends a Timeout with its high
 //     certificate. It repeats that until the next round. With f+1 Timeouts it joins.
 //  8. A quorum of Timeouts begins the next round, too. Its block must follow a certificate that is as high

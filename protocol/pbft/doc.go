@@ -40,8 +40,8 @@
 //  1. A replica that is asked something tells all. Each starts a timer, which ends when the
 //     oldest request is executed. (§4.1, §4.4)
 //  2. The primary puts all requests that wait into a batch, saves its slot and digest, and
-//     proposes it. Several proposals may be on their way. (§4.2)
-//  3. A replica accepts the first proposal for a slot, saves it, and says so to all. (§4.2)
+//     proposes it in a PrePrepare. Several proposals may be on their way. (§4.2)
+//  3. A replica accepts the first PrePrepare for a slot, saves it, and sends Prepare to all. (§4.2)
 //  4. With a quorum of equal Prepares it saves the certificate, and sends Commit. (§4.2)
 //  5. With a quorum of equal Commits the slot is decided. Slots are executed in order. (§4.2)
 //  6. When the timer ends, the replica stops voting in the view, and sends a ViewChange with its
