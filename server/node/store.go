@@ -106,6 +106,7 @@ type Store struct {
 
 // storeInbox is what came since the loop looked last.
 type storeInbox struct {
+	weights map[process.ID]int // of msgs, by sender, where members may lie; see maxWeight
 	msgs    []received
 	calls   []*storeCall
 	given   []*storeCall // nobody waits for them any more
@@ -265,6 +266,9 @@ func (s *Store) answer(ctx context.Context, from process.ID, question []byte) []
 			return (*f)(ctx, from, question[1:])
 		}
 		return nil
+	}
+	if s.keys != nil { // the process would take it for a request of this node, and sign for it
+		return append([]byte{passedFailed, 0, 0}, "members that may lie do not pass requests on"...)
 	}
 	data, err := s.do(ctx, process.Kind(question[0]), question[1:])
 	var refused *RefusedError

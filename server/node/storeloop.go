@@ -22,10 +22,16 @@ func (s *Store) take(from process.ID, f *link.Frame) error {
 			return nil // whoever sent it lies
 		}
 		s.mu.Lock()
-		for (len(s.in.msgs) >= maxInbox || s.full.Load()) && !s.over && !s.n.closing.Load() {
+		for s.crowded(from) && !s.over && !s.n.closing.Load() {
 			s.room.Wait()
 		}
 		s.in.msgs = append(s.in.msgs, received{from: from, msg: m})
+		if s.keys != nil {
+			if s.in.weights == nil {
+				s.in.weights = map[process.ID]int{}
+			}
+			s.in.weights[from] += max(len(f.Payload), minWeight)
+		}
 		s.mu.Unlock()
 		s.rouse()
 		return nil
@@ -35,6 +41,18 @@ func (s *Store) take(from process.ID, f *link.Frame) error {
 		return s.inquiries.takeReply(f.Payload)
 	}
 	return nil // of a later release
+}
+
+// A member that may lie has at most maxWeight bytes of messages in the inbox, and one more message. Each counts as at
+// least minWeight. So it can neither fill the memory nor keep the messages of others waiting.
+const (
+	maxWeight = 1 << 20
+	minWeight = maxWeight / 256
+)
+
+// crowded reports whether a message of a member has to wait for the next turn. s.mu is held.
+func (s *Store) crowded(from process.ID) bool {
+	return len(s.in.msgs) >= maxInbox || s.full.Load() || s.in.weights[from] >= maxWeight
 }
 
 // begin starts the goroutines of the store.
