@@ -92,8 +92,8 @@ func (n *Network) Verify(d *Document) error {
 	if err := n.owns(d.Format, d.Network); err != nil {
 		return err
 	}
-	if !d.Time.Equal(Time(d.Round)) {
-		return fmt.Errorf("its time is not that of its round, %s", Time(d.Round).Format(time.RFC3339Nano))
+	if _, offset := d.Time.Zone(); offset != 0 || !d.Time.Equal(Time(d.Round)) { // JSON cannot write every zone back
+		return fmt.Errorf("its time is not that of its round in UTC, %s", Time(d.Round).Format(time.RFC3339Nano))
 	}
 	root, err := d.root()
 	if err != nil {

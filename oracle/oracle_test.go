@@ -9,6 +9,7 @@ import (
 	"math"
 	"slices"
 	"testing"
+	"time"
 
 	"althing/oracle"
 	"althing/oracle/oracletest"
@@ -72,6 +73,7 @@ func TestForgeries(t *testing.T) {
 		"no values":     func(d *oracle.Document) { d.Values = nil },
 		"replay":        func(d *oracle.Document) { d.Round, d.Time = 2000, oracle.Time(2000) },
 		"time":          func(d *oracle.Document) { d.Time = oracle.Time(2000) },
+		"zone":          func(d *oracle.Document) { d.Time = d.Time.In(time.FixedZone("", 24*3600)) },
 		"count":         func(d *oracle.Document) { d.Count++ },
 		"huge count":    func(d *oracle.Document) { d.Count = math.MaxUint64 },
 		"format":        func(d *oracle.Document) { d.Format++ },

@@ -55,14 +55,14 @@ func newOracleNet(t *testing.T) *oracleNet {
 	n := &oracleNet{t: t, dir: t.TempDir(), port: freeport.Block(t, 10)}
 	sources := httptest.NewServer(http.HandlerFunc(n.source))
 	t.Cleanup(sources.Close)
-	text := "network: test\nperiod: 300ms\nallow: [127.0.0.1]\noperators:\n"
+	text := "network: test\nperiod: 1s\nallow: [127.0.0.1]\noperators:\n"
 	for i := 1; i <= 4; i++ {
 		_, key, _ := command("keys", "new", filepath.Join(n.dir, fmt.Sprint(i), "signing.key"))
 		text += fmt.Sprintf("- {name: o%d, key: %q, api: '127.0.0.1:%d', peer: '127.0.0.1:%d'}\n", i,
 			strings.TrimSpace(key), n.port+i, n.port+5+i)
 	}
 	text += fmt.Sprintf("feeds:\n- {name: final, aggregate: majority, sources: [{url: '%s/1', path: winner}]}\n"+
-		"- name: A/B\n  decimals: 2\n  heartbeat: 300ms\n  filters: {spread: 5%%}\n  sources:\n", sources.URL)
+		"- name: A/B\n  decimals: 2\n  heartbeat: 1s\n  filters: {spread: 5%%}\n  sources:\n", sources.URL)
 	for name := range strings.FieldsSeq("slow lying limited changing 1 2 3 4 5") {
 		text += fmt.Sprintf("  - {name: %s, url: '%s/%[1]s', path: price}\n", name, sources.URL)
 	}
@@ -130,11 +130,12 @@ func (n *oracleNet) expect(code int, text string, args ...string) {
 // TestOracleWithLiars: the reports stay right among bad sources and with an operator that lies, also as the leader, and
 // the log says who deviated and how.
 func TestOracleWithLiars(t *testing.T) {
+	t.Parallel() // it mostly waits for rounds
 	n := newOracleNet(t)
 	n.progress(2)
 	n.changed.Store(true)
 	for _, said := range []string{
-		`source=slow .*no answer within 150ms`,
+		`source=slow .*no answer within 200ms`,
 		`source=lying .*value=250.00 .*5% or more from the median`,
 		`source=limited .*HTTP 429`,
 		`source=changing .*nothing at .*price.* an object with .*data`,
@@ -143,7 +144,7 @@ func TestOracleWithLiars(t *testing.T) {
 	} {
 		n.operators[1].await(t, said, 1)
 	}
-	all := n.progress(5)
+	all := n.progress(4)
 	n.await(2, "/v1/deviations", `"operator":"o4","kind":"far-value","lie":false,"feed":"A/B"`)
 	n.await(2, "/metrics", `althing_oracle_deviations_total{kind="far-value",operator="o4"}`)
 	for _, honest := range n.operators[1:4] {
@@ -156,7 +157,7 @@ func TestOracleWithLiars(t *testing.T) {
 	// Three go on without the liar, and two do not. One that lost its data gets even the reports that are never
 	// repeated.
 	n.operators[4].stop(t, syscall.SIGKILL)
-	n.progress(5)
+	n.progress(4)
 	final := n.await(3, "/v1/feeds/final", `"home"`)
 	n.operators[3].stop(t, syscall.SIGKILL)
 	n.await(1, "/health", "no connection to o3, o4")

@@ -28,7 +28,9 @@ func (f *Feed) Evaluate(contents []Content) Result {
 	answers := make([]Answer, len(f.Sources))
 	for i := range f.Sources {
 		s, a := &f.Sources[i], &answers[i]
-		if a.Found, a.Err = s.find(contents[s.Document]); a.Err == nil {
+		if c := &contents[s.Document]; c.Err != nil {
+			a.Err = c.Err
+		} else if *a = c.answers[s.place]; a.Err == nil {
 			a.Value, a.Err = s.value(a.Found, f)
 		}
 	}

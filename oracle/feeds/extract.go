@@ -1,12 +1,10 @@
 package feeds
 
 import (
-	"bytes"
-	"encoding/csv"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -14,124 +12,49 @@ import (
 	"github.com/theory/jsonpath"
 	"github.com/theory/jsonpath/spec"
 
-	"althing/internal/textfile"
 	"althing/oracle"
 )
 
-// A Content is a fetched document, or the reason why there is none.
+// A Content is what the sources of a document have found in it, or the reason why there is no document.
 type Content struct {
-	Err  error
-	root any // as encoding/json decodes it, with json.Number
+	Err     error
+	answers []Answer // with Found or Err, for each of Document.paths
 }
 
-// Read parses the body of an answer. A table in CSV becomes a list with one object for each row.
-func (d *Document) Read(body []byte) (c Content) {
-	text, err := io.ReadAll(textfile.NewReader(bytes.NewReader(body)))
-	switch start := bytes.TrimSpace(text); {
-	case err != nil:
-		c.Err = err
-	case len(start) == 0:
-		c.Err = errors.New("the answer is empty")
-	case start[0] == '<':
-		c.Err = errors.New("the answer is HTML or XML: expected JSON or CSV")
-	case d.CSV:
-		c.root, c.Err = readCSV(text)
-	default:
-		c.root, c.Err = readJSON(text)
-	}
-	return c
-}
-
-func readJSON(text []byte) (root any, err error) {
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber()
-	if err = d.Decode(&root); err == nil && len(bytes.TrimSpace(text[d.InputOffset():])) > 0 {
-		err = errors.New("more follows the first value")
-	}
+// Read finds the values of all sources in the body of an answer. It gives up when ctx ends.
+func (d *Document) Read(ctx context.Context, body []byte) Content {
+	root, err := d.parse(body)
 	if err != nil {
-		return nil, fmt.Errorf("the answer is not JSON (%w); a table needs format: csv", err)
+		return Content{Err: err}
 	}
-	return root, nil
+	answers := make([]Answer, len(d.paths))
+	for i, path := range d.paths {
+		if ctx.Err() != nil {
+			return Content{Err: fmt.Errorf("the answer could not be fetched and searched within %v", d.Timeout)}
+		}
+		answers[i].Found, answers[i].Err = find(path, root)
+	}
+	return Content{answers: answers}
 }
 
-// readCSV takes the first row for the names of the columns. It skips comments and empty rows.
-func readCSV(text []byte) (any, error) {
-	r := csv.NewReader(bytes.NewReader(text))
-	r.Comma, r.Comment, r.FieldsPerRecord = delimiter(text), '#', -1
-	r.TrimLeadingSpace = r.Comma != '\t'
-	var names []string
-	rows := []any{}
-	for {
-		cells, err := r.Read()
-		if errors.Is(err, io.EOF) {
-			return rows, nil
-		} else if err != nil {
-			return nil, fmt.Errorf("the answer is not CSV: %w", err)
-		}
-		for i := range cells {
-			cells[i] = strings.TrimSpace(cells[i])
-		}
-		switch line, _ := r.FieldPos(0); {
-		case slices.Max(cells) == "", names == nil && strings.HasPrefix(cells[0], "sep="):
-		case names == nil:
-			names = cells
-		case len(cells) != len(names):
-			return nil, fmt.Errorf("line %d of the table has %d columns, and its first row has %d", line, len(cells),
-				len(names))
-		default:
-			rows = append(rows, object(names, cells))
-		}
-	}
-}
-
-// delimiter returns the one that the first row has most often.
-func delimiter(text []byte) rune {
-	for line := range bytes.Lines(text) {
-		if len(bytes.TrimSpace(line)) > 0 && line[0] != '#' {
-			return slices.MaxFunc([]rune(";\t,|"), func(a, b rune) int {
-				return bytes.Count(line, []byte{byte(a)}) - bytes.Count(line, []byte{byte(b)})
-			})
-		}
-	}
-	return ','
-}
-
-// ambiguous stands for the cells of several columns with one name.
-type ambiguous struct{}
-
-func object(names, cells []string) map[string]any {
-	row := make(map[string]any, len(names))
-	for i, name := range names {
-		if _, twice := row[name]; twice {
-			row[name] = ambiguous{}
-		} else {
-			row[name] = cells[i]
-		}
-	}
-	return row
-}
-
-// find returns the one value at the source's path.
-func (s *Source) find(c Content) (string, error) {
-	if c.Err != nil {
-		return "", c.Err
-	}
-	found := s.path.Select(c.root)
+// find returns the one value at a path.
+func find(path *jsonpath.Path, root any) (string, error) {
+	found := path.Select(root)
 	if len(found) == 0 {
-		return "", fmt.Errorf("the answer has nothing at %s; %s", s.path, s.nearest(c.root))
+		return "", fmt.Errorf("the answer has nothing at %s; %s", path, deepest(path, root))
 	} else if len(found) > 1 {
-		return "", fmt.Errorf("the answer has %d values at %s: expected one", len(found), s.path)
+		return "", fmt.Errorf("the answer has %d values at %s: expected one", len(found), path)
 	}
 	switch v := found[0].(type) {
 	case string, json.Number, bool:
 		return fmt.Sprint(v), nil
 	}
-	return "", fmt.Errorf("%s is %s: expected a number or a text", s.path, describe(found[0]))
+	return "", fmt.Errorf("%s is %s: expected a number or a text", path, describe(found[0]))
 }
 
-// nearest describes the deepest place on the path that the document has.
-func (s *Source) nearest(root any) string {
-	segments := s.path.Query().Segments()
+// deepest describes the deepest place on the path that the document has.
+func deepest(path *jsonpath.Path, root any) string {
+	segments := path.Query().Segments()
 	for n := len(segments) - 1; n > 0; n-- {
 		path := jsonpath.New(spec.Query(true, segments[:n]...))
 		if found := path.Select(root); len(found) > 0 {
@@ -148,6 +71,9 @@ func describe(v any) string {
 	case ambiguous:
 		return "the name of several columns"
 	case map[string]any:
+		if len(v) > 100 {
+			return fmt.Sprintf("an object with %d members", len(v))
+		}
 		names := slices.Sorted(maps.Keys(v))
 		if len(names) > 8 {
 			names = append(names[:8], "…")

@@ -44,7 +44,13 @@ type Document struct {
 
 	Timeout time.Duration // the shortest of its sources
 	Every   time.Duration // how long an answer is used, the shortest of its sources; 0: for one round
+
+	paths []*jsonpath.Path // of its sources
 }
+
+// MaxTimeout returns the most time that a source may take. It is less than the quarter of a period for which a leader
+// waits, or a source could keep an operator out of the rounds.
+func MaxTimeout(period time.Duration) time.Duration { return period / 5 }
 
 // An Aggregate is the way from several answers to one value.
 type Aggregate string
@@ -82,6 +88,7 @@ type Source struct {
 	Weight   uint64
 
 	path         *jsonpath.Path
+	place        int // of path in its Document
 	decimalComma bool
 	invert       bool     // applied before scale
 	scale        *big.Rat // nil: 1

@@ -47,6 +47,10 @@ func TestExtract(t *testing.T) {
 		{`path: a`, `{"a":12`, "!not JSON"},
 		{`path: a`, "\n<html>", "!HTML"},
 		{`path: a`, "", "!empty"},
+		{`path: $..a`, strings.Repeat("[", 33) + strings.Repeat("]", 33), "!32 levels"},
+		{`path: a`, `{"a":1,"b":"\"` + strings.Repeat("[", 33) + `"}`, "1.00"},
+		{`path: a`, "[" + strings.Repeat("1,", maxValues) + "1]", "!for less"},
+		{row, strings.Repeat("1\n", maxValues+1), "!for less"},
 		{row, "s,p\nA,1\nB,2", "2.00"},
 		{row, "\ufeff# a; b; c\r\n\r\n\"s\", \"p\"\r\n,\r\nB , 2\r\n", "2.00"},
 		{row, "s\tq\tp\nB\t\t2", "2.00"},
@@ -57,9 +61,9 @@ func TestExtract(t *testing.T) {
 		{row, "symbol,p\nB,1", `!["p" "symbol"]`},
 	} {
 		config := parsed(t, `feeds: [{name: x, decimals: 2, sources: [{url: "http://a", `+c[0]+`}]}]`)
-		a := config.Feeds[0].Evaluate([]Content{config.Documents[0].Read([]byte(c[1]))}).Answers[0]
+		a := config.Feeds[0].Evaluate([]Content{config.Documents[0].Read(t.Context(), []byte(c[1]))}).Answers[0]
 		if !matches(a.Value, a.Err, c[2]) {
-			t.Errorf("%q: %v, %v", c, a.Value, a.Err)
+			t.Errorf("%.80q: %v, %v", c, a.Value, a.Err)
 		}
 	}
 }
@@ -88,7 +92,7 @@ func TestCombine(t *testing.T) {
 			sources = append(sources, fmt.Sprintf(`{url: "http://a", path: "$[%d]"%s}`, i, weight))
 		}
 		config := parsed(t, fmt.Sprintf("feeds: [{name: x, %s, sources: [%s]}]", c[0], strings.Join(sources, ",")))
-		r := config.Feeds[0].Evaluate([]Content{config.Documents[0].Read([]byte("[" + c[1] + "]"))})
+		r := config.Feeds[0].Evaluate([]Content{config.Documents[0].Read(t.Context(), []byte("["+c[1]+"]"))})
 		if !matches(r.Value, r.Err, c[2]) {
 			t.Errorf("%q: %v, %v", c, r.Value, r.Err)
 		}
@@ -159,7 +163,7 @@ func TestMistakes(t *testing.T) {
 		{"path: x", "path: x[", "line 15: path"},
 		{"path: x", "", "needs a url and a path"},
 		{"path: x", "path: x\n      - *first", "count twice"},
-		{"300 ms", "2s", "half of the period"},
+		{"300 ms", "2s", "a fifth of the period"},
 		{"timeout: 300 ms", "weight: 2", "no effect with aggregate median"},
 		{"timeout: 300 ms", "unit: cent", "scale"},
 	} {
@@ -179,7 +183,7 @@ func FuzzFeeds(f *testing.F) {
 		}
 		var contents []Content
 		for _, d := range c.Documents {
-			contents = append(contents, d.Read([]byte(body)))
+			contents = append(contents, d.Read(t.Context(), []byte(body)))
 		}
 		for _, feed := range c.Feeds {
 			if r := feed.Evaluate(contents); r.Err == nil && !r.Value.Valid() {

@@ -146,6 +146,8 @@ func (p *parser) source(e *sourceEntry, f *Feed) Source {
 		return s
 	}
 	s.Name, s.Document = cmp.Or(e.Name.text, u.Host), p.document(e, strings.HasSuffix(strings.ToLower(u.Path), ".csv"))
+	d := &p.config.Documents[s.Document]
+	s.place, d.paths = len(d.paths), append(d.paths, s.path)
 	for _, other := range f.Sources {
 		if other.Document == s.Document && other.path.String() == s.path.String() {
 			p.fail(e.URL, "%s has this source already: it would count twice", f.Name)
@@ -179,11 +181,11 @@ var bareVariable = regexp.MustCompile(`\$[A-Z][A-Z0-9_]+\b`)
 
 // document returns the index of the source's document, which it adds unless another source has it.
 func (p *parser) document(e *sourceEntry, namedCSV bool) int {
-	half := p.config.Period / 2
+	most := MaxTimeout(p.config.Period)
 	d := Document{URL: e.URL.text, Headers: map[string]string{},
 		CSV:     p.choice(e.Format, "format", "json", "csv") == "csv" || namedCSV && !e.Format.given(),
-		Timeout: p.duration(e.Timeout, "timeout", half), Every: p.duration(e.Every, "every", 0)}
-	p.expect(d.Timeout <= half, e.Timeout, "timeout", "at most half of the period, %v; or choose a longer period", half)
+		Timeout: p.duration(e.Timeout, "timeout", most), Every: p.duration(e.Every, "every", 0)}
+	p.expect(d.Timeout <= most, e.Timeout, "timeout", "at most a fifth of the period, %v, or a longer period", most)
 	p.braced(e.URL)
 	for _, name := range slices.Sorted(maps.Keys(e.Headers)) {
 		w := e.Headers[name]

@@ -3,6 +3,7 @@ package trial
 import (
 	"time"
 
+	"althing/oracle/feeds"
 	"althing/process"
 	"althing/protocol/ocr"
 	"althing/sim/agenda"
@@ -97,7 +98,7 @@ func (r *run) prepare(n uint64) {
 		}
 	}
 	for id := range process.ID(replicas) {
-		delay := period + r.dice.Between(0, period/20)
+		delay := period + r.dice.Between(0, feeds.MaxTimeout(period))
 		if r.skew > 0 && r.fault("skew", 500_000) {
 			delay += r.dice.Between(0, 2*r.skew) - r.skew
 		}

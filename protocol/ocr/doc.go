@@ -13,7 +13,8 @@
 //	round         one attempt at a report; its number is its time. The host begins one in each period
 //	leader        the operator that collects the observations of a round. Operators take turns
 //	observation   one operator's values of all its feeds in one round, signed
-//	due           the value has moved far enough since its last report, or that report is old
+//	due           the value has moved far enough since its last report, that report is old, or a vote for a later one
+//	              has brought no report
 //	report        the agreed values of the feeds that are due, signed by a quorum
 //
 // # Messages
@@ -29,7 +30,7 @@
 //
 //  1. The host submits an operator's values for a round. The operator marks those that are due, and sends its
 //     Observation to the leader of the round.
-//  2. An operator that gets no Proposal in time sends its Observation to the next operator in turn, at most f times.
+//  2. An operator that gets no Proposal in time sends its Observation to the next operator in turn.
 //  3. An operator to which a quorum has sent Observations of one round is a leader. It computes the report, saves the
 //     round, and sends all Observations with its own Vote as a Proposal.
 //  4. A feed has an agreed value if 2f+1 operators observed it in the same form: the median of numbers, or the text of
@@ -42,9 +43,9 @@
 // # What differs from the paper
 //
 // Rounds follow the clock, so there are no epochs, and no messages that change the leader. A round that fails is not
-// repeated: the next one has fresher values. A leader that is down delays its rounds (step 2). One that lies can spoil
-// them, so at most f of any n rounds in a row. Clocks that differ by more than a part of the period cost rounds, but
-// cannot make a report wrong.
+// repeated: the next one has fresher values. A leader that is down delays its rounds (step 2). One that lies, or is
+// down with its successor, can spoil them, so at most f of any n rounds in a row. Clocks that differ by more than a
+// part of the period cost rounds, but cannot make a report wrong.
 //
 // A report needs a quorum of signatures, and not f+1. So a round has only one, without a contract on a chain that
 // takes the first.

@@ -8,11 +8,12 @@ import (
 	"althing/process"
 )
 
-// grace returns how long a leader with a quorum of observations waits for the rest. Honest operators must arrive
-// within it, or a liar that leaves out a feed keeps that feed out of the report.
-func (o *Operator) grace() time.Duration { return o.options.Period / 8 }
+// grace returns how long a leader with a quorum of observations waits for the rest. All honest operators must arrive
+// within it, or a liar that leaves out a feed keeps that feed out of the report. So hosts give their sources less time.
+func (o *Operator) grace() time.Duration { return o.options.Period / 4 }
 
-// patience returns how long an operator waits for a proposal: the leader's grace, and as long again for the messages.
+// patience returns how long an operator waits for a proposal: until the last honest observation has arrived, and for
+// the grace that may begin only then.
 func (o *Operator) patience() time.Duration { return 2 * o.grace() }
 
 // observe begins a round, unless a reading is of a feed that this operator does not have. Step 1
@@ -23,10 +24,12 @@ func (o *Operator) observe(round uint64, readings []Reading, out *process.Output
 		if !ok {
 			return false
 		}
-		r.Unit, r.Due = o.options.Feeds[f].Unit, due(&o.options.Feeds[f], r.Value, round, o.latest[f])
+		r.Unit = o.options.Feeds[f].Unit
+		r.Due = roundOf(o.latest[f]) < o.endorsed[f] || due(&o.options.Feeds[f], r.Value, round, o.latest[f])
 	}
-	o.passed, o.helped = 0, nil
-	o.offer(round, readings, out)
+	o.helped = nil
+	o.offer(o.group.Turn(o.turn(round)), round, readings, out)
+	out.SetTimer(patienceTimer, process.Span{Min: o.patience(), Max: o.patience()})
 	o.sendStatus(round, out)
 	return true
 }
@@ -40,22 +43,16 @@ func due(f *oracle.Feed, v oracle.Value, round uint64, last *oracle.Report) bool
 	return last.Entries[i].Unit != f.Unit || v.Deviates(last.Entries[i].Value, f.Deviation)
 }
 
-// offer sends the observation to the first leader of the round that was not passed over.
-func (o *Operator) offer(round uint64, readings []Reading, out *process.Output) {
-	leader := o.group.Turn(o.turn(round) + uint64(o.passed))
+func (o *Operator) offer(leader process.ID, round uint64, readings []Reading, out *process.Output) {
 	o.observed = &Observation{By: o.self, Leader: leader, Round: round, Readings: readings}
 	// Now: an observation promises nothing. After a crash, another one for the same round is as honest.
 	out.SendNow(leader, o.observed)
-	if o.passed < o.group.Faults() {
-		out.SetTimer(patienceTimer, process.Span{Min: o.patience(), Max: o.patience()})
-	}
 }
 
 // passOver turns to the next leader, if the round still has no proposal. Step 2
 func (o *Operator) passOver(out *process.Output) {
-	if o.observed != nil && o.observed.Round > o.settled {
-		o.passed++
-		o.offer(o.observed.Round, o.observed.Readings, out)
+	if m := o.observed; m != nil && m.Round > o.settled {
+		o.offer(o.group.Turn(o.turn(m.Round)+1), m.Round, m.Readings, out)
 	}
 }
 
@@ -66,7 +63,9 @@ func (o *Operator) onProposal(m *Proposal, out *process.Output) {
 		o.onVote(m.Vote, out)
 		return
 	}
-	o.compare(m.Vote)
+	if o.compare(m.Vote); round <= o.settled {
+		return
+	}
 	if !o.founded(m) {
 		o.blame(Deviation{Kind: Unfounded, By: leader, Round: round})
 		return
@@ -77,7 +76,7 @@ func (o *Operator) onProposal(m *Proposal, out *process.Output) {
 		return
 	}
 	o.settle(m, result)
-	if len(result.report.Entries) > 0 && o.promise(round, out) {
+	if len(result.report.Entries) > 0 && o.promise(result.report, out) {
 		o.await(m.Vote)
 		out.Send(leader, &Vote{By: o.self, Head: m.Vote.Head})
 	}
@@ -90,12 +89,18 @@ func (o *Operator) founded(m *Proposal) bool {
 		!slices.ContainsFunc(m.Observations, foreign)
 }
 
-// promise saves that this operator votes in a round. It returns false if it has voted in that one, or in a later one.
-func (o *Operator) promise(round uint64, out *process.Output) bool {
+// promise saves that this operator votes for a report. It returns false if it has voted in that round or a later one.
+func (o *Operator) promise(r *oracle.Report, out *process.Output) bool {
+	round := r.Round
 	if round <= o.voted {
 		return false
 	}
 	o.voted = round
+	for i := range r.Entries {
+		if f, ok := o.feed(r.Entries[i].Feed); ok {
+			o.endorsed[f] = round
+		}
+	}
 	o.save(&Voted{round}, out)
 	return true
 }

@@ -41,11 +41,14 @@ func (o *Operator) propose(round uint64, out *process.Output) {
 	o.gathering = 0
 	out.StopTimer(graceTimer)
 	observations := o.observations(round)
-	if len(observations) < o.group.Quorum() || !o.promise(round, out) {
+	if len(observations) < o.group.Quorum() {
 		return
 	}
 	o.heard = slices.DeleteFunc(o.heard, func(x *Observation) bool { return x.Round <= round })
 	result := o.tally(round, observations)
+	if !o.promise(result.report, out) {
+		return
+	}
 	m := &Proposal{&Vote{By: o.self, Head: result.report.Head()}, observations}
 	if len(result.report.Entries) > 0 {
 		o.draft, o.draftHead = result.report, m.Vote.Head

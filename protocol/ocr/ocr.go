@@ -66,9 +66,13 @@ type Operator struct {
 	voted  uint64           // the last round in which this operator voted
 	latest []*oracle.Report // for each of options.Feeds; nil: none
 
+	// endorsed has, for each feed, the last round in which this operator may have voted for a value of it. The feed is
+	// due until a report of that round or a later one is here: a leader could show its report to readers alone, who
+	// would keep that value while the operators compare theirs with an older one.
+	endorsed []uint64
+
 	// As a follower.
 	observed *Observation // its last one
-	passed   int          // leaders of that round that did not propose in time
 	settled  uint64       // the last round with a valid proposal
 	awaited  *Vote        // the leader's, of the last proposal that this operator voted for, until its report arrives
 
@@ -103,6 +107,7 @@ func (o *Operator) Step(in process.Input, out *process.Output) {
 		o.recover(in.Msg)
 	case process.Start:
 		o.group, o.applied = slices.Clone(in.State.Group.Voters), in.State.Index
+		o.endorsed = slices.Repeat([]uint64{o.voted}, len(o.latest))
 		o.news.Reports = distinct(o.latest)
 	case process.Submit:
 		for _, q := range in.Reqs {
@@ -189,7 +194,7 @@ func (o *Operator) Progress(b []process.Progress) []process.Progress { return b 
 // Clone implements process.Process.
 func (o *Operator) Clone() process.Process {
 	c := *o
-	c.latest, c.heard = slices.Clone(o.latest), slices.Clone(o.heard)
+	c.latest, c.endorsed, c.heard = slices.Clone(o.latest), slices.Clone(o.endorsed), slices.Clone(o.heard)
 	c.helped, c.proofs = slices.Clone(o.helped), slices.Clone(o.proofs)
 	return &c
 }
@@ -197,8 +202,8 @@ func (o *Operator) Clone() process.Process {
 // AppendState implements process.Process.
 func (o *Operator) AppendState(b []byte) []byte {
 	appendID := func(b []byte, id process.ID) []byte { return wire.AppendUints(b, uint64(id)) }
-	b = wire.AppendUints(b, uint64(o.self), o.applied, o.voted, uint64(o.passed), o.settled, o.gathering,
-		uint64(o.loggedItems))
+	b = wire.AppendUints(b, uint64(o.self), o.applied, o.voted, o.settled, o.gathering, uint64(o.loggedItems))
+	b = wire.AppendUints(b, o.endorsed...)
 	b = signed.AppendList(signed.AppendList(b, o.group, appendID), o.helped, appendID)
 	b = signed.AppendList(b, distinct(o.latest), signed.Append)
 	b = signed.AppendOptional(b, o.observed, appendObservation)

@@ -64,7 +64,8 @@ func report(round uint64) *Report {
 }
 
 func started(after uint64, saved ...process.Msg) *Operator {
-	o := New(Options{Period: time.Second, Feeds: []oracle.Feed{{Name: "x"}}, After: after}).New(process.Config{Self: 1})
+	feeds := []oracle.Feed{{Name: "x", Heartbeat: time.Hour}}
+	o := New(Options{Period: time.Second, Feeds: feeds, After: after}).New(process.Config{Self: 1})
 	for _, m := range saved {
 		o.Step(process.Input{Kind: process.Recover, Msg: m}, new(process.Output))
 	}
@@ -140,6 +141,23 @@ func TestReplayedReport(t *testing.T) {
 	o := started(0, report(2000))
 	if receive(o, 2, report(1000)); o.Latest("x").Round != 2000 {
 		t.Error("an earlier report has replaced a later one")
+	}
+}
+
+// TestWithheldReport: the value was 100, is 2 in the round of a leader that shows its report to no operator, and is 100
+// again.
+func TestWithheldReport(t *testing.T) {
+	isDue := func(o *Operator) bool {
+		var out process.Output
+		o.submit(process.Request{Cmd: Observe(3000, []Reading{{Feed: "x", Value: oracle.Value{Units: 100}}})}, &out)
+		return out.Effects[0].Msg.(*Observation).Readings[0].Due
+	}
+	o := started(0, report(1000))
+	if isDue(o) {
+		t.Error("due without a change")
+	}
+	if receive(o, 2, proposal(2000, 2)); !isDue(o) || !isDue(started(0, report(1000), &Voted{2000})) {
+		t.Error("readers would keep the 2 until the heartbeat")
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"sync"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
@@ -16,10 +17,6 @@ import (
 	"althing/oracle"
 	"althing/server/operator/client"
 )
-
-// maxScans bounds the requests that read the history simultaneously: the API is open to anybody, and the rounds need
-// the processors too.
-const maxScans = 4
 
 // A refusal is an error with its status of HTTP.
 type refusal struct {
@@ -47,34 +44,46 @@ func (h handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	json.NewEncoder(w).Encode(answer) // an error says that the reader is gone
 }
 
-func (o *operator) routes() http.Handler {
-	scans := make(chan struct{}, maxScans)
-	limited := func(h handler) handler {
+// maxQueued bounds the requests that wait in one queue.
+const maxQueued = 64
+
+// newQueue returns a wrapper whose handlers run one at a time: the API is open to anybody, and the rounds need the
+// processors too.
+func newQueue() func(handler) handler {
+	places := make(chan struct{}, maxQueued)
+	var turn sync.Mutex
+	return func(h handler) handler {
 		return func(r *http.Request) (any, error) {
 			select {
-			case scans <- struct{}{}:
-				defer func() { <-scans }()
-				return h(r)
+			case places <- struct{}{}:
+				defer func() { <-places }()
 			default:
-				return nil, refuse(http.StatusTooManyRequests, "too many requests read the history: try again")
+				return nil, refuse(http.StatusTooManyRequests,
+					"too many requests wait: try again, or ask another operator")
 			}
+			turn.Lock()
+			defer turn.Unlock()
+			return h(r)
 		}
 	}
-	mux := http.NewServeMux()
+}
+
+func (o *operator) routes() http.Handler {
+	mux, memory, disk := http.NewServeMux(), newQueue(), newQueue()
 	for path, h := range map[string]handler{
-		"/v1/feeds":             o.getFeeds,
-		"/v1/feeds/{feed...}":   o.getFeed,
-		"/v1/history/{feed...}": limited(o.getHistory),
-		"/v1/reports/latest":    o.getLatestReport,
-		"/v1/reports/{round}":   limited(o.getReport),
-		"/v1/deviations":        func(*http.Request) (any, error) { return o.suspect.list(), nil },
+		"/v1/feeds":             memory(o.getFeeds),
+		"/v1/feeds/{feed...}":   memory(o.getFeed),
+		"/v1/history/{feed...}": disk(o.getHistory),
+		"/v1/reports/latest":    memory(o.getLatestReport),
+		"/v1/reports/{round}":   disk(o.getReport),
+		"/v1/deviations":        memory(func(*http.Request) (any, error) { return o.suspect.list(), nil }),
 		"/v1/status":            func(*http.Request) (any, error) { return o.status(), nil },
 		"/health":               o.getHealth,
 		"/":                     getUnknown,
 	} {
 		mux.Handle("GET "+path, h)
 	}
-	mux.Handle("GET /metrics", promhttp.HandlerFor(o.metrics.registry, promhttp.HandlerOpts{}))
+	mux.Handle("GET /metrics", promhttp.HandlerFor(o.metrics.registry, promhttp.HandlerOpts{MaxRequestsInFlight: 4}))
 	return mux
 }
 

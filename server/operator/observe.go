@@ -54,7 +54,8 @@ func (o *operator) evaluate(responses []fetch.Response, log *quietLog) []ocr.Rea
 			switch s := &f.Sources[j]; {
 			case a.Err != nil:
 				o.metrics.sources.WithLabelValues(s.Name, "failed").Inc()
-				log.warn(fmt.Sprint("failed", s.Document, responses[s.Document].Status), "a source gave no value",
+				from := &responses[s.Document]
+				log.warn(fmt.Sprint("failed", s.Document, from.Status, from.Err == nil), "a source gave no value",
 					"source", s.Name, "feed", f.Name, "why", a.Err)
 			case a.Rejected != "":
 				o.metrics.sources.WithLabelValues(s.Name, "rejected").Inc()

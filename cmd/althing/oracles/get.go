@@ -29,7 +29,7 @@ type ageFlag struct {
 // fresh returns an error if a report is older than the flag allows.
 func (f *ageFlag) fresh(documents ...*oracle.Document) error {
 	for _, d := range documents {
-		if f.MaxAge != nil && time.Since(d.Time) > *f.MaxAge {
+		if f.MaxAge != nil && time.Since(d.Time).Abs() > *f.MaxAge {
 			return fmt.Errorf("the report of %s is %v old, and --max-age is %v", d.Values[0].Feed, age(d.Time),
 				*f.MaxAge)
 		}

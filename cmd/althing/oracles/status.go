@@ -39,6 +39,7 @@ type complaint struct {
 	SeenBy   []string `json:"seen_by"`
 	Round    uint64   `json:"last_round"`
 	How      string   `json:"how"`
+	SaidBy   string   `json:"said_by"` // whose word Round and How are
 }
 
 // Run fails unless all operators take part.
@@ -88,6 +89,9 @@ func complaints(c *feeds.Config, answers []client.Answer[[]client.Deviation]) []
 	all, index, added := []complaint{}, map[[2]string]int{}, map[[2]string]int{}
 	for _, a := range answers {
 		for _, d := range a.Value {
+			if d.Operator == a.Operator {
+				continue // or it could reword what is said against it
+			}
 			about, pair := [2]string{d.Operator, d.Kind}, [2]string{a.Operator, d.Operator}
 			if _, listed := index[about]; !listed {
 				if _, known := c.Addresses[d.Operator]; !known || added[pair] == maxKinds {
@@ -98,7 +102,7 @@ func complaints(c *feeds.Config, answers []client.Answer[[]client.Deviation]) []
 			}
 			x := &all[index[about]]
 			if x.SeenBy = slices.Compact(append(x.SeenBy, a.Operator)); d.LastRound >= x.Round {
-				x.Round, x.How = d.LastRound, client.Plain(d.How)
+				x.Round, x.How, x.SaidBy = d.LastRound, client.Plain(d.How), a.Operator
 			}
 		}
 	}
@@ -127,10 +131,11 @@ func (o *overview) print(n *oracle.Network, to *terminal.Output) error {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", s.Name, ago(s.Round), clock, cmp.Or(s.Trouble, "takes part"))
 	}
 	if len(o.Deviations) > 0 {
-		fmt.Fprintln(w, "\ndeviated\tlast\tseen by\thow")
+		fmt.Fprintln(w, "\ndeviated\thow\tseen by\tlast case")
 	}
 	for _, d := range o.Deviations {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", d.Operator, ago(d.Round), strings.Join(d.SeenBy, ", "), d.How)
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s, says %s: %s\n", d.Operator, d.Kind, strings.Join(d.SeenBy, ", "),
+			ago(d.Round), d.SaidBy, d.How)
 	}
 	return w.Flush()
 }

@@ -3,6 +3,7 @@
 package client
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -24,6 +25,10 @@ import (
 
 // MaxAnswerBytes bounds an answer: the most feeds, each in a report of its own by the most operators, take 20 MB.
 const MaxAnswerBytes = 32 << 20
+
+// maxAnswerItems bounds the commas in an answer, of which that largest one has 350,000. Empty items would otherwise
+// take a hundred times their bytes in memory.
+const maxAnswerItems = 400_000
 
 // A Client asks the operators of one network.
 type Client struct {
@@ -58,7 +63,7 @@ type Answer[T any] struct {
 
 // Ask returns the answers of all operators at a path, in the order of their names.
 func Ask[T any](ctx context.Context, c *Client, path string) []Answer[T] {
-	arriving, all := ask[T](ctx, c, path), make([]Answer[T], len(c.urls))
+	arriving, all := ask(ctx, c, path, func(T) error { return nil }), make([]Answer[T], len(c.urls))
 	for i := range all {
 		all[i] = <-arriving
 	}
@@ -66,13 +71,15 @@ func Ask[T any](ctx context.Context, c *Client, path string) []Answer[T] {
 	return all
 }
 
-// ask returns a channel that gets one answer for each operator.
-func ask[T any](ctx context.Context, c *Client, path string) <-chan Answer[T] {
+// ask returns a channel that gets one answer for each operator. Each is checked by itself, so none delays another.
+func ask[T any](ctx context.Context, c *Client, path string, check func(T) error) <-chan Answer[T] {
 	answers := make(chan Answer[T], len(c.urls))
 	for name, base := range c.urls {
 		go func() {
 			a := Answer[T]{Operator: name}
-			a.Err = c.get(ctx, base+path, &a.Value)
+			if a.Err = c.get(ctx, base+path, &a.Value); a.Err == nil {
+				a.Err = check(a.Value)
+			}
 			a.Arrived = time.Now()
 			answers <- a
 		}()
@@ -90,15 +97,20 @@ func (c *Client) get(ctx context.Context, address string, into any) error {
 		return errors.Unwrap(err) // a url.Error, which repeats the whole URL
 	}
 	defer r.Body.Close()
-	body := json.NewDecoder(io.LimitReader(r.Body, MaxAnswerBytes))
+	body, err := io.ReadAll(io.LimitReader(r.Body, MaxAnswerBytes))
+	if err != nil {
+		return err
+	} else if len(body) == MaxAnswerBytes || bytes.Count(body, []byte(",")) > maxAnswerItems {
+		return errors.New("the answer is too large")
+	}
 	if r.StatusCode != http.StatusOK {
 		var p Problem
-		if body.Decode(&p) != nil || p.Error == "" {
+		if json.Unmarshal(body, &p) != nil || p.Error == "" {
 			return fmt.Errorf("HTTP %d %s", r.StatusCode, http.StatusText(r.StatusCode))
 		}
 		return errors.New(Plain(p.Error))
 	}
-	if err := body.Decode(into); err != nil {
+	if err := json.Unmarshal(body, into); err != nil {
 		return fmt.Errorf("the answer is not that of an oracle operator: %w", err)
 	}
 	return nil
@@ -112,12 +124,14 @@ func Plain(text string) string {
 // verified returns the documents of all operators whose answers are genuine. It does not wait for the last f, who may
 // never answer, once f+1 have. It fails only if no answer is of use.
 func (c *Client) verified(ctx context.Context, path string) (all []*oracle.Document, err error) {
-	arriving := ask[[]*oracle.Document](ctx, c, path)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	arriving := ask(ctx, c, path, func(answer []*oracle.Document) error { return c.verify(ctx, answer) })
 	good, enough := 0, max(len(c.urls)-c.network.Faults(), c.network.Faults()+1)
 	failed := map[string][]string{} // operators by their error
 	for i := 0; i < len(c.urls) && good < enough; i++ {
 		a := <-arriving
-		if err := cmp.Or(a.Err, c.verify(a.Value)); err != nil {
+		if err := a.Err; err != nil {
 			failed[err.Error()] = append(failed[err.Error()], a.Operator)
 			continue
 		}
@@ -136,8 +150,11 @@ func (c *Client) verified(ctx context.Context, path string) (all []*oracle.Docum
 }
 
 // verify also requires descending rounds, so that a liar cannot have one report verified again and again.
-func (c *Client) verify(documents []*oracle.Document) error {
+func (c *Client) verify(ctx context.Context, documents []*oracle.Document) error {
 	for i, d := range documents {
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
 		if d == nil || i >= oracle.MaxFeeds || i > 0 && d.Round >= documents[i-1].Round {
 			return errors.New("the answer is not a list of reports, the newest first")
 		}

@@ -65,6 +65,13 @@ func TestLyingOperator(t *testing.T) {
 	}
 }
 
+func TestManyEmptyItems(t *testing.T) {
+	_, err := reader(t, answers(make([]*oracle.Document, 2*maxAnswerItems)...)).Latest(t.Context())
+	if !strings.Contains(fmt.Sprint(err), "too large") {
+		t.Error(err)
+	}
+}
+
 // TestHistoryWithGaps: one operator has the even rounds, and another the odd ones.
 func TestHistoryWithGaps(t *testing.T) {
 	const last = MaxPage + 20

@@ -52,8 +52,9 @@ type target struct {
 	feeds.Document
 	request  *http.Request
 	last     Response
-	next     time.Time // before it, last stands for the document
-	failures int       // in a row
+	next     time.Time     // before it, last stands for the document
+	parsing  chan struct{} // holds one while an answer is parsed
+	failures int           // in a row
 }
 
 // A Response is what came of a request. It has no secrets of the configuration, but in what a path selects.
@@ -97,7 +98,7 @@ func New(c *feeds.Config, getenv func(string) string) (*Fetcher, error) {
 			r.Header.Set(name, expand(value, strings.Clone))
 		}
 		r.Host = r.Header.Get("Host")
-		f.targets = append(f.targets, target{Document: d, request: r})
+		f.targets = append(f.targets, target{Document: d, request: r, parsing: make(chan struct{}, 1)})
 	}
 	if missing != nil {
 		return nil, missing
@@ -158,11 +159,27 @@ func (f *Fetcher) refresh(ctx context.Context, t *target, now time.Time) {
 	case status != http.StatusOK:
 		r.Err = fmt.Errorf("HTTP %d %s", status, http.StatusText(status))
 	default:
-		if r.Content = t.Read(body); r.Err == nil {
+		if r.Content = t.read(ctx, body); r.Err == nil {
 			pause, t.failures = t.Every, 0
 		}
 	}
 	t.last, t.next = r, now.Add(pause)
+}
+
+// read returns when ctx ends, although a parser cannot be stopped. The next answer then waits for that parser.
+func (t *target) read(ctx context.Context, body []byte) feeds.Content {
+	content := make(chan feeds.Content, 1)
+	select {
+	case t.parsing <- struct{}{}:
+		go func() { content <- t.Read(ctx, body); <-t.parsing }()
+	case <-ctx.Done():
+	}
+	select {
+	case c := <-content:
+		return c
+	case <-ctx.Done():
+		return feeds.Content{Err: fmt.Errorf("the answer could not be fetched and parsed within %v", t.Timeout)}
+	}
 }
 
 func (f *Fetcher) get(request *http.Request) (status int, header http.Header, body []byte, err error) {
