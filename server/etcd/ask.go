@@ -88,6 +88,9 @@ func (s *Server) call(ctx context.Context, question []byte) (proto.Message, erro
 	if d.Bad {
 		return nil, errInvalidRequest
 	}
+	if s.Signs && method != pb.Maintenance_HashKV_FullMethodName { // this member would sign for what a liar asks
+		return nil, status.Errorf(codes.PermissionDenied, "members that may lie do not forward %s", method)
+	}
 	decode := func(m any) error {
 		p, ok := m.(proto.Message)
 		if !ok {

@@ -1,0 +1,22 @@
+package etcd
+
+import (
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"althing/internal/wire"
+)
+
+// TestNoCallsForLiars: a member that may lie cannot have another one end or renew a lease in that one's name.
+func TestNoCallsForLiars(t *testing.T) {
+	s := &Server{Options: Options{Signs: true}}
+	for _, method := range []string{pb.Lease_LeaseRevoke_FullMethodName, pb.Lease_LeaseKeepAlive_FullMethodName,
+		pb.Cluster_MemberUpdate_FullMethodName} {
+		if _, err := s.call(t.Context(), wire.AppendString(nil, method)); status.Code(err) != codes.PermissionDenied {
+			t.Errorf("%s: %v", method, err)
+		}
+	}
+}
