@@ -220,12 +220,21 @@ func resultsOf(r *kv.Result) (b []byte) {
 	if reply, ok := r.Reply.(*kv.BatchReply); ok {
 		all = reply.Results
 	}
+	put := &pb.PutResponse{Header: new(pb.ResponseHeader)} // for nearly all
+	var m []byte
 	for _, one := range all {
 		if one.Err != nil {
 			b = batches.AppendResult(b, nil, clientError(context.Background(), one.Err))
 			continue
 		}
-		m, err := proto.MarshalOptions{Deterministic: true}.Marshal(responseOf(one))
+		var response proto.Message = put
+		if reply, ok := one.Reply.(*kv.PutReply); ok && reply.Prev == nil {
+			put.Header.Revision = one.Revision
+		} else {
+			response = responseOf(one)
+		}
+		var err error
+		m, err = proto.MarshalOptions{Deterministic: true}.MarshalAppend(m[:0], response)
 		b = batches.AppendResult(b, m, err)
 	}
 	return b

@@ -33,8 +33,14 @@ const MaxTogether = 64
 
 type hash = [sha256.Size]byte
 
-func leaf(number uint64, cmd []byte) hash {
-	return sha256.Sum256(append(binary.BigEndian.AppendUint64([]byte{0}, number), cmd...))
+func leaf(number uint64, cmd []byte) (sum hash) {
+	var head [9]byte
+	binary.BigEndian.PutUint64(head[1:], number)
+	h := sha256.New()
+	h.Write(head[:])
+	h.Write(cmd)
+	h.Sum(sum[:0])
+	return sum
 }
 
 func join(left, right hash) hash {

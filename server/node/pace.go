@@ -5,9 +5,9 @@ import "time"
 // maxPace bounds how long requests wait for a message with which they can leave.
 const maxPace = 10 * time.Millisecond
 
-// paced reports whether the new requests of a member that signs are to wait. While earlier ones are under way the member
-// votes soon, and requests that leave with a vote share its signature and its packets. Alone they would cost each
-// member as much again, and would wait for the next proposal anyway.
+// paced reports whether the new requests of a member that signs are to wait. While earlier ones are under way the
+// member votes soon, and requests that leave with a vote share its signature and its packets. Alone they would cost
+// each member as much again, and would wait for the next proposal anyway.
 func (g *Group) paced() bool {
 	r := &g.req
 	if g.signer == nil {

@@ -68,7 +68,7 @@ func (r *rewinder) Step(in process.Input, out *process.Output) {
 	}
 }
 
-// A miner whose blocks were replaced takes back an earlier state of its own. Without that it never applies entries again.
+// A miner whose blocks were replaced takes back an earlier state of its own. Else it never applies entries again.
 func TestOwnEarlierState(t *testing.T) {
 	sign, sent := signing(t, 1, 0), make(chan error, 1)
 	c := newCluster(t, 1, func(o *node.Options) {

@@ -20,7 +20,7 @@ type voucher interface {
 type ConcurrentStager interface{ StagesConcurrently() }
 
 const (
-	// stageTime is how long a state may take where members may lie: a liar must not keep the others from sending theirs.
+	// stageTime is how long a state may take where members may lie: a liar must not keep others from sending theirs.
 	// It doubles each time that it was too short, up to maxStageDoublings times, so that a large state arrives, too.
 	stageTime         = time.Minute
 	maxStageDoublings = 8
