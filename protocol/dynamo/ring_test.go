@@ -91,3 +91,32 @@ func TestShareComesSoon(t *testing.T) {
 		t.Error("the new node does not have its share yet")
 	}
 }
+
+// TestOneFillAtATime: while one node brings many keys of a place, no other begins to. If it stops, another one may.
+func TestOneFillAtATime(t *testing.T) {
+	r, p := newReplica(process.Config{Self: 1}, 1), place(Copies)
+	step := func(in process.Input) []process.Effect {
+		var out process.Output
+		r.Step(in, &out)
+		return out.Effects
+	}
+	compares := func() bool {
+		return len(step(process.Input{Kind: process.Receive, From: 3, Msg: &Compare{1, p, make([]uint64, groups)}})) > 0
+	}
+	step(process.Input{Kind: process.Start, State: &process.State{Group: process.Group{Voters: []process.ID{1, 2, 3}}}})
+	list := &List{ID: 1, Place: p, From: p.span().From, To: p.span().To}
+	for n := range 2 * farKeys {
+		list.Items = append(list.Items, Item{fmt.Sprint("k", n), 1})
+	}
+	rest := *step(process.Input{Kind: process.Receive, From: 2, Msg: list})[0].Range
+	rest.From = rest.To
+	if step(process.Input{Kind: process.Scanned, Range: &rest}); compares() {
+		t.Error("a second comparison begins")
+	}
+	for range farTicks {
+		step(process.Input{Kind: process.Timeout, Timer: tick})
+	}
+	if !compares() {
+		t.Error("a node that has stopped keeps the others from comparing")
+	}
+}
