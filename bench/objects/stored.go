@@ -84,7 +84,7 @@ func Stored(ctx context.Context, o Options, keys int) (rows []result.Row, err er
 		}
 	}()
 	for _, step := range []func(context.Context) error{f.found, f.read, f.write, f.exchange, f.grow} {
-		if err := step(ctx); err != nil {
+		if err := errors.Join(step(ctx), ctx.Err()); err != nil {
 			said, _ := os.ReadFile(f.log.Name())
 			return f.rows, fmt.Errorf("%d keys: %w: %s", keys, err, said[max(0, len(said)-1000):])
 		}
@@ -100,7 +100,7 @@ func (f *full) add(load string, r result.Row) {
 		}
 	}
 	f.rows = append(f.rows, r)
-	fmt.Fprintf(os.Stderr, "%s measured: %s\n", time.Now().Format(time.TimeOnly), load)
+	fmt.Fprintf(os.Stderr, "measured: %s\n", load)
 }
 
 // found starts the members with their keys.

@@ -9,25 +9,27 @@ import (
 
 // pages keep records without a pointer to each: the garbage collector would follow all of them in each cycle, and
 // requests would wait for that. Records are appended to the newest page and never changed. The oldest page is dropped
-// when there are too many; a record that is used in the older half is appended again.
+// when there are too many; a record that is used in the older half is appended again. If most bytes belong to
+// records that were replaced, the rest of the oldest page moves to the newest.
 type pages struct {
 	list      [][]byte
 	first     uint32              // number of list[0]; it may wrap around
 	index     map[uint64]position // by the hash of the key: of two keys with one hash, one is forgotten
 	seed      maphash.Seed
 	sizeBytes int64 // of list
+	liveBytes int64 // of the records in index
 	mostBytes int64
 }
 
-type position struct{ page, offset uint32 }
+type position struct{ page, offset, size uint32 }
 
 const (
-	// pageBytes is the size of a page, unless a record is larger or fewer than leastPages would have room.
+	// pageBytes is the size of a page, unless it is for one large record or fewer than leastPages would have room.
 	pageBytes, leastPages = 64 << 10, 8
 	// headBytes precede a record: the lengths of its key and of its value.
 	headBytes = 8
 	// indexBytes is about what a record costs in the index.
-	indexBytes = 32
+	indexBytes = 40
 )
 
 func newPages(most int64) pages {
@@ -54,7 +56,7 @@ func (p *pages) get(key string) (value []byte, ok bool) {
 	if string(found) != key {
 		return nil, false
 	}
-	if i < len(p.list)/2 && p.used() > p.mostBytes/2 {
+	if i < len(p.list)/2 && p.used() > p.mostBytes/2 && !p.sparse() {
 		p.put(key, value)
 	}
 	return value, true
@@ -62,40 +64,68 @@ func (p *pages) get(key string) (value []byte, ok bool) {
 
 func (p *pages) used() int64 { return p.sizeBytes + indexBytes*int64(len(p.index)) }
 
+// sparse reports whether so few bytes are in use that it pays to move them.
+func (p *pages) sparse() bool { return p.liveBytes < p.sizeBytes*2/3 }
+
 func (p *pages) put(key string, value []byte) {
+	add(p, maphash.String(p.seed, key), key, value)
+	if p.used() > p.mostBytes && p.sparse() || p.liveBytes < p.sizeBytes/2 && len(p.list) > leastPages {
+		p.dropOldest(true)
+	}
+	for p.used() > p.mostBytes+p.mostBytes/32 && len(p.list) > 0 { // the margin gives the moves time to make room
+		p.dropOldest(false)
+	}
+}
+
+// add appends a record.
+func add[Key string | []byte](p *pages, hash uint64, key Key, value []byte) {
 	size, last := headBytes+len(key)+len(value), len(p.list)-1
 	if last < 0 || cap(p.list[last])-len(p.list[last]) < size {
-		room := max(int64(size), min(pageBytes, p.mostBytes/leastPages))
+		room := min(pageBytes, p.mostBytes/leastPages)
+		if int64(size) > room/4 {
+			room = int64(size)
+		}
 		p.list, p.sizeBytes, last = append(p.list, make([]byte, 0, room)), p.sizeBytes+room, last+1
 	}
 	b := p.list[last]
-	p.index[maphash.String(p.seed, key)] = position{p.first + uint32(last), uint32(len(b))}
+	p.liveBytes += int64(size) - int64(p.index[hash].size)
+	p.index[hash] = position{p.first + uint32(last), uint32(len(b)), uint32(size)}
 	b = binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(b, uint32(len(key))), uint32(len(value)))
 	p.list[last] = append(append(b, key...), value...)
-	for p.used() > p.mostBytes && len(p.list) > 0 {
-		p.forget(0, func([]byte) bool { return true })
-		p.sizeBytes -= int64(cap(p.list[0]))
-		p.list[0] = nil
-		p.list, p.first = p.list[1:], p.first+1
+}
+
+// dropOldest drops a page, and moves its records to the newest or forgets them.
+func (p *pages) dropOldest(move bool) {
+	page, number := p.list[0], p.first
+	p.list[0] = nil
+	p.list, p.first, p.sizeBytes = p.list[1:], p.first+1, p.sizeBytes-int64(cap(page))
+	for offset := 0; offset < len(page); {
+		key, value := cut(page[offset:])
+		hash, size := maphash.Bytes(p.seed, key), headBytes+len(key)+len(value)
+		switch {
+		case p.index[hash] != position{number, uint32(offset), uint32(size)}: // it was replaced
+		case move:
+			add(p, hash, key, value)
+		default:
+			p.forget(hash)
+		}
+		offset += size
 	}
 }
 
 // erase forgets the records of a range.
 func (p *pages) erase(r process.Range) {
-	for i := range p.list {
-		p.forget(i, func(key []byte) bool { return r.From <= string(key) && string(key) < r.To })
+	for _, b := range p.list {
+		for len(b) > 0 {
+			key, value := cut(b)
+			if b = b[headBytes+len(key)+len(value):]; r.From <= string(key) && string(key) < r.To {
+				p.forget(maphash.Bytes(p.seed, key))
+			}
+		}
 	}
 }
 
-// forget removes chosen records of the i-th page from the index.
-func (p *pages) forget(i int, chosen func(key []byte) bool) {
-	for b := p.list[i]; len(b) > 0; {
-		key, value := cut(b)
-		if b = b[headBytes+len(key)+len(value):]; !chosen(key) {
-			continue
-		}
-		if hash := maphash.Bytes(p.seed, key); p.index[hash].page == p.first+uint32(i) {
-			delete(p.index, hash)
-		}
-	}
+func (p *pages) forget(hash uint64) {
+	p.liveBytes -= int64(p.index[hash].size)
+	delete(p.index, hash)
 }
