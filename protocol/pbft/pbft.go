@@ -72,6 +72,7 @@ type PBFT struct {
 	patient uint          // how often its span is doubled
 	steady  uint64        // slots executed since patient was changed; 0 if that is 0
 	passed  uint64        // slots executed while the oldest request waited; see settle
+	stays   []stay        // see aside.go; replaced, never changed
 	reached []uint64      // last slot that each replica is known to have executed
 	helped  uint64        // last slot that others send when they hear its last Status
 	told    uint64        // last slot in its last Status: what it lacks up to there is not just on its way
@@ -242,6 +243,8 @@ func (r *PBFT) Status() process.Status {
 	}
 	if r.active {
 		s.Leader = next
+	} else {
+		s.Leader = r.othersPrimary()
 	}
 	return s
 }
@@ -275,6 +278,9 @@ func (r *PBFT) AppendState(b []byte) []byte {
 	b = appendMsgs(r.pool.AppendState(r.led.AppendState(b)), r.changes)
 	b = wire.AppendUints(b, uint64(r.patient), r.steady, r.passed, r.told, r.helped)
 	b = wire.AppendUints(b, r.reached...)
+	b = signed.AppendList(b, r.stays, func(b []byte, s stay) []byte {
+		return wire.AppendUints(b, uint64(s.by), s.view, s.ticks)
+	})
 	return r.images.AppendState(append(b, wire.Flag(r.begun, 1)|wire.Flag(r.timed, 2)))
 }
 

@@ -40,6 +40,7 @@ func (r *PBFT) onTimeout(in *process.Input, out *process.Output) {
 		}
 		r.change(r.view+1, out)
 	case statusTimer:
+		r.ageStays()
 		r.tell(out)
 		out.SetTimer(statusTimer, process.Span{Min: r.cfg.Heartbeat, Max: r.cfg.Heartbeat})
 	}
