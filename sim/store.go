@@ -61,7 +61,14 @@ func (s *sim) useStore(i int) {
 // lastReads lets every client read every key once more, now that all is the same.
 func (s *sim) lastReads() {
 	s.settling.last, s.settling.reread = true, s.now
+	// Two nodes that stand in for owners are a usual quorum, and may have nothing: then a read waits for all copies.
+	const copies = 3
+	g, there := s.w.Members(), len(s.agreeing())
+	all := s.choosy && s.opt.meter == nil && there >= copies && len(g.Members())-there >= copies-1
 	for i := range s.clients {
+		if all {
+			s.clients[i].guest.Needs.Read = copies
+		}
 		if c := &s.clients[i]; !s.settling.excluded(c.target) {
 			c.quiet = false
 			s.sleep(i, 0)

@@ -28,3 +28,12 @@ func TestLostWritesAreCounted(t *testing.T) {
 		}
 	}
 }
+
+// TestTwoOwnersStayDown: the nodes that stand in for them answer that they have nothing. That is a stale read, and no
+// sign that the copies differ.
+func TestTwoOwnersStayDown(t *testing.T) {
+	r, err := sim.Run(Protocol, sim.Options{Seed: 683, Nodes: 5, Faults: sim.All, Duration: 3 * time.Second})
+	if err != nil || r.Violation != nil {
+		t.Fatal(r.Violation, err)
+	}
+}
