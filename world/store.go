@@ -26,7 +26,8 @@ func (w *World) storeGroup() process.Group {
 }
 
 // sameRecords reports whether each record of a process.Sharer is alike at all its owners, and
-// nowhere else. While an owner is not among ids, others may keep its records for it.
+// nowhere else. While an owner is not among ids, others may keep its records for it, also those that no
+// other owner has.
 func (w *World) sameRecords(ids []process.ID) bool {
 	contents := make([]map[string][]byte, len(ids))
 	owners := map[string][]process.ID{}
@@ -44,6 +45,7 @@ func (w *World) sameRecords(ids []process.ID) bool {
 	}
 	for key, who := range owners {
 		var first []byte
+		compared := false
 		absent := slices.ContainsFunc(who, func(id process.ID) bool { return !slices.Contains(ids, id) })
 		for i, id := range ids {
 			what := contents[i][key]
@@ -52,10 +54,10 @@ func (w *World) sameRecords(ids []process.ID) bool {
 				if what != nil && !absent {
 					return false
 				}
-			case what == nil || first != nil && !bytes.Equal(what, first):
+			case what == nil && !absent || compared && !bytes.Equal(what, first):
 				return false
 			default:
-				first = what
+				first, compared = what, true
 			}
 		}
 	}

@@ -29,11 +29,13 @@ func TestLostWritesAreCounted(t *testing.T) {
 	}
 }
 
-// TestTwoOwnersStayDown: the nodes that stand in for them answer that they have nothing. That is a stale read, and no
-// sign that the copies differ.
+// TestTwoOwnersStayDown: the nodes that stand in for them may have nothing (the first seed), or a hint that no owner
+// has (the second). Neither is a sign that the copies do not converge.
 func TestTwoOwnersStayDown(t *testing.T) {
-	r, err := sim.Run(Protocol, sim.Options{Seed: 683, Nodes: 5, Faults: sim.All, Duration: 3 * time.Second})
-	if err != nil || r.Violation != nil {
-		t.Fatal(r.Violation, err)
+	for _, seed := range []uint64{683, 949} {
+		r, err := sim.Run(Protocol, sim.Options{Seed: seed, Nodes: 5, Faults: sim.All, Duration: 3 * time.Second})
+		if err != nil || r.Violation != nil {
+			t.Error(seed, r.Violation, err)
+		}
 	}
 }
