@@ -28,3 +28,14 @@ func TestLostWritesAreCounted(t *testing.T) {
 		}
 	}
 }
+
+// TestTwoOwnersStayDown: the nodes that stand in for them may have nothing (the first seed), or a hint that no owner
+// has (the second). Neither is a sign that the copies do not converge.
+func TestTwoOwnersStayDown(t *testing.T) {
+	for _, seed := range []uint64{683, 949} {
+		r, err := sim.Run(Protocol, sim.Options{Seed: seed, Nodes: 5, Faults: sim.All, Duration: 3 * time.Second})
+		if err != nil || r.Violation != nil {
+			t.Error(seed, r.Violation, err)
+		}
+	}
+}
