@@ -72,7 +72,7 @@ func (f *flags) run(ctx context.Context) error {
 // fastest lengthens the period until a network with one feed keeps up with it.
 func (f *flags) fastest(ctx context.Context, operators int) (load, sample, error) {
 	l := load{operators: operators, feeds: 1, documents: 1,
-		period: time.Duration(operators*operators/8) * time.Millisecond}
+		period: time.Duration(operators*operators/16) * time.Millisecond}
 	for ; l.period < 5*time.Second; l.period += max(time.Millisecond, (l.period / 3).Round(time.Millisecond)) {
 		s, err := f.measure(ctx, l, max(f.Measure, 30*l.period))
 		if err != nil {
