@@ -128,7 +128,7 @@ bench: ## ours and the best peers, measured side by side; see docs/performance.m
 bench-docs: ## the same, and its tables into docs/performance.md
 	cd bench && $(GO) run ./cmd/compare --parts solo,floor,durable,groups,api --into ../docs/performance.md
 	cd bench && $(GO) run ./cmd/compare --parts large --rounds 1 --measure 8s --into ../docs/performance.md --mark large
-	cd bench && $(GO) run ./cmd/compare --parts liars --rounds 1 --into ../docs/performance.md --mark liars
+	cd bench && $(GO) run ./cmd/compare --parts liars --rounds 1 --ready 5s --measure 5s --into ../docs/performance.md --mark liars
 	cd bench && $(GO) run ./cmd/compare --parts objects --rounds 1 --into ../docs/performance.md --mark objects
 
 bench-protocols: ## the protocols side by side, measured and simulated; tables into docs/performance.md
