@@ -22,7 +22,7 @@ type flags struct {
 	Dir     string        `default:"data" help:"Where files go: on the disk that is to be measured."`
 	Port    int           `default:"21600" help:"The first of 62 free ports."`
 	Measure time.Duration `default:"3s" help:"How long each period is measured."`
-	Long    time.Duration `default:"100s" help:"How long the thousand feeds are measured."`
+	Long    time.Duration `default:"30s" help:"How long the thousand feeds are measured."`
 	Into    string        `help:"A document: what stands in it between the marks is replaced by the table."`
 }
 
