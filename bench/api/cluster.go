@@ -43,7 +43,7 @@ type Server struct {
 	Each     bool     // clients sign each command
 	Together bool     // clients sign once for the commands that wait
 
-	Profiled bool // the members serve profiles
+	Profiled bool // the members can serve profiles beside their metrics
 }
 
 // A Cluster is the members of a server.

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -67,7 +66,7 @@ func MeasureLarge(ctx context.Context, servers []Server, o Options) (rows []resu
 	}
 	defer os.RemoveAll(dir)
 	for _, l := range LargeLoads {
-		if !strings.Contains(l.Name, o.Loads) {
+		if !o.wants(l.Name) {
 			continue
 		}
 		for i, s := range servers {

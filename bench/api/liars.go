@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"strconv"
-	"strings"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -63,7 +62,7 @@ func MeasureLiars(ctx context.Context, servers []Server, o Options) (rows []resu
 }
 
 func measureLiars(ctx context.Context, s Server, dir string, o Options) (rows []result.Row, err error) {
-	s.Members, s.Profiled = liarsMembers, o.Profile != "" && s.Signs
+	s.Members, s.Profiled = liarsMembers, s.Profiled && o.Profile != ""
 	c, err := open(ctx, s, dir, func(c *Cluster) error { return c.answers(ctx) })
 	if err != nil {
 		return nil, err
@@ -92,7 +91,7 @@ func measureLiars(ctx context.Context, s Server, dir string, o Options) (rows []
 		}
 	}
 	add := func(name string, l load.Options) error {
-		if !strings.Contains(name, o.Loads) {
+		if !o.wants(name) {
 			return nil
 		}
 		l.Dial = dial
@@ -123,7 +122,7 @@ func (c *Cluster) bear(ctx context.Context, name string, l load.Options, o Optio
 	l.Endpoints, l.PIDs, l.Connections = c.endpoints, c.PIDs(), liarsConnections
 	l.KeyBytes, l.ValueBytes = liarsKeyBytes, liarsValueBytes
 	l.Duration, l.Warmup = o.Measure, o.Warm
-	profiled := c.profile(ctx, filepath.Join(o.Profile, plain(c.name+"-"+name)), o)
+	profiled := c.profile(ctx, name, o)
 	report, err := load.Run(ctx, l, nil)
 	if err = errors.Join(err, profiled()); err != nil {
 		return result.Row{}, err

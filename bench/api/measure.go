@@ -2,9 +2,11 @@ package api
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime/debug"
 	"strconv"
 	"strings"
@@ -48,10 +50,13 @@ type Options struct {
 
 	Dir           string // on the disk that is to be measured
 	Warm, Measure time.Duration
-	Ready         time.Duration // of MeasureLiars: how long a load runs before all
-	Loads         string        // only those of LargeLoads and of MeasureLiars that have this in their name
-	Profile       string        // a directory for CPU profiles of members that sign; none if empty
+	Ready         time.Duration  // of MeasureLiars: how long a load runs before all
+	Loads         *regexp.Regexp // only loads whose names match; nil: all
+	Profile       string         // a directory for CPU profiles of the members; none if empty
 }
+
+// wants reports whether a load is to be measured.
+func (o *Options) wants(load string) bool { return o.Loads == nil || o.Loads.MatchString(load) }
 
 // Measure starts a cluster of each server, and gives each load to one after
 // the other. Rows that were measured before an error are returned too.
@@ -72,6 +77,7 @@ func Measure(ctx context.Context, servers []Server, o Options) (rows []result.Ro
 		}
 	}()
 	for i, s := range servers {
+		s.Profiled = s.Profiled && o.Profile != ""
 		c, err := Start(ctx, s, filepath.Join(dir, strconv.Itoa(i)))
 		if err != nil {
 			return nil, err
@@ -79,6 +85,9 @@ func Measure(ctx context.Context, servers []Server, o Options) (rows []result.Ro
 		clusters = append(clusters, c)
 	}
 	for _, l := range Loads {
+		if !o.wants(l.Name) {
+			continue
+		}
 		for _, c := range clusters {
 			row, err := c.measure(ctx, l, o)
 			if err != nil {
@@ -87,7 +96,7 @@ func Measure(ctx context.Context, servers []Server, o Options) (rows []result.Ro
 			rows = append(rows, row)
 		}
 	}
-	independent, err := measureByTool(ctx, clusters, o.Tool)
+	independent, err := measureByTool(ctx, clusters, o)
 	return append(rows, independent...), err
 }
 
@@ -96,11 +105,12 @@ func (c *Cluster) measure(ctx context.Context, l Load, o Options) (result.Row, e
 	if err != nil {
 		return result.Row{}, err
 	}
+	profiled := c.profile(ctx, l.Name, o)
 	report, err := load.Run(ctx, load.Options{
 		Endpoints: []string{leader}, Workload: l.Workload, Clients: l.Clients, Connections: 8,
 		Watchers: max(l.Watchers, 1), Duration: o.Measure, Warmup: o.Warm, PIDs: c.PIDs(),
 	}, nil)
-	if err != nil {
+	if err = errors.Join(err, profiled()); err != nil {
 		return result.Row{}, err
 	}
 	return row(report, Part, c.name, l.Name), nil

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"time"
@@ -14,10 +15,11 @@ import (
 
 // profile has each member write a CPU profile while a load is measured, and returns what waits for them. It does
 // nothing in a cluster whose members serve no profiles.
-func (c *Cluster) profile(ctx context.Context, prefix string, o Options) (wait func() error) {
+func (c *Cluster) profile(ctx context.Context, load string, o Options) (wait func() error) {
 	if o.Profile == "" {
 		return func() error { return nil }
 	}
+	prefix := filepath.Join(o.Profile, plain(c.name+"-"+load))
 	errs := make([]error, len(c.profiles))
 	var members sync.WaitGroup
 	for i, addr := range c.profiles {

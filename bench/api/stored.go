@@ -27,6 +27,7 @@ const (
 func MeasureStored(ctx context.Context, servers []Server, o Options, keys int) (rows []result.Row, err error) {
 	for _, s := range servers {
 		s.Args = append(slices.Clip(s.Args), fmt.Sprint("--quota-backend-bytes=", int64(32)<<30))
+		s.Profiled = s.Profiled && o.Profile != ""
 		got, failed := stored(ctx, s, o, keys)
 		if rows = append(rows, got...); failed != nil {
 			err = errors.Join(err, fmt.Errorf("%s with %d keys: %w", s.Name, keys, failed))
@@ -68,12 +69,14 @@ func stored(ctx context.Context, s Server, o Options, keys int) (rows []result.R
 	}
 	add(result.Row{Load: "filling, 128 keys at a time", Seconds: time.Since(began).Seconds()})
 	for _, w := range []load.Workload{load.Put, load.Get} {
+		name := fmt.Sprintf("%s of any key, 1000 clients", w)
+		profiled := c.profile(ctx, name, o)
 		report, err := load.Run(ctx, load.Options{Endpoints: []string{leader}, Workload: w, Clients: 1000, Keys: keys,
 			Filled: true, Seed: uint64(len(rows)), ValueBytes: 100, Duration: o.Measure, Warmup: o.Warm, PIDs: c.PIDs()}, nil)
-		if err != nil {
+		if err = errors.Join(err, profiled()); err != nil {
 			return rows, err
 		}
-		add(row(report, part, s.Name, fmt.Sprintf("%s of any key, 1000 clients", w)))
+		add(row(report, part, s.Name, name))
 	}
 	took, err := c.restart(ctx, s.Path)
 	if err == nil {

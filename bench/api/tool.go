@@ -27,10 +27,13 @@ var toolKey = load.Key(0, keyBytes)
 
 var toolReport = regexp.MustCompile(`(?s)Requests/sec:\s*([\d.]+).* 50% in ([\d.]+) secs.* 99% in ([\d.]+) secs`)
 
-func measureByTool(ctx context.Context, clusters []*Cluster, tool string) (rows []result.Row, err error) {
+func measureByTool(ctx context.Context, clusters []*Cluster, o Options) (rows []result.Row, err error) {
 	for _, l := range toolLoads {
+		if !o.wants(l[0]) {
+			continue
+		}
 		for _, c := range clusters {
-			row, err := c.runTool(ctx, tool, l[1])
+			row, err := c.runTool(ctx, o.Tool, l[1])
 			if err != nil {
 				return rows, fmt.Errorf("%s, %s: %w", c.name, l[0], err)
 			}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -29,11 +30,11 @@ func (r *run) api(ctx context.Context, dir, part string) ([]result.Row, error) {
 	if err != nil {
 		return nil, err
 	}
-	theirs, err := build(ctx, ".", "althing/bench/cmd/etcd", filepath.Join(dir, "etcd"))
+	servers, err := r.chosen(ctx, dir, "etcd", api.Server{Name: althing, Path: own, Args: []string{"serve"}, Profiled: true},
+		api.Server{Name: etcd})
 	if err != nil {
 		return nil, err
 	}
-	servers := []api.Server{{Name: althing, Path: own, Args: []string{"serve"}}, {Name: etcd, Path: theirs}}
 	o := r.options(dir)
 	switch part {
 	case "large":
@@ -61,7 +62,7 @@ func (r *run) liars(ctx context.Context, dir string) ([]result.Row, error) {
 	}
 	var servers []api.Server
 	for _, name := range served(process.Byzantine) {
-		s := api.Server{Name: name, Path: own, Args: []string{"serve", "--protocol", name}, Signs: true}
+		s := api.Server{Name: name, Path: own, Args: []string{"serve", "--protocol", name}, Signs: true, Profiled: true}
 		together := s
 		together.Name, together.Together = signedTogether(name), true
 		servers = append(servers, s, together)
@@ -74,22 +75,29 @@ func (r *run) liars(ctx context.Context, dir string) ([]result.Row, error) {
 		servers = append(servers, proxy, each)
 	}
 	servers = append(servers, api.Server{Name: comet}, api.Server{Name: cometTuned, Args: []string{"--tuned"}})
-	servers = slices.DeleteFunc(servers, func(s api.Server) bool {
-		return len(r.Systems) > 0 && !slices.Contains(r.Systems, s.Name)
-	})
-	theirs := ""
-	for i := range servers {
-		if servers[i].Path != "" {
+	if servers, err = r.chosen(ctx, dir, "comet", servers...); err != nil {
+		return nil, err
+	}
+	return api.MeasureLiars(ctx, servers, r.options(dir))
+}
+
+// chosen returns the servers that --systems asks for. Those without a path are the peer, a command of this module. It
+// takes minutes to build, so that is done only if it is asked for.
+func (r *run) chosen(ctx context.Context, dir, peer string, all ...api.Server) (servers []api.Server, err error) {
+	path := ""
+	for _, s := range all {
+		if len(r.Systems) > 0 && !slices.Contains(r.Systems, s.Name) {
 			continue
 		}
-		if theirs == "" { // it takes minutes to build, so only if it is asked for
-			if theirs, err = build(ctx, ".", "althing/bench/cmd/comet", filepath.Join(dir, "comet")); err != nil {
+		if s.Path == "" && path == "" {
+			if path, err = build(ctx, ".", "althing/bench/cmd/"+peer, filepath.Join(dir, peer)); err != nil {
 				return nil, err
 			}
 		}
-		servers[i].Path = theirs
+		s.Path = cmp.Or(s.Path, path)
+		servers = append(servers, s)
 	}
-	return api.MeasureLiars(ctx, servers, r.options(dir))
+	return servers, nil
 }
 
 // signing is the protocol that is measured with a proxy and with each command signed, too: they cost the same with each.

@@ -13,6 +13,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"regexp"
 	"slices"
 	"time"
 
@@ -78,21 +79,21 @@ func main() {
 }
 
 type run struct {
-	Parts    []string      `default:"solo,floor,durable,groups,api,large,liars,objects" help:"What to measure: ${default}."`
-	Systems  []string      `help:"Only these, of parts durable, groups, liars and objects."`
-	Loads    string        `help:"Only loads with this in their name, of parts large and liars."`
-	InFlight []int         `default:"1,64,256,1000" help:"Proposals in flight, of parts durable and groups."`
-	Rounds   int           `default:"3" help:"How often all is repeated, in turns; medians are printed."`
-	Measure  time.Duration `default:"4s" help:"How long each load is measured."`
-	Ready    time.Duration `default:"12s" help:"How long the largest load runs before all, of parts durable, groups, liars and objects."`
-	Warm     time.Duration `default:"1s" help:"How long it runs before."`
-	Keys     int           `default:"10000000" help:"How many keys the last of part objects stores; 0: leave it out."`
-	Dir      string        `default:"data" help:"Where files go: on the disk that is to be measured."`
-	Output   string        `short:"o" default:"text" enum:"text,json" help:"text or json."`
-	Into     string        `help:"A document: what stands in it between the marks is replaced by the tables."`
-	Mark     string        `default:"compare" help:"The name in the marks."`
-	Althing  string        `help:"The program to measure, of parts api, large, liars and objects: built from this tree if none is named."`
-	Profile  string        `help:"A directory for profiles of leaders, of parts durable and groups, and of members, of part liars."`
+	Parts    []string       `default:"solo,floor,durable,groups,api,large,liars,objects" help:"What to measure: ${default}."`
+	Systems  []string       `help:"Only these systems, as the tables name them."`
+	Loads    *regexp.Regexp `help:"Only loads whose names match this regular expression, of parts api, large and liars."`
+	InFlight []int          `default:"1,64,256,1000" help:"Proposals in flight, of parts durable and groups."`
+	Rounds   int            `default:"3" help:"How often all is repeated, in turns; medians are printed."`
+	Measure  time.Duration  `default:"4s" help:"How long each load is measured."`
+	Ready    time.Duration  `default:"12s" help:"How long the largest load runs before all, of parts durable, groups, liars and objects."`
+	Warm     time.Duration  `default:"1s" help:"How long it runs before."`
+	Keys     int            `default:"10000000" help:"How many keys the last of part objects stores; 0: leave it out."`
+	Dir      string         `default:"data" help:"Where files go: on the disk that is to be measured."`
+	Output   string         `short:"o" default:"text" enum:"text,json" help:"text or json."`
+	Into     string         `help:"A document: what stands in it between the marks is replaced by the tables."`
+	Mark     string         `default:"compare" help:"The name in the marks."`
+	Althing  string         `help:"The program to measure, of parts api, large, liars and objects: built from this tree if none is named."`
+	Profile  string         `help:"A directory for profiles of leaders, of parts durable and groups, and of members, of parts api, stored, liars and objects."`
 }
 
 // Validate implements kong's check of flags.
