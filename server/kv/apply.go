@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -55,7 +56,8 @@ func (s *Store) Apply(es []process.Entry, result func(i int, r any)) {
 	p := s.pub.Load()
 	assert(p != nil, "apply to a closed store")
 	began := time.Now()
-	w := &writer{s: s, b: p.engine.DB.NewBatch(), before: p.engine, recent: p.recent, changes: s.changes}
+	w := &writer{s: s, b: p.engine.Lagging().NewBatch(), before: p.engine, recent: p.recent, flushed: p.flushed,
+		changes: s.changes}
 	slots := make([]slot, len(es))
 	for i := range es {
 		w.entry(&es[i], &slots[i])
@@ -64,7 +66,7 @@ func (s *Store) Apply(es []process.Entry, result func(i int, r any)) {
 	s.ring.add(w.changes)
 	clear(w.changes)
 	s.changes = w.changes[:0]
-	s.pub.Store(&published{engine: p.engine, meta: s.meta, recent: p.recent, given: p.given})
+	s.pub.Store(&published{engine: p.engine, meta: s.meta, recent: p.recent, given: p.given, flushed: p.flushed})
 	if s.meta.rev > p.meta.rev {
 		s.changed.set(s.meta.rev)
 	}
@@ -82,11 +84,12 @@ func (s *Store) Apply(es []process.Entry, result func(i int, r any)) {
 
 // A writer applies the entries of one batch.
 type writer struct {
-	s      *Store
-	b      *pebble.Batch // what they change; to be read only by through
-	before *disk.State   // the store without it
-	recent *recentVersions
-	it     *pebble.Iterator // over before; nil until needed
+	s       *Store
+	b       *pebble.Batch // what they change; to be read only by through
+	before  *disk.State   // the store without it
+	recent  *recentVersions
+	flushed *atomic.Uint64   // see published
+	it      *pebble.Iterator // over before, for keys that have no head; nil until needed
 
 	revisions *pebble.Batch   // the event log's records, for b: the engine is faster with ascending keys together
 	logged    []byte          // the event log's record of the revision in the making
@@ -276,13 +279,28 @@ func (w *writer) do(c Command, r *slot) (Reply, error) {
 // rng does a Range, which changes nothing but may be in a log all the same.
 func (w *writer) rng(c *Range) (Reply, error) {
 	w.did.Ranges++
-	v := w.view()
-	if _, err := v.at(c.Revision); err != nil {
+	if _, err := w.at(c.Revision); err != nil {
 		return nil, err
 	}
-	reply, err := v.rng(c)
+	return w.read(c), nil
+}
+
+// read does a Range whose revision exists. One key comes from memory if it is there: a transaction of Kubernetes reads
+// the key whose comparison has failed.
+func (w *writer) read(c *Range) *RangeReply {
+	if c.latest() {
+		if kv := w.current(c.Key); kv != nil {
+			return c.replyOf(kv, w.rev())
+		}
+	}
+	reply, err := w.view().rng(c)
 	must(err)
-	return reply, nil
+	return reply
+}
+
+// at returns the revision that an operation means by rev.
+func (w *writer) at(rev int64) (int64, error) {
+	return (&view{rev: w.rev(), compacted: w.s.meta.compacted}).at(rev)
 }
 
 // view is the store as the operation at hand sees it: with all before it in
@@ -296,7 +314,7 @@ func (w *writer) view() *view {
 func (w *writer) through() pebble.Reader {
 	w.addLog()
 	if !w.b.Indexed() {
-		b := w.before.DB.NewIndexedBatch()
+		b := w.before.DB().NewIndexedBatch()
 		must(b.Apply(w.b, nil))
 		must(w.b.Close())
 		w.b = b
@@ -320,7 +338,7 @@ func (w *writer) finish() {
 	}
 	rev := w.s.meta.rev + 1
 	if w.revisions == nil {
-		w.revisions = w.before.DB.NewBatch()
+		w.revisions = w.before.Lagging().NewBatch()
 	}
 	k := eventKey(rev)
 	must(w.revisions.Set(k, w.logged, nil))
@@ -360,7 +378,7 @@ func deletesRange(r *process.Request) bool {
 // an entry has done all that it does.
 func (w *writer) renew() {
 	w.commit()
-	w.b, w.it, w.clients = w.before.DB.NewBatch(), nil, nil
+	w.b, w.it, w.clients = w.before.Lagging().NewBatch(), nil, nil
 }
 
 // addLog adds the event log's records to the batch.
@@ -383,9 +401,11 @@ func (w *writer) commit() {
 	if w.it != nil {
 		must(w.it.Close())
 	}
-	must(w.before.Commit(w.b))
+	must(w.before.Defer(w.b))
 	must(w.b.Close())
-	w.s.heads.turn()
+	if w.s.heads.turn(w.index) {
+		w.before.DB() // lookup finds there what the heads have forgotten
+	}
 }
 
 // onCompact sets the watermark. What it gives up is removed later, unseen.

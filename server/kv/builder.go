@@ -66,7 +66,7 @@ func Build(o Options, revision, compacted int64) (*Builder, error) {
 		w.cache.Unref()
 		return nil, errors.Join(err, p.Close())
 	}
-	w.b = w.e.DB.NewBatch()
+	w.b = w.e.DB().NewBatch()
 	return w, nil
 }
 
@@ -156,7 +156,7 @@ func (w *Builder) lookup(key []byte) (prior, error) {
 		return p, nil
 	}
 	if w.it == nil {
-		it, err := w.e.DB.NewIter(&pebble.IterOptions{
+		it, err := w.e.DB().NewIter(&pebble.IterOptions{
 			LowerBound: []byte{tableData}, UpperBound: []byte{tableData + 1}, UseL6Filters: true,
 		})
 		if err != nil {
@@ -184,7 +184,7 @@ func (w *Builder) lookup(key []byte) (prior, error) {
 func (w *Builder) write() error {
 	err := w.forget()
 	err = errors.Join(err, w.b.Commit(pebble.NoSync), w.b.Close())
-	w.b = w.e.DB.NewBatch()
+	w.b = w.e.DB().NewBatch()
 	return err
 }
 
@@ -217,7 +217,7 @@ func (w *Builder) Leases(ls []Lease) error {
 	if err := w.write(); err != nil {
 		return err
 	}
-	err := eachOf(w.e.DB, tableAttach, func(k, _ []byte) error {
+	err := eachOf(w.e.DB(), tableAttach, func(k, _ []byte) error {
 		if id := int64(binary.BigEndian.Uint64(k[1:])); alive[id] {
 			return nil
 		}
@@ -239,7 +239,7 @@ func (w *Builder) Access(t *access.Table) error {
 
 // letGo takes the lease from the newest version of the key that k attaches to it.
 func (w *Builder) letGo(k []byte) error {
-	v := &view{r: w.e.DB, rev: w.meta.rev}
+	v := &view{r: w.e.DB(), rev: w.meta.rev}
 	kv, err := v.version(k[9:], v.rev)
 	if err != nil || kv == nil {
 		return errors.Join(err, errStored)
@@ -270,7 +270,7 @@ func (w *Builder) Finish(g process.Group, members []Member) error {
 		m := &members[i]
 		err = errors.Join(err, w.b.Set(id64(tableMember, m.ID), AppendMember(nil, m), nil))
 	}
-	if err = errors.Join(err, w.write(), w.e.DB.Flush()); err != nil {
+	if err = errors.Join(err, w.write(), w.e.DB().Flush()); err != nil {
 		return fmt.Errorf("finish a state: %w", err)
 	}
 	return w.place.Move(1)

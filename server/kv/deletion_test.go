@@ -29,7 +29,7 @@ func TestDeletionCrashes(t *testing.T) {
 			cs = append(cs, &Put{Key: fmt.Appendf(nil, "%s %d", long, i)})
 		}
 		r.ok(append(cs, &DeleteRange{Key: []byte("k"), End: []byte("l")})...)
-		for r.pub.Load().engine.DB.Metrics().Flush.NumInProgress > 0 {
+		for r.pub.Load().engine.DB().Metrics().Flush.NumInProgress > 0 {
 			runtime.Gosched()
 		}
 		lost := openRig(t, fs.CrashClone(vfs.CrashCloneCfg{}))

@@ -232,13 +232,13 @@ func (s *Store) keepDigest(e *disk.State, in *inventory) error {
 	}
 	in.content, in.removed = newContent(), new(lthash.Hash)
 	var hash lthash.Hash
-	known, err := readHashes(e.DB, in.meta.state.Index, in.swept.rev, &hash, in.removed)
+	known, err := readHashes(e.DB(), in.meta.state.Index, in.swept.rev, &hash, in.removed)
 	if !known && in.meta.rev > 1 {
 		s.opts.Log.Info("computing the digest of the store, once", "bytes", in.meta.written-in.swept.freed)
 	}
 	for _, table := range tables {
 		if isSmall(table) || !known {
-			err = errors.Join(err, eachOf(e.DB, table, func(k, v []byte) error {
+			err = errors.Join(err, eachOf(e.DB(), table, func(k, v []byte) error {
 				in.content.insert(k, v)
 				return nil
 			}))
@@ -260,8 +260,8 @@ func (s *Store) dropDigest(e *disk.State) error {
 	if s.place.Version() == formatVersion {
 		return nil
 	}
-	if err := errors.Join(e.DB.Delete(keyRecords, pebble.NoSync), e.DB.Delete(keyRemoved, pebble.NoSync),
-		e.DB.Flush()); err != nil {
+	if err := errors.Join(e.DB().Delete(keyRecords, pebble.NoSync), e.DB().Delete(keyRemoved, pebble.NoSync),
+		e.DB().Flush()); err != nil {
 		return fmt.Errorf("drop the digest: %w", err)
 	}
 	return s.place.SetVersion(formatVersion)
@@ -269,7 +269,7 @@ func (s *Store) dropDigest(e *disk.State) error {
 
 // saveHashes writes both hashes as of now.
 func (in *inventory) saveHashes(e *disk.State) error {
-	b := e.DB.NewBatch()
+	b := e.DB().NewBatch()
 	defer b.Close()
 	return errors.Join(in.content.save(b, in.meta.state.Index),
 		b.Set(keyRemoved, appendHash(nil, uint64(in.swept.rev), in.removed), nil), e.Commit(b))

@@ -64,7 +64,7 @@ func full(t *testing.T, digest bool) *rig {
 // sweptRecord returns what the store will know of the sweeper's work when it is opened again.
 func (r *rig) sweptRecord() []byte {
 	r.t.Helper()
-	b, err := value(r.pub.Load().engine.DB, keySwept)
+	b, err := value(r.pub.Load().engine.DB(), keySwept)
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -91,7 +91,7 @@ func TestImagesOfEarlierReleases(t *testing.T) {
 		from := newRig(t)
 		from.apply(cs, want, 20, rand.New(rand.NewPCG(seed, 7)))
 		var all records
-		if err := each(from.pub.Load().engine.DB, nil, nil, func(k, v []byte) error {
+		if err := each(from.pub.Load().engine.DB(), nil, nil, func(k, v []byte) error {
 			all = append(all, [2][]byte{bytes.Clone(k), bytes.Clone(v)})
 			return nil
 		}); err != nil {

@@ -1,8 +1,8 @@
 package kv
 
-// headBytes bounds each half of the heads: enough for some ten thousand keys
-// of usual length, and little beside the engine's own memory.
-const headBytes = 8 << 20
+// headBytes bounds each half of the heads: with keys of usual length, one half covers the entries between two
+// checkpoints.
+const headBytes = 12 << 20
 
 // headOverhead is what a head and its map entry take besides the key.
 const headOverhead = 96
@@ -23,6 +23,11 @@ func headOf(kv *KeyValue, keySize int) head {
 type heads struct {
 	young, old map[string]*head
 	bytes      int // of young
+
+	// Indexes of entries.
+	youngSince uint64 // young has all keys that later entries changed
+	forgotten  uint64 // young or old has all keys that later entries changed
+	dropped    bool   // forget was called in this batch
 }
 
 // find returns the head of key, to be changed in place.
@@ -56,12 +61,18 @@ func (c *heads) add(key []byte, h *head) {
 func (c *heads) forget(key []byte) {
 	delete(c.young, string(key))
 	delete(c.old, string(key))
+	c.dropped = true
 }
 
-// turn is called between batches. Keys not used since the turn before last are
-// forgotten.
-func (c *heads) turn() {
-	if c.bytes >= headBytes {
-		c.old, c.young, c.bytes = c.young, nil, 0
+// turn is called after each batch, with its last entry, and reports whether keys were forgotten. When young is full,
+// those are forgotten that were not used since it was full before.
+func (c *heads) turn(index uint64) (forgot bool) {
+	if c.dropped {
+		c.forgotten, c.youngSince, c.dropped, forgot = index, index, false, true
 	}
+	if c.bytes >= headBytes {
+		c.old, c.young, c.bytes = c.young, make(map[string]*head, len(c.young)), 0
+		c.forgotten, c.youngSince, forgot = c.youngSince, index, true
+	}
+	return forgot
 }

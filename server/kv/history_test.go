@@ -207,7 +207,7 @@ func (r *rig) leavesNothing(m *model) {
 		}
 	}
 	var bytes int64
-	err := eachOf(r.pub.Load().engine.DB, tableData, func(k, v []byte) error {
+	err := eachOf(r.pub.Load().engine.DB(), tableData, func(k, v []byte) error {
 		prefix, rev, tombstone := cutSuffix(k)
 		key, _, _ := cutKey(nil, prefix[1:])
 		if name := fmt.Sprintf("%q %d", key, rev); !want[name] {
@@ -231,7 +231,7 @@ func (r *rig) leavesNothing(m *model) {
 		r.t.Fatalf("in use: %d bytes, counted %d", inUse, bytes)
 	}
 	first := int64(0)
-	if err := eachOf(r.pub.Load().engine.DB, tableEvent, func(k, _ []byte) error {
+	if err := eachOf(r.pub.Load().engine.DB(), tableEvent, func(k, _ []byte) error {
 		if first == 0 {
 			first = int64(binary.BigEndian.Uint64(k[1:]))
 		}

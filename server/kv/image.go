@@ -56,7 +56,7 @@ func (s *Store) Image() (process.Image, error) {
 	if err != nil {
 		return nil, err
 	}
-	i := &image{e: p.engine, given: p.given, snap: p.engine.DB.NewSnapshot()}
+	i := &image{e: p.engine, given: p.given, snap: p.engine.DB().NewSnapshot()}
 	b, err := value(i.snap, keyMeta) // the snapshot may be newer than p
 	m, cutErr := cutMeta(b)
 	if err = errors.Join(err, cutErr); err != nil {
@@ -241,7 +241,7 @@ func (s *Store) takeIn(e *disk.State, r io.Reader) (*inventory, error) {
 		return nil, err
 	}
 	read := time.Now()
-	if err := e.DB.Flush(); err != nil {
+	if err := e.DB().Flush(); err != nil {
 		return nil, err
 	}
 	s.opts.Metrics.Staged(time.Since(began), time.Since(read))
@@ -250,7 +250,7 @@ func (s *Store) takeIn(e *disk.State, r io.Reader) (*inventory, error) {
 
 // end looks at the whole of what was read, and adds what only this replica stores.
 func (r *imageReader) end() (*inventory, error) {
-	found, err := readInventory(r.e.DB)
+	found, err := readInventory(r.e.DB())
 	if err != nil {
 		return nil, errors.Join(ErrImage, err)
 	}
@@ -258,12 +258,12 @@ func (r *imageReader) end() (*inventory, error) {
 		return nil, fmt.Errorf("image of revision %d with changes of %d, swept to %d: %w",
 			found.meta.rev, r.newest, found.swept.rev, ErrImage)
 	}
-	if err := checkAttached(r.e.DB, found); err != nil {
+	if err := checkAttached(r.e.DB(), found); err != nil {
 		return nil, err
 	}
 	if found.meta.compacted < r.garbage {
 		found.swept = found.meta.sweptAll(r.size)
-		err = r.e.DB.Set(keySwept, found.swept.append(nil), pebble.NoSync)
+		err = r.e.DB().Set(keySwept, found.swept.append(nil), pebble.NoSync)
 	}
 	if r.content == nil || err != nil {
 		return found, err
@@ -339,7 +339,7 @@ func (r *imageReader) nextBlock() (more bool, err error) {
 	if size == 0 {
 		return false, nil
 	}
-	b := r.e.DB.NewBatch()
+	b := r.e.DB().NewBatch()
 	defer b.Close()
 	for d := (wire.Decoder{B: r.block.Bytes()}); len(d.B) > 0; {
 		if err := r.record(&d, b); err != nil {

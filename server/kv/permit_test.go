@@ -155,7 +155,7 @@ func TestAccessLasts(t *testing.T) {
 func meta1(t *testing.T, r *rig) []byte {
 	t.Helper()
 	p := r.pub.Load()
-	b, err := value(p.engine.DB, keyMeta)
+	b, err := value(p.engine.DB(), keyMeta)
 	if err != nil {
 		t.Fatal(err)
 	}

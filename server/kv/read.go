@@ -33,7 +33,7 @@ type walker struct {
 	it    *pebble.Iterator
 	rev   int64
 	began bool
-	one   bool   // the span is one key
+	one   []byte // where the version in force lies, if the span is one key
 	key   []byte // scratch
 	room  []byte // for copies of keys and values: few large pieces, not many small
 	piece int    // size of the last piece
@@ -61,21 +61,29 @@ func (w *walker) copy(b []byte) []byte {
 
 func (v *view) walk(s Span, rev int64) (*walker, error) {
 	lower, upper := dataBounds(s)
-	it, err := v.r.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+	it, err := v.r.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper, UseL6Filters: true})
 	if err != nil {
 		return nil, err
 	}
-	return &walker{it: it, rev: rev, one: s.one()}, nil
+	w := &walker{it: it, rev: rev}
+	if s.one() {
+		w.one = appendSuffix(slices.Clip(lower), rev)
+	}
+	return w, nil
 }
 
 // next moves on; kv and value then read where it is.
 func (w *walker) next() bool {
 	ok := false
-	if w.began {
+	switch {
+	case w.began:
 		ok = w.nextKey()
-	} else {
-		ok, w.began = w.it.First(), true
+	case w.one != nil:
+		ok = w.it.SeekPrefixGE(w.one) // filters spare it the files that lack the key
+	default:
+		ok = w.it.First()
 	}
+	w.began = true
 	for ok {
 		_, rev, tombstone := cutSuffix(w.it.Key())
 		switch {
@@ -91,7 +99,7 @@ func (w *walker) next() bool {
 }
 
 // nextKey skips the older versions of the key, which takes a seek in each level of the engine.
-func (w *walker) nextKey() bool { return !w.one && w.it.NextPrefix() }
+func (w *walker) nextKey() bool { return w.one == nil && w.it.NextPrefix() }
 
 // older goes on from a version that is too new to the newest of its key that is
 // not, or to the next key.
@@ -171,9 +179,9 @@ func (v *view) version(key []byte, rev int64) (kv *KeyValue, err error) {
 // Range reads keys: all of one revision, whatever is applied meanwhile.
 func (s *Store) Range(r *Range) (reply *RangeReply, err error) {
 	s.opts.Metrics.Read(1)
-	if p := s.pub.Load(); p != nil {
-		if reply := p.latest(r); reply != nil {
-			return reply, nil
+	if r.latest() {
+		if kv, rev := s.recall(r.Key); kv != nil {
+			return r.replyOf(kv, rev), nil
 		}
 	}
 	err = s.view(func(v *view) error {
@@ -183,16 +191,31 @@ func (s *Store) Range(r *Range) (reply *RangeReply, err error) {
 	return reply, err
 }
 
-// latest does a Range of one key as of p, if it need not ask the engine.
-func (p *published) latest(r *Range) *RangeReply {
-	if len(r.End) > 0 || r.Revision > 0 || r.KeysOnly || !r.Streams() || r.Check() != nil {
-		return nil
+// Recall returns the version of key in force, with Version 0 if there is none, and the current revision. It never waits:
+// kv is nil if the answer is not in memory. Nobody may change kv.
+func (s *Store) Recall(key []byte) (kv *KeyValue, rev int64) {
+	if kv, rev = s.recall(key); kv != nil {
+		s.opts.Metrics.Read(1)
 	}
-	kv := p.recent.find(r.Key, p.meta.rev)
-	if kv == nil {
-		return nil
+	return kv, rev
+}
+
+func (s *Store) recall(key []byte) (kv *KeyValue, rev int64) {
+	p := s.pub.Load()
+	if p == nil {
+		return nil, 0
 	}
-	reply := &RangeReply{Revision: p.meta.rev}
+	return p.recent.find(key, p.meta.rev), p.meta.rev
+}
+
+// latest reports whether r asks only for the current version of one key.
+func (r *Range) latest() bool {
+	return len(r.End) == 0 && r.Revision <= 0 && !r.KeysOnly && r.Streams() && r.Check() == nil
+}
+
+// replyOf returns the reply to such a Range, given the version in force at the current revision.
+func (r *Range) replyOf(kv *KeyValue, rev int64) *RangeReply {
+	reply := &RangeReply{Revision: rev}
 	if kv.Version == 0 {
 		return reply // deleted
 	}

@@ -176,3 +176,11 @@ func TestPutCopies(t *testing.T) {
 		t.Errorf("at 4: %+v", got)
 	}
 }
+
+// latest does a Range of one key as of p, if it need not ask the engine.
+func (p *published) latest(r *Range) *RangeReply {
+	if kv := p.recent.find(r.Key, p.meta.rev); kv != nil {
+		return r.replyOf(kv, p.meta.rev)
+	}
+	return nil
+}

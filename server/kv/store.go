@@ -134,6 +134,8 @@ type published struct {
 	meta   meta
 	recent *recentVersions // of the same state, and of later
 	given  *frontier       // of the same state
+	// flushed is an entry up to which the files of the same state have all. They have all that it was installed with.
+	flushed *atomic.Uint64
 }
 
 // Open opens the store in a directory, or begins one there. It returns
@@ -172,7 +174,7 @@ func (s *Store) begin(number uint64) error {
 		return err
 	}
 	defer e.Release()
-	b := e.DB.NewBatch()
+	b := e.DB().NewBatch()
 	m := meta{rev: 1, access: access.New()}
 	m.regroup(s.opts.Group)
 	if len(s.opts.Group.Voters) > 0 {
@@ -185,7 +187,7 @@ func (s *Store) begin(number uint64) error {
 		r := &s.opts.Members[i]
 		err = errors.Join(err, b.Set(id64(tableMember, r.ID), AppendMember(nil, r), nil))
 	}
-	if err = errors.Join(err, b.Commit(pebble.NoSync), e.DB.Flush()); err != nil {
+	if err = errors.Join(err, b.Commit(pebble.NoSync), e.DB().Flush()); err != nil {
 		return fmt.Errorf("begin a state: %w", err)
 	}
 	return s.place.Move(number)
@@ -197,7 +199,7 @@ func (s *Store) open() error {
 	if err != nil {
 		return err
 	}
-	in, err := readInventory(e.DB)
+	in, err := readInventory(e.DB())
 	if err == nil {
 		err = s.keepDigest(e, in)
 	}
@@ -224,7 +226,8 @@ func (s *Store) install(e *disk.State, in *inventory) {
 	s.lessor.Reset(in.leases, reign)
 	s.freed.Store(in.swept.freed)
 	s.ring.reset()
-	now := &published{engine: e, meta: in.meta, recent: new(recentVersions), given: new(frontier)}
+	now := &published{engine: e, meta: in.meta, recent: new(recentVersions), given: new(frontier),
+		flushed: new(atomic.Uint64)}
 	if old := s.pub.Swap(now); old != nil {
 		old.engine.Doom()
 		old.engine.Release()
@@ -233,7 +236,7 @@ func (s *Store) install(e *disk.State, in *inventory) {
 	s.swept.set(in.swept.rev)
 	s.sweeper = startSweeper(s, e, in)
 	s.opts.Metrics.Keys.Begin()
-	s.sweeper.countKeys(e.DB.NewSnapshot())
+	s.sweeper.countKeys(e.DB().NewSnapshot())
 }
 
 // An inventory is what a store keeps in memory of its state.
@@ -335,9 +338,10 @@ func (s *Store) Sync() (process.State, error) {
 		return process.State{}, err
 	}
 	defer p.engine.Release()
-	if err := p.engine.DB.Flush(); err != nil {
+	if err := p.engine.DB().Flush(); err != nil {
 		return process.State{}, fmt.Errorf("flush state: %w", err)
 	}
+	p.flushed.Store(p.meta.state.Index)
 	return p.meta.state, nil
 }
 
@@ -392,7 +396,7 @@ func (s *Store) snapshot() (v *view, done func() error, err error) {
 
 // viewOf returns the store as of p, which is pinned, until done.
 func (s *Store) viewOf(p *published) (v *view, done func() error) {
-	snap := p.engine.DB.NewSnapshot()
+	snap := p.engine.DB().NewSnapshot()
 	// The sweeper removes nothing that a compaction gave up before the
 	// compaction is published. So all that the snapshot can lack is what the
 	// watermark read after it forbids to ask for. If another state was loaded

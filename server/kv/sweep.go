@@ -97,9 +97,9 @@ func (w *sweeper) step() error {
 	began, removed := time.Now(), 0
 	first, last := w.at.rev+1, min(w.at.rev+sweepStep, w.watermark())
 	next := swept{rev: last, freed: w.at.freed}
-	b := w.e.DB.NewBatch()
+	b := w.e.DB().NewBatch()
 	defer b.Close()
-	err := each(w.e.DB, eventKey(first), eventKey(last+1), func(k, v []byte) error {
+	err := each(w.e.DB(), eventKey(first), eventKey(last+1), func(k, v []byte) error {
 		rev := int64(binary.BigEndian.Uint64(k[1:]))
 		ls, err := cutLogged(v, rev)
 		for i := range ls {
@@ -132,7 +132,7 @@ func (w *sweeper) hash(b *pebble.Batch, last int64) (*lthash.Hash, error) {
 		return nil, nil
 	}
 	gone := *w.gone
-	err := garbage(w.e.DB, w.at.rev, last, &gone)
+	err := garbage(w.e.DB(), w.at.rev, last, &gone)
 	return &gone, errors.Join(err, b.Set(keyRemoved, appendHash(nil, uint64(last), &gone), nil))
 }
 

@@ -43,7 +43,7 @@ func TestVerifyEnds(t *testing.T) {
 	}
 	checked := make(chan error)
 	go func() { checked <- r.Verify(context.Background(), 1) }()
-	for r.pub.Load().engine.DB.Metrics().Flush.Count < 2 { // it has begun: the store itself was flushed once
+	for r.pub.Load().engine.DB().Metrics().Flush.Count < 2 { // it has begun: the store itself was flushed once
 		runtime.Gosched()
 	}
 	if err := r.Close(); err != nil {
@@ -77,7 +77,7 @@ func TestVerifyFindsOtherRecords(t *testing.T) {
 			if err := r.Verify(context.Background(), 0); err != nil {
 				t.Fatal(err)
 			}
-			db := r.pub.Load().engine.DB
+			db := r.pub.Load().engine.DB()
 			err := db.Set(x.k, x.v, pebble.NoSync)
 			if x.v == nil {
 				err = db.Delete(x.k, pebble.NoSync)
@@ -104,7 +104,7 @@ func TestVerifyFindsDamage(t *testing.T) {
 		t.Fatal(err)
 	}
 	// Nothing is left to compact: the engine would read what this test damages, and stop.
-	if err := r.pub.Load().engine.DB.Compact(t.Context(), []byte{0}, []byte{0xff}, false); err != nil {
+	if err := r.pub.Load().engine.DB().Compact(t.Context(), []byte{0}, []byte{0xff}, false); err != nil {
 		t.Fatal(err)
 	}
 	tried := map[string]bool{}
@@ -143,7 +143,7 @@ func TestVerifyFindsDamage(t *testing.T) {
 // inUse reports whether a table is part of the store.
 func inUse(t *testing.T, r *rig, name string) bool {
 	t.Helper()
-	levels, err := r.pub.Load().engine.DB.SSTables()
+	levels, err := r.pub.Load().engine.DB().SSTables()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,10 +24,11 @@ func (w *writer) lookup(key []byte) *head {
 	if ok {
 		return h
 	}
-	// Not known, so not changed in this batch: what was before it will do.
+	// Not known, so the engine has its last change. If the files have it too, the write buffers need no search.
 	if w.it == nil {
-		it, err := w.before.DB.NewIter(&pebble.IterOptions{
+		it, err := w.before.Lagging().NewIter(&pebble.IterOptions{
 			LowerBound: []byte{tableData}, UpperBound: []byte{tableData + 1}, UseL6Filters: true,
+			OnlyReadGuaranteedDurable: w.s.heads.forgotten <= w.flushed.Load(),
 		})
 		must(err)
 		w.it = it
@@ -48,8 +49,28 @@ func (w *writer) lookup(key []byte) *head {
 	return w.s.heads.put(key, found)
 }
 
+// current returns the version of key that is in force, with Version 0 if there is none; nil if its value is not in memory.
+func (w *writer) current(key []byte) *KeyValue {
+	h := w.lookup(key)
+	if h.version == 0 {
+		return &KeyValue{}
+	}
+	return w.remembered(key, h)
+}
+
+// remembered returns the version that h is of; nil if it is not in memory.
+func (w *writer) remembered(key []byte, h *head) *KeyValue {
+	if kv := w.recent.find(key, h.mod); kv != nil && kv.Mod == h.mod {
+		return kv
+	}
+	return nil
+}
+
 // stored reads the value of the version that h is of.
 func (w *writer) stored(key []byte, h *head) *KeyValue {
+	if kv := w.remembered(key, h); kv != nil {
+		return kv
+	}
 	w.key = appendDataKey(w.key[:0], key, h.mod, false)
 	b, err := value(w.through(), w.key)
 	must(err)

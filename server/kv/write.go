@@ -136,7 +136,7 @@ func (w *writer) existing(key, end []byte) (all []found) {
 		}
 		return all
 	}
-	v := &view{r: w.before.DB, rev: w.rev(), compacted: w.s.meta.compacted}
+	v := &view{r: w.before.DB(), rev: w.rev(), compacted: w.s.meta.compacted}
 	if !w.b.Empty() {
 		v = w.view()
 	}
@@ -192,7 +192,7 @@ func (w *writer) mayDo(t *Txn, c *choice) (err error) {
 		case *Put:
 			err = w.mayPut(o)
 		case *Range:
-			_, err = w.view().at(o.Revision)
+			_, err = w.at(o.Revision)
 		case *Txn:
 			err = w.mayDo(o, deeper[0])
 			deeper = deeper[1:]
@@ -218,9 +218,7 @@ func (w *writer) txn(t *Txn, c *choice) *TxnReply {
 			r = w.deleteRange(o)
 		case *Range:
 			w.did.Ranges++
-			found, err := w.view().rng(o)
-			must(err)
-			r = found
+			r = w.read(o)
 		case *Txn:
 			r = w.txn(o, deeper[0])
 			deeper = deeper[1:]

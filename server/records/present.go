@@ -42,7 +42,7 @@ func (p *present) forget() {
 // note fills present from the database, before anything else uses it.
 func (d *DB) note() (err error) {
 	d.present.all, d.present.seed = make(map[uint64]struct{}), maphash.MakeSeed()
-	it, err := d.state.DB.NewIter(nil)
+	it, err := d.state.DB().NewIter(nil)
 	if err != nil {
 		return err
 	}

@@ -114,7 +114,7 @@ func (d *DB) Failed() <-chan struct{} { return d.fault.Seen() }
 func (d *DB) Err() error { return d.fault.Err() }
 
 // Size returns the bytes on disk.
-func (d *DB) Size() uint64 { return d.state.DB.Metrics().DiskSpaceUsage() }
+func (d *DB) Size() uint64 { return d.state.DB().Metrics().DiskSpaceUsage() }
 
 // Read implements node.Records.
 func (d *DB) Read(key string) ([]byte, error) {
@@ -122,7 +122,7 @@ func (d *DB) Read(key string) ([]byte, error) {
 		return nil, nil
 	}
 	// Get would not use the filters of the lowest level, and so read a block for each key that is new.
-	it, err := d.state.DB.NewIter(&pebble.IterOptions{UseL6Filters: true})
+	it, err := d.state.DB().NewIter(&pebble.IterOptions{UseL6Filters: true})
 	if err != nil {
 		return nil, fmt.Errorf("read a record: %w", err)
 	}
@@ -139,7 +139,7 @@ func (d *DB) Read(key string) ([]byte, error) {
 
 // ReadRun implements node.RunReader.
 func (d *DB) ReadRun(keys []string) ([]process.Record, error) {
-	it, err := d.state.DB.NewIter(&pebble.IterOptions{UpperBound: []byte(keys[len(keys)-1] + "\x00")})
+	it, err := d.state.DB().NewIter(&pebble.IterOptions{UpperBound: []byte(keys[len(keys)-1] + "\x00")})
 	if err != nil {
 		return nil, fmt.Errorf("read records: %w", err)
 	}
@@ -166,7 +166,7 @@ func (d *DB) Apply(changes []node.Change) error {
 		d.unmeasured.Store(0)
 		d.measure()
 	}
-	b := d.state.DB.NewBatch()
+	b := d.state.DB().NewBatch()
 	var err error
 	for i := range changes {
 		c := &changes[i]
@@ -193,7 +193,7 @@ func (d *DB) Apply(changes []node.Change) error {
 func (d *DB) Scan(r process.Range) (records []process.Record, rest process.Range, err error) {
 	rest = r
 	rest.From = r.To
-	it, err := d.state.DB.NewIter(&pebble.IterOptions{LowerBound: []byte(r.From), UpperBound: []byte(r.To)})
+	it, err := d.state.DB().NewIter(&pebble.IterOptions{LowerBound: []byte(r.From), UpperBound: []byte(r.To)})
 	if err != nil {
 		return nil, rest, fmt.Errorf("read records: %w", err)
 	}
@@ -216,7 +216,7 @@ func (d *DB) Scan(r process.Range) (records []process.Record, rest process.Range
 
 // Settle moves all files to the lowest level of the database, where nearly all are after long use.
 func (d *DB) Settle(ctx context.Context) error {
-	return d.state.DB.Compact(ctx, []byte{0}, []byte{0xff}, true)
+	return d.state.DB().Compact(ctx, []byte{0}, []byte{0xff}, true)
 }
 
 // Sync implements node.Records.

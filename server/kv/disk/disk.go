@@ -51,7 +51,8 @@ type Config struct {
 // another can be put in its place at once, and it is closed when the last is
 // done.
 type State struct {
-	DB *pebble.DB
+	db      *pebble.DB
+	backlog backlog
 
 	fs     vfs.FS
 	fault  *Fault
@@ -78,6 +79,7 @@ func Open(c Config, dir string) (*State, error) {
 	s := &State{fs: c.FS, fault: c.Fault, dir: dir, closed: make(chan struct{}),
 		compare: c.Comparer.Compare, reclaims: make(chan struct{}, 1)}
 	s.refs.Store(1)
+	s.backlog.limitBytes = min(backlogBytes, c.MemTableBytes/16) // twice that is no large batch to the engine
 	s.life, s.end = context.WithCancel(context.Background())
 	opts := &pebble.Options{
 		FS:                          c.FS,
@@ -104,7 +106,7 @@ func Open(c Config, dir string) (*State, error) {
 		opts.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
 		opts.Levels[i].BlockSize = cmp.Or(c.BlockBytes, blockBytes)
 	}
-	err := c.Fault.unless(func() (err error) { s.DB, err = pebble.Open(dir, opts); return err })
+	err := c.Fault.unless(func() (err error) { s.db, err = pebble.Open(dir, opts); return err })
 	if isDamage(err) && !errors.Is(err, ErrDamaged) {
 		err = fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
@@ -116,14 +118,20 @@ func Open(c Config, dir string) (*State, error) {
 }
 
 // Commit makes a batch part of the state, not yet durable, while others read.
+func (s *State) Commit(b *pebble.Batch) error {
+	s.commits.Lock()
+	defer s.commits.Unlock()
+	s.handOver(s.backlog.deferred.Load())
+	return s.write(b)
+}
+
+// write gives a batch to the engine. s.commits is held.
 //
 // A snapshot holds what the batch replaces until all readers see the batch. Without it Pebble 2.1.7 may
 // drop the old versions in between, and a reader that begins in that moment finds neither: its image had
 // the revision of long ago with the events of today. See cockroachdb/pebble, issue 6085.
-func (s *State) Commit(b *pebble.Batch) error {
-	s.commits.Lock()
-	defer s.commits.Unlock()
-	before := s.DB.NewSnapshot()
+func (s *State) write(b *pebble.Batch) error {
+	before := s.db.NewSnapshot()
 	return errors.Join(b.Commit(pebble.NoSync), before.Close())
 }
 
@@ -146,7 +154,7 @@ func (s *State) Release() {
 		return
 	}
 	s.end()
-	s.err = s.fault.unless(s.DB.Close)
+	s.err = s.fault.unless(s.db.Close)
 	if s.doomed.Load() {
 		// What is left over is removed by the next Open.
 		s.err = errors.Join(s.err, s.fs.RemoveAll(s.dir))

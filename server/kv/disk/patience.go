@@ -16,10 +16,11 @@ import (
 // A merge of files never takes the last room, which flushes and the consensus log need.
 type Patience struct {
 	vfs.FS
-	dir   string
-	keep  uint64 // bytes that merges leave free on the disk of dir
-	waits atomic.Bool
-	ended chan struct{}
+	dir     string
+	keep    uint64 // bytes that merges leave free on the disk of dir
+	waits   atomic.Bool
+	waiting atomic.Int32 // writes that wait for room
+	ended   chan struct{}
 }
 
 const (
@@ -79,6 +80,10 @@ func (p *Patience) try(category vfs.DiskWriteCategory, f func() error) error {
 		return f()
 	}
 	err := f()
+	if Full(err) {
+		p.waiting.Add(1)
+		defer p.waiting.Add(-1)
+	}
 	for Full(err) && p.waits.Load() {
 		p.pause()
 		err = f()

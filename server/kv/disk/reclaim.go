@@ -38,7 +38,7 @@ func (s *State) Reclaim(ctx context.Context) error {
 		return fmt.Errorf("list the files of %s: %w", s.dir, err)
 	}
 	for i := range len(bounds) - 1 {
-		if err := s.DB.Compact(ctx, bounds[i], bounds[i+1], false); err != nil {
+		if err := s.db.Compact(ctx, bounds[i], bounds[i+1], false); err != nil {
 			return fmt.Errorf("merge the files of %s: %w", s.dir, err)
 		}
 	}
@@ -58,7 +58,7 @@ func (s *State) unlessEnded(ctx context.Context) (context.Context, context.Cance
 func (s *State) Flush(ctx context.Context) error {
 	ctx, cancel := s.unlessEnded(ctx)
 	defer cancel()
-	done, err := s.DB.AsyncFlush()
+	done, err := s.DB().AsyncFlush()
 	if err != nil {
 		return fmt.Errorf("flush state %s: %w", s.dir, err)
 	}
@@ -72,7 +72,7 @@ func (s *State) Flush(ctx context.Context) error {
 
 // pieces returns keys that divide all that is stored into parts of about pieceBytes.
 func (s *State) pieces() (bounds [][]byte, err error) {
-	levels, err := s.DB.SSTables()
+	levels, err := s.db.SSTables()
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +109,7 @@ func (s *State) pieces() (bounds [][]byte, err error) {
 func (s *State) settle(ctx context.Context) error {
 	tick := time.NewTicker(mergeLook)
 	defer tick.Stop()
-	m := s.DB.Metrics()
+	m := s.db.Metrics()
 	begun, most := m.Compact.BlobFileRewriteCount, int64(m.BlobFiles.LiveCount)
 	looked := int64(-1) // rewrites when the engine was last told to look for more
 	for {
@@ -132,7 +132,7 @@ func (s *State) settle(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		m = s.DB.Metrics()
+		m = s.db.Metrics()
 	}
 }
 

@@ -30,7 +30,7 @@ func (s *State) Reread(ctx context.Context, c Config, dir string, f func(context
 	if err := errors.Join(s.Flush(ctx), s.fs.RemoveAll(dir)); err != nil {
 		return err
 	}
-	err := s.DB.Checkpoint(dir)
+	err := s.DB().Checkpoint(dir)
 	if err == nil {
 		err = reread(ctx, c, dir, f)
 	}
