@@ -28,7 +28,7 @@ const (
 // it after.
 func (s *Server) Front(o front.Options) *front.Server {
 	f := front.New(front.Options{
-		Unary: s.unary, Stream: s.stream, Began: o.Began, Refused: o.Refused, TLS: o.TLS,
+		Unary: s.unary, Stream: s.stream, Shortcut: s.shortcut, Began: o.Began, Refused: o.Refused, TLS: o.TLS,
 		MaxRequestBytes: s.RequestBytes + overheadBytes, MaxStreams: s.Streams,
 		PingMin: s.PingMin, PingInterval: s.PingInterval, PingTimeout: s.PingTimeout,
 	})
@@ -40,7 +40,8 @@ func (s *Server) Front(o front.Options) *front.Server {
 // what is common to all calls: the checks of learners and of required leaders.
 func (s *Server) Register(to grpc.ServiceRegistrar) {
 	pb.RegisterKVServer(to, &keyValues{Server: s})
-	pb.RegisterWatchServer(to, &watches{Server: s})
+	_, encodes := to.(*front.Server)
+	pb.RegisterWatchServer(to, &watches{Server: s, encodes: encodes})
 	pb.RegisterLeaseServer(to, &leases{Server: s})
 	pb.RegisterClusterServer(to, &cluster{Server: s})
 	pb.RegisterMaintenanceServer(to, &maintenance{Server: s})

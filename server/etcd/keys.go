@@ -30,6 +30,11 @@ func (s *keyValues) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRes
 	if err := s.awaitRevision(ctx); err != nil {
 		return nil, err
 	}
+	return s.read(ctx, q)
+}
+
+// read does a valid Range on the store as it is.
+func (s *keyValues) read(ctx context.Context, q *kv.Range) (*pb.RangeResponse, error) {
 	reply, err := s.Store.Range(q)
 	if err != nil {
 		return nil, clientError(ctx, err)

@@ -173,6 +173,7 @@ type Server struct {
 	hub     *feed.Hub
 	lead    *leadership
 	forward forwarder
+	gets    getQueue
 	intake  intake.Gate // where members may lie
 	health  *health.Server
 	changes sync.Mutex // of the group, and what it is checked against: one at a time
@@ -282,6 +283,11 @@ func (s *Server) do(ctx context.Context, kind process.Kind, cmd []byte) (*kv.Res
 	bounded, cancel := s.bound(ctx)
 	defer cancel()
 	v, err := s.Group.Do(bounded, kind, cmd)
+	return resultOf(ctx, v, err)
+}
+
+// resultOf returns what the group says of a request as the store's result, with the errors that clients know.
+func resultOf(ctx context.Context, v any, err error) (*kv.Result, error) {
 	if err != nil {
 		return nil, clientError(ctx, err)
 	}

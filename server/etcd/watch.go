@@ -10,9 +10,11 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"althing/server/etcd/feed"
+	"althing/server/front"
 	"althing/server/kv/access"
 )
 
@@ -37,6 +39,7 @@ const (
 type watches struct {
 	pb.UnimplementedWatchServer
 	*Server
+	encodes bool // its streams take a front.Encoded
 }
 
 // A watch is a watcher as its client wants to be told.
@@ -62,10 +65,12 @@ type stream struct {
 	reader   *feed.Reader
 	watches  map[int64]*watch
 	nextID   int64
-	sent     int64            // highest revision of an event sent
-	asked    bool             // for progress, and not yet answered
-	askedAt  int64            // the revision then: no answer says less
-	access   *access.Table    // by which all watches may be here
+	sent     int64         // highest revision of an event sent
+	asked    bool          // for progress, and not yet answered
+	askedAt  int64         // the revision then: no answer says less
+	access   *access.Table // by which all watches may be here
+	encodes  bool          // see watches
+	response front.Encoded
 	tick     <-chan time.Time // of progress notifications; nil while none is wanted
 }
 
@@ -73,6 +78,7 @@ func (s *watches) Watch(to pb.Watch_WatchServer) error {
 	t := &stream{
 		Server:   s.Server,
 		to:       to,
+		encodes:  s.encodes,
 		requests: make(chan *pb.WatchRequest, waitingRequests),
 		reader:   s.hub.NewReader(s.WatchBytes),
 		watches:  make(map[int64]*watch),
@@ -378,25 +384,56 @@ func (t *stream) send(w *watch, items []*feed.Item) error {
 	t.sent = max(t.sent, w.sent)
 	for len(items) > 0 {
 		n := t.cut(items)
-		events := make([]*mvccpb.Event, n)
-		for i, it := range items[:n] {
-			events[i] = it.Event
-			if w.prev {
-				var err error
-				if events[i], err = it.WithPrevious(t.Store); err != nil {
-					return clientError(t.to.Context(), err)
-				}
-			}
+		send := t.sendMessage
+		if t.encodes && !w.fragment {
+			send = t.sendEncoded
 		}
-		response := &pb.WatchResponse{
-			Header: t.header(items[n-1].Revision()), WatchId: w.ID, Events: events,
-		}
-		if err := t.sendFragments(w, response); err != nil {
+		if err := send(w, items[:n]); err != nil {
 			return err
 		}
 		items = items[n:]
 	}
 	return nil
+}
+
+// event returns an item as a watch wants it.
+func (t *stream) event(w *watch, it *feed.Item) (*mvccpb.Event, error) {
+	if !w.prev {
+		return it.Event, nil
+	}
+	e, err := it.WithPrevious(t.Store)
+	return e, clientError(t.to.Context(), err)
+}
+
+// sendMessage sends one response with items.
+func (t *stream) sendMessage(w *watch, items []*feed.Item) (err error) {
+	events := make([]*mvccpb.Event, len(items))
+	for i, it := range items {
+		if events[i], err = t.event(w, it); err != nil {
+			return err
+		}
+	}
+	header := t.header(items[len(items)-1].Revision())
+	return t.sendFragments(w, &pb.WatchResponse{Header: header, WatchId: w.ID, Events: events})
+}
+
+// sendEncoded does as sendMessage does, with bytes of events that all watchers share.
+func (t *stream) sendEncoded(w *watch, items []*feed.Item) error {
+	r := &t.response
+	r.Reset()
+	r.B = appendNumber(t.appendHeader(r.B, items[len(items)-1].Revision()), fieldWatchID, w.ID)
+	for _, it := range items {
+		e, err := t.event(w, it)
+		if err != nil {
+			return err
+		}
+		b, err := it.Encoded(e)
+		if err != nil {
+			return clientError(t.to.Context(), err)
+		}
+		r.B = protowire.AppendBytes(protowire.AppendTag(r.B, fieldWatchEvents, protowire.BytesType), b)
+	}
+	return t.to.SendMsg(r)
 }
 
 // cut returns how many items go into one response: as many whole revisions as

@@ -26,6 +26,9 @@
 //  4. The flusher lets whoever is ready append too, then writes the buffer in
 //     one system call. Meanwhile the next buffer fills.
 //
+// A Shortcut takes the place of the worker for the commonest calls. The reader offers it the bytes of the request, and
+// whichever goroutine has the answer appends it.
+//
 // A message that windows or a full buffer do not let pass waits at its stream.
 // The flusher moves such messages on, a frame from each stream in turn, when
 // there is room. SendMsg returns when its message has been moved: so a slow

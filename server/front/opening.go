@@ -90,6 +90,7 @@ type route struct {
 	path        string
 	method      *method         // nil: the call is refused
 	began       func()          // is told of each call; nil: nobody is
+	shortcut    Shortcut        // nil: none
 	ctx         context.Context // with the peer and the metadata
 	contentType string          // of the reply
 	plain       bool            // it is plainContentType, and messages are not compressed
@@ -261,6 +262,10 @@ func (c *conn) routeOf(o *opening) *route {
 	if c.s.o.Began != nil && r.path != "" {
 		md, _ := metadata.FromIncomingContext(r.ctx)
 		r.began = c.s.o.Began(r.path, md)
+	}
+	if c.s.o.Shortcut != nil && r.method != nil && r.plain {
+		md, _ := metadata.FromIncomingContext(r.ctx)
+		r.shortcut = c.s.o.Shortcut(r.path, md)
 	}
 	if o.bytes <= maxKnownBytes && r.malformed == 0 {
 		r.fields = slices.Clone(o.fields)

@@ -30,6 +30,10 @@ type Options struct {
 	// is told.
 	Began func(method string, md metadata.MD) (began func())
 
+	// Shortcut is asked, for unary calls of a method with the same metadata, what is offered each of them before a worker
+	// runs its handler. It must not wait. Nil, or a nil result: nothing is.
+	Shortcut func(method string, md metadata.MD) Shortcut
+
 	// Refused is told of each connection that was not taken on, but for those that said
 	// nothing, and why: a certificate that is not trusted, say. It must not wait. Nil: nobody
 	// is told.
@@ -252,9 +256,16 @@ type workers struct {
 	over bool
 }
 
-// dispatch has a worker run a call whose request is whole.
+// dispatch has a call done whose request is whole.
 func (s *Server) dispatch(t *stream) {
 	s.handlers.Add(1)
+	if !t.takeShortcut() {
+		s.assign(t)
+	}
+}
+
+// assign has a worker run a call.
+func (s *Server) assign(t *stream) {
 	w := &s.workers
 	w.mu.Lock()
 	last := len(w.idle) - 1

@@ -42,8 +42,9 @@ type stream struct {
 	ctx   *callContext
 
 	// Of whoever runs the handler.
-	decode   func(any) error // decodeRequest, bound once
-	buf      []byte          // for messages that are sent
+	decode   func(any) error     // decodeRequest, bound once
+	buf      []byte              // for messages that are sent
+	rest     func() (any, error) // is run in place of the handler; see Call.Continue
 	finished bool
 	received bool // a message
 
@@ -189,8 +190,13 @@ func tooLarge(size, most int) *status.Status {
 // what it returns.
 func (t *stream) runUnary() {
 	defer t.leave()
-	c, m := t.c, t.route.method
-	reply, err := m.unary(m.service, t.ctx, t.decode, c.s.o.Unary)
+	var reply any
+	var err error
+	if m := t.route.method; t.rest != nil {
+		reply, err = t.rest()
+	} else {
+		reply, err = m.unary(m.service, t.ctx, t.decode, t.c.s.o.Unary)
+	}
 	var message []byte
 	if long, ok := reply.(Long); ok && err == nil {
 		message, err = t.sendLong(long)
@@ -198,6 +204,12 @@ func (t *stream) runUnary() {
 		err = t.encode(reply)
 		message = t.buf
 	}
+	t.finish(message, err)
+}
+
+// finish sends the reply to a unary call, or its error, and the end.
+func (t *stream) finish(message []byte, err error) {
+	c := t.c
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	t.finished = true
@@ -298,7 +310,12 @@ func (t *stream) decodeMessage(b []byte, m any) error {
 
 // encode puts a message with its prefix into t.buf.
 func (t *stream) encode(m any) (err error) {
-	if t.buf, err = appendMessage(t.buf[:0], m); err == nil && t.route.gzip {
+	if e, ok := m.(*Encoded); ok {
+		t.buf = e.framed(t.buf)
+	} else {
+		t.buf, err = appendMessage(t.buf[:0], m)
+	}
+	if err == nil && t.route.gzip {
 		t.buf, err = compress(t.buf)
 	}
 	return err

@@ -213,6 +213,20 @@ func (g *Group) Do(ctx context.Context, kind process.Kind, cmd []byte) (any, err
 // after it is linearizable. It returns the index that it waited for.
 func (g *Group) Barrier(ctx context.Context) (uint64, error) { return g.barrier(ctx) }
 
+// SharedBarrier is Barrier on behalf of n reads. Hooks.Done is told of each of them, unless it fails: the caller is to
+// try each read again with a Barrier of its own then.
+func (g *Group) SharedBarrier(ctx context.Context, n int) error {
+	began := g.n.clock()
+	err := g.confirm(ctx).err
+	if hook := g.n.o.Hooks.Done; hook != nil && err == nil {
+		took := g.n.clock() - began
+		for range n {
+			hook(g.id, process.Read, took, nil)
+		}
+	}
+	return err
+}
+
 // Status returns the process as it is now, and a channel that is closed when
 // its role, epoch or leader changes.
 func (g *Group) Status() (process.Status, <-chan struct{}) { return g.status() }

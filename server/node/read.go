@@ -69,9 +69,16 @@ type barrierDone struct {
 var rereads = retry.Policy{Initial: 200 * time.Millisecond, Max: 2 * time.Second, Multiplier: 2, Jitter: 0.25}
 
 func (g *Group) barrier(ctx context.Context) (uint64, error) {
-	if g.n.closing.Load() {
-		return 0, ErrClosed
+	began := g.n.clock()
+	d := g.confirm(ctx)
+	if hook := g.n.o.Hooks.Done; hook != nil && d.err != ErrClosed {
+		hook(g.id, process.Read, g.n.clock()-began, d.err)
 	}
+	return d.index, d.err
+}
+
+// confirm joins the next read of the protocol, and waits for it.
+func (g *Group) confirm(ctx context.Context) barrierDone {
 	var b *readBatch
 	join := func(in *inbox) {
 		if in.read == nil {
@@ -79,15 +86,10 @@ func (g *Group) barrier(ctx context.Context) (uint64, error) {
 		}
 		b = in.read
 	}
-	began := g.n.clock()
-	if !g.bring(join) {
-		return 0, ErrClosed
+	if g.n.closing.Load() || !g.bring(join) {
+		return barrierDone{err: ErrClosed}
 	}
-	d := b.wait(ctx)
-	if hook := g.n.o.Hooks.Done; hook != nil {
-		hook(g.id, process.Read, g.n.clock()-began, d.err)
-	}
-	return d.index, d.err
+	return b.wait(ctx)
 }
 
 // takeReads takes in what the inbox has of reads: barriers, which become one

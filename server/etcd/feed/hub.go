@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
 
 	"althing/server/kv"
 )
@@ -181,6 +182,12 @@ type Item struct {
 	once  sync.Once // guards full and err
 	full  *mvccpb.Event
 	err   error
+
+	encoded [2]struct { // of Event, and of full
+		once  sync.Once
+		bytes []byte
+		err   error
+	}
 }
 
 func newItem(e *kv.Event) *Item {
@@ -200,6 +207,16 @@ func (it *Item) Revision() int64 { return it.Event.Kv.ModRevision }
 // Size returns the bytes of the event, about.
 func (it *Item) Size() int {
 	return len(it.Event.Kv.Key) + len(it.Event.Kv.Value) + EventOverhead
+}
+
+// Encoded returns the bytes of an event that is it.Event or a result of WithPrevious. They are made once for all watchers.
+func (it *Item) Encoded(event *mvccpb.Event) ([]byte, error) {
+	e := &it.encoded[0]
+	if event != it.Event {
+		e = &it.encoded[1]
+	}
+	e.once.Do(func() { e.bytes, e.err = proto.Marshal(event) })
+	return e.bytes, e.err
 }
 
 // WithPrevious returns the event with the version that it replaced, if there

@@ -1,0 +1,194 @@
+package etcd
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/metadata"
+
+	"althing/process"
+	"althing/server/front"
+	"althing/server/kv"
+)
+
+// shortcut returns what does plain puts and gets without a goroutine for each. A shortcut decides nothing that is unusual:
+// it leaves the call to Server.unary and the handler if there are users, or any reason to refuse it or to wait.
+func (s *Server) shortcut(method string, md metadata.MD) front.Shortcut {
+	for name := range md {
+		if strings.HasPrefix(name, "althing-") { // see package keys
+			return nil
+		}
+	}
+	var take front.Shortcut
+	switch {
+	case method == pb.KV_Range_FullMethodName:
+		take = s.takeGet
+	case method == pb.KV_Put_FullMethodName && !s.Signs: // those pass the intake
+		take = s.takePut
+	default:
+		return nil
+	}
+	needsLeader := len(md.Get(rpctypes.MetadataRequireLeaderKey)) > 0
+	return func(c front.Call, request []byte) bool {
+		return !s.Store.Access().On && s.votes() && (!needsLeader || s.led()) && take(c, request)
+	}
+}
+
+// observe tells of a call that a shortcut has ended.
+func (s *Server) observe(method string, began time.Time, err error) {
+	if s.Observe != nil {
+		s.Observe(method, time.Since(began), err)
+	}
+}
+
+// takePut submits a put, and has the applier answer it.
+func (s *Server) takePut(c front.Call, request []byte) bool {
+	p, ok := plainPut(request)
+	if !ok {
+		return false
+	}
+	cmd := kv.Encode(&p)
+	if len(cmd) > s.RequestBytes || s.space().Refuses || s.Store.InUse()+int64(len(cmd)) > s.QuotaBytes {
+		return false
+	}
+	began := time.Now()
+	bounded, cancel := s.bound(c.Context())
+	s.Group.Submit(bounded, process.Command, cmd, func(v any, err error) {
+		cancel()
+		r, err := resultOf(c.Context(), v, err)
+		if s.observe(pb.KV_Put_FullMethodName, began, err); err != nil {
+			c.Fail(err)
+			return
+		}
+		reply := drafts.Get().(*front.Encoded)
+		defer drafts.Put(reply)
+		reply.Reset()
+		reply.B = s.appendHeader(reply.B, r.Revision)
+		c.Answer(reply)
+	})
+	return true
+}
+
+// A get is a call that asks for one key as it is now.
+type get struct {
+	call  front.Call
+	key   []byte
+	began time.Time
+}
+
+// takeGet answers a serializable get, and queues a linearizable one.
+func (s *Server) takeGet(c front.Call, request []byte) bool {
+	key, serializable, ok := plainGet(request)
+	switch g := (get{c, key, time.Now()}); {
+	case !ok || serializable && !s.recalls():
+		return false
+	case serializable:
+		s.answerGet(g)
+	default:
+		s.queueGet(g)
+	}
+	return true
+}
+
+// answerGet answers from the store as it is now. It does not wait for the disk: a worker does that.
+func (s *Server) answerGet(g get) {
+	pair, rev := s.Store.Recall(g.key)
+	switch {
+	case s.Store.Access().On: // looked at after the read: the version may be for some users only
+		g.call.Resume()
+	case pair == nil:
+		g.call.Continue(func() (any, error) { return s.readGet(g) })
+	default:
+		reply := drafts.Get().(*front.Encoded)
+		defer drafts.Put(reply)
+		reply.Reset()
+		if reply.B = s.appendHeader(reply.B, rev); pair.Version > 0 {
+			reply.B = appendRangeEnd(appendKeyValue(reply.B, pair), 1, false)
+		}
+		s.observe(pb.KV_Range_FullMethodName, g.began, nil)
+		g.call.Answer(reply)
+	}
+}
+
+// readGet answers a get whose key is not in memory.
+func (s *Server) readGet(g get) (response any, err error) {
+	defer func() { s.observe(pb.KV_Range_FullMethodName, g.began, err) }()
+	r := &pb.RangeRequest{Key: g.key, Serializable: true} // its barrier is passed
+	return s.guarded(g.call.Context(), r, func(ctx context.Context, _ any) (any, error) {
+		return (&keyValues{Server: s}).read(ctx, rangeOf(r))
+	})
+}
+
+// roundInterval is how long gets wait for the end of the round before theirs. A round costs each member a wake-up and
+// two system calls, however few gets it has; but between distant members, gets must not wait for two round trips.
+const roundInterval = 2 * time.Millisecond
+
+// A getQueue gathers linearizable gets into rounds. A round is one goroutine and one barrier, which begins after all its
+// gets have come.
+type getQueue struct {
+	mu      sync.Mutex
+	waiting []get
+	rounds  int         // under way
+	timer   *time.Timer // begins another round for those that wait
+}
+
+func (s *Server) queueGet(g get) {
+	q := &s.gets
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	switch q.waiting = append(q.waiting, g); {
+	case q.rounds == 0:
+		q.rounds++
+		go s.runRounds()
+	case len(q.waiting) > 1: // the first has seen to a round
+	case q.timer == nil:
+		q.timer = time.AfterFunc(roundInterval, s.addRound)
+	default:
+		q.timer.Reset(roundInterval)
+	}
+}
+
+func (s *Server) addRound() {
+	s.gets.mu.Lock()
+	s.gets.rounds++
+	s.gets.mu.Unlock()
+	s.runRounds()
+}
+
+// runRounds answers the gets that wait, until none does.
+func (s *Server) runRounds() {
+	q := &s.gets
+	var gets []get
+	for {
+		clear(gets)
+		q.mu.Lock()
+		if len(q.waiting) == 0 {
+			q.rounds--
+			q.mu.Unlock()
+			return
+		}
+		if gets, q.waiting = q.waiting, gets[:0]; q.timer != nil {
+			q.timer.Stop()
+		}
+		q.mu.Unlock()
+		s.runRound(gets)
+	}
+}
+
+// runRound answers gets after one barrier. If that takes long, the handler does each of them, within its own deadline.
+func (s *Server) runRound(gets []get) {
+	short := &bounded{Context: s.life, at: time.Now().Add(s.Election / 2)}
+	err := s.Group.SharedBarrier(short, len(gets))
+	short.end()
+	for _, g := range gets {
+		if err != nil {
+			g.call.Resume()
+		} else {
+			s.answerGet(g)
+		}
+	}
+}

@@ -1,0 +1,82 @@
+package front_test
+
+import (
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"althing/server/front"
+)
+
+func encoded(text string) *front.Encoded {
+	e := new(front.Encoded)
+	e.Reset()
+	e.B, _ = proto.MarshalOptions{}.MarshalAppend(e.B, wrapperspb.Bytes([]byte(text))) // bytes always can be
+	return e
+}
+
+// withShortcut has f offered the text of each unary call.
+func withShortcut(f func(c front.Call, text string) bool) front.Options {
+	return front.Options{Shortcut: func(string, metadata.MD) front.Shortcut {
+		return func(c front.Call, request []byte) bool {
+			in := new(bytesValue)
+			return proto.Unmarshal(request, in) == nil && f(c, string(in.GetValue()))
+		}
+	}}
+}
+
+func TestShortcut(t *testing.T) {
+	large := strings.Repeat("x", 3<<20) // more than any window
+	s := serve(t, withShortcut(func(c front.Call, text string) bool {
+		switch text {
+		case "decline":
+			return false
+		case "resume":
+			c.Resume()
+		case "fail":
+			c.Fail(status.Error(codes.NotFound, "not here"))
+		case "continue":
+			c.Continue(func() (any, error) { return wrapperspb.Bytes([]byte("continued")), nil })
+		case "large":
+			go c.Answer(encoded(large))
+		default:
+			c.Answer(encoded("short"))
+		}
+		return true
+	}))
+	c := dial(t, s.address, nil)
+	for range 3 { // streams are used again
+		answers(t, c, "continue", "continued")
+		answers(t, c, "decline", "decline")
+		answers(t, c, "resume", "resume")
+		answers(t, c, "any", "short")
+		answers(t, c, "large", large)
+		answers(t, c, large[:20<<10], large[:20<<10]) // too large to be offered
+		fails(t, c, "fail", codes.NotFound, "not here")
+	}
+}
+
+// A call that a shortcut has taken is waited for like a handler, and its context ends when the client goes.
+func TestShortcutOutlivesItsCaller(t *testing.T) {
+	taken := make(chan front.Call, 1)
+	s := serve(t, withShortcut(func(c front.Call, _ string) bool { taken <- c; return true }))
+	conn := dial(t, s.address, nil)
+	go say(within(t), conn, "wait")
+	call := <-taken
+	conn.Close()
+	<-call.Context().Done()
+	stopped := make(chan struct{})
+	go func() { s.GracefulStop(); close(stopped) }()
+	select {
+	case <-stopped:
+		t.Fatal("the server has stopped before the call ended")
+	default:
+	}
+	call.Answer(encoded("too late"))
+	<-stopped
+}
