@@ -124,6 +124,9 @@ func (l *loop) round() {
 	if saved {
 		l.n.log.Flush()
 	}
+	if err := l.n.memory.write(); err != nil {
+		l.n.fail(err)
+	}
 	clear(l.spare)
 	l.spare = l.spare[:0]
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -22,12 +23,16 @@ import (
 type memory struct {
 	file  *os.File
 	slots map[uint32]*slot // made with the memory
-	dirty atomic.Bool
+	dirty atomic.Bool      // the file has changed since it was made durable
+
+	mu        sync.Mutex
+	content   []byte // what the file is to hold
+	unwritten bool
 }
 
 // A slot is what is remembered of one group. Its loop alone writes it.
 type slot struct {
-	at    int64  // in the file
+	at    int    // in the file
 	index uint64 // 0: nothing is known
 }
 
@@ -66,13 +71,12 @@ func recall(dir string, groups []uint32) (*memory, error) {
 		}
 	}
 	m := &memory{file: f, slots: make(map[uint32]*slot)}
-	var b []byte
 	for _, g := range groups {
-		m.slots[g] = &slot{at: int64(len(b)), index: known[g]}
-		b = appendSlot(b, g, known[g])
+		m.slots[g] = &slot{at: len(m.content), index: known[g]}
+		m.content = appendSlot(m.content, g, known[g])
 	}
 	if err == nil {
-		_, err = f.WriteAt(b, 0)
+		_, err = f.WriteAt(m.content, 0)
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("read %s: %w", name, err), f.Close())
@@ -80,15 +84,28 @@ func recall(dir string, groups []uint32) (*memory, error) {
 	return m, nil
 }
 
-// note remembers that a group is committed up to index.
-func (m *memory) note(group uint32, index uint64) error {
+// note remembers that a group is committed up to index. The file has it after the next write.
+func (m *memory) note(group uint32, index uint64) {
 	s := m.slots[group]
 	if index <= s.index {
-		return nil
+		return
 	}
 	s.index = index
-	var room [slotSize]byte
-	if _, err := m.file.WriteAt(appendSlot(room[:0], group, index), s.at); err != nil {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	appendSlot(m.content[s.at:s.at], group, index)
+	m.unwritten = true
+}
+
+// write writes what was noted, with one system call for all groups.
+func (m *memory) write() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.unwritten {
+		return nil
+	}
+	m.unwritten = false
+	if _, err := m.file.WriteAt(m.content, 0); err != nil {
 		return fmt.Errorf("record the commit index: %w", err)
 	}
 	m.dirty.Store(true)
@@ -133,9 +150,7 @@ func (g *Group) remember() {
 		if c.index == 0 || c.lsn > durable {
 			break
 		}
-		if err := g.n.memory.note(g.id, c.index); err != nil {
-			g.n.fail(err)
-		}
+		g.n.memory.note(g.id, c.index)
 	}
 	switch {
 	case g.news[1].lsn <= durable:

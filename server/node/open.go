@@ -458,8 +458,8 @@ func (n *Node) Close() error {
 	}
 	for _, g := range n.groups {
 		if err == nil && g.news[1].index != 0 { // all that was saved is durable now
-			err = n.memory.note(g.id, g.news[1].index)
+			n.memory.note(g.id, g.news[1].index)
 		}
 	}
-	return errors.Join(err, n.memory.file.Sync(), n.memory.file.Close())
+	return errors.Join(err, n.memory.write(), n.memory.file.Sync(), n.memory.file.Close())
 }
