@@ -119,12 +119,10 @@ func measureLiars(ctx context.Context, s Server, dir string, o Options) (rows []
 
 // bear gives the cluster one load.
 func (c *Cluster) bear(ctx context.Context, name string, l load.Options, o Options) (result.Row, error) {
-	l.Endpoints, l.PIDs, l.Connections = c.endpoints, c.PIDs(), liarsConnections
+	l.Endpoints, l.Connections = c.endpoints, liarsConnections
 	l.KeyBytes, l.ValueBytes = liarsKeyBytes, liarsValueBytes
-	l.Duration, l.Warmup = o.Measure, o.Warm
-	profiled := c.profile(ctx, name, o)
-	report, err := load.Run(ctx, l, nil)
-	if err = errors.Join(err, profiled()); err != nil {
+	report, err := c.run(ctx, name, l, o)
+	if err != nil {
 		return result.Row{}, err
 	}
 	r := row(report, LiarsPart, c.name, name)

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -105,12 +104,10 @@ func (c *Cluster) measure(ctx context.Context, l Load, o Options) (result.Row, e
 	if err != nil {
 		return result.Row{}, err
 	}
-	profiled := c.profile(ctx, l.Name, o)
-	report, err := load.Run(ctx, load.Options{
-		Endpoints: []string{leader}, Workload: l.Workload, Clients: l.Clients, Connections: 8,
-		Watchers: max(l.Watchers, 1), Duration: o.Measure, Warmup: o.Warm, PIDs: c.PIDs(),
-	}, nil)
-	if err = errors.Join(err, profiled()); err != nil {
+	report, err := c.run(ctx, l.Name, load.Options{
+		Endpoints: []string{leader}, Workload: l.Workload, Clients: l.Clients, Connections: 8, Watchers: max(l.Watchers, 1),
+	}, o)
+	if err != nil {
 		return result.Row{}, err
 	}
 	return row(report, Part, c.name, l.Name), nil

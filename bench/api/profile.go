@@ -10,32 +10,29 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"time"
+
+	"althing/internal/load"
 )
 
-// profile has each member write a CPU profile while a load is measured, and returns what waits for them. It does
-// nothing in a cluster whose members serve no profiles.
-func (c *Cluster) profile(ctx context.Context, load string, o Options) (wait func() error) {
+// run gives the cluster a load. If profiles are asked for, each member writes one of its CPU time from the first second of
+// the load on: what is done before, such as filling the store, is left out.
+func (c *Cluster) run(ctx context.Context, name string, l load.Options, o Options) (*load.Report, error) {
+	l.PIDs, l.Duration, l.Warmup = c.PIDs(), o.Measure, o.Warm
 	if o.Profile == "" {
-		return func() error { return nil }
+		return load.Run(ctx, l, nil)
 	}
-	prefix := filepath.Join(o.Profile, plain(c.name+"-"+load))
 	errs := make([]error, len(c.profiles))
 	var members sync.WaitGroup
-	for i, addr := range c.profiles {
-		members.Go(func() {
-			select {
-			case <-time.After(o.Warm):
-				url := fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", addr, max(1, int(o.Measure.Seconds())))
-				errs[i] = download(ctx, url, fmt.Sprintf("%s-m%d.cpu", prefix, i))
-			case <-ctx.Done():
-			}
-		})
-	}
-	return func() error {
-		members.Wait()
-		return errors.Join(errs...)
-	}
+	begin := sync.OnceFunc(func() {
+		for i, addr := range c.profiles {
+			url := fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", addr, max(1, int(o.Measure.Seconds())))
+			path := filepath.Join(o.Profile, fmt.Sprintf("%s-m%d.cpu", plain(c.name+"-"+name), i))
+			members.Go(func() { errs[i] = download(ctx, url, path) })
+		}
+	})
+	report, err := load.Run(ctx, l, func(load.Progress) { begin() })
+	members.Wait()
+	return report, errors.Join(err, errors.Join(errs...))
 }
 
 // plain returns a name without what files do not have in theirs.

@@ -70,10 +70,9 @@ func stored(ctx context.Context, s Server, o Options, keys int) (rows []result.R
 	add(result.Row{Load: "filling, 128 keys at a time", Seconds: time.Since(began).Seconds()})
 	for _, w := range []load.Workload{load.Put, load.Get} {
 		name := fmt.Sprintf("%s of any key, 1000 clients", w)
-		profiled := c.profile(ctx, name, o)
-		report, err := load.Run(ctx, load.Options{Endpoints: []string{leader}, Workload: w, Clients: 1000, Keys: keys,
-			Filled: true, Seed: uint64(len(rows)), ValueBytes: 100, Duration: o.Measure, Warmup: o.Warm, PIDs: c.PIDs()}, nil)
-		if err = errors.Join(err, profiled()); err != nil {
+		report, err := c.run(ctx, name, load.Options{Endpoints: []string{leader}, Workload: w, Clients: 1000, Keys: keys,
+			Filled: true, Seed: uint64(len(rows)), ValueBytes: 100}, o)
+		if err != nil {
 			return rows, err
 		}
 		add(row(report, part, s.Name, name))

@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -43,6 +44,8 @@ const pacers = 256
 
 // Options say what is measured, and where.
 type Options struct {
+	Loads *regexp.Regexp // of Stored: only the steps whose first load matches; nil: all
+
 	Self    []string // runs a relay of this program
 	Althing string   // the program
 	Redis   string   // the program; empty: left out

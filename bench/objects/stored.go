@@ -83,8 +83,14 @@ func Stored(ctx context.Context, o Options, keys int) (rows []result.Row, err er
 			f.kill(i) // its files go next
 		}
 	}()
-	for _, step := range []func(context.Context) error{f.found, f.read, f.write, f.exchange, f.grow} {
-		if err := errors.Join(step(ctx), ctx.Err()); err != nil {
+	for _, step := range []struct {
+		load string // the first that it measures; empty: none
+		do   func(context.Context) error
+	}{{"", f.found}, {HotReads, f.read}, {Fill, f.write}, {Exchange, f.exchange}, {Join, f.grow}} {
+		if step.load != "" && o.Loads != nil && !o.Loads.MatchString(step.load) {
+			continue
+		}
+		if err := errors.Join(step.do(ctx), ctx.Err()); err != nil {
 			said, _ := os.ReadFile(f.log.Name())
 			return f.rows, fmt.Errorf("%d keys: %w: %s", keys, err, said[max(0, len(said)-1000):])
 		}

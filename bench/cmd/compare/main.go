@@ -81,7 +81,7 @@ func main() {
 type run struct {
 	Parts    []string       `default:"solo,floor,durable,groups,api,large,liars,objects" help:"What to measure: ${default}."`
 	Systems  []string       `help:"Only these systems, as the tables name them."`
-	Loads    *regexp.Regexp `help:"Only loads whose names match this regular expression, of parts api, large and liars."`
+	Loads    *regexp.Regexp `help:"Only loads whose names match this regular expression, of parts api, large, liars and objects."`
 	InFlight []int          `default:"1,64,256,1000" help:"Proposals in flight, of parts durable and groups."`
 	Rounds   int            `default:"3" help:"How often all is repeated, in turns; medians are printed."`
 	Measure  time.Duration  `default:"4s" help:"How long each load is measured."`
@@ -93,7 +93,7 @@ type run struct {
 	Into     string         `help:"A document: what stands in it between the marks is replaced by the tables."`
 	Mark     string         `default:"compare" help:"The name in the marks."`
 	Althing  string         `help:"The program to measure, of parts api, large, liars and objects: built from this tree if none is named."`
-	Profile  string         `help:"A directory for profiles of leaders, of parts durable and groups, and of members, of parts api, stored, liars and objects."`
+	Profile  string         `help:"A directory for profiles of leaders, of parts durable and groups, and of members, of parts api, stored and liars."`
 }
 
 // Validate implements kong's check of flags.
