@@ -142,6 +142,15 @@ func save(dir string, state process.Msg) error {
 
 // evict has the kernel forget the tables below a directory, so that the next read of each block goes to the disk.
 func evict(dir string) error {
+	return eachTable(dir, func(f *os.File) error {
+		const written = unix.SYNC_FILE_RANGE_WRITE_AND_WAIT
+		fd := int(f.Fd())
+		return errors.Join(unix.SyncFileRange(fd, 0, 0, written), unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED), f.Close())
+	})
+}
+
+// eachTable opens each file of records below dir for use, which closes it.
+func eachTable(dir string, use func(*os.File) error) error {
 	return filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || filepath.Ext(path) != ".sst" {
 			return err
@@ -153,8 +162,6 @@ func evict(dir string) error {
 		if err != nil {
 			return err
 		}
-		const written = unix.SYNC_FILE_RANGE_WRITE_AND_WAIT
-		fd := int(f.Fd())
-		return errors.Join(unix.SyncFileRange(fd, 0, 0, written), unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED), f.Close())
+		return use(f)
 	})
 }

@@ -34,7 +34,11 @@ const (
 	HotCold   = "hot GETs, beside as many connections with cold ones"
 	Cold      = "those cold GETs"
 	Paced     = "1,000 hot GETs a second"
+	PacedHot  = "the same, beside 1,000 more hot ones a second"
+	PacedDisk = "the same, beside another program that reads 3,000 blocks a second"
 	PacedCold = "the same, beside 1,000 cold ones a second"
+	Calm      = "300 hot GETs a second"
+	CalmCold  = "the same, beside 300 cold ones a second"
 	Fill      = "SETs of new keys, 16 in a row"
 	Restart   = "restart of a member after kill -9"
 	Exchange  = "all trees compared, after a member missed 1,000 writes"
@@ -45,6 +49,7 @@ const (
 	storedValue = 250
 	hotKeys     = 1000
 	pacedRate   = 1000
+	calmRate    = 300 // leaves most of two slow cores idle
 	missedKeys  = 1000
 	newKeys     = 100_000
 	inARow      = 16 // requests that a connection sends before it waits
@@ -147,36 +152,6 @@ func (f *full) again(ctx context.Context, i int) error {
 		f.running[i] = c
 	}
 	return err
-}
-
-func (f *full) read(context.Context) error {
-	hot := min(hotKeys, f.keys)
-	if _, err := reads(f.addrs, f.keys, 0, f.Warm); err != nil { // until the caches are full
-		return err
-	}
-	if _, err := reads(f.addrs, hot, 0, f.Warm/4); err != nil {
-		return err
-	}
-	for _, l := range []struct {
-		name   string
-		beside int // keys that the other connections read
-		rate   float64
-	}{{HotReads, 0, 0}, {HotHot, hot, 0}, {HotCold, f.keys, 0}, {Paced, 0, pacedRate}, {PacedCold, f.keys, pacedRate}} {
-		var others sync.WaitGroup
-		var theirs result.Row
-		failed := evict(f.dir)
-		if l.beside > 0 && failed == nil {
-			others.Go(func() { theirs, failed = reads(f.addrs, l.beside, l.rate, f.Measure) })
-		}
-		row, err := reads(f.addrs, hot, l.rate, f.Measure)
-		if others.Wait(); err != nil || failed != nil {
-			return errors.Join(err, failed)
-		}
-		if f.add(l.name, row); l.name == HotCold {
-			f.add(Cold, theirs)
-		}
-	}
-	return nil
 }
 
 // write adds keys, and then restarts a member, which has them in its log.
