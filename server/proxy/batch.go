@@ -26,7 +26,7 @@ type batch struct {
 	to      int       // the member that was asked to submit it
 	sent    time.Time // when; zero: somebody is about to ask
 	tries   int
-	after   int  // batches that were settled before
+	passed  int  // batches that were sent later, and are settled
 	refused bool // by the member that was asked
 
 	said  []*batches.Answer // by each member: the results
@@ -49,7 +49,7 @@ func (s *signer) overdue(b *batch, now time.Time) bool {
 	if s.last.After(still) {
 		still = s.last
 	}
-	return b.refused || now.Sub(still) > after || now.Sub(b.sent) > after && s.settled-b.after > passedOver
+	return b.refused || now.Sub(still) > after || now.Sub(b.sent) > after && b.passed > passedOver
 }
 
 // again prepares another try to submit the batch.
@@ -91,7 +91,7 @@ func (s *signer) submit(b *batch) {
 		}
 		s.prefer = (s.prefer + 1) % len(s.links)
 	}
-	b.to, b.sent, b.after = s.prefer, time.Now(), s.settled
+	b.to, b.sent, b.passed = s.prefer, time.Now(), 0
 	to := s.links[b.to]
 	s.mu.Unlock()
 	to.say(batches.Request{Signed: b.signed})
@@ -125,10 +125,7 @@ func (s *signer) hear(from int, a *batches.Answer) {
 		s.mu.Unlock()
 		return
 	}
-	delete(s.pending, b.number)
-	s.flying -= len(b.calls)
-	s.settled++
-	s.last = time.Now()
+	s.retire(b, time.Now())
 	next := s.next()
 	s.mu.Unlock()
 	s.submit(next)
@@ -146,6 +143,18 @@ func (s *signer) hear(from int, a *batches.Answer) {
 		}
 		s.settle(b, results)
 	}()
+}
+
+// retire takes a batch out of those in flight. s.mu is held.
+func (s *signer) retire(b *batch, now time.Time) {
+	delete(s.pending, b.number)
+	s.flying -= len(b.calls)
+	s.last = now
+	for _, o := range s.pending {
+		if o.sent.Before(b.sent) {
+			o.passed++
+		}
+	}
 }
 
 // refuse notes that a member has not submitted a batch. If an honest one says that it never will, the result

@@ -36,8 +36,7 @@ type signer struct {
 	bytes   int               // of waiting
 	pending map[uint64]*batch // by number: signed, and not settled
 	flying  int               // commands in pending
-	settled int               // batches so far
-	last    time.Time         // when the last one was settled
+	last    time.Time         // when the last batch was settled
 	prefer  int               // the member that is asked to submit
 }
 
