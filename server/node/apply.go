@@ -60,6 +60,7 @@ const (
 func (a *applier) start(g *Group) {
 	a.g, a.ended, a.applied = g, make(chan struct{}), g.machine.State().Index
 	a.work.L = &a.mu
+	a.stagger()
 	go a.run()
 }
 
@@ -238,6 +239,20 @@ func (a *applier) advance(index uint64) {
 	a.mu.Unlock()
 	for _, w := range ready {
 		w.batch.finish(barrierDone{index: w.index})
+	}
+}
+
+// stagger lets members draw their first checkpoint, and so all later ones, after different entries. A checkpoint slows its
+// member for up to a second. If all drew theirs together, no quorum would be left that is not slowed.
+func (a *applier) stagger() {
+	const (
+		turns        = 4
+		leastEntries = 10_000 // a checkpoint of fewer is short
+	)
+	turn := uint64(a.g.n.o.Self-1) % turns
+	a.sinceSize = int(turn * compactBytes / turns)
+	if every := a.g.n.o.CompactEvery; every >= leastEntries {
+		a.sinceSync = turn * (every / turns)
 	}
 }
 
