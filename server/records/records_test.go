@@ -30,10 +30,13 @@ type cluster struct {
 	nodes []*node.Node
 	apps  []*kv.Store
 	group process.Group
+	wrap  func(*records.DB) node.Records // nil: nodes use the database itself
 }
 
-func newCluster(t testing.TB, n int) *cluster {
-	c := &cluster{t: t, nodes: make([]*node.Node, n), apps: make([]*kv.Store, n)}
+func newCluster(t testing.TB, n int) *cluster { return newWrapped(t, n, nil) }
+
+func newWrapped(t testing.TB, n int, wrap func(*records.DB) node.Records) *cluster {
+	c := &cluster{t: t, wrap: wrap, nodes: make([]*node.Node, n), apps: make([]*kv.Store, n)}
 	for i := range n {
 		c.dirs, c.addrs = append(c.dirs, t.TempDir()), append(c.addrs, freeport.Addr(t))
 		c.group.Voters = append(c.group.Voters, process.ID(i+1))
@@ -67,11 +70,15 @@ func (c *cluster) start(i int, founder process.Group) {
 		c.t.Fatal(err)
 	}
 	c.apps[i] = app
+	used := node.Records(db)
+	if c.wrap != nil {
+		used = c.wrap(db)
+	}
 	c.nodes[i], err = node.Open(node.Options{
 		Self: process.ID(i + 1), Cluster: 7, Dir: dir, Protocol: raft.Protocol, Listener: l, Log: log, Level: 1,
 		Groups: map[uint32]process.Machine{1: app},
 		Stores: map[uint32]node.StoreOptions{
-			2: {Protocol: dynamo.Protocol, Group: founder, Records: db, CacheBytes: 64 << 10}},
+			2: {Protocol: dynamo.Protocol, Group: founder, Records: used, CacheBytes: 64 << 10}},
 	})
 	if err != nil {
 		c.t.Fatal(err)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -74,7 +75,8 @@ type logger struct {
 func (l logger) Infof(string, ...any) {}
 
 func (l logger) Errorf(format string, args ...any) {
-	if l.said.isNew(format) {
+	ended := func(a any) bool { err, ok := a.(error); return ok && errors.Is(err, errEnded) }
+	if !slices.ContainsFunc(args, ended) && l.said.isNew(format) {
 		l.to.Error("storage engine", "error", fmt.Sprintf(format, args...))
 	}
 }

@@ -47,7 +47,11 @@ func NewPatience(fs vfs.FS, dir string, keep uint64) *Patience {
 // Wait has writes wait for room from now on.
 func (p *Patience) Wait() { p.waits.Store(true) }
 
-// End has all writes that wait fail, and those to come. It is called once.
+// errEnded fails a merge of files after End.
+var errEnded = errors.New("the store is closing")
+
+// End has all writes that wait fail, and those to come. Merges fail, too: the engine closes only when they have ended,
+// and one of gigabytes takes longer than a member may take to stop. It is called once.
 func (p *Patience) End() {
 	p.waits.Store(false)
 	close(p.ended)
@@ -74,6 +78,11 @@ func (p *Patience) begin(category vfs.DiskWriteCategory, f func() error) error {
 // try does f until there is room for it, or once for a merge.
 func (p *Patience) try(category vfs.DiskWriteCategory, f func() error) error {
 	if merges[category] {
+		select {
+		case <-p.ended:
+			return errEnded
+		default:
+		}
 		if u, err := p.FS.GetDiskUsage(p.dir); err == nil && u.AvailBytes < p.keep && p.waits.Load() {
 			return syscall.ENOSPC
 		}
