@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"maps"
 	"slices"
-	"sync"
 
 	"althing/internal/wire"
 	"althing/process"
@@ -89,56 +88,6 @@ func (s *Store) Sensible(reqs []process.Request) bool {
 
 // Holds reports whether the client of a command has really signed it.
 func (s *Store) Holds(c *Signed) bool { return s.signatures.hold(s.opts.Cluster, []*Signed{c}) }
-
-// signatures remembers which were verified: each comes several times.
-type signatures struct {
-	clients keys.Clients
-
-	mu     sync.Mutex
-	recent [2]map[string]struct{} // the newer half, and the older
-}
-
-const maxSignatures = 1 << 13
-
-// hold reports whether the signatures of all commands hold.
-func (s *signatures) hold(cluster uint64, cs []*Signed) bool {
-	var claims []keys.Claim
-	var names []string
-	for _, c := range cs {
-		root, of, ok := keys.Root(c.Number, c.Command, c.Signature)
-		if !ok {
-			return false
-		}
-		k := string(slices.Concat(c.Client[:], root[:], of)) // many commands have one, and follow one another
-		if len(names) > 0 && names[len(names)-1] == k || s.knows(k) {
-			continue
-		}
-		claims, names = append(claims, keys.Claim{Client: c.Client, Root: root, Signature: of}), append(names, k)
-	}
-	if !s.clients.Verify(cluster, claims) {
-		return false
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, k := range names {
-		if s.recent[0] == nil || len(s.recent[0]) >= maxSignatures {
-			s.recent[0], s.recent[1] = make(map[string]struct{}), s.recent[0]
-		}
-		s.recent[0][k] = struct{}{}
-	}
-	return true
-}
-
-func (s *signatures) knows(k string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, m := range s.recent {
-		if _, ok := m[k]; ok {
-			return true
-		}
-	}
-	return false
-}
 
 // numbers says which commands of a client are done: all up to Low, and those of Runs.
 type numbers struct {

@@ -216,3 +216,23 @@ func TestMembersJudgeLeases(t *testing.T) {
 		t.Error("its key is still there")
 	}
 }
+
+// That a large command has held says nothing of another one with its number, nor of another signature.
+func TestKnownCommands(t *testing.T) {
+	k := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	var s signatures
+	large := func(key string) Command { return &Put{Key: []byte(key), Value: make([]byte, leastLargeBytes)} }
+	for range 2 {
+		c := signedBy(k, 5, 1, large("a"))
+		if !s.hold(5, []*Signed{c}) {
+			t.Fatal("a signed command is refused")
+		}
+		command, signature, number := *c, *c, *c
+		command.Command, signature.Signature, number.Number = Encode(large("b")), make([]byte, len(c.Signature)), 2
+		for name, forged := range map[string]*Signed{"command": &command, "signature": &signature, "number": &number} {
+			if s.hold(5, []*Signed{forged}) {
+				t.Errorf("it holds with another %s", name)
+			}
+		}
+	}
+}
