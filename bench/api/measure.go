@@ -123,6 +123,8 @@ func row(report *load.Report, part, system, name string) result.Row {
 	for _, p := range report.CPU {
 		if strings.HasPrefix(p.Name, "pid ") {
 			row.CPU += p.MicrosPer
+		} else {
+			row.ClientCPU += p.MicrosPer
 		}
 	}
 	return row

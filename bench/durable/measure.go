@@ -19,9 +19,9 @@ import (
 // Part is what rows of this package are of, with three members.
 const Part = "raw proposals, three processes, durable, 256 B"
 
-// part is what rows are of.
-func (o *Options) part() string {
-	if n := o.members(); n != members {
+// PartOf returns what the rows of a group with n members are of.
+func PartOf(n int) string {
+	if n != members {
 		return fmt.Sprintf("raw proposals, %d processes, durable, 256 B", n)
 	}
 	return Part
@@ -175,7 +175,7 @@ func (c *cluster) run(o *Options, inFlight int) (result.Row, error) {
 	// counted, so the rate is what the CPU time is divided by.
 	rate := float64(a.Count) / a.Seconds
 	return result.Row{
-		Part: o.part(), System: c.name, Load: Load(inFlight), PerSecond: rate,
+		Part: PartOf(o.members()), System: c.name, Load: Load(inFlight), PerSecond: rate,
 		P50: float64(a.P50.Nanoseconds()) / 1e3, P99: float64(a.P99.Nanoseconds()) / 1e3,
 		CPU: (after - before).Seconds() * 1e6 / (rate * time.Since(began).Seconds()),
 	}, nil

@@ -20,7 +20,8 @@ type Row struct {
 	PerSecond float64 `json:"per_second,omitempty"`
 	P50       float64 `json:"p50_us,omitempty"`
 	P99       float64 `json:"p99_us,omitempty"`
-	CPU       float64 `json:"cpu_us_per_op,omitempty"` // user and system, of all servers
+	CPU       float64 `json:"cpu_us_per_op,omitempty"`        // user and system, of all servers
+	ClientCPU float64 `json:"client_cpu_us_per_op,omitempty"` // of the process that makes the load
 	Allocs    float64 `json:"allocs_per_op,omitempty"`
 	Answered  float64 `json:"answered,omitempty"` // of a fixed number of requests
 	Gap       float64 `json:"gap_ms,omitempty"`   // the longest time without an answer to small requests
@@ -40,6 +41,7 @@ var columns = []struct {
 	{"p50 µs", func(r *Row) *float64 { return &r.P50 }},
 	{"p99 µs", func(r *Row) *float64 { return &r.P99 }},
 	{"CPU µs/op", func(r *Row) *float64 { return &r.CPU }},
+	{"client µs/op", func(r *Row) *float64 { return &r.ClientCPU }},
 	{"allocs/op", func(r *Row) *float64 { return &r.Allocs }},
 	{"gap ms", func(r *Row) *float64 { return &r.Gap }},
 	{"seconds", func(r *Row) *float64 { return &r.Seconds }},

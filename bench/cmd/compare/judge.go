@@ -18,6 +18,7 @@ func judge(rows []result.Row) []result.Verdict {
 	j := judgement{rows: rows}
 	j.proposals()
 	j.groups()
+	j.five()
 	j.calls()
 	j.large()
 	j.liars()
@@ -112,6 +113,13 @@ func (j *judgement) groups() {
 		if ok && b.PerSecond > 0 {
 			j.add(result.AtLeast(fmt.Sprintf("48 groups against 1, %d in flight", n), a.PerSecond/b.PerSecond, 0.85))
 		}
+	}
+}
+
+// five judges Raft with five members against Viewstamped Replication, which sends the same messages.
+func (j *judgement) five() {
+	if a, b, ok := j.both(durable.PartOf(5), "raft", "vr", durable.Load(1000)); ok && b.PerSecond > 0 {
+		j.add(result.AtLeast("raft against vr, five processes, 1000 in flight", a.PerSecond/b.PerSecond, 1))
 	}
 }
 
