@@ -6,6 +6,9 @@ export GOFLAGS = -trimpath
 GO = go
 TOOL = $(GO) tool -modfile=tools/go.mod
 
+# The packages of the benchmarks, without the peers' own servers: those take minutes to build.
+BENCH = $$($(GO) list -find ./... | grep -v -e /cmd/comet -e /cmd/etcd)
+
 PREFIX = /usr/local
 SHARE = $(DESTDIR)$(PREFIX)/share
 
@@ -49,6 +52,7 @@ lint: types ## gofmt, go vet, staticcheck, and the types of the pages' scripts
 	$(GO) vet ./...
 	$(TOOL) staticcheck ./...
 	cd tools && $(GO) vet ./... && $(GO) tool staticcheck ./...
+	cd bench && $(GO) vet $(BENCH) && $(GO) tool -modfile=../tools/go.mod staticcheck $(BENCH)
 
 # $(call install-debian,TEST,PACKAGES) installs packages of Debian unless the test succeeds.
 install-debian = @{ $(1); } >/dev/null 2>&1 && exit 0; \
@@ -127,7 +131,9 @@ bench: ## ours and the best peers, measured side by side; see docs/performance.m
 	cd bench && $(GO) run ./cmd/compare
 
 bench-docs: ## the same, and its tables into docs/performance.md
-	cd bench && $(GO) run ./cmd/compare --parts solo,floor,durable,groups,api --into ../docs/performance.md
+	cd bench && $(GO) run ./cmd/compare --parts api --measure 3s --into ../docs/performance.md --mark api
+	cd bench && $(GO) run ./cmd/compare --parts stored --rounds 1 --measure 30s --into ../docs/performance.md --mark stored
+	cd bench && $(GO) run ./cmd/compare --parts solo,floor,durable,groups --in-flight 1,64,1000 --ready 8s --measure 2s --into ../docs/performance.md
 	cd bench && $(GO) run ./cmd/compare --parts large --rounds 1 --measure 8s --into ../docs/performance.md --mark large
 	cd bench && $(GO) run ./cmd/compare --parts liars --rounds 1 --ready 5s --measure 5s --into ../docs/performance.md --mark liars
 	cd bench && $(GO) run ./cmd/compare --parts objects --rounds 1 --into ../docs/performance.md --mark objects

@@ -56,8 +56,9 @@
 //     operations of the batch must know of a key they find in heads, a small
 //     cache of what was written of late; a range within a transaction reads
 //     through the batch.
-//  4. The write is done. Then it is published: readers and watchers see it. By then
-//     recentVersions holds the new version of each key.
+//  4. The write joins the backlog (see package disk), which reaches the engine in one
+//     sorted write when it is full, or when anybody reads the engine. Then it is published:
+//     readers and watchers see it. By then recentVersions holds the new version of each key.
 //  5. Results are handed out.
 //
 // # Readers
@@ -65,7 +66,7 @@
 // A reader takes the present: an atomic pointer to database, revision and
 // watermark. If it wants one key as of now, it first asks recentVersions, whose lock
 // nobody holds for longer than one key takes. All other readers, and those who
-// find nothing there, share no lock with Apply: they take a snapshot of the
+// find nothing there, hand the backlog over, take a snapshot of the
 // database, and then look at the watermark again. Newer versions in the snapshot
 // do not disturb them, for they ask for a revision. Versions can be missing from
 // the snapshot only if the sweeper came in between, and then the second look
