@@ -6,9 +6,9 @@ import (
 	"althing/server/kv"
 )
 
-// The commonest requests and responses are read and written field by field: their generated types take several allocations
-// each, and twice the time. These are the numbers of the fields in etcd's rpc.proto and kv.proto. TestFields compares
-// the bytes with those of the generated code.
+// The commonest requests and responses are read and written field by field: their generated types take several
+// allocations each, and twice the time. These are the numbers of the fields in etcd's rpc.proto and kv.proto.
+// TestFields compares the bytes with those of the generated code.
 const (
 	fieldHeader = 1 // of each response
 

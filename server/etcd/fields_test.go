@@ -33,7 +33,8 @@ func TestFields(t *testing.T) {
 		want := &pb.RangeResponse{Header: h, Count: number(), More: rnd.IntN(2) == 0}
 		got := bytes.Clone(header)
 		for range rnd.IntN(3) {
-			p := &kv.KeyValue{Key: some(), Value: some(), Create: number(), Mod: number(), Version: number(), Lease: number()}
+			p := &kv.KeyValue{Key: some(), Value: some(), Create: number(), Mod: number(), Version: number(),
+				Lease: number()}
 			before := len(got)
 			if got = appendKeyValue(got, p); len(got)-before != keyValueBytes(p) {
 				t.Fatalf("%+v takes %d bytes, not %d", p, len(got)-before, keyValueBytes(p))
@@ -58,7 +59,8 @@ func FuzzPlainRequests(f *testing.F) {
 	for _, m := range []proto.Message{
 		&pb.PutRequest{Key: k, Value: k, Lease: -1}, &pb.PutRequest{Key: k, PrevKv: true}, &pb.PutRequest{Value: k},
 		&pb.PutRequest{Key: k, IgnoreLease: true}, &pb.RangeRequest{Key: k, Serializable: true},
-		&pb.RangeRequest{Key: k, RangeEnd: k}, &pb.RangeRequest{Key: k, Revision: 1}, &pb.RangeRequest{Key: k, CountOnly: true},
+		&pb.RangeRequest{Key: k, RangeEnd: k}, &pb.RangeRequest{Key: k, Revision: 1},
+		&pb.RangeRequest{Key: k, CountOnly: true},
 	} {
 		b := marshal(f, m)
 		f.Add(b)

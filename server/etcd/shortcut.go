@@ -15,8 +15,9 @@ import (
 	"althing/server/kv"
 )
 
-// shortcut returns what does plain puts and gets without a goroutine for each. A shortcut decides nothing that is unusual:
-// it leaves the call to Server.unary and the handler if there are users, or any reason to refuse it or to wait.
+// shortcut returns what does plain puts and gets without a goroutine for each. A shortcut decides nothing that is
+// unusual: it leaves the call to Server.unary and the handler if there are users, or any reason to refuse it or to
+// wait.
 func (s *Server) shortcut(method string, md metadata.MD) front.Shortcut {
 	for name := range md {
 		if strings.HasPrefix(name, "althing-") { // see package keys
@@ -97,29 +98,31 @@ func (s *Server) takeGet(c front.Call, request []byte) bool {
 // answerGet answers from the store as it is now. It does not wait for the disk: a worker does that.
 func (s *Server) answerGet(g get) {
 	pair, rev := s.Store.Recall(g.key)
-	switch {
-	case s.Store.Access().On: // looked at after the read: the version may be for some users only
-		g.call.Resume()
-	case pair == nil:
-		g.call.Continue(func() (any, error) { return s.readGet(g) })
-	default:
-		reply := drafts.Get().(*front.Encoded)
-		defer drafts.Put(reply)
-		reply.Reset()
-		if reply.B = s.appendHeader(reply.B, rev); pair.Version > 0 {
-			reply.B = appendRangeEnd(appendKeyValue(reply.B, pair), 1, false)
-		}
-		s.observe(pb.KV_Range_FullMethodName, g.began, nil)
-		g.call.Answer(reply)
+	if pair == nil || s.Store.Access().On { // looked at after the read: the version may be for some users only
+		s.continueGet(g, true)
+		return
 	}
+	reply := drafts.Get().(*front.Encoded)
+	defer drafts.Put(reply)
+	reply.Reset()
+	if reply.B = s.appendHeader(reply.B, rev); pair.Version > 0 {
+		reply.B = appendRangeEnd(appendKeyValue(reply.B, pair), 1, false)
+	}
+	s.observe(pb.KV_Range_FullMethodName, g.began, nil)
+	g.call.Answer(reply)
 }
 
-// readGet answers a get whose key is not in memory.
-func (s *Server) readGet(g get) (response any, err error) {
-	defer func() { s.observe(pb.KV_Range_FullMethodName, g.began, err) }()
-	r := &pb.RangeRequest{Key: g.key, Serializable: true} // its barrier is passed
-	return s.guarded(g.call.Context(), r, func(ctx context.Context, _ any) (any, error) {
-		return (&keyValues{Server: s}).read(ctx, rangeOf(r))
+// continueGet has a worker answer a get as the handler does. If the store is fresh enough for it, it needs no barrier.
+func (s *Server) continueGet(g get, fresh bool) {
+	g.call.Continue(func() (response any, err error) {
+		defer func() { s.observe(pb.KV_Range_FullMethodName, g.began, err) }()
+		r, keys := &pb.RangeRequest{Key: g.key}, &keyValues{Server: s}
+		return s.guarded(g.call.Context(), r, func(ctx context.Context, _ any) (any, error) {
+			if fresh {
+				return keys.read(ctx, rangeOf(r))
+			}
+			return keys.Range(ctx, r)
+		})
 	})
 }
 
@@ -127,8 +130,8 @@ func (s *Server) readGet(g get) (response any, err error) {
 // two system calls, however few gets it has; but between distant members, gets must not wait for two round trips.
 const roundInterval = 2 * time.Millisecond
 
-// A getQueue gathers linearizable gets into rounds. A round is one goroutine and one barrier, which begins after all its
-// gets have come.
+// A getQueue gathers linearizable gets into rounds. A round is one goroutine and one barrier, which begins after all
+// its gets have come.
 type getQueue struct {
 	mu      sync.Mutex
 	waiting []get
@@ -179,14 +182,14 @@ func (s *Server) runRounds() {
 	}
 }
 
-// runRound answers gets after one barrier. If that takes long, the handler does each of them, within its own deadline.
+// runRound answers gets after one barrier. If that takes long, each get waits by itself, within its own deadline.
 func (s *Server) runRound(gets []get) {
 	short := &bounded{Context: s.life, at: time.Now().Add(s.Election / 2)}
 	err := s.Group.SharedBarrier(short, len(gets))
 	short.end()
 	for _, g := range gets {
 		if err != nil {
-			g.call.Resume()
+			s.continueGet(g, false)
 		} else {
 			s.answerGet(g)
 		}

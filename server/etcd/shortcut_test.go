@@ -34,8 +34,8 @@ func TestGetsInRounds(t *testing.T) {
 	clients.Wait()
 }
 
-// A member that is cut off has the key in memory, and must not answer with it. Gets that outlast their round are answered
-// when it is back.
+// A member that is cut off has the key in memory, and must not answer with it. Gets that outlast their round are
+// answered when it is back.
 func TestGetsOfAMemberThatIsCutOff(t *testing.T) {
 	c := newCluster(t, 3, etcd.Limits{})
 	writer, behind := c.dial(c.leader()), c.follower()

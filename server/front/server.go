@@ -30,8 +30,8 @@ type Options struct {
 	// is told.
 	Began func(method string, md metadata.MD) (began func())
 
-	// Shortcut is asked, for unary calls of a method with the same metadata, what is offered each of them before a worker
-	// runs its handler. It must not wait. Nil, or a nil result: nothing is.
+	// Shortcut is asked, for unary calls of a method with the same metadata, what is offered each of them before a
+	// worker runs its handler. It must not wait. Nil, or a nil result: nothing is.
 	Shortcut func(method string, md metadata.MD) Shortcut
 
 	// Refused is told of each connection that was not taken on, but for those that said

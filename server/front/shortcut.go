@@ -5,16 +5,16 @@ import (
 	"encoding/binary"
 )
 
-// A Shortcut is offered a unary call by the reader of its connection, and must not wait. If it returns true, it has taken
-// the call: Options.Unary and the handler do not see it, and no goroutine waits for its answer. request is the message,
-// and is valid until the call is ended.
+// A Shortcut is offered a unary call by the reader of its connection, and must not wait. If it returns true, it has
+// taken the call: Options.Unary and the handler do not see it, and no goroutine waits for its answer. request is the
+// message, and is valid until the call is ended.
 type Shortcut func(c Call, request []byte) (taken bool)
 
 // maxShortcutBytes bounds the requests that are offered: other calls of the connection wait meanwhile.
 const maxShortcutBytes = 8 << 10
 
-// A Call is one that a Shortcut has taken. Any goroutine ends it with one call of Answer, Fail, Continue or Resume, none
-// of which waits. After that the Call belongs to another request.
+// A Call is one that a Shortcut has taken. Any goroutine ends it with one call of Answer, Fail or Continue,
+// none of which waits. After that the Call belongs to another request.
 type Call struct{ t *stream }
 
 // takeShortcut reports whether the shortcut of its route has taken a call.
@@ -46,14 +46,11 @@ func (c Call) Fail(err error) {
 // Continue has a worker run f, which may wait, and send what it returns.
 func (c Call) Continue(f func() (reply any, err error)) {
 	c.t.rest = f
-	c.Resume()
+	c.t.c.s.assign(c.t)
 }
 
-// Resume has a worker run the call as if no shortcut had taken it.
-func (c Call) Resume() { c.t.c.s.assign(c.t) }
-
-// Encoded is a message that its sender has encoded. A pointer to it may stand for a message in SendMsg, and as the reply of
-// an interceptor. Reset begins one, also after it was sent; the sender appends the fields to B.
+// Encoded is a message that its sender has encoded. A pointer to it may stand for a message in SendMsg, and as the
+// reply of an interceptor. Reset begins one, also after it was sent; the sender appends the fields to B.
 type Encoded struct {
 	B []byte // room for the prefix, and the message
 }

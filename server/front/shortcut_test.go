@@ -36,8 +36,6 @@ func TestShortcut(t *testing.T) {
 		switch text {
 		case "decline":
 			return false
-		case "resume":
-			c.Resume()
 		case "fail":
 			c.Fail(status.Error(codes.NotFound, "not here"))
 		case "continue":
@@ -53,7 +51,6 @@ func TestShortcut(t *testing.T) {
 	for range 3 { // streams are used again
 		answers(t, c, "continue", "continued")
 		answers(t, c, "decline", "decline")
-		answers(t, c, "resume", "resume")
 		answers(t, c, "any", "short")
 		answers(t, c, "large", large)
 		answers(t, c, large[:20<<10], large[:20<<10]) // too large to be offered

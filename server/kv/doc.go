@@ -120,6 +120,7 @@
 //
 //	command.go, encode.go, decode.go, validate.go   the commands of the log, their bytes, their limits
 //	apply.go, write.go, versions.go, heads.go       entries change the store
+//	members.go                                      records and alarms of members
 //	read.go, scan.go, select.go, recent.go          ranges, and reads of one key
 //	watch.go, sweep.go, lessor.go                   events, compaction, deadlines of leases
 //	layout.go, records.go, table.go                 keys and values of the database

@@ -8,8 +8,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// A put finds the version that it replaces, wherever that is when the heads have forgotten it: in the write buffers, or in
-// the files.
+// A put finds the version that it replaces, wherever that is when the heads have forgotten it: in the write buffers, or
+// in the files.
 func TestForgottenHeads(t *testing.T) {
 	for _, synced := range []bool{false, true} {
 		r := openWith(t, Options{FS: vfs.NewMem(), Dir: "kv", MemTableBytes: 256 << 20})

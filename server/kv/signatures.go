@@ -8,8 +8,8 @@ import (
 	"althing/server/keys"
 )
 
-// signatures remembers which were verified: each command comes several times, from its client, with a request of a member,
-// and with a proposal.
+// signatures remembers which were verified: each command comes several times, from its client, with a request of a
+// member, and with a proposal.
 type signatures struct {
 	clients keys.Clients
 
@@ -71,7 +71,8 @@ func (s *signatures) remember(roots []string, large []*Signed) {
 		if s.large[0] == nil || s.largeBytes >= maxLargeBytes {
 			s.large[0], s.large[1], s.largeBytes = make(map[caller]*Signed), s.large[0], 0
 		}
-		s.large[0][caller{c.Client, c.Number}] = &Signed{Signature: bytes.Clone(c.Signature), Command: bytes.Clone(c.Command)}
+		copied := &Signed{Signature: bytes.Clone(c.Signature), Command: bytes.Clone(c.Command)}
+		s.large[0][caller{c.Client, c.Number}] = copied
 		s.largeBytes += len(c.Signature) + len(c.Command)
 	}
 }

@@ -49,7 +49,8 @@ func (w *writer) lookup(key []byte) *head {
 	return w.s.heads.put(key, found)
 }
 
-// current returns the version of key that is in force, with Version 0 if there is none; nil if its value is not in memory.
+// current returns the version of key that is in force, with Version 0 if there is none; nil if its value is not in
+// memory.
 func (w *writer) current(key []byte) *KeyValue {
 	h := w.lookup(key)
 	if h.version == 0 {

@@ -242,8 +242,8 @@ func (a *applier) advance(index uint64) {
 	}
 }
 
-// stagger lets members draw their first checkpoint, and so all later ones, after different entries. A checkpoint slows its
-// member for up to a second. If all drew theirs together, no quorum would be left that is not slowed.
+// stagger lets members draw their first checkpoint, and so all later ones, after different entries. A checkpoint slows
+// its member for up to a second. If all drew theirs together, no quorum would be left that is not slowed.
 func (a *applier) stagger() {
 	const (
 		turns        = 4

@@ -209,7 +209,8 @@ func (it *Item) Size() int {
 	return len(it.Event.Kv.Key) + len(it.Event.Kv.Value) + EventOverhead
 }
 
-// Encoded returns the bytes of an event that is it.Event or a result of WithPrevious. They are made once for all watchers.
+// Encoded returns the bytes of an event that is it.Event or a result of WithPrevious. They are made once for all
+// watchers.
 func (it *Item) Encoded(event *mvccpb.Event) ([]byte, error) {
 	e := &it.encoded[0]
 	if event != it.Event {

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// backlogBytes is the size at which a backlog goes to the engine. A larger one costs less for each record, and lets a
-	// reader wait longer who finds it full: this takes about 15 ms.
+	// backlogBytes is the size at which a backlog goes to the engine. A larger one costs less for each record, and lets
+	// a reader wait longer who finds it full: this takes about 15 ms.
 	backlogBytes = 4 << 20
 	// backlogAge bounds how long records stay in the backlog, so that a rare reader finds few.
 	backlogAge = time.Second
@@ -65,7 +65,8 @@ func (r *records) add(b *pebble.Batch) {
 		if mustWork(err); !ok {
 			return
 		}
-		x := record{key: uint32(len(r.keys)), value: uint32(len(r.values)), deletes: kind == pebble.InternalKeyKindDelete}
+		x := record{key: uint32(len(r.keys)), value: uint32(len(r.values)),
+			deletes: kind == pebble.InternalKeyKindDelete}
 		if !x.deletes && kind != pebble.InternalKeyKindSet {
 			panic(fmt.Sprintf("disk: a deferred batch has a change of kind %v", kind))
 		}

@@ -1,0 +1,81 @@
+package kv
+
+import (
+	"cmp"
+	"slices"
+
+	"althing/process"
+	"althing/quorum"
+)
+
+// This file applies what members say of themselves: their records and their alarms.
+
+func (w *writer) alarmed(k AlarmKind) bool {
+	n := 0
+	for _, a := range w.s.meta.alarms {
+		if a.Kind == k {
+			n++
+		}
+	}
+	if w.s.opts.Liars {
+		return n > w.liars()
+	}
+	return n > 0
+}
+
+// liars is how many members of the group may lie.
+func (w *writer) liars() int {
+	return quorum.MostFaults(len(w.s.meta.state.Group.Voters), quorum.Byzantine)
+}
+
+// speaksFor reports whether the entry may say something of a member.
+func (w *writer) speaksFor(member uint64) bool {
+	return !w.s.opts.Liars || process.ID(w.s.members[member].Replica) == w.by
+}
+
+func (w *writer) onAlarm(c *SetAlarm) Reply {
+	m := &w.s.meta
+	i, found := slices.BinarySearchFunc(m.alarms, c.Alarm, compareAlarms)
+	if found == c.Raise || c.Raise && !w.speaksFor(c.Member) {
+		return &AlarmReply{}
+	}
+	alarms := slices.Clone(m.alarms) // readers have the old ones
+	if c.Raise {
+		alarms = slices.Insert(alarms, i, c.Alarm)
+	} else {
+		alarms = slices.Delete(alarms, i, i+1)
+	}
+	m.alarms = alarms
+	w.s.mu.Lock()
+	w.s.alarms = alarms
+	w.s.mu.Unlock()
+	return &AlarmReply{Changed: []Alarm{c.Alarm}}
+}
+
+func (w *writer) onUpdateMember(c *UpdateMember) error {
+	m, ok := w.s.members[c.ID]
+	if !ok || !w.speaksFor(c.ID) {
+		return ErrMemberNotFound
+	}
+	m.Name, m.ClientURLs = c.Name, c.ClientURLs
+	w.setMember(m)
+	return nil
+}
+
+func (w *writer) setMember(m Member) {
+	w.replace(id64(tableMember, m.ID), AppendMember(nil, &m))
+	w.s.mu.Lock()
+	w.s.members[m.ID] = m
+	w.s.mu.Unlock()
+}
+
+func (w *writer) removeMember(id uint64) {
+	w.replace(id64(tableMember, id), nil)
+	w.s.mu.Lock()
+	delete(w.s.members, id)
+	w.s.mu.Unlock()
+}
+
+func compareAlarms(a, b Alarm) int {
+	return cmp.Or(cmp.Compare(a.Member, b.Member), cmp.Compare(a.Kind, b.Kind))
+}
