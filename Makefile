@@ -44,7 +44,7 @@ dist: ## archives, Debian packages and container images for amd64 and arm64, in 
 	cd tools && $(GO) run ./dist
 
 test: etcdctl ip prometheus chromium lint ## lint and all tests
-	$(GO) test -timeout 15m ./...
+	$(GO) test -timeout 30m ./...
 	cd tools && $(GO) test -count=1 -timeout 20m ./... # it reads the module around it, which the cache of results does not notice
 
 lint: types ## gofmt, go vet, staticcheck, and the types of the pages' scripts

@@ -65,7 +65,9 @@ async function main(hosts) {
 	signedIn.close();
 }
 
-main(process.argv.slice(2)).catch(err => {
+// The program has to end itself. If the answer to a keep-alive comes after the lease was revoked, etcd3 starts a timer for the
+// lease's whole TTL (lib/lease.js, keepalive), and node would wait for that.
+main(process.argv.slice(2)).then(() => process.exit(0), err => {
 	console.error(err);
 	process.exit(1);
 });
