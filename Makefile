@@ -9,6 +9,9 @@ TOOL = $(GO) tool -modfile=tools/go.mod
 # The packages of the benchmarks, without the peers' own servers: those take minutes to build.
 BENCH = $$($(GO) list -find ./... | grep -v -e /cmd/comet -e /cmd/etcd)
 
+TOGETHER = with 64 signed together
+LIARS = hotstuff $(TOGETHER),pbft $(TOGETHER),tendermint $(TOGETHER),pbft,pbft behind a proxy,pbft with each command signed,CometBFT 0.40.1,CometBFT 0.40.1 tuned
+
 PREFIX = /usr/local
 SHARE = $(DESTDIR)$(PREFIX)/share
 
@@ -135,7 +138,7 @@ bench-docs: ## the same, and its tables into docs/performance.md
 	cd bench && $(GO) run ./cmd/compare --parts stored --rounds 1 --measure 30s --into ../docs/performance.md --mark stored
 	cd bench && $(GO) run ./cmd/compare --parts solo,floor,durable,groups --in-flight 1,64,1000 --ready 8s --measure 2s --into ../docs/performance.md
 	cd bench && $(GO) run ./cmd/compare --parts large --rounds 1 --measure 8s --into ../docs/performance.md --mark large
-	cd bench && $(GO) run ./cmd/compare --parts liars --rounds 1 --ready 5s --measure 5s --into ../docs/performance.md --mark liars
+	cd bench && $(GO) run ./cmd/compare --parts liars --rounds 1 --ready 5s --measure 5s --systems "$(LIARS)" --into ../docs/performance.md --mark liars
 	cd bench && $(GO) run ./cmd/compare --parts objects --rounds 1 --into ../docs/performance.md --mark objects
 
 bench-protocols: ## the protocols side by side, measured and simulated; tables into docs/performance.md

@@ -20,11 +20,12 @@ func TestCarried(t *testing.T) {
 		"put of 10 KB, 64 clients": carried[1].writes, "put of 100 KB, 16 clients": carried[2].writes,
 		"put of 1 MB, 16 clients": carried[3].writes}
 	for load, have := range figures {
-		row := regexp.MustCompile(`\| althing +\| ` + load + ` +\| +([0-9.]+)`).FindSubmatch(page)
-		if row == nil {
+		rows := regexp.MustCompile(`\| althing +\| `+load+` +\| +([0-9.]+)`).FindAllSubmatch(page, -1)
+		if rows == nil {
 			t.Errorf("docs/performance.md has no row %q", load)
 			continue
 		}
+		row := rows[len(rows)-1] // earlier sections are of another machine
 		if is, _ := strconv.ParseFloat(string(row[1]), 64); math.Abs(is-have) > have/4 {
 			t.Errorf("%s: %v a second, where docs/performance.md has %v", load, have, is)
 		}

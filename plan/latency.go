@@ -156,7 +156,7 @@ func (d *delays) tail() int {
 }
 
 // checking is how long a node takes to verify a signature: Ed25519 in Go's standard
-// library, on one core of the machine of docs/performance.md.
+// library, on one core of the Zen 4 of docs/performance.md.
 const checking = 50 * time.Microsecond
 
 // checks is how long a node takes to verify the votes of q others.

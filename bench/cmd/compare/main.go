@@ -64,7 +64,7 @@ func (r *relay) Run() error {
 }
 
 // limit bounds a run, whatever hangs.
-const limit = time.Hour
+const limit = 4 * time.Hour
 
 func main() {
 	var c commands
@@ -79,7 +79,7 @@ func main() {
 }
 
 type run struct {
-	Parts    []string       `default:"solo,floor,durable,groups,api,large,liars,objects" help:"What to measure: ${default}."`
+	Parts    []string       `default:"solo,floor,durable,groups,api,large,stored,liars,objects" help:"What to measure: ${default}."`
 	Systems  []string       `help:"Only these systems, as the tables name them."`
 	Loads    *regexp.Regexp `help:"Only loads whose names match this regular expression, of parts api, large, liars and objects."`
 	InFlight []int          `default:"1,64,256,1000" help:"Proposals in flight, of parts durable and groups."`
@@ -87,7 +87,7 @@ type run struct {
 	Measure  time.Duration  `default:"4s" help:"How long each load is measured."`
 	Ready    time.Duration  `default:"12s" help:"How long the largest load runs before all, of parts durable, groups, liars and objects."`
 	Warm     time.Duration  `default:"1s" help:"How long it runs before."`
-	Keys     int            `default:"10000000" help:"How many keys the last of part objects stores; 0: leave it out."`
+	Keys     int            `default:"10000000" help:"How many keys parts stored and objects fill a store with, in the first round; 0: none."`
 	Dir      string         `default:"data" help:"Where files go: on the disk that is to be measured."`
 	Output   string         `short:"o" default:"text" enum:"text,json" help:"text or json."`
 	Into     string         `help:"A document: what stands in it between the marks is replaced by the tables."`

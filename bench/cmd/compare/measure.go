@@ -55,7 +55,7 @@ func (r *run) rounds(ctx context.Context, report *result.Report) error {
 	var failed []error
 	for round := range r.Rounds {
 		for _, p := range parts {
-			if !slices.Contains(r.Parts, p) {
+			if !slices.Contains(r.Parts, p) || p == "stored" && r.Keys == 0 {
 				continue
 			}
 			fmt.Fprintf(os.Stderr, "round %d of %d: %s\n", round+1, r.Rounds, p)
@@ -68,6 +68,7 @@ func (r *run) rounds(ctx context.Context, report *result.Report) error {
 				failed = append(failed, fmt.Errorf("round %d: %w", round+1, err))
 			}
 		}
+		r.Keys = 0 // to fill a store takes longer than all else
 	}
 	return errors.Join(failed...)
 }
