@@ -23,8 +23,6 @@ const formatVersion = 1
 const (
 	defaultMemTableBytes = 16 << 20
 	defaultCacheBytes    = 32 << 20
-	// blockBytes is what is read for one record. Smaller blocks would have their index fill the cache.
-	blockBytes = 8 << 10
 )
 
 // Options are where the records lie. Zeros stand for the defaults.
@@ -88,7 +86,7 @@ func Open(o Options) (*DB, error) {
 		cacheBytes: o.CacheBytes}
 	number := max(1, p.Number())
 	d.state, err = disk.Open(disk.Config{FS: files, Comparer: pebble.DefaultComparer, Cache: d.cache,
-		MemTableBytes: o.MemTableBytes, BlockBytes: blockBytes, Log: o.Log, Fault: d.fault}, p.Path(number))
+		MemTableBytes: o.MemTableBytes, Log: o.Log, Fault: d.fault}, p.Path(number))
 	if err != nil {
 		d.cache.Unref()
 		return nil, errors.Join(err, p.Close())

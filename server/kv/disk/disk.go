@@ -3,7 +3,6 @@
 package disk
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,9 +31,15 @@ const (
 	statesName = "state-"
 )
 
-// blockBytes is what is read at once. While a table is written, the engine keeps
-// 32 KiB of memory for each block of older versions, however small it is.
-const blockBytes = 32 << 10
+// blockBytes is what is read for one key that is not in the cache. With 32 KiB, puts of random keys into a store of
+// several times the cache cost 1.7 times as much; with 4 KiB the indexes fill the cache, and ranges are slower.
+const blockBytes = 8 << 10
+
+// inline keeps older versions of a key beside the newest. The engine would put them into blocks of their own, and
+// hold 32 KiB of memory for each of these, however small it is, until the table is written.
+func inline([]byte) (policy pebble.SpanPolicy, end []byte, err error) {
+	return pebble.SpanPolicy{DisableValueSeparationBySuffix: true}, nil, nil
+}
 
 // A Config is what all states of a store share.
 type Config struct {
@@ -42,7 +47,6 @@ type Config struct {
 	Comparer      *pebble.Comparer
 	Cache         *pebble.Cache
 	MemTableBytes int
-	BlockBytes    int          // 0: blockBytes
 	Log           *slog.Logger // of the storage engine's complaints
 	Fault         *Fault
 }
@@ -102,9 +106,10 @@ func Open(c Config, dir string) (*State, error) {
 	}
 	opts.TargetFileSizes[0] = 8 << 20
 	opts.Experimental.ValueSeparationPolicy = s.separation
+	opts.Experimental.SpanPolicyFunc = inline
 	for i := range opts.Levels {
 		opts.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
-		opts.Levels[i].BlockSize = cmp.Or(c.BlockBytes, blockBytes)
+		opts.Levels[i].BlockSize = blockBytes
 	}
 	err := c.Fault.unless(func() (err error) { s.db, err = pebble.Open(dir, opts); return err })
 	if isDamage(err) && !errors.Is(err, ErrDamaged) {
