@@ -37,7 +37,7 @@ var levels = map[string]int{
 	"world": 3, "script": 4, "sim": 4, "sim/dice": 1, "sim/agenda": 1, "sim/fault": 1, "sim/guest": 3, "sim/race": 2,
 	"sim/schedule": 4, "sim/wide": 4,
 	"explore": 2, "explore/valence": 3, "explore/group": 4, "explore/models": 4, "explore/flp": 5,
-	"plan": 3, "plan/prove": 5,
+	"plan": 3, "plan/prove": 6,
 	// An oracle network.
 	"oracle": 2, "oracle/feeds": 3, "oracle/trial": 4, "server/operator": 5,
 	// A running member.
@@ -45,6 +45,7 @@ var levels = map[string]int{
 	"server/kv/access": 2, "server/keys": 1, "server/evidence": 2,
 	"server/kv": 3, "server/gateway": 3, "server/etcd": 4, "server/etcd/queue": 2, "server/etcd/batches": 2,
 	"server/member": 5, "server/proxy": 5, "server/objects": 4, "server/records": 4, "server/doctor": 3,
+	"server/ranges": 4, "sim/cluster": 5,
 	"server/web": 1, "server/page": 4, "server/stage": 5,
 	// Parts of oracles that programs can import on their own.
 	"oracle/attack": 1, "oracle/attest": 1, "oracle/beacon": 1, "oracle/reputation": 1, "oracle/reveal": 1,

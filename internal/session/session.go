@@ -68,6 +68,9 @@ func (t *Table) Open(id uint64) (closed uint64) {
 	return closed
 }
 
+// Has reports whether session id is open.
+func (t *Table) Has(id uint64) bool { return t.clients[id] != nil }
+
 func (t *Table) longestUnused() (id uint64) {
 	least := ^uint64(0)
 	for k, c := range t.clients { // the least is one, whatever the order: used never repeats

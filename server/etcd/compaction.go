@@ -129,7 +129,7 @@ func (s *Server) compact() {
 	}
 	p, start := newCompactor(s.Compaction), time.Now()
 	for {
-		revision, _ := s.Store.Revisions()
+		revision, _ := s.revisions()
 		p.note(revision)
 		if !pause(s.life, p.interval) {
 			return
@@ -137,7 +137,7 @@ func (s *Server) compact() {
 		if _, leads := s.leading(); !leads {
 			continue
 		}
-		revision, _ = s.Store.Revisions()
+		revision, _ = s.revisions()
 		at := p.due(time.Since(start), revision)
 		if at == 0 {
 			continue

@@ -94,8 +94,8 @@ func (s *Server) AgreesAtStart(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
 	revision, _ := s.Store.Revisions()
-	if revision <= 1 {
-		return nil // nothing was written, or it is still to come
+	if revision <= 1 || s.Store.Divided() {
+		return nil // nothing was written, it is still to come, or members hold different keys
 	}
 	all, err := s.digests(ctx, revision, meetTimeout)
 	if errors.Is(err, context.DeadlineExceeded) || len(all) == 0 {
@@ -125,6 +125,10 @@ func (s *Server) compareAll() {
 	for s.CompareEvery > 0 && pause(s.life, s.CompareEvery) {
 		if _, leads := s.leading(); !leads {
 			continue
+		}
+		if s.Store.Divided() {
+			s.Log.Warn("the data of the members are not compared any more, because they hold different ranges")
+			return
 		}
 		ctx, cancel := context.WithTimeout(s.life, compareTimeout)
 		revision, _ := s.Store.Revisions()

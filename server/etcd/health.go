@@ -75,7 +75,11 @@ func (s *Server) serveVersion(w http.ResponseWriter, _ *http.Request) {
 }
 
 // Behind returns how many watchers have not been sent all events yet, and how many events wait to be sent.
-func (s *Server) Behind() (watchers, events int) { return s.hub.Behind() }
+func (s *Server) Behind() (watchers, events int) {
+	watchers, events = s.hub.Behind()
+	w, e := s.hubs.Behind()
+	return watchers + w, events + e
+}
 
 // checks serves checks by name, all of them or the one that the path names.
 // Those in the query's exclude are left out; verbose tells of each.
@@ -126,6 +130,9 @@ func (s *Server) checks(name string, names ...string) http.Handler {
 
 func (s *Server) serializableRead(context.Context) error {
 	_, err := s.Store.Range(&kv.Range{Key: []byte("a"), Limit: 1})
+	if errors.Is(err, kv.ErrDivided) { // the store has answered
+		return nil
+	}
 	return err
 }
 
@@ -134,6 +141,9 @@ func (s *Server) linearizableRead(ctx context.Context) error {
 		return rpctypes.ErrGRPCNoLeader // whoever asks need not wait for one
 	}
 	if err := s.barrier(ctx); err != nil {
+		return err
+	}
+	if _, err := s.present(ctx); err != nil {
 		return err
 	}
 	return s.serializableRead(ctx)

@@ -94,7 +94,7 @@ func (s *Server) permit(t *access.Table, who access.Identity, r any) error {
 	case *queuepb.LockRequest, *queuepb.UnlockRequest, *queuepb.CampaignRequest, *queuepb.ProclaimRequest,
 		*queuepb.LeaderRequest, *queuepb.ResignRequest: // see guardedKeys
 	case *pb.LeaseKeepAliveRequest:
-		return s.Store.PermitLease(who, access.Write, r.GetID())
+		return s.permitLease(s.life, who, access.Write, r.GetID())
 	case *pb.AlarmRequest:
 		if r.GetAction() != pb.AlarmRequest_GET {
 			return t.Rules(who)

@@ -35,7 +35,7 @@ func (s *keyValues) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRes
 
 // read does a valid Range on the store as it is.
 func (s *keyValues) read(ctx context.Context, q *kv.Range) (*pb.RangeResponse, error) {
-	reply, err := s.Store.Range(q)
+	reply, err := readOp(ctx, s.Server, q, s.Store.Range)
 	if err != nil {
 		return nil, clientError(ctx, err)
 	}
@@ -98,7 +98,7 @@ func (s *keyValues) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse,
 	if err := s.fresh(ctx, serializable(r)); err != nil {
 		return nil, err
 	}
-	reply, err := s.Store.Txn(t)
+	reply, err := readOp(ctx, s.Server, t, s.Store.Txn)
 	if err != nil {
 		return nil, clientError(ctx, err)
 	}
@@ -113,7 +113,7 @@ func (s *keyValues) Compact(
 		return nil, err
 	}
 	if r.GetPhysical() {
-		if err := s.Store.WaitSwept(ctx, r.GetRevision()); err != nil {
+		if err := s.waitSwept(ctx, r.GetRevision()); err != nil {
 			return nil, clientError(ctx, err)
 		}
 	}
@@ -136,8 +136,8 @@ func (s *keyValues) RangeStream(r *pb.RangeRequest, to pb.KV_RangeStreamServer) 
 	if err := s.fresh(ctx, r.GetSerializable()); err != nil {
 		return err
 	}
-	if !q.Streams() { // sorted or filtered: all of it has to be in memory first
-		reply, err := s.Store.Range(q)
+	if !q.Streams() || s.Store.Divided() { // sorted, filtered or from ranges: all of it has to be in memory first
+		reply, err := readOp(ctx, s.Server, q, s.Store.Range)
 		if err != nil {
 			return clientError(ctx, err)
 		}

@@ -259,7 +259,7 @@ func (s *Server) timeToLive(
 			// Less than 0 would say that the lease is gone, and its keys are not.
 			response.TTL, response.GrantedTTL = int64(max(left, 0)/time.Second), l.TTL
 			if r.GetKeys() {
-				response.Keys, err = s.Store.LeaseKeys(r.GetID())
+				response.Keys, err = s.leaseKeys(ctx, r.GetID())
 			}
 		}
 	}
@@ -278,7 +278,7 @@ func (s *leases) LeaseLeases(
 	all := s.Store.Leases()
 	if who, named := identityOf(ctx); named {
 		for _, l := range all {
-			if err := s.Store.PermitLease(who, access.Read, l.ID); err != nil {
+			if err := s.permitLease(ctx, who, access.Read, l.ID); err != nil {
 				return nil, clientError(ctx, err)
 			}
 		}

@@ -3,6 +3,7 @@ package etcd
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"sync"
 
@@ -27,6 +28,9 @@ func (s *keyValues) anyRange(ctx context.Context, r *pb.RangeRequest) (any, erro
 		return nil, err
 	}
 	scan, err := s.Store.Scan(q)
+	if errors.Is(err, kv.ErrDivided) {
+		return s.read(ctx, q)
+	}
 	if err != nil {
 		return nil, clientError(ctx, err)
 	}

@@ -55,7 +55,7 @@ func (s *maintenance) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmR
 
 func (s *maintenance) Status(context.Context, *pb.StatusRequest) (*pb.StatusResponse, error) {
 	st, _ := s.Group.Status()
-	total, inUse := s.Store.Size()
+	total, inUse := s.Size()
 	response := &pb.StatusResponse{
 		Header:           s.headerNow(),
 		Version:          s.Version,
@@ -115,7 +115,7 @@ func (s *maintenance) Defragment(
 ) (*pb.DefragmentResponse, error) {
 	s.Metrics.Clients.Defrags.Inc()
 	defer s.Metrics.Clients.Defrags.Dec()
-	if err := s.Store.Reclaim(ctx); err != nil {
+	if err := s.reclaim(ctx); err != nil {
 		return nil, clientError(ctx, err)
 	}
 	return &pb.DefragmentResponse{}, nil // without a header, as in etcd
@@ -123,7 +123,7 @@ func (s *maintenance) Defragment(
 
 // Hash implements pb.MaintenanceServer: HashKV of the present.
 func (s *maintenance) Hash(ctx context.Context, _ *pb.HashRequest) (*pb.HashResponse, error) {
-	h, err := s.Store.HashKV(0)
+	h, err := s.hash(0)
 	if err != nil {
 		return nil, clientError(ctx, err)
 	}
@@ -133,7 +133,7 @@ func (s *maintenance) Hash(ctx context.Context, _ *pb.HashRequest) (*pb.HashResp
 func (s *maintenance) HashKV(
 	ctx context.Context, r *pb.HashKVRequest,
 ) (*pb.HashKVResponse, error) {
-	h, err := s.Store.HashKV(r.GetRevision())
+	h, err := s.hash(r.GetRevision())
 	if err != nil {
 		return nil, clientError(ctx, err)
 	}
@@ -141,6 +141,13 @@ func (s *maintenance) HashKV(
 		Header: s.headerNow(), Hash: shown(h.Sum), HashRevision: h.Revision,
 		CompactRevision: cmp.Or(h.Compacted, -1), // -1 before the first compaction, as in etcd
 	}, nil
+}
+
+func (s *Server) hash(revision int64) (kv.Hash, error) {
+	if s.Store.Divided() {
+		return kv.Hash{}, errNoHash
+	}
+	return s.Store.HashKV(revision)
 }
 
 // shown returns the hash that clients see. A store without keys has 0, which JSON leaves out.

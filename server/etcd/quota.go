@@ -23,21 +23,21 @@ type quota struct {
 // exceeds reports whether so many more bytes are beyond the quota. What a compaction gave up
 // does not count: the answer waits until that is removed.
 func (s *Server) exceeds(ctx context.Context, bytes int64) (bool, error) {
-	if s.Store.InUse()+bytes <= s.QuotaBytes {
+	if s.inUse()+bytes <= s.QuotaBytes {
 		return false, nil
 	}
 	_, compacted := s.Store.Revisions()
-	if err := s.Store.WaitSwept(ctx, compacted); err != nil {
+	if err := s.waitSwept(ctx, compacted); err != nil {
 		return false, err
 	}
-	return s.Store.InUse()+bytes > s.QuotaBytes, nil
+	return s.inUse()+bytes > s.QuotaBytes, nil
 }
 
 // withinQuota refuses a request of so many bytes if they are beyond the quota, and raises the
 // alarm. Each member decides this before a proposal, so that what is in the log does not depend
 // on what the sweepers have removed. Requests under way are not counted.
 func (s *Server) withinQuota(ctx context.Context, bytes int64) error {
-	if s.Store.InUse()+bytes <= s.QuotaBytes { // nearly always
+	if s.inUse()+bytes <= s.QuotaBytes { // nearly always
 		return nil
 	}
 	bounded, cancel := s.bound(ctx)
@@ -77,7 +77,7 @@ func (s *Server) mindQuota() {
 	switch {
 	case !up && over:
 		s.setQuotaAlarm(true)
-	case up && s.Store.InUse() < s.quota.raisedAt-s.QuotaBytes/10:
+	case up && s.inUse() < s.quota.raisedAt-s.QuotaBytes/10:
 		s.setQuotaAlarm(false)
 	}
 }
@@ -91,7 +91,7 @@ func (s *Server) quotaAlarm() bool {
 func (s *Server) setQuotaAlarm(raise bool) {
 	ctx, cancel := context.WithTimeout(s.life, alarmTime)
 	defer cancel()
-	inUse := s.Store.InUse()
+	inUse := s.inUse()
 	set := &kv.SetAlarm{Alarm: kv.Alarm{Member: s.Member, Kind: kv.NoSpace}, Raise: raise}
 	if _, err := s.propose(ctx, set); err != nil {
 		if s.life.Err() == nil {

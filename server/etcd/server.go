@@ -34,6 +34,8 @@ var APIVersion = version.Version
 type Options struct {
 	Store *kv.Store
 	Group *node.Group // that Store is the machine of
+	// Ranges has the keys once the store is divided. Nil: it never is.
+	Ranges Ranges
 
 	Cluster    uint64      // of all members the same, as clients see it; not 0
 	Member     uint64      // this member, as clients see it; not 0
@@ -171,6 +173,9 @@ type Server struct {
 	Options
 
 	hub     *feed.Hub
+	hubs    *feed.Hubs    // of Ranges
+	divided chan struct{} // closed soon after the store is divided
+	trust   trust
 	lead    *leadership
 	forward forwarder
 	gets    getQueue
@@ -210,6 +215,7 @@ func New(o Options) (*Server, error) {
 	}
 	s.intake.Wait, s.intake.Least, s.intake.Burst = maxWait, fewWrites, manyWrites
 	s.life, s.end = context.WithCancel(context.Background())
+	s.hubs, s.divided, s.trust.origin = feed.NewHubs(s.life, o.Ranges), make(chan struct{}), time.Now()
 	s.Group.Answer(s.answer)
 	for _, f := range []func(){
 		func() { s.hub.Run(s.life) },
@@ -221,6 +227,7 @@ func New(o Options) (*Server, error) {
 		s.compact,
 		s.catchUp,
 		s.compareAll,
+		s.keepTrust,
 	} {
 		s.work.Go(f)
 	}
@@ -233,6 +240,7 @@ func (s *Server) Close() error {
 	s.health.Shutdown()
 	s.end()
 	s.work.Wait()
+	s.hubs.Wait()
 	return s.forward.close()
 }
 
@@ -249,7 +257,7 @@ func (s *Server) header(revision int64) *pb.ResponseHeader {
 
 // headerNow returns the header of a response that speaks of no revision.
 func (s *Server) headerNow() *pb.ResponseHeader {
-	rev, _ := s.Store.Revisions()
+	rev, _ := s.revisions()
 	return s.header(rev)
 }
 
@@ -270,6 +278,18 @@ func (s *Server) propose(ctx context.Context, c kv.Command) (*kv.Result, error) 
 	if signed(ctx) {
 		return s.doSigned(ctx, cmd)
 	}
+	r, err := (*kv.Result)(nil), errDivided
+	if !s.Store.Divided() || !needsRanges(c) {
+		r, err = s.proposeAs(ctx, c, cmd)
+	}
+	if s.Store.Divided() {
+		return s.finishDivided(ctx, c, r, err)
+	}
+	return r, err
+}
+
+// proposeAs gives a command to the group, in the name of the user whose call it is.
+func (s *Server) proposeAs(ctx context.Context, c kv.Command, cmd []byte) (*kv.Result, error) {
 	if who, named := identityOf(ctx); named {
 		switch c.(type) {
 		case kv.Op, *kv.LeaseGrant, *kv.LeaseRevoke, *kv.ChangeAccess:
@@ -301,6 +321,9 @@ func resultOf(ctx context.Context, v any, err error) (*kv.Result, error) {
 // fresh returns once a read may be answered from the store: as of now, or if it is
 // serializable, as of whenever this member heard of last.
 func (s *Server) fresh(ctx context.Context, serializable bool) error {
+	if s.Store.Divided() {
+		return nil // the ranges see to it
+	}
 	if serializable {
 		return s.local(ctx)
 	}

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"bytes"
 	"context"
 	"strings"
 	"sync"
@@ -52,26 +53,59 @@ func (s *Server) takePut(c front.Call, request []byte) bool {
 	if !ok {
 		return false
 	}
-	cmd := kv.Encode(&p)
-	if len(cmd) > s.RequestBytes || s.space().Refuses || s.Store.InUse()+int64(len(cmd)) > s.QuotaBytes {
+	if size := len(request) + putOverhead; size > s.RequestBytes || s.space().Refuses ||
+		s.inUse()+int64(size) > s.QuotaBytes {
 		return false
 	}
 	began := time.Now()
+	if s.Store.Divided() {
+		return s.takeRangePut(c, p, began)
+	}
 	bounded, cancel := s.bound(c.Context())
-	s.Group.Submit(bounded, process.Command, cmd, func(v any, err error) {
+	s.Group.Submit(bounded, process.Command, kv.Encode(&p), func(v any, err error) {
 		cancel()
 		r, err := resultOf(c.Context(), v, err)
-		if s.observe(pb.KV_Put_FullMethodName, began, err); err != nil {
-			c.Fail(err)
-			return
+		if err == errDivided { // just now
+			s.continuePut(c, request, began)
+		} else {
+			s.answerPut(c, began, r, err)
 		}
-		reply := drafts.Get().(*front.Encoded)
-		defer drafts.Put(reply)
-		reply.Reset()
-		reply.B = s.appendHeader(reply.B, r.Revision)
-		c.Answer(reply)
 	})
 	return true
+}
+
+// putOverhead is how many more bytes the command of a put has than its request, at most.
+const putOverhead = 16
+
+// takeRangePut gives a put to the ranges.
+func (s *Server) takeRangePut(c front.Call, p kv.Put, began time.Time) bool {
+	if !s.trust.holds(began) || s.Store.Access().On || len(s.Store.Alarms()) > 0 {
+		return false
+	}
+	s.Ranges.Write(&p, func(r *kv.Result) { s.answerPut(c, began, r, clientError(c.Context(), r.Err)) })
+	return true
+}
+
+// continuePut has a worker do a put as the handler does.
+func (s *Server) continuePut(c front.Call, request []byte, began time.Time) {
+	c.Continue(func() (response any, err error) {
+		defer func() { s.observe(pb.KV_Put_FullMethodName, began, err) }()
+		p, _ := plainPut(request)
+		return guardedCall(c.Context(), s, &pb.PutRequest{Key: p.Key, Value: p.Value, Lease: p.Lease},
+			(&keyValues{Server: s}).Put)
+	})
+}
+
+func (s *Server) answerPut(c front.Call, began time.Time, r *kv.Result, err error) {
+	if s.observe(pb.KV_Put_FullMethodName, began, err); err != nil {
+		c.Fail(err)
+		return
+	}
+	reply := drafts.Get().(*front.Encoded)
+	defer drafts.Put(reply)
+	reply.Reset()
+	reply.B = s.appendHeader(reply.B, r.Revision)
+	c.Answer(reply)
 }
 
 // A get is a call that asks for one key as it is now.
@@ -87,6 +121,8 @@ func (s *Server) takeGet(c front.Call, request []byte) bool {
 	switch g := (get{c, key, time.Now()}); {
 	case !ok || serializable && !s.recalls():
 		return false
+	case s.Store.Divided():
+		s.takeRangeGet(g)
 	case serializable:
 		s.answerGet(g)
 	default:
@@ -102,6 +138,29 @@ func (s *Server) answerGet(g get) {
 		s.continueGet(g, true)
 		return
 	}
+	s.sendGet(g, pair, rev)
+}
+
+// takeRangeGet gives a get to the ranges.
+func (s *Server) takeRangeGet(g get) {
+	s.Ranges.Read(&kv.Range{Key: bytes.Clone(g.key)}, func(r *kv.Result) {
+		switch reply, _ := r.Reply.(*kv.RangeReply); {
+		case r.Err != nil:
+			err := clientError(g.call.Context(), r.Err)
+			s.observe(pb.KV_Range_FullMethodName, g.began, err)
+			g.call.Fail(err)
+		case !s.trust.holds(time.Now()) || s.Store.Access().On:
+			s.continueGet(g, false)
+		case len(reply.KVs) == 0:
+			s.sendGet(g, &kv.KeyValue{}, r.Revision)
+		default:
+			s.sendGet(g, &reply.KVs[0], r.Revision)
+		}
+	})
+}
+
+// sendGet answers with a version, or that there is none.
+func (s *Server) sendGet(g get, pair *kv.KeyValue, rev int64) {
 	reply := drafts.Get().(*front.Encoded)
 	defer drafts.Put(reply)
 	reply.Reset()

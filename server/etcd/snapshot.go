@@ -83,7 +83,7 @@ func (s *Server) Backup(ctx context.Context, name string) (revision int64, err e
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	}
-	b, err := s.Store.Backup()
+	b, err := s.takeBackup(ctx)
 	if err != nil {
 		return 0, err
 	}

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -8,13 +9,11 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/protobuf/encoding/protowire"
-	"google.golang.org/protobuf/proto"
 
 	"althing/server/etcd/feed"
 	"althing/server/front"
+	"althing/server/kv"
 	"althing/server/kv/access"
 )
 
@@ -45,7 +44,6 @@ type watches struct {
 // A watch is a watcher as its client wants to be told.
 type watch struct {
 	feed.Watcher
-	prev     bool  // events with the version before
 	fragment bool  // large revisions in pieces
 	progress bool  // now and then how far it is
 	idle     bool  // nothing was sent since the last progress interval
@@ -55,6 +53,19 @@ type watch struct {
 	key, end []byte          // as in the request
 }
 
+// A reader gives a stream the events of its watches: a *feed.Reader, or *feed.Readers.
+type reader interface {
+	Watch(w *feed.Watcher, next int64)
+	Forget(*feed.Watcher)
+	Close()
+	Wake() <-chan struct{}
+	Take() (given []feed.Delivery, upTo int64)
+	CatchUp(context.Context) (given []feed.Delivery, gone []*feed.Watcher, more bool, err error)
+	Reached(w *feed.Watcher, upTo int64) bool
+	AllReached(upTo int64) bool
+	Await(upTo int64)
+}
+
 // A stream is a client's connection with any number of watches on it. One
 // goroutine does all but read requests.
 type stream struct {
@@ -62,7 +73,9 @@ type stream struct {
 	to       pb.Watch_WatchServer
 	requests chan *pb.WatchRequest // closed when the client is done
 	readErr  error                 // why; read after requests is closed
-	reader   *feed.Reader
+	reader   reader
+	whole    *kv.Store       // that has the events; nil: they are in ranges
+	outdated <-chan struct{} // closed when they are no longer where they were
 	watches  map[int64]*watch
 	nextID   int64
 	sent     int64         // highest revision of an event sent
@@ -80,9 +93,13 @@ func (s *watches) Watch(to pb.Watch_WatchServer) error {
 		to:       to,
 		encodes:  s.encodes,
 		requests: make(chan *pb.WatchRequest, waitingRequests),
-		reader:   s.hub.NewReader(s.WatchBytes),
 		watches:  make(map[int64]*watch),
 		access:   s.Store.Access(),
+	}
+	if s.Store.Divided() {
+		t.reader = s.hubs.NewReaders(s.WatchBytes)
+	} else {
+		t.reader, t.whole, t.outdated = s.hub.NewReader(s.WatchBytes), s.Store, s.divided
 	}
 	defer t.reader.Close()
 	m := s.Metrics.Clients
@@ -139,6 +156,8 @@ func (t *stream) run() error {
 				continue
 			case <-t.to.Context().Done():
 				return context.Cause(t.to.Context())
+			case <-t.outdated:
+				return errDivided // clients go on where they were
 			case <-t.life.Done():
 				continue
 			}
@@ -186,15 +205,20 @@ func (t *stream) tellProgress(upTo int64) error {
 	if !t.asked {
 		return nil
 	}
-	if upTo < max(t.sent, t.askedAt) || !t.reader.AllReached(upTo) {
+	if upTo < t.askedAt || upTo < t.sent && t.whole != nil || !t.reader.AllReached(upTo) {
 		t.reader.Await(upTo)
 		return nil
 	}
 	t.asked = false
-	if len(t.watches) == 0 {
-		return nil // nobody to tell
+	if len(t.watches) > 0 && upTo >= t.sent {
+		return t.to.Send(&pb.WatchResponse{Header: t.header(upTo), WatchId: noWatcher})
 	}
-	return t.to.Send(&pb.WatchResponse{Header: t.header(upTo), WatchId: noWatcher})
+	for id, w := range t.watches { // they are in different ranges, and one may always be ahead
+		if err := t.to.Send(&pb.WatchResponse{Header: t.header(max(upTo, w.sent)), WatchId: id}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (t *stream) handle(r *pb.WatchRequest) error {
@@ -206,18 +230,21 @@ func (t *stream) handle(r *pb.WatchRequest) error {
 		return t.cancel(r.CancelRequest.GetWatchId())
 	case *pb.WatchRequest_ProgressRequest:
 		t.asked = true
-		t.askedAt, _ = t.Store.Revisions()
+		t.askedAt, _ = t.revisions()
 	}
 	return nil
 }
 
 func (t *stream) create(r *pb.WatchCreateRequest) error {
-	rev, _ := t.Store.Revisions()
+	rev, err := t.present(t.to.Context())
+	if err != nil {
+		return err
+	}
 	next := r.GetStartRevision()
 	w := &watch{
-		prev: r.GetPrevKv(), fragment: r.GetFragment(), progress: r.GetProgressNotify(), idle: true,
+		fragment: r.GetFragment(), progress: r.GetProgressNotify(), idle: true,
 	}
-	w.ID, w.Span = r.GetWatchId(), feed.SpanOf(r.GetKey(), r.GetRangeEnd())
+	w.ID, w.Span, w.Prev = r.GetWatchId(), feed.SpanOf(r.GetKey(), r.GetRangeEnd()), r.GetPrevKv()
 	w.key, w.end = r.GetKey(), r.GetRangeEnd()
 	if len(w.key) == 0 {
 		w.key = []byte{0}
@@ -362,7 +389,7 @@ func (t *stream) sendAll(given []feed.Delivery) error {
 	if len(given) == 0 {
 		return nil
 	}
-	if err := t.keepAllowed(); err != nil {
+	if err := cmp.Or(t.trusted(t.to.Context()), t.keepAllowed()); err != nil {
 		return err
 	}
 	for _, g := range given {
@@ -373,105 +400,6 @@ func (t *stream) sendAll(given []feed.Delivery) error {
 		if err := t.send(w, g.Items); err != nil {
 			return err
 		}
-	}
-	return nil
-}
-
-// send sends items, in order of revision, in responses of whole revisions.
-func (t *stream) send(w *watch, items []*feed.Item) error {
-	defer t.Metrics.Clients.Sent(len(items), time.Now())
-	w.idle, w.sent = false, items[len(items)-1].Revision()
-	t.sent = max(t.sent, w.sent)
-	for len(items) > 0 {
-		n := t.cut(items)
-		send := t.sendMessage
-		if t.encodes && !w.fragment {
-			send = t.sendEncoded
-		}
-		if err := send(w, items[:n]); err != nil {
-			return err
-		}
-		items = items[n:]
-	}
-	return nil
-}
-
-// event returns an item as a watch wants it.
-func (t *stream) event(w *watch, it *feed.Item) (*mvccpb.Event, error) {
-	if !w.prev {
-		return it.Event, nil
-	}
-	e, err := it.WithPrevious(t.Store)
-	return e, clientError(t.to.Context(), err)
-}
-
-// sendMessage sends one response with items.
-func (t *stream) sendMessage(w *watch, items []*feed.Item) (err error) {
-	events := make([]*mvccpb.Event, len(items))
-	for i, it := range items {
-		if events[i], err = t.event(w, it); err != nil {
-			return err
-		}
-	}
-	header := t.header(items[len(items)-1].Revision())
-	return t.sendFragments(w, &pb.WatchResponse{Header: header, WatchId: w.ID, Events: events})
-}
-
-// sendEncoded does as sendMessage does, with bytes of events that all watchers share.
-func (t *stream) sendEncoded(w *watch, items []*feed.Item) error {
-	r := &t.response
-	r.Reset()
-	r.B = appendNumber(t.appendHeader(r.B, items[len(items)-1].Revision()), fieldWatchID, w.ID)
-	for _, it := range items {
-		e, err := t.event(w, it)
-		if err != nil {
-			return err
-		}
-		b, err := it.Encoded(e)
-		if err != nil {
-			return clientError(t.to.Context(), err)
-		}
-		r.B = protowire.AppendBytes(protowire.AppendTag(r.B, fieldWatchEvents, protowire.BytesType), b)
-	}
-	return t.to.SendMsg(r)
-}
-
-// cut returns how many items go into one response: as many whole revisions as
-// are no larger than a request may be, and one at least.
-func (t *stream) cut(items []*feed.Item) int {
-	size, whole := 0, 0
-	for i, it := range items {
-		if i > 0 && it.Revision() != items[i-1].Revision() {
-			whole = i
-		}
-		if size += it.Size(); size > t.RequestBytes && whole > 0 {
-			return whole
-		}
-	}
-	return len(items)
-}
-
-// sendFragments sends a response in pieces if it is too large and its client
-// can put them together.
-func (t *stream) sendFragments(w *watch, r *pb.WatchResponse) error {
-	if !w.fragment || proto.Size(r) < t.RequestBytes {
-		return t.to.Send(r)
-	}
-	for rest := r.Events; len(rest) > 0; {
-		n, size := 0, feed.EventOverhead // and that is for the header
-		for n < len(rest) {
-			if size += proto.Size(rest[n]) + feed.EventOverhead; n > 0 && size >= t.RequestBytes {
-				break
-			}
-			n++
-		}
-		piece := &pb.WatchResponse{
-			Header: r.Header, WatchId: r.WatchId, Events: rest[:n], Fragment: n < len(rest),
-		}
-		if err := t.to.Send(piece); err != nil {
-			return err
-		}
-		rest = rest[n:]
 	}
 	return nil
 }

@@ -51,6 +51,24 @@ type slot struct {
 // them in the log: so a replica that crashes goes on where it was. It panics if
 // the disk fails: a replica that cannot apply what was decided must stop.
 func (s *Store) Apply(es []process.Entry, result func(i int, r any)) {
+	for done := 0; done < len(es); {
+		rest := es[done:]
+		if c := divides(&rest[0]); c != nil && !s.opts.Liars && s.meta.mayDivide(c) == nil {
+			must(s.divide(&rest[0], c))
+			result(done, &Result{Index: rest[0].Index, Revision: s.meta.rev})
+			done++
+			continue
+		}
+		if n := slices.IndexFunc(rest[1:], func(e process.Entry) bool { return divides(&e) != nil }); n >= 0 {
+			rest = rest[:1+n]
+		}
+		s.apply(rest, done, result)
+		done += len(rest)
+	}
+}
+
+// apply applies entries in one write. Their results are numbered from first on.
+func (s *Store) apply(es []process.Entry, first int, result func(i int, r any)) {
 	p := s.pub.Load()
 	assert(p != nil, "apply to a closed store")
 	began := time.Now()
@@ -76,7 +94,7 @@ func (s *Store) Apply(es []process.Entry, result func(i int, r any)) {
 		s.outcomes.add(c, w.results[i])
 	}
 	for i := range slots {
-		result(i, &slots[i].Result)
+		result(first+i, &slots[i].Result)
 	}
 }
 
@@ -103,6 +121,8 @@ type writer struct {
 	results []*Result   // theirs
 
 	key, value []byte // scratch
+	write      Write  // likewise, with its command
+	writePut   Put
 
 	did telemetry.Batch
 }
@@ -189,7 +209,7 @@ func (w *writer) regroup(r *process.Request) error {
 
 func (w *writer) command(cmd []byte, r *slot) (Reply, error) {
 	var p Put
-	if !w.s.meta.access.On && DecodePut(cmd, &p) { // nearly always
+	if !w.s.meta.access.On && w.s.meta.part == nil && DecodePut(cmd, &p) { // nearly always
 		reply, err := w.onPut(&p, r)
 		w.did.Done(telemetry.OpPut, err)
 		return reply, err
@@ -238,7 +258,15 @@ func opOf(c Command) (op telemetry.Op, ok bool) {
 
 // do does a command that is valid and allowed.
 func (w *writer) do(c Command, r *slot) (Reply, error) {
+	switch c.(type) {
+	case Op, *Compact, *Batch:
+		if w.s.meta.part != nil {
+			return nil, ErrDivided
+		}
+	}
 	switch c := c.(type) {
+	case partCommand:
+		return w.onPart(c)
 	case *Signed:
 		return w.onSigned(c, r)
 	case *Batch:

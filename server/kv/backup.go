@@ -29,6 +29,10 @@ type Backup struct {
 	// Index and Epoch are those of the last entry applied.
 	Index, Epoch uint64
 
+	// Keys, if it is set, stands for the history: it calls its argument with each key as of Revision, at which the
+	// backup is compacted. So a cluster of ranges makes a backup of its home group into one of all keys.
+	Keys func(func(*KeyValue) error) error
+
 	image     *image
 	sortBytes int // see sorter.most
 }
@@ -66,11 +70,26 @@ func (b *Backup) Close() error { return b.image.Close() }
 func (b *Backup) Changes(ctx context.Context, dir string, f func(*Change) error) (err error) {
 	s := &sorter{dir: dir, most: b.sortBytes}
 	defer func() { err = errors.Join(err, s.close()) }()
+	if b.Keys != nil {
+		err = b.Keys(func(kv *KeyValue) error {
+			return s.add(kv.Mod, appendDataKey(nil, kv.Key, kv.Mod, false), appendData(nil, kv))
+		})
+	} else {
+		err = b.history(ctx, s)
+	}
+	if err != nil {
+		return err
+	}
+	return b.inOrder(s, f)
+}
+
+// history adds the versions that the last compaction left.
+func (b *Backup) history(ctx context.Context, s *sorter) error {
 	if err := b.deletedAtCompaction(s); err != nil {
 		return err
 	}
 	var last []byte // the key whose older versions are compacted away
-	err = eachOf(b.image.snap, tableData, func(k, v []byte) error {
+	return eachOf(b.image.snap, tableData, func(k, v []byte) error {
 		prefix, rev, tombstone := cutSuffix(k)
 		if bytes.Equal(last, prefix) {
 			return nil
@@ -86,11 +105,12 @@ func (b *Backup) Changes(ctx context.Context, dir string, f func(*Change) error)
 		}
 		return s.add(rev, k, v)
 	})
-	if err != nil {
-		return err
-	}
+}
+
+// inOrder calls f with the changes that the sorted versions belong to.
+func (b *Backup) inOrder(s *sorter, f func(*Change) error) error {
 	c := &Change{}
-	err = s.each(func(rev int64, k, v []byte) error {
+	err := s.each(func(rev int64, k, v []byte) error {
 		if rev != c.Revision && len(c.Events) > 0 {
 			if err := b.hand(c, f); err != nil {
 				return err

@@ -122,7 +122,7 @@ func TestBackupAbove(t *testing.T) {
 	if got := to.ok(put("k", "v")).Revision; got != up+1 {
 		t.Fatalf("the first revision is %d, want %d", got, up+1)
 	}
-	to.ring.reset() // so that the event log is read
+	to.ring.reset(to.meta.rev) // so that the event log is read
 	if cs, next, err := to.Events(up, up+1, 1<<20); len(cs) != 1 || next != up+2 || err != nil {
 		t.Fatalf("events after the compaction's revision: %v, %d, %v", cs, next, err)
 	}

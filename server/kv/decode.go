@@ -97,7 +97,7 @@ func cutTagged(d *wire.Decoder, tag byte, depth int) Command {
 	case tagLeaseExpire:
 		c := &LeaseExpire{Reign: d.Uint()}
 		for range d.Count(2) {
-			c.Leases = append(c.Leases, Expiry{d.Int(), d.Uint()})
+			c.Leases = append(c.Leases, cutExpiry(d))
 		}
 		return c
 	case tagLeaseCheckpoint:
@@ -129,6 +129,10 @@ func cutTagged(d *wire.Decoder, tag byte, depth int) Command {
 		return cutBatch(d)
 	case tagChangeAccess:
 		return &ChangeAccess{*access.CutChange(d)}
+	}
+	if tag >= tagDivide && tag <= tagLeaseGone {
+		d.Require(depth == 0)
+		return cutPartCommand(d, tag)
 	}
 	d.Know(false)
 	return nil
@@ -173,12 +177,7 @@ func cutRange(d *wire.Decoder) *Range {
 func cutTxn(d *wire.Decoder, depth int) *Txn {
 	c := new(Txn)
 	d.Require(depth <= MaxDepth)
-	for range d.Count(6) {
-		c.Compare = append(c.Compare, Compare{
-			Target: CompareTarget(d.Byte()), Result: CompareResult(d.Byte()),
-			Key: d.Bytes(), End: d.Bytes(), Number: d.Int(), Value: d.Bytes(),
-		})
-	}
+	c.Compare = cutCompares(d)
 	for _, ops := range [...]*[]Op{&c.Then, &c.Else} {
 		for range d.Count(4) {
 			if o := cutOp(d, d.Byte(), depth); !d.Bad {
@@ -187,6 +186,18 @@ func cutTxn(d *wire.Decoder, depth int) *Txn {
 		}
 	}
 	return c
+}
+
+func cutCompares(d *wire.Decoder) (all []Compare) {
+	for range d.Count(6) {
+		all = append(all, cutCompare(d))
+	}
+	return all
+}
+
+func cutCompare(d *wire.Decoder) Compare {
+	return Compare{Target: CompareTarget(d.Byte()), Result: CompareResult(d.Byte()),
+		Key: d.Bytes(), End: d.Bytes(), Number: d.Int(), Value: d.Bytes()}
 }
 
 // CutMember reads what AppendMember wrote.

@@ -25,6 +25,7 @@
 //	l  lease                         TTL, remaining, granted          a lease
 //	r  member                        names and addresses              a member record
 //	s  session                       requests applied                 a client session
+//	p  kind, …                                                        directory, transactions, leases of ranges
 //	ma                               place in the log, group,         everything else
 //	                                 revision, compaction, alarms
 //	ms                               revision, bytes                  how far the sweeper is
@@ -116,6 +117,12 @@
 // marker, a file whose name says which is the present one. A crash leaves the
 // old or the new.
 //
+// # Parts
+//
+// In a cluster of ranges (package ranges) a store is a Part: it has the keys of one span, or none. Its revisions come
+// with the entries and have gaps, and a transaction over several ranges may be applied after later revisions. So only
+// the leader knows up to which revision it is complete, and says so in each Query. Its directory has version 4.
+//
 // # Files
 //
 //	command.go, encode.go, decode.go, validate.go   the commands of the log, their bytes, their limits
@@ -126,6 +133,9 @@
 //	layout.go, records.go, table.go                 keys and values of the database
 //	image.go, builder.go, sorter.go, backup.go      the whole store as a stream, and from one
 //	digest.go, verify.go                            what replicas certify, and the disk is compared with
+//	part.go, partcodec.go, replycodec.go            the commands of a part, and their bytes
+//	steps.go, prepare.go, tenancy.go, divide.go     writes, transactions, leases and splits in a part
+//	query.go, partlayout.go                         reads of a part, and its records
 //	kv/disk                                         directories, databases, and a disk that is full or broken
 //
 // # What is left out

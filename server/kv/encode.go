@@ -31,6 +31,18 @@ const (
 	tagLeaseRenew
 	tagBatch
 	tagVouch
+	tagDivide
+	tagSteps
+	tagWrite
+	tagEndLease
+	tagPrepare
+	tagFinish
+	tagAssign
+	tagTrim
+	tagReserve
+	tagSetDirectory
+	tagEnlist
+	tagLeaseGone
 )
 
 // The flags of commands that have some.
@@ -103,16 +115,7 @@ func (c *Range) append(b []byte) []byte {
 }
 
 func (c *Txn) append(b []byte) []byte {
-	b = append(b, tagTxn)
-	b = binary.AppendUvarint(b, uint64(len(c.Compare)))
-	for i := range c.Compare {
-		p := &c.Compare[i]
-		b = append(b, byte(p.Target), byte(p.Result))
-		b = wire.AppendBytes(b, p.Key)
-		b = wire.AppendBytes(b, p.End)
-		b = binary.AppendVarint(b, p.Number)
-		b = wire.AppendBytes(b, p.Value)
-	}
+	b = appendCompares(append(b, tagTxn), c.Compare)
 	for _, ops := range [...][]Op{c.Then, c.Else} {
 		b = binary.AppendUvarint(b, uint64(len(ops)))
 		for _, o := range ops {
@@ -120,6 +123,20 @@ func (c *Txn) append(b []byte) []byte {
 		}
 	}
 	return b
+}
+
+func appendCompares(b []byte, all []Compare) []byte {
+	b = binary.AppendUvarint(b, uint64(len(all)))
+	for i := range all {
+		b = appendCompare(b, &all[i])
+	}
+	return b
+}
+
+func appendCompare(b []byte, c *Compare) []byte {
+	b = append(b, byte(c.Target), byte(c.Result))
+	b = wire.AppendBytes(wire.AppendBytes(b, c.Key), c.End)
+	return wire.AppendBytes(binary.AppendVarint(b, c.Number), c.Value)
 }
 
 func (c *Compact) append(b []byte) []byte {
@@ -144,7 +161,7 @@ func (c *LeaseExpire) append(b []byte) []byte {
 	b = binary.AppendUvarint(append(b, tagLeaseExpire), c.Reign)
 	b = binary.AppendUvarint(b, uint64(len(c.Leases)))
 	for _, l := range c.Leases {
-		b = binary.AppendUvarint(binary.AppendVarint(b, l.ID), l.Granted)
+		b = appendExpiry(b, l)
 	}
 	return b
 }

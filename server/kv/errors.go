@@ -35,6 +35,10 @@ var (
 	ErrStale     = errors.New("decision of an earlier reign")
 	ErrCommand   = errors.New("not a command")
 	ErrNotLessor = errors.New("leases are not kept here now")
+	ErrDivided   = errors.New("the keys are divided into ranges")
+	ErrMoved     = errors.New("the keys are in another range")
+	ErrLocked    = errors.New("a prepared transaction holds the keys")
+	ErrAborted   = errors.New("the transaction is aborted")
 	// ErrNewer is an ErrCommand that another release may understand.
 	ErrNewer = fmt.Errorf("%w that this release knows", ErrCommand)
 )

@@ -22,7 +22,8 @@ func headOf(kv *KeyValue, keySize int) head {
 // that the batch in the making has changed: it forgets only between batches.
 type heads struct {
 	young, old map[string]*head
-	bytes      int // of young
+	bytes      int  // of young
+	shift      uint // see rangeShift
 
 	// Indexes of entries.
 	youngSince uint64 // young has all keys that later entries changed
@@ -70,7 +71,7 @@ func (c *heads) turn(index uint64) (forgot bool) {
 	if c.dropped {
 		c.forgotten, c.youngSince, c.dropped, forgot = index, index, false, true
 	}
-	if c.bytes >= headBytes {
+	if c.bytes >= headBytes>>c.shift {
 		c.old, c.young, c.bytes = c.young, make(map[string]*head, len(c.young)), 0
 		c.forgotten, c.youngSince, forgot = c.youngSince, index, true
 	}

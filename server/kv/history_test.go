@@ -177,7 +177,7 @@ func TestHistories(t *testing.T) {
 			r.tells(m, rnd)
 			before := r.hash(0)
 			r.sweep()
-			r.ring.reset()
+			r.ring.reset(r.meta.rev)
 			r.forget()
 			r.agrees(m, rnd)
 			r.tells(m, rnd)

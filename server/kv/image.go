@@ -208,6 +208,11 @@ func (s *Store) Load() error {
 	if s.staged == nil {
 		return errors.New("load: no image is staged")
 	}
+	if s.staged.in.meta.part != nil { // so that an earlier release says why it cannot open the store
+		if err := s.place.SetVersion(partVersion); err != nil {
+			return err
+		}
+	}
 	if err := s.place.Move(s.staged.number); err != nil {
 		return err
 	}

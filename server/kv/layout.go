@@ -9,10 +9,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"althing/internal/session"
 	"althing/internal/wire"
 	"althing/process"
-	"althing/server/keys"
 	"althing/server/kv/access"
 )
 
@@ -24,6 +22,7 @@ const (
 	tableLease    byte = 'l'
 	tableMeta     byte = 'm'
 	tableMember   byte = 'r'
+	tablePart     byte = 'p'
 	tableRole     byte = 'g'
 	tableSession  byte = 's'
 	tableSigner   byte = 'c'
@@ -33,7 +32,7 @@ const (
 
 // tables are all but the one of what concerns the whole store.
 var tables = []byte{tableAttach, tableData, tableEvent, tableRole, tableLease, tableMember, tableSession,
-	tableSigner, tableStanding, tableUser}
+	tableSigner, tableStanding, tableUser, tablePart}
 
 var (
 	keyMeta    = []byte{tableMeta, 'a'}
@@ -51,6 +50,8 @@ const (
 	// digestVersion is that of the directory of a store that keeps a digest. A release that does not know the
 	// hashes would leave them as they are, and put them into its images.
 	digestVersion = 3
+	// partVersion is that of the directory and the meta record of a store whose cluster is divided into ranges.
+	partVersion = 4
 	// suffixSize is what a data key ends with: revision and tombstone flag.
 	suffixSize = 9
 	// versionOverhead is what a version takes besides key and value, about:
@@ -251,6 +252,7 @@ type meta struct {
 	replica   uint64 // the highest ID that any replica of the group ever had
 	access    *access.Table
 	alarms    []Alarm
+	part      *Part // nil: the store is whole
 }
 
 // regroup puts a group in force.
@@ -266,6 +268,9 @@ func (m *meta) append(b []byte) []byte {
 	if m.access.Used() {
 		version = accessVersion
 	}
+	if m.part != nil {
+		version = partVersion
+	}
 	b = binary.AppendUvarint(b, version)
 	b = binary.AppendUvarint(b, m.state.Index)
 	b = binary.AppendUvarint(b, m.state.Epoch)
@@ -275,9 +280,12 @@ func (m *meta) append(b []byte) []byte {
 	} {
 		b = binary.AppendUvarint(b, v)
 	}
-	if version == accessVersion {
+	if version != formatVersion {
 		b = binary.AppendUvarint(append(b, wire.Flag(m.access.On, 1)), m.access.Revision)
 		b = wire.AppendBytes(b, m.access.Secret)
+	}
+	if version == partVersion {
+		b = m.part.append(b)
 	}
 	for _, a := range m.alarms {
 		b = binary.AppendUvarint(append(b, byte(a.Kind)), a.Member)
@@ -288,7 +296,7 @@ func (m *meta) append(b []byte) []byte {
 func cutMeta(b []byte) (meta, error) {
 	d := wire.Decoder{B: b}
 	version := d.Uint()
-	if version != formatVersion && version != accessVersion {
+	if version != formatVersion && version != accessVersion && version != partVersion {
 		return meta{}, fmt.Errorf("store of version %d: %w", version, ErrFormat)
 	}
 	m := meta{access: access.New()}
@@ -301,10 +309,13 @@ func cutMeta(b []byte) (meta, error) {
 	m.written, m.reign, m.seq, m.replica = d.Uint(), d.Uint(), d.Uint(), d.Uint()
 	d.Require(rev >= 1 && rev < math.MaxInt64 && compacted <= rev && m.replica <= math.MaxUint16)
 	m.rev, m.compacted = int64(rev), int64(compacted)
-	if version == accessVersion {
+	if version != formatVersion {
 		m.access.On, m.access.Revision = d.Flags(1) != 0, d.Uint()
 		m.access.Secret = slices.Clone(d.Bytes())
-		d.Require(m.access.Used())
+		d.Require(m.access.Used() || version == partVersion)
+	}
+	if version == partVersion {
+		m.part = cutPart(&d)
 	}
 	for len(d.B) > 0 {
 		m.alarms = append(m.alarms, Alarm{Kind: AlarmKind(d.Byte()), Member: d.Uint()})
@@ -371,100 +382,4 @@ func cutMember(id uint64, b []byte) (Member, error) {
 		return Member{}, errStored
 	}
 	return *m, nil
-}
-
-// checkRecord tells whether a stored key and value can be what this file
-// writes: what comes from elsewhere is looked at before it is believed.
-func checkRecord(k, v []byte) error {
-	if len(k) == 0 {
-		return errStored
-	}
-	wide := len(k) == 9 // a table and a number of eight bytes
-	var id uint64
-	if len(k) >= 9 {
-		id = binary.BigEndian.Uint64(k[1:])
-	}
-	switch k[0] {
-	case tableAttach:
-		if len(k) > 9 && len(v) == 0 {
-			return nil
-		}
-	case tableData:
-		return checkData(k, v)
-	case tableEvent:
-		if wide && id <= math.MaxInt64 {
-			_, err := cutLogged(v, int64(id))
-			return err
-		}
-	case tableLease:
-		if wide {
-			_, err := cutLease(int64(id), v)
-			return err
-		}
-	case tableMember:
-		if wide {
-			_, err := cutMember(id, v)
-			return err
-		}
-	case tableSession:
-		if wide {
-			return checkSession(id, v)
-		}
-	case tableSigner:
-		if len(k) == 1+len(keys.Public{}) {
-			_, err := cutNumbers(v)
-			return err
-		}
-	case tableStanding:
-		if len(k) == 1+len(keys.Public{}) {
-			_, err := cutStanding(v)
-			return err
-		}
-	case tableMeta:
-		return checkMeta(k, v)
-	case tableUser:
-		_, err := access.ReadUser(string(k[1:]), v)
-		return err
-	case tableRole:
-		_, err := access.ReadRole(string(k[1:]), v)
-		return err
-	}
-	return errStored
-}
-
-func checkData(k, v []byte) error {
-	_, suffix, ok := cutKey(nil, k[1:])
-	if !ok || len(suffix) != suffixSize || suffix[8] > 1 {
-		return errStored
-	}
-	_, rev, tombstone := cutSuffix(suffix)
-	switch {
-	case rev < 1 || tombstone && len(v) > 0:
-		return errStored
-	case tombstone:
-		return nil
-	}
-	return cutData(v, &KeyValue{Mod: rev})
-}
-
-func checkSession(id uint64, v []byte) error {
-	var t session.Table
-	rest, err := t.LoadClient(v)
-	if err != nil || len(rest) > 0 || !slices.Equal(t.Clients(), []uint64{id}) {
-		return errStored
-	}
-	return nil
-}
-
-func checkMeta(k, v []byte) error {
-	var err error
-	switch {
-	case bytes.Equal(k, keyMeta):
-		_, err = cutMeta(v)
-	case bytes.Equal(k, keySwept):
-		_, err = cutSwept(v)
-	default:
-		err = errStored
-	}
-	return err
 }

@@ -85,6 +85,7 @@ type kept struct {
 	deadline time.Duration
 	wake     time.Duration // when the queue brings it up: to record it, at the deadline, or for a retry
 	sent     uint64        // last checkpoint that would shorten it
+	ending   bool          // it has ended, and its keys are being deleted in the ranges
 	place    int           // in the queue
 	ended    chan struct{} // closed when the lease is revoked; nil: nobody waits
 }
@@ -165,6 +166,15 @@ func (l *Lessor) Checkpointed(seq uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.applied = seq
+}
+
+// Ending is told of a lease that has ended while its keys are still in ranges.
+func (l *Lessor) Ending(id int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if k := l.leases[id]; k != nil {
+		k.ending = true
+	}
 }
 
 // Revoked is told of every lease that has ended.
@@ -272,7 +282,7 @@ func (l *Lessor) KeepAlive(id int64) (ttl int64, clear *LeaseCheckpoint, err err
 		return 0, nil, err
 	}
 	now := l.now()
-	if k.deadline <= now {
+	if k.deadline <= now || k.ending {
 		return 0, nil, ErrLeaseExpired
 	}
 	k.renew(now, seconds(k.TTL))

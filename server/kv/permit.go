@@ -33,7 +33,15 @@ func (w *writer) permitted(c Command) (Command, error) {
 
 // permit returns an error unless a user may do all of a command.
 func (w *writer) permit(who access.Identity, c Command) error {
-	t := w.s.meta.access
+	if _, revokes := c.(*LeaseRevoke); revokes && w.s.meta.part != nil && w.s.meta.access.Rules(who) != nil {
+		return ErrDivided // its keys are elsewhere: the member has to look at them, and to ask in its own name
+	}
+	return PermitCommand(w.s.meta.access, who, c, w.permitLease)
+}
+
+// PermitCommand returns an error unless a user may do all of a command. lease says whether the user may write all keys
+// of a lease.
+func PermitCommand(t *access.Table, who access.Identity, c Command, lease func(access.Identity, int64) error) error {
 	if rules := t.Rules(who); !errors.Is(rules, access.ErrDenied) {
 		return rules // everything is allowed, or it is not known who asks
 	}
@@ -42,14 +50,14 @@ func (w *writer) permit(who access.Identity, c Command) error {
 	}
 	switch c := c.(type) {
 	case Op:
-		return permitOp(t, who, c, w.permitLease)
+		return permitOp(t, who, c, lease)
 	case *LeaseGrant:
 		return nil
 	case *LeaseRenew:
-		return w.permitLease(who, c.ID)
+		return lease(who, c.ID)
 	case *LeaseRevoke:
 		for _, id := range c.IDs {
-			if err := w.permitLease(who, id); err != nil {
+			if err := lease(who, id); err != nil {
 				return err
 			}
 		}
@@ -128,12 +136,11 @@ func permitOp(t *access.Table, who access.Identity, o Op, lease func(access.Iden
 }
 
 // PermitLease returns an error unless a user has a right to all keys of a lease.
-func (s *Store) PermitLease(who access.Identity, right access.Right, lease int64) error {
-	t := s.Access()
+func PermitLease(t *access.Table, who access.Identity, right access.Right, leaseKeys func() ([][]byte, error)) error {
 	if rules := t.Rules(who); !errors.Is(rules, access.ErrDenied) {
 		return rules
 	}
-	keys, err := s.LeaseKeys(lease)
+	keys, err := leaseKeys()
 	if errors.Is(err, ErrLeaseNotFound) {
 		return nil
 	}

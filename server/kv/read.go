@@ -298,22 +298,26 @@ func (w *walker) choose(r *Range, reply *RangeReply) error {
 }
 
 // holds reports whether c holds of the store.
-func (v *view) holds(c *Compare) (ok bool, err error) {
-	w, err := v.walk(SpanOf(c.Key, c.End), v.rev)
+func (v *view) holds(c *Compare) (bool, error) {
+	o, err := v.outcome(c, SpanOf(c.Key, c.End))
+	return err == nil && o.Decides(c), err
+}
+
+// outcome compares the keys of a span.
+func (v *view) outcome(c *Compare, s Span) (o Outcome, err error) {
+	w, err := v.walk(s, v.rev)
 	if err != nil {
-		return false, err
+		return o, err
 	}
-	ok, found := true, false
-	for ok && err == nil && w.next() {
+	for o != OneFails && err == nil && w.next() {
 		var kv KeyValue
-		if kv, err = w.kv(c.Target == CompareValue); err == nil {
-			found, ok = true, c.Holds(&kv)
+		if kv, err = w.kv(c.Target == CompareValue); c.Holds(&kv) {
+			o = AllHold
+		} else {
+			o = OneFails
 		}
 	}
-	if !found {
-		ok = c.Target != CompareValue && c.Holds(&KeyValue{})
-	}
-	return ok && err == nil, w.close(err)
+	return o, w.close(err)
 }
 
 // A choice is which way a transaction goes, and those within that way, in the

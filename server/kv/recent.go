@@ -26,7 +26,8 @@ const (
 type recentVersions struct {
 	mu         sync.RWMutex
 	young, old map[string]*recentVersion
-	bytes      int // of young
+	bytes      int  // of young
+	shift      uint // see rangeShift
 }
 
 // A recentVersion is overwritten by the next version of its key, unless a reader has it.
@@ -40,7 +41,7 @@ type recentVersion struct {
 func (v *recentVersions) put(kv *KeyValue) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.young == nil || v.bytes >= halfBytes {
+	if v.young == nil || v.bytes >= halfBytes>>v.shift {
 		v.old, v.young, v.bytes = v.young, make(map[string]*recentVersion), 0
 	}
 	p := v.young[string(kv.Key)]

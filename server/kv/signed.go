@@ -73,7 +73,7 @@ func (s *Store) Sensible(reqs []process.Request) bool {
 			continue
 		}
 		c, err := Decode(q.Cmd)
-		if err != nil {
+		if _, divides := c.(partCommand); err != nil || divides {
 			return false
 		}
 		if c, ok := c.(*Signed); ok {

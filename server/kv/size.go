@@ -1,14 +1,23 @@
 package kv
 
 // InUse returns the bytes of all versions that the sweeper has not removed. It costs two
-// reads of memory.
+// reads of memory. A part counts as empty until it is Measured.
 func (s *Store) InUse() int64 {
 	p := s.pub.Load()
 	if p == nil {
 		return 0
 	}
-	return int64(p.meta.written - min(p.meta.written, s.freed.Load()))
+	if p.meta.part == nil {
+		return int64(p.meta.written - min(p.meta.written, s.freed.Load()))
+	}
+	if surplus := s.surplus.Load(); surplus != nil {
+		return max(0, int64(p.meta.written-s.freed.Load())-*surplus)
+	}
+	return 0
 }
+
+// Measured reports whether the size of a part is known. It is counted in the background after each start and split.
+func (s *Store) Measured() bool { return s.surplus.Load() != nil }
 
 // Size returns what the files of the store take, and InUse. Total is never less than that:
 // what was written last is in memory, and files are compressed. So what total has more is

@@ -2,7 +2,6 @@ package kv
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -13,7 +12,6 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"althing/internal/lthash"
 	"althing/internal/session"
 	"althing/process"
 	"althing/server/keys"
@@ -28,6 +26,8 @@ const (
 	// A buffer grows with what is in it.
 	defaultCacheBytes    = 256 << 20
 	defaultMemTableBytes = 64 << 20
+	// rangeShift makes all buffers of a range a quarter of those of a whole store: a member has many ranges.
+	rangeShift = 2
 )
 
 // Options say where a store is kept, and what a new one begins with.
@@ -65,9 +65,20 @@ type Options struct {
 	Liars bool
 	// Operators may change the group then. Each replica is told them by its own operator.
 	Operators []keys.Public
+
+	// Home makes this the store of a range. It shares the cache, the file system, the log and the metrics of the
+	// member's home store, which is closed after it.
+	Home *Store
+	// Child is called while a Divide is applied, for each new group. If this member has a replica of the group, Child
+	// calls build with the directory for its store.
+	Child func(c Child, build func(dir string) error) error
 }
 
 func (o *Options) complete() {
+	if h := o.Home; h != nil {
+		o.FS, o.Log, o.Metrics = h.files.FS, h.opts.Log, h.opts.Metrics
+		o.MemTableBytes = h.opts.MemTableBytes >> rangeShift
+	}
 	if o.FS == nil {
 		o.FS = vfs.Default
 	}
@@ -113,17 +124,23 @@ type Store struct {
 	staged    *staged
 	changes   []Change // memory for those of the next batch
 	sweeper   *sweeper
+	lately    lately
 
 	mu      sync.RWMutex // of what follows; the goroutine that applies reads without
 	leases  map[int64]Lease
 	members map[uint64]Member
 	alarms  []Alarm
+	// Of the home group, by lease.
+	tenancies map[int64]Tenancy
+	ending    map[int64]struct{}
 
 	lessor  *Lessor
 	ring    ring
 	changed *beacon // the current revision
 	swept   *beacon // swept.rev of the present state
 	freed   atomic.Uint64
+	// surplus is what InUse of a part counts too much; nil while the part is being measured.
+	surplus atomic.Pointer[int64]
 }
 
 var _ process.Machine = (*Store)(nil)
@@ -145,14 +162,20 @@ func Open(o Options) (*Store, error) {
 	o.complete()
 	files := disk.NewPatience(o.FS, o.Dir, uint64(o.MemTableBytes))
 	o.FS = files
-	p, err := disk.OpenPlace(o.FS, o.Dir, formatVersion, digestVersion)
+	p, err := disk.OpenPlace(o.FS, o.Dir, formatVersion, digestVersion, partVersion)
 	if err != nil {
 		return nil, err
 	}
 	s := &Store{opts: o, place: p, files: files, lessor: NewLessor(o.Now), disk: disk.Config{
-		FS: o.FS, Comparer: comparer, Cache: pebble.NewCache(o.CacheBytes),
+		FS: o.FS, Comparer: comparer,
 		MemTableBytes: o.MemTableBytes, Log: o.Log, Fault: disk.NewFault(),
 	}}
+	if o.Home != nil {
+		s.disk.Cache, s.ring.shift = o.Home.disk.Cache, rangeShift
+		s.disk.Cache.Ref()
+	} else {
+		s.disk.Cache = pebble.NewCache(o.CacheBytes)
+	}
 	if p.Number() == 0 {
 		err = s.begin(1)
 	}
@@ -200,7 +223,7 @@ func (s *Store) open() error {
 		return err
 	}
 	in, err := readInventory(e.DB())
-	if err == nil {
+	if err == nil && in.meta.part == nil {
 		err = s.keepDigest(e, in)
 	}
 	if err != nil {
@@ -214,20 +237,25 @@ func (s *Store) open() error {
 
 // install makes a state the one that is applied to and read.
 func (s *Store) install(e *disk.State, in *inventory) {
-	s.meta, s.content, s.sessions, s.heads = in.meta, in.content, in.sessions, heads{}
+	s.meta, s.content, s.sessions, s.heads = in.meta, in.content, in.sessions, heads{shift: s.ring.shift}
 	s.signers, s.standings = in.signers, in.standings
 	s.mu.Lock()
 	s.leases, s.members, s.alarms = in.leases, in.members, in.meta.alarms
+	s.installTenancies(in.tenancies)
 	s.mu.Unlock()
 	reign := in.meta.reign
 	if s.opts.Liars {
 		reign = judgeReign
 	}
 	s.lessor.Reset(in.leases, reign)
+	for id := range s.ending {
+		s.lessor.Ending(id)
+	}
+	s.surplus.Store(nil)
 	s.freed.Store(in.swept.freed)
-	s.ring.reset()
-	now := &published{engine: e, meta: in.meta, recent: new(recentVersions), given: new(frontier),
-		flushed: new(atomic.Uint64)}
+	s.ring.reset(in.meta.rev)
+	now := &published{engine: e, meta: in.meta, recent: &recentVersions{shift: s.ring.shift},
+		given: new(frontier), flushed: new(atomic.Uint64)}
 	if old := s.pub.Swap(now); old != nil {
 		old.engine.Doom()
 		old.engine.Release()
@@ -235,74 +263,14 @@ func (s *Store) install(e *disk.State, in *inventory) {
 	s.changed.set(in.meta.rev)
 	s.swept.set(in.swept.rev)
 	s.sweeper = startSweeper(s, e, in)
-	s.opts.Metrics.Keys.Begin()
-	s.sweeper.countKeys(e.DB().NewSnapshot())
-}
-
-// An inventory is what a store keeps in memory of its state.
-type inventory struct {
-	meta      meta
-	swept     swept
-	sessions  session.Table
-	signers   map[keys.Public]*numbers
-	standings map[keys.Public]*standing
-	leases    map[int64]Lease
-	members   map[uint64]Member
-
-	content *content     // nil: the store keeps no digest
-	removed *lthash.Hash // of what the sweeper removed; nil with content
-	digest  []byte       // of an image that was taken in
-}
-
-// readPlace reads how far the log is applied, and how far it is swept.
-func readPlace(r pebble.Reader) (m meta, s swept, err error) {
-	b, err := value(r, keyMeta)
-	if err == nil {
-		m, err = cutMeta(b)
+	if s.opts.Home == nil {
+		s.opts.Metrics.Keys.Begin()
 	}
-	if err != nil {
-		return m, s, err
+	if in.meta.part != nil {
+		s.sweeper.measure(e.DB().NewSnapshot())
+	} else if s.opts.Home == nil {
+		s.sweeper.countKeys(e.DB().NewSnapshot())
 	}
-	if b, err = value(r, keySwept); err == nil && b != nil {
-		s, err = cutSwept(b)
-	}
-	return m, s, err
-}
-
-func readInventory(r pebble.Reader) (*inventory, error) {
-	in := &inventory{leases: make(map[int64]Lease), members: make(map[uint64]Member),
-		signers: make(map[keys.Public]*numbers), standings: make(map[keys.Public]*standing)}
-	var err error
-	if in.meta, in.swept, err = readPlace(r); err != nil {
-		return nil, err
-	}
-	err = eachOf(r, tableLease, func(k, v []byte) error {
-		id := int64(binary.BigEndian.Uint64(k[1:]))
-		l, err := cutLease(id, v)
-		in.leases[id] = l
-		return err
-	})
-	err = errors.Join(err, eachOf(r, tableMember, func(k, v []byte) error {
-		id := binary.BigEndian.Uint64(k[1:])
-		m, err := cutMember(id, v)
-		in.members[id] = m
-		return err
-	}))
-	err = errors.Join(err, eachOf(r, tableSession, func(_, v []byte) error {
-		_, err := in.sessions.LoadClient(v)
-		return err
-	}))
-	err = errors.Join(err, eachOf(r, tableSigner, func(k, v []byte) error {
-		n, err := cutNumbers(v)
-		in.signers[keys.Public(k[1:])] = n
-		return err
-	}))
-	err = errors.Join(err, eachOf(r, tableStanding, func(k, v []byte) error {
-		x, err := cutStanding(v)
-		in.standings[keys.Public(k[1:])] = x
-		return err
-	}))
-	return in, errors.Join(err, readAccess(r, in.meta.access))
 }
 
 // Close stops the store, once all who read it are done. What was not made
@@ -383,6 +351,10 @@ func (s *Store) snapshot() (v *view, done func() error, err error) {
 		p, err := s.pin()
 		if err != nil {
 			return nil, nil, err
+		}
+		if p.meta.part != nil {
+			p.engine.Release()
+			return nil, nil, ErrDivided
 		}
 		v, done := s.viewOf(p)
 		if v.compacted <= v.rev {

@@ -25,6 +25,7 @@ type sweeper struct {
 	s      *Store
 	e      *disk.State
 	at     swept
+	span   Span          // the keys of the state
 	gone   *lthash.Hash  // of all that was removed; nil: the store keeps no digest
 	signal chan struct{} // holds one: there may be something to do
 	quit   chan struct{}
@@ -33,8 +34,11 @@ type sweeper struct {
 }
 
 func startSweeper(s *Store, e *disk.State, in *inventory) *sweeper {
-	w := &sweeper{s: s, e: e, at: in.swept, gone: in.removed,
+	w := &sweeper{s: s, e: e, at: in.swept, span: AllKeys, gone: in.removed,
 		signal: make(chan struct{}, 1), quit: make(chan struct{}), done: make(chan struct{})}
+	if in.meta.part != nil {
+		w.span = in.meta.part.Span
+	}
 	w.wake()
 	go w.run()
 	return w
@@ -95,19 +99,31 @@ func (w *sweeper) watermark() int64 {
 // that it is done.
 func (w *sweeper) step() error {
 	began, removed := time.Now(), 0
-	first, last := w.at.rev+1, min(w.at.rev+sweepStep, w.watermark())
-	next := swept{rev: last, freed: w.at.freed}
+	first, last := w.at.rev+1, w.watermark()
+	if last < first { // the store was closed, or another state was loaded
+		return nil
+	}
+	next := swept{freed: w.at.freed}
 	b := w.e.DB().NewBatch()
 	defer b.Close()
+	left := sweepStep // records: the revisions of a range have gaps
 	err := each(w.e.DB(), eventKey(first), eventKey(last+1), func(k, v []byte) error {
 		rev := int64(binary.BigEndian.Uint64(k[1:]))
 		ls, err := cutLogged(v, rev)
 		for i := range ls {
-			removed += ls[i].garbage()
-			err = errors.Join(err, next.free(b, &ls[i], rev))
+			if w.span.Contains(ls[i].key) {
+				removed += ls[i].garbage()
+				err = errors.Join(err, next.free(b, &ls[i], rev))
+			}
+		}
+		if left--; left == 0 && err == nil {
+			last, err = rev, errEnough
 		}
 		return err
 	})
+	if next.rev = last; errors.Is(err, errEnough) {
+		err = nil
+	}
 	// The record of last stays: watchers may ask for the watermark's own events.
 	err = errors.Join(err, b.DeleteRange(eventKey(first-1), eventKey(last), nil),
 		b.Set(keySwept, next.append(nil), nil))

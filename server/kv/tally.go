@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"context"
 	"errors"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -40,4 +41,31 @@ func (w *sweeper) count(v *view) (n int64, err error) {
 		}
 	}
 	return n, it.close(nil)
+}
+
+// measure begins to count the bytes of a part. The meta record does not know how many of its bytes went to another
+// range, and a split must not wait until they are counted. Then the files give back the space of those.
+func (w *sweeper) measure(snap *pebble.Snapshot) {
+	w.work.Go(func() {
+		m, swept, err := readPlace(snap)
+		surplus := int64(m.written - swept.freed)
+		err = errors.Join(err, eachOf(snap, tableData, func(k, v []byte) error {
+			surplus -= int64(storedSize(k, v))
+			select {
+			case <-w.quit:
+				return context.Canceled
+			default:
+				return nil
+			}
+		}), snap.Close())
+		if err == nil {
+			w.s.surplus.Store(&surplus)
+			if total, inUse := w.s.Size(); w.worthwhile(total - inUse) {
+				err = w.e.Reclaim(context.Background())
+			}
+		}
+		if err != nil && !errors.Is(err, context.Canceled) {
+			w.s.opts.Log.Warn("could not measure a range, or free its space", "error", err)
+		}
+	})
 }

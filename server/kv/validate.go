@@ -208,33 +208,6 @@ func (w *written) crosses(deletes []Span) error {
 	return nil
 }
 
-// A span is the keys from first up to, but without, end; without open it has
-// an end.
-type Span struct {
-	First, End []byte
-	Open       bool
-}
-
-// SpanOf reads the two fields that all requests name keys by.
-func SpanOf(key, end []byte) Span {
-	switch {
-	case len(end) == 0:
-		return Span{First: key, End: append(slices.Clip(key), 0)}
-	case len(end) == 1 && end[0] == 0:
-		return Span{First: key, Open: true}
-	}
-	return Span{First: key, End: end}
-}
-
-// one reports whether First is the only key in s.
-func (s *Span) one() bool {
-	n := len(s.First)
-	return !s.Open && len(s.End) == n+1 && s.End[n] == 0 && bytes.HasPrefix(s.End, s.First)
-}
-
-// has reports whether k, at or after first, is in s.
-func (s *Span) has(k []byte) bool { return s.Open || bytes.Compare(k, s.End) < 0 }
-
 // ReadOnly reports whether t changes nothing, whichever way it goes.
 func (t *Txn) ReadOnly() bool {
 	for _, ops := range [...][]Op{t.Then, t.Else} {

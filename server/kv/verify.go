@@ -58,7 +58,7 @@ func verify(ctx context.Context, r pebble.Reader, pace *disk.Pace, digest bool) 
 		}
 		return pace.Read(ctx, len(k)+len(v))
 	})
-	if inUse := m.written - swept.freed; err == nil && size != inUse {
+	if inUse := m.written - swept.freed; err == nil && size != inUse && m.part == nil {
 		err = fmt.Errorf("%w: as of entry %d it has %d bytes of keys and values, and not %d", ErrDamaged,
 			m.state.Index, size, inUse)
 	}

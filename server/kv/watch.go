@@ -17,7 +17,8 @@ const (
 // An Event is a change of one key. Nobody may change it: watchers share it.
 type Event struct {
 	Delete bool
-	KV     KeyValue // of a Delete: Key and Mod alone
+	KV     KeyValue  // of a Delete: Key and Mod alone
+	Prev   *KeyValue // in the answer to a Query that asks for it
 }
 
 // A Change is all events of one revision, in the order they were made.
@@ -25,6 +26,13 @@ type Change struct {
 	Revision int64
 	Events   []Event
 	size     int // bytes, about
+}
+
+// An EventLog is what watchers read: that of a Store, or those of some ranges together.
+type EventLog interface {
+	Revisions() (current, compacted int64)
+	Changed() (rev int64, later <-chan struct{})
+	Events(from, to int64, maxBytes int) (cs []Change, next int64, err error)
 }
 
 // Changed returns the current revision, and a channel that is closed when
@@ -40,6 +48,9 @@ func (s *Store) Events(from, to int64, maxBytes int) (cs []Change, next int64, e
 	if p == nil {
 		return nil, from, ErrClosed
 	}
+	if p.meta.part != nil {
+		return nil, from, ErrDivided
+	}
 	from = max(from, 2) // the first revision there is a change for
 	to = min(to, p.meta.rev)
 	if from < p.meta.compacted {
@@ -48,7 +59,7 @@ func (s *Store) Events(from, to int64, maxBytes int) (cs []Change, next int64, e
 	if from > to {
 		return nil, from, nil
 	}
-	if cs = s.ring.between(from, to, maxBytes); len(cs) > 0 {
+	if cs, _ = s.ring.within(from, to, maxBytes); len(cs) > 0 {
 		return cs, cs[len(cs)-1].Revision + 1, nil
 	}
 	err = s.view(func(v *view) error {
@@ -57,7 +68,7 @@ func (s *Store) Events(from, to int64, maxBytes int) (cs []Change, next int64, e
 		if from < v.compacted {
 			return ErrCompacted
 		}
-		cs, err = v.events(from, to, maxBytes)
+		cs, err = v.events(from, to, maxBytes, nil)
 		return err
 	})
 	if err != nil || len(cs) == 0 {
@@ -69,8 +80,9 @@ func (s *Store) Events(from, to int64, maxBytes int) (cs []Change, next int64, e
 var errEnough = errors.New("enough")
 
 // events reads changes from the event log. The log has keys alone: values are
-// with the versions that the events made.
-func (v *view) events(from, to int64, maxBytes int) (cs []Change, err error) {
+// with the versions that the events made. In a range, whose revisions have
+// gaps, it reads the events of a span only.
+func (v *view) events(from, to int64, maxBytes int, only *Span) (cs []Change, err error) {
 	if from > to {
 		return nil, nil
 	}
@@ -80,7 +92,7 @@ func (v *view) events(from, to int64, maxBytes int) (cs []Change, err error) {
 		if expect == v.compacted && c.Revision == expect+1 {
 			expect++ // a restored store may be compacted at a revision that nothing made
 		}
-		if c.Revision != expect {
+		if c.Revision != expect && only == nil {
 			return errStored // no other revision is without a change
 		}
 		expect++
@@ -89,7 +101,9 @@ func (v *view) events(from, to int64, maxBytes int) (cs []Change, err error) {
 			return err
 		}
 		for i := range ls {
-			if err := v.event(&ls[i], &c); err != nil {
+			if only != nil && !only.Contains(ls[i].key) {
+				c.size += len(ls[i].key) // it takes time all the same
+			} else if err := v.event(&ls[i], &c); err != nil {
 				return err
 			}
 		}
@@ -121,9 +135,12 @@ func (v *view) event(l *logged, c *Change) error {
 	return nil
 }
 
-// A ring keeps the newest changes, one for each revision without a gap.
+// A ring keeps the newest changes.
 type ring struct {
+	shift uint // see rangeShift
+
 	mu    sync.Mutex
+	since int64    // it has all changes of later revisions
 	cs    []Change // never changed in place: what was handed out stays good
 	bytes int
 }
@@ -131,30 +148,34 @@ type ring struct {
 func (r *ring) add(cs []Change) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.cs = append(r.cs, cs...)
-	for i := range cs {
-		r.bytes += cs[i].size
+	for _, c := range cs {
+		if n := len(r.cs); c.Revision <= r.since || n > 0 && c.Revision < r.cs[n-1].Revision {
+			r.since = max(r.since, c.Revision) // a transaction over several ranges, which others have overtaken
+			continue
+		}
+		r.cs, r.bytes = append(r.cs, c), r.bytes+c.size
 	}
-	for len(r.cs) > ringLength || len(r.cs) > 1 && r.bytes > ringBytes {
-		r.bytes -= r.cs[0].size
-		r.cs = r.cs[1:]
+	for len(r.cs) > ringLength>>r.shift || len(r.cs) > 1 && r.bytes > ringBytes>>r.shift ||
+		len(r.cs) > 0 && r.cs[0].Revision <= r.since {
+		r.since, r.bytes, r.cs = max(r.since, r.cs[0].Revision), r.bytes-r.cs[0].size, r.cs[1:]
 	}
 }
 
-func (r *ring) reset() {
+// reset empties the ring of a store that is at a revision.
+func (r *ring) reset(rev int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.cs, r.bytes = nil, 0
+	r.since, r.cs, r.bytes = rev, nil, 0
 }
 
-// between returns changes from revision from on; none if it does not go back
-// that far.
-func (r *ring) between(from, to int64, maxBytes int) []Change {
+// within returns the changes from one revision to another, up to the one that makes them maxBytes or more. whole is
+// false if the ring does not go back that far.
+func (r *ring) within(from, to int64, maxBytes int) (_ []Change, whole bool) {
 	r.mu.Lock()
-	cs := r.cs
+	cs, since := r.cs, r.since
 	r.mu.Unlock()
-	if len(cs) == 0 || from < cs[0].Revision {
-		return nil
+	if from <= since {
+		return nil, false
 	}
 	i := sort.Search(len(cs), func(i int) bool { return cs[i].Revision >= from })
 	bytes, j := 0, i
@@ -162,7 +183,7 @@ func (r *ring) between(from, to int64, maxBytes int) []Change {
 		bytes += cs[j].size
 		j++
 	}
-	return cs[i:j:j]
+	return cs[i:j:j], true
 }
 
 // A beacon is a number that goroutines wait for a change of.

@@ -21,7 +21,7 @@ func TestEventBounds(t *testing.T) {
 	r.sweep()
 	for _, disk := range []bool{false, true} {
 		if disk {
-			r.ring.reset()
+			r.ring.reset(r.meta.rev)
 		}
 		for _, c := range []struct {
 			from, to    int64
@@ -54,7 +54,7 @@ func TestRingForgets(t *testing.T) {
 	for range 8 {
 		r.ok(&Put{Key: []byte("a"), Value: big})
 	}
-	if r.ring.bytes > ringBytes || r.ring.between(2, 9, 1) != nil || len(r.ring.between(9, 9, 1)) != 1 {
+	if r.ring.bytes > ringBytes || ringOf(r, 2, 9, 1) != nil || len(ringOf(r, 9, 9, 1)) != 1 {
 		t.Fatalf("the ring holds %d bytes", r.ring.bytes)
 	}
 	cs, next, err := r.Events(2, 9, len(big)+1)
@@ -302,4 +302,10 @@ func TestEventsWaitForReaders(t *testing.T) {
 	if cs, next, err := r.Events(2, 9, 1<<20); err != nil || len(cs) != 1 || next != 3 {
 		t.Fatalf("%+v, next %d, %v", cs, next, err)
 	}
+}
+
+// ringOf returns what the ring has of some revisions.
+func ringOf(r *rig, from, to int64, maxBytes int) []Change {
+	cs, _ := r.ring.within(from, to, maxBytes)
+	return cs
 }

@@ -208,22 +208,11 @@ func (w *writer) txn(t *Txn, c *choice) *TxnReply {
 	reply := &TxnReply{Succeeded: c.then}
 	deeper := c.in
 	for _, o := range ops(t, c) {
-		var r Reply
-		switch o := o.(type) {
-		case *Put:
-			p := new(PutReply)
-			w.put(o, p)
-			r = p
-		case *DeleteRange:
-			r = w.deleteRange(o)
-		case *Range:
-			w.did.Ranges++
-			r = w.read(o)
-		case *Txn:
-			r = w.txn(o, deeper[0])
-			deeper = deeper[1:]
+		if in, ok := o.(*Txn); ok {
+			reply.Replies, deeper = append(reply.Replies, w.txn(in, deeper[0])), deeper[1:]
+		} else {
+			reply.Replies = append(reply.Replies, w.perform(o))
 		}
-		reply.Replies = append(reply.Replies, r)
 	}
 	reply.Revision = w.rev()
 	return reply
@@ -307,6 +296,7 @@ func (w *writer) onPromote() {
 	}
 	w.s.meta.reign, w.s.meta.seq = w.index, 0
 	w.s.lessor.Begin(w.index)
+	w.s.lately.turn()
 }
 
 // revoke ends a lease, if granted is not nil only the life of it that began
@@ -316,6 +306,16 @@ func (w *writer) revoke(id int64, granted *uint64) bool {
 	if !ok || granted != nil && l.Granted != *granted {
 		return false
 	}
+	if !w.beginEnd(id) {
+		w.dropLease(id)
+		w.finish()
+		w.s.opts.Metrics.Revoked.Inc()
+	}
+	return true
+}
+
+// dropLease removes a lease, and deletes its keys in the revision in the making.
+func (w *writer) dropLease(id int64) {
 	keys, err := attached(w.through(), id)
 	must(err)
 	for _, key := range keys {
@@ -323,15 +323,12 @@ func (w *writer) revoke(id int64, granted *uint64) bool {
 		assert(h.version > 0 && h.lease == id, "an attached key must exist, on its lease")
 		w.remove(key, h)
 	}
-	w.finish()
 	w.replace(id64(tableLease, uint64(id)), nil)
 	w.s.mu.Lock()
 	delete(w.s.leases, id)
 	w.s.mu.Unlock()
 	w.s.lessor.Revoked(id)
 	w.did.Deletes += len(keys)
-	w.s.opts.Metrics.Revoked.Inc()
-	return true
 }
 
 func (w *writer) onCheckpoint(c *LeaseCheckpoint) error {

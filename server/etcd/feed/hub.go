@@ -22,7 +22,7 @@ const (
 
 // A Hub gives each change to those who watch its key.
 type Hub struct {
-	store *kv.Store
+	store kv.EventLog
 	scans chan struct{} // holds one for each Reader that reads the log now
 
 	mu      sync.Mutex   // of index, and of batch in it; taken before Reader.mu
@@ -46,7 +46,7 @@ func (h *Hub) Behind() (watchers, events int) {
 }
 
 // NewHub returns a Hub that begins at the present. Run makes it go on.
-func NewHub(s *kv.Store) *Hub {
+func NewHub(s kv.EventLog) *Hub {
 	h := &Hub{store: s, scans: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)))}
 	h.waiting, h.readers = make(map[*Reader]struct{}), make(map[*Reader]struct{})
 	rev, _ := s.Revisions()
@@ -179,7 +179,8 @@ func (h *Hub) remove(w *Watcher) {
 // An Item is an event, shared by all who watch it. Nobody may change it.
 type Item struct {
 	Event *mvccpb.Event
-	once  sync.Once // guards full and err
+	prev  *kv.KeyValue // if the source has said
+	once  sync.Once    // guards full and err
 	full  *mvccpb.Event
 	err   error
 
@@ -198,7 +199,7 @@ func newItem(e *kv.Event) *Item {
 	if e.Delete {
 		event.Type = mvccpb.Event_DELETE
 	}
-	return &Item{Event: event}
+	return &Item{Event: event, prev: e.Prev}
 }
 
 // Revision returns the revision of the change.
@@ -222,14 +223,17 @@ func (it *Item) Encoded(event *mvccpb.Event) ([]byte, error) {
 
 // WithPrevious returns the event with the version that it replaced, if there
 // was one and it is not compacted. It is looked up once for all watchers, by
-// the first that asks.
+// the first that asks. Without a store it is what the source has said.
 func (it *Item) WithPrevious(s *kv.Store) (*mvccpb.Event, error) {
 	it.once.Do(func() {
 		it.full = it.Event
 		if it.Event.Type == mvccpb.Event_PUT && it.Event.Kv.Version == 1 {
 			return // there was none
 		}
-		prev, err := s.At(it.Event.Kv.Key, it.Revision()-1)
+		prev, err := it.prev, error(nil)
+		if s != nil {
+			prev, err = s.At(it.Event.Kv.Key, it.Revision()-1)
+		}
 		switch {
 		case errors.Is(err, kv.ErrCompacted):
 		case err != nil:

@@ -14,6 +14,7 @@ type Watcher struct {
 	Span     Span
 	NoPut    bool // filter out puts
 	NoDelete bool // filter out deletes
+	Prev     bool // its client wants the versions that events replaced
 
 	reader *Reader
 	// next is the first revision that has not been delivered to the watcher. While
@@ -53,8 +54,10 @@ type Delivery struct {
 
 // NewReader returns a Reader that queues about most bytes of events, or one change
 // of any size.
-func (h *Hub) NewReader(most int) *Reader {
-	r := &Reader{hub: h, most: most, watchers: make(map[int64]*Watcher), wake: make(chan struct{}, 1)}
+func (h *Hub) NewReader(most int) *Reader { return h.newReader(most, make(chan struct{}, 1)) }
+
+func (h *Hub) newReader(most int, wake chan struct{}) *Reader {
+	r := &Reader{hub: h, most: most, watchers: make(map[int64]*Watcher), wake: wake}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.readers[r] = struct{}{}

@@ -1,0 +1,111 @@
+package etcd
+
+import (
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	"althing/server/etcd/feed"
+)
+
+// send sends items, in order of revision, in responses of whole revisions.
+func (t *stream) send(w *watch, items []*feed.Item) error {
+	defer t.Metrics.Clients.Sent(len(items), time.Now())
+	w.idle, w.sent = false, items[len(items)-1].Revision()
+	t.sent = max(t.sent, w.sent)
+	for len(items) > 0 {
+		n := t.cut(items)
+		send := t.sendMessage
+		if t.encodes && !w.fragment {
+			send = t.sendEncoded
+		}
+		if err := send(w, items[:n]); err != nil {
+			return err
+		}
+		items = items[n:]
+	}
+	return nil
+}
+
+// event returns an item as a watch wants it.
+func (t *stream) event(w *watch, it *feed.Item) (*mvccpb.Event, error) {
+	if !w.Prev {
+		return it.Event, nil
+	}
+	e, err := it.WithPrevious(t.whole)
+	return e, clientError(t.to.Context(), err)
+}
+
+// sendMessage sends one response with items.
+func (t *stream) sendMessage(w *watch, items []*feed.Item) (err error) {
+	events := make([]*mvccpb.Event, len(items))
+	for i, it := range items {
+		if events[i], err = t.event(w, it); err != nil {
+			return err
+		}
+	}
+	header := t.header(items[len(items)-1].Revision())
+	return t.sendFragments(w, &pb.WatchResponse{Header: header, WatchId: w.ID, Events: events})
+}
+
+// sendEncoded does as sendMessage does, with bytes of events that all watchers share.
+func (t *stream) sendEncoded(w *watch, items []*feed.Item) error {
+	r := &t.response
+	r.Reset()
+	r.B = appendNumber(t.appendHeader(r.B, items[len(items)-1].Revision()), fieldWatchID, w.ID)
+	for _, it := range items {
+		e, err := t.event(w, it)
+		if err != nil {
+			return err
+		}
+		b, err := it.Encoded(e)
+		if err != nil {
+			return clientError(t.to.Context(), err)
+		}
+		r.B = protowire.AppendBytes(protowire.AppendTag(r.B, fieldWatchEvents, protowire.BytesType), b)
+	}
+	return t.to.SendMsg(r)
+}
+
+// cut returns how many items go into one response: as many whole revisions as
+// are no larger than a request may be, and one at least.
+func (t *stream) cut(items []*feed.Item) int {
+	size, whole := 0, 0
+	for i, it := range items {
+		if i > 0 && it.Revision() != items[i-1].Revision() {
+			whole = i
+		}
+		if size += it.Size(); size > t.RequestBytes && whole > 0 {
+			return whole
+		}
+	}
+	return len(items)
+}
+
+// sendFragments sends a response in pieces if it is too large and its client
+// can put them together.
+func (t *stream) sendFragments(w *watch, r *pb.WatchResponse) error {
+	if !w.fragment || proto.Size(r) < t.RequestBytes {
+		return t.to.Send(r)
+	}
+	for rest := r.Events; len(rest) > 0; {
+		n, size := 0, feed.EventOverhead // and that is for the header
+		for n < len(rest) {
+			if size += proto.Size(rest[n]) + feed.EventOverhead; n > 0 && size >= t.RequestBytes {
+				break
+			}
+			n++
+		}
+		piece := &pb.WatchResponse{
+			Header: r.Header, WatchId: r.WatchId, Events: rest[:n], Fragment: n < len(rest),
+		}
+		if err := t.to.Send(piece); err != nil {
+			return err
+		}
+		rest = rest[n:]
+	}
+	return nil
+}

@@ -1,0 +1,184 @@
+package kv
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"althing/process"
+	"althing/server/kv/access"
+	"althing/server/kv/disk"
+)
+
+// mayDivide returns why a Divide is not possible.
+func (m *meta) mayDivide(c *Divide) error {
+	all, epoch := AllKeys, uint64(0)
+	if m.part != nil {
+		all, epoch = m.part.Span, m.part.Epoch
+	}
+	switch {
+	case c.Epoch != epoch+1 || m.part != nil && m.part.Group == HomeGroup:
+		return ErrStale
+	case m.part != nil && len(m.part.Prepared) > 0:
+		return ErrLocked
+	case !all.Covers(c.Keep) || m.part == nil && !c.Keep.Empty():
+		return ErrCommand
+	}
+	for _, child := range c.Children {
+		g := process.Group{Voters: child.Voters}
+		if !g.Valid() || !all.Covers(child.Span) || child.Span.Meets(c.Keep) {
+			return ErrCommand
+		}
+	}
+	return nil
+}
+
+// divides returns the command of an entry if it is a Divide.
+func divides(e *process.Entry) *Divide {
+	if b := e.Req.Cmd; e.Req.Kind != process.Command || len(b) < 2 || b[1] != tagDivide {
+		return nil
+	}
+	c, _ := Decode(e.Req.Cmd) // the writer says what is wrong with it
+	d, _ := c.(*Divide)
+	return d
+}
+
+// divide applies an entry with a Divide that is possible. Each new state, this store's own too, begins as links to the
+// files of the present one. This store's marker moves last: after a crash before that, the entry is applied again, and
+// finds the children that were made.
+func (s *Store) divide(e *process.Entry, c *Divide) error {
+	from := s.pub.Load().engine
+	if err := from.DB().Flush(); err != nil {
+		return err
+	}
+	for _, child := range c.Children {
+		if s.opts.Child == nil {
+			return errors.New("this program does not serve ranges")
+		}
+		build := func(dir string) error { return s.makeChild(from, child, c.Epoch, dir) }
+		if err := s.opts.Child(child, build); err != nil {
+			return fmt.Errorf("make range %d: %w", child.Group, err)
+		}
+	}
+	m := s.meta
+	m.state.Index, m.state.Epoch = e.Index, e.Epoch
+	m.part = s.meta.partOf(HomeGroup, c.Keep, c.Epoch, nil)
+	if was := s.meta.part; was != nil {
+		m.part.Group, m.part.Wanted = was.Group, was.Wanted
+	}
+	s.unstage()
+	number := s.place.Number() + 1
+	next, err := s.fork(from, s.place.Path(number), m, func(b *pebble.Batch) error { return s.makeHome(b, c) })
+	if err != nil {
+		return err
+	}
+	in, err := readInventory(next.DB())
+	if err = errors.Join(err, s.place.Sync()); err != nil {
+		next.Release()
+		return err
+	}
+	s.staged = &staged{number, next, in}
+	return s.Load()
+}
+
+// partOf returns a part that remembers what m does.
+func (m *meta) partOf(group uint32, span Span, epoch uint64, wanted []process.ID) *Part {
+	p := &Part{Group: group, Span: span, Epoch: epoch, Wanted: wanted}
+	if m.part != nil {
+		p.Forgotten = m.part.Forgotten
+	}
+	return p
+}
+
+// makeHome adds what the home group has, if a whole store becomes that. Its leases may have keys anywhere.
+func (s *Store) makeHome(b *pebble.Batch, c *Divide) error {
+	if s.meta.part != nil {
+		return nil
+	}
+	err := b.Set(keyDirectory, directoryRecord(1, c.Directory), nil)
+	for id, l := range s.leases {
+		t := Tenancy{Expiry: Expiry{id, l.Granted}, Spans: []Span{AllKeys}}
+		err = errors.Join(err, b.Set(tenancyKey(id), t.record(), nil))
+	}
+	return err
+}
+
+// makeChild makes the store of a new group in a directory, unless that has one.
+func (s *Store) makeChild(from *disk.State, c Child, epoch uint64, dir string) (err error) {
+	p, err := disk.OpenPlace(s.opts.FS, dir, partVersion, formatVersion)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, p.Close()) }()
+	if p.Number() != 0 {
+		return nil
+	}
+	// As in a store that is founded, the state counts as the first entry.
+	m := meta{state: process.State{Index: 1, Epoch: 1}, rev: s.meta.rev, compacted: s.meta.compacted,
+		written: s.meta.written, access: access.New(), part: s.meta.partOf(c.Group, c.Span, epoch, c.Voters)}
+	m.regroup(process.Group{Voters: c.Voters})
+	e, err := s.fork(from, p.Path(1), m, func(b *pebble.Batch) error {
+		// Sessions stay with the parent: a sender asks the same group until that says what became of a write.
+		drop := []byte{tableMember, tableRole, tableSession, tableSigner, tableStanding, tableUser}
+		if c.Span.Empty() {
+			drop = append(drop, tableLease)
+		}
+		return dropTables(b, drop...)
+	})
+	if err != nil {
+		return err
+	}
+	e.Release()
+	if err := errors.Join(e.Wait(), p.Sync()); err != nil {
+		return err
+	}
+	return p.Move(1)
+}
+
+func dropTables(b *pebble.Batch, tables ...byte) (err error) {
+	for _, t := range tables {
+		err = errors.Join(err, b.DeleteRange([]byte{t}, []byte{t + 1}, nil))
+	}
+	return err
+}
+
+// fork makes a durable state in dir with the keys of m's part. The event log keeps the other keys until a compaction:
+// its readers leave them out.
+func (s *Store) fork(from *disk.State, dir string, m meta, more func(*pebble.Batch) error) (*disk.State, error) {
+	if err := s.opts.FS.RemoveAll(dir); err != nil {
+		return nil, err
+	}
+	if err := from.DB().Checkpoint(dir); err != nil {
+		return nil, fmt.Errorf("link the files of the store to %s: %w", dir, err)
+	}
+	e, err := disk.Open(s.disk, dir)
+	if err != nil {
+		return nil, err
+	}
+	b := e.DB().NewBatch()
+	defer b.Close()
+	span := m.part.Span
+	if span.Empty() {
+		err = dropTables(b, tableAttach, tableData, tableEvent)
+	} else {
+		lower, upper := dataBounds(span)
+		err = b.DeleteRange([]byte{tableData}, lower, nil)
+		if !span.Open {
+			err = errors.Join(err, b.DeleteRange(upper, []byte{tableData + 1}, nil))
+		}
+		err = errors.Join(err, eachOf(e.DB(), tableAttach, func(k, _ []byte) error {
+			if span.Contains(k[9:]) {
+				return nil
+			}
+			return b.Delete(bytes.Clone(k), nil)
+		}))
+	}
+	if err = errors.Join(err, more(b), b.Set(keyMeta, m.append(nil), nil), e.Commit(b), e.DB().Flush()); err != nil {
+		e.Doom()
+		e.Release()
+		return nil, fmt.Errorf("divide the store: %w", err)
+	}
+	return e, nil
+}

@@ -1,0 +1,79 @@
+package kv
+
+import (
+	"encoding/binary"
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"althing/internal/lthash"
+	"althing/internal/session"
+	"althing/server/keys"
+)
+
+// An inventory is what a store keeps in memory of its state.
+type inventory struct {
+	meta      meta
+	swept     swept
+	sessions  session.Table
+	signers   map[keys.Public]*numbers
+	standings map[keys.Public]*standing
+	leases    map[int64]Lease
+	members   map[uint64]Member
+	tenancies map[int64]Tenancy
+
+	content *content     // nil: the store keeps no digest
+	removed *lthash.Hash // of what the sweeper removed; nil with content
+	digest  []byte       // of an image that was taken in
+}
+
+// readPlace reads how far the log is applied, and how far it is swept.
+func readPlace(r pebble.Reader) (m meta, s swept, err error) {
+	b, err := value(r, keyMeta)
+	if err == nil {
+		m, err = cutMeta(b)
+	}
+	if err != nil {
+		return m, s, err
+	}
+	if b, err = value(r, keySwept); err == nil && b != nil {
+		s, err = cutSwept(b)
+	}
+	return m, s, err
+}
+
+func readInventory(r pebble.Reader) (*inventory, error) {
+	in := &inventory{leases: make(map[int64]Lease), members: make(map[uint64]Member),
+		signers: make(map[keys.Public]*numbers), standings: make(map[keys.Public]*standing)}
+	var err error
+	if in.meta, in.swept, err = readPlace(r); err != nil {
+		return nil, err
+	}
+	err = eachOf(r, tableLease, func(k, v []byte) error {
+		id := int64(binary.BigEndian.Uint64(k[1:]))
+		l, err := cutLease(id, v)
+		in.leases[id] = l
+		return err
+	})
+	err = errors.Join(err, eachOf(r, tableMember, func(k, v []byte) error {
+		id := binary.BigEndian.Uint64(k[1:])
+		m, err := cutMember(id, v)
+		in.members[id] = m
+		return err
+	}))
+	err = errors.Join(err, eachOf(r, tableSession, func(_, v []byte) error {
+		_, err := in.sessions.LoadClient(v)
+		return err
+	}))
+	err = errors.Join(err, eachOf(r, tableSigner, func(k, v []byte) error {
+		n, err := cutNumbers(v)
+		in.signers[keys.Public(k[1:])] = n
+		return err
+	}))
+	err = errors.Join(err, eachOf(r, tableStanding, func(k, v []byte) error {
+		x, err := cutStanding(v)
+		in.standings[keys.Public(k[1:])] = x
+		return err
+	}))
+	return in, errors.Join(err, readAccess(r, in.meta.access), readPart(r, in))
+}

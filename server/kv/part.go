@@ -1,0 +1,234 @@
+package kv
+
+import (
+	"althing/process"
+)
+
+// This file has the commands of a cluster whose keys are divided into ranges. Package ranges says who proposes them,
+// and why that is correct.
+
+// HomeGroup is the number of the group that a cluster is founded with.
+const HomeGroup = 1
+
+// A Part says which keys a store of a divided cluster has. Nobody may change it.
+type Part struct {
+	Group uint32
+	Span  Span // empty in the home group and the sequencer
+	// Epoch counts the splits and assignments of the range.
+	Epoch uint64
+	// Wanted are the replicas that are to vote, ascending.
+	Wanted []process.ID
+	// Forgotten is the revision below which ends of transactions and leases are not remembered.
+	Forgotten int64
+	// Prepared are the transactions that hold locks here, in the order in which they took them.
+	Prepared []*Prepared
+
+	// Directory is the directory of the ranges, in the home group; Version counts its changes.
+	Directory []byte
+	Version   uint64
+}
+
+// A partCommand is a command that only a divided cluster has, or that divides one.
+type partCommand interface {
+	Command
+	ofPart()
+}
+
+// Divide gives keys to new groups, each with a store of its own. In a store that is whole it gives away all keys, and
+// the store remains as the home group. It is void (ErrStale) unless Epoch is the next one, and refused (ErrLocked)
+// while a transaction is prepared.
+type Divide struct {
+	Epoch     uint64
+	Keep      Span
+	Children  []Child
+	Directory []byte // the first, when a whole store is divided
+}
+
+// A Child is a new group.
+type Child struct {
+	Group  uint32
+	Span   Span
+	Voters []process.ID
+}
+
+// Steps are commands that the leader of a range has ordered. They are void (ErrStale) in another reign: see
+// LeasePromote. The reply is a BatchReply.
+type Steps struct {
+	Reign uint64
+	Steps []Step
+}
+
+// A Step is one command of Steps.
+type Step struct {
+	// Number is the revision of a Write. Of a Prepare it is a number that the transaction's revision will exceed.
+	Number int64
+	// Command is an encoded *Write, *Prepare, *Finish, *Assign, *Trim or *Reserve.
+	Command []byte
+}
+
+// Write changes keys of one range. It takes effect once, however often it is in the log.
+type Write struct {
+	// Client names the sender, and has its highest bit set. Seq counts its writes to this group, from 1. The sender
+	// needs none of them up to Done any more.
+	Client, Seq, Done uint64
+	Leases            []Enlisted
+	Command           Command // *Put, *DeleteRange, *Txn or *EndLease
+}
+
+// EndLease deletes the keys in Span that are attached to one life of a lease, and refuses further ones.
+type EndLease struct {
+	Expiry
+	Span Span
+}
+
+// A TxnID names one try of a transaction over several ranges.
+type TxnID struct {
+	Began  int64 // a revision that had passed when it began
+	Node   process.ID
+	Serial uint64
+}
+
+// Prepare locks what a transaction may read or write in one range. The reply is a *Vote.
+type Prepare struct {
+	ID       TxnID
+	Anchor   uint32 // the group that records the decision
+	Leases   []Enlisted
+	Compares []Compare
+	Ops      []Numbered // of all branches
+}
+
+// A Numbered is an operation with its position among those of a whole transaction.
+type Numbered struct {
+	Position int
+	Command  Command // *Put, *DeleteRange, *Range or *EndLease
+}
+
+// A Prepared is a transaction that holds locks.
+type Prepared struct {
+	Prepare
+	Above int64 // its revision will be higher
+	locks footprint
+}
+
+// A Vote is the reply to a Prepare.
+type Vote struct {
+	Compares []Outcome
+	Errors   []error // why each operation would fail; nil if it would not
+}
+
+// An Outcome is what a Compare finds in a part of its keys.
+type Outcome uint8
+
+// The outcomes. That of several parts is the highest of theirs.
+const (
+	NoKeys Outcome = iota
+	AllHold
+	OneFails
+)
+
+// Decides returns whether c holds, given the outcome for all its keys.
+func (o Outcome) Decides(c *Compare) bool {
+	return o == AllHold || o == NoKeys && c.Target != CompareValue && c.Holds(&KeyValue{})
+}
+
+// A Decision is the end of a transaction.
+type Decision struct {
+	Revision int64 // 0: it is aborted
+	Chosen   []int // positions of the operations that are done, ascending
+}
+
+// Finish ends a transaction in one range, and records that. If an end is recorded already, that one holds. The reply
+// is a *Finished.
+type Finish struct {
+	ID TxnID
+	Decision
+}
+
+// Finished is the reply to a Finish.
+type Finished struct {
+	Decision
+	Replies []Reply // of the chosen operations of this range, in order
+	Lost    bool    // the transaction was done earlier, and its replies are not known any more
+}
+
+// Assign sets the replicas that a range is to have, unless it has that epoch or a later one.
+type Assign struct {
+	Epoch  uint64
+	Wanted []process.ID
+}
+
+// Trim is Compact for a store that may not have reached the revision: no later change has a lower one. It also forgets
+// transactions and leases that ended below Forget, at which all ranges must be compacted.
+type Trim struct{ Revision, Forget int64 }
+
+// Reserve raises the revision of the sequencer's store. Numbers up to there may be handed out.
+type Reserve struct{ Revision int64 }
+
+// SetDirectory replaces the directory in the home group. It is void (ErrStale) unless Version is the next one.
+type SetDirectory struct {
+	Version   uint64
+	Directory []byte
+}
+
+// Enlist notes in the home group that leases may have keys in a span. The reply is an *EnlistReply.
+type Enlist struct {
+	IDs  []int64
+	Span Span
+}
+
+// EnlistReply is the reply to an Enlist.
+type EnlistReply struct {
+	Alive  []Expiry
+	Ending bool // one of the others has ended, and its keys may still be there
+}
+
+// Enlisted lets a range attach keys to a lease that it does not know yet.
+type Enlisted struct {
+	Expiry
+	Span  Span
+	Known int64 // a revision that had passed before the Enlist
+}
+
+// LeaseGone removes a lease from the home group, after all ranges have applied its EndLease.
+type LeaseGone struct{ Expiry }
+
+func (*Divide) ofPart()       {}
+func (*Steps) ofPart()        {}
+func (*Write) ofPart()        {}
+func (*EndLease) ofPart()     {}
+func (*Prepare) ofPart()      {}
+func (*Finish) ofPart()       {}
+func (*Assign) ofPart()       {}
+func (*Trim) ofPart()         {}
+func (*Reserve) ofPart()      {}
+func (*SetDirectory) ofPart() {}
+func (*Enlist) ofPart()       {}
+func (*LeaseGone) ofPart()    {}
+
+func (*Vote) reply()        {}
+func (*Finished) reply()    {}
+func (*EnlistReply) reply() {}
+
+// A PartState is a store of a divided cluster at one moment.
+type PartState struct {
+	*Part               // nil: the store is whole, or waits for its first state
+	Members             process.Group
+	Reign               uint64
+	Revision, Compacted int64
+}
+
+// PartState returns the present.
+func (s *Store) PartState() PartState {
+	p := s.pub.Load()
+	if p == nil {
+		return PartState{}
+	}
+	m := &p.meta
+	return PartState{m.part, m.state.Group, m.reign, m.rev, m.compacted}
+}
+
+// Divided reports whether the store belongs to a cluster with ranges. Then it answers no read but a Query.
+func (s *Store) Divided() bool {
+	p := s.pub.Load()
+	return p != nil && p.meta.part != nil
+}

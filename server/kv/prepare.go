@@ -1,0 +1,173 @@
+package kv
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+
+	"althing/internal/wire"
+)
+
+// A footprint is the keys that a command may read, and those that it may write.
+type footprint struct{ reads, writes []Span }
+
+func (f *footprint) add(c Command) {
+	switch c := c.(type) {
+	case *Put:
+		f.writes = append(f.writes, SpanOf(c.Key, nil))
+	case *DeleteRange:
+		f.writes = append(f.writes, SpanOf(c.Key, c.End))
+	case *EndLease:
+		f.writes = append(f.writes, c.Span)
+	case *Range:
+		f.reads = append(f.reads, SpanOf(c.Key, c.End))
+	case *Txn:
+		f.compare(c.Compare)
+		for _, o := range slices.Concat(c.Then, c.Else) {
+			f.add(o)
+		}
+	}
+}
+
+func (f *footprint) compare(all []Compare) {
+	for i := range all {
+		f.reads = append(f.reads, SpanOf(all[i].Key, all[i].End))
+	}
+}
+
+func footprintOfPrepare(c *Prepare) (f footprint) {
+	f.compare(c.Compares)
+	for _, o := range c.Ops {
+		f.add(o.Command)
+	}
+	return f
+}
+
+// Spans returns all keys that an operation or an EndLease may read or write.
+func Spans(c Command) []Span {
+	var f footprint
+	f.add(c)
+	return append(f.reads, f.writes...)
+}
+
+func anyMeet(these, those []Span) bool {
+	return slices.ContainsFunc(these, func(s Span) bool { return slices.ContainsFunc(those, s.Meets) })
+}
+
+// admits returns ErrMoved if a command has keys of another range, and ErrLocked if it must wait for a transaction.
+func (p *Part) admits(c Command) error {
+	if put, ok := c.(*Put); ok && len(p.Prepared) == 0 && p.Span.Contains(put.Key) { // nearly always
+		return nil
+	}
+	var f footprint
+	f.add(c)
+	return p.admitsAll(&f)
+}
+
+func (p *Part) admitsAll(f *footprint) error {
+	for _, s := range slices.Concat(f.reads, f.writes) {
+		if !p.Span.Covers(s) {
+			return ErrMoved
+		}
+	}
+	for _, t := range p.Prepared {
+		if anyMeet(f.writes, t.locks.writes) || anyMeet(f.writes, t.locks.reads) || anyMeet(f.reads, t.locks.writes) {
+			return ErrLocked
+		}
+	}
+	return nil
+}
+
+func (p *Part) prepared(id TxnID) int {
+	return slices.IndexFunc(p.Prepared, func(t *Prepared) bool { return t.ID == id })
+}
+
+// decided returns the recorded end of a transaction.
+func (w *writer) decided(id TxnID) (Decision, bool) {
+	b, err := value(w.through(), txnKey(partDecided, id))
+	must(err)
+	d := wire.Decoder{B: b}
+	d.Int()
+	return cutDecision(&d), b != nil
+}
+
+// onPrepare locks the keys of a transaction, and says what it would find. Nothing of that changes until it ends.
+func (w *writer) onPrepare(c *Prepare, above int64, r *stepSlot) (Reply, error) {
+	if p := w.s.meta.part; p.prepared(c.ID) < 0 {
+		if _, ended := w.decided(c.ID); ended || c.ID.Began < p.Forgotten { // or its end may be forgotten
+			return nil, ErrAborted
+		}
+		record := (&Prepared{Prepare: *c, Above: above}).record()
+		t, err := cutPrepared(record) // in memory of its own
+		must(err)
+		if err := p.admitsAll(&t.locks); err != nil {
+			return nil, err
+		}
+		w.admitLeases(c.Leases)
+		w.replace(txnKey(partPrepared, c.ID), record)
+		w.changePart().Prepared = append(slices.Clip(p.Prepared), t)
+	}
+	// The transaction gets a higher revision than its results have, even if a clock is wrong.
+	p := w.s.meta.part
+	r.Revision = max(w.s.meta.rev, p.Prepared[p.prepared(c.ID)].Above)
+	vote := &Vote{Errors: make([]error, len(c.Ops))}
+	for i := range c.Compares {
+		o, err := w.view().outcome(&c.Compares[i], SpanOf(c.Compares[i].Key, c.Compares[i].End))
+		must(err)
+		vote.Compares = append(vote.Compares, o)
+	}
+	for i, o := range c.Ops {
+		switch o := o.Command.(type) {
+		case *Put:
+			vote.Errors[i] = w.mayPut(o)
+		case *Range:
+			if vote.Errors[i] = o.Check(); o.Revision > 0 && o.Revision < w.s.meta.compacted {
+				vote.Errors[i] = ErrCompacted
+			}
+		}
+	}
+	return vote, nil
+}
+
+// onFinish records the end of a transaction, and does its operations. Later revisions may have been applied
+// meanwhile; the locks have kept them from its keys.
+func (w *writer) onFinish(c *Finish, r *stepSlot) (Reply, error) {
+	m := &w.s.meta
+	i := m.part.prepared(c.ID)
+	if i < 0 {
+		if d, ok := w.decided(c.ID); ok {
+			if was := w.s.lately.find(func(s *stepSlot) bool { return s.txn != nil && *s.txn == c.ID }); was != nil {
+				return was.Reply, nil
+			}
+			return &Finished{Decision: d, Lost: d.Revision != 0}, nil
+		}
+		if c.Revision != 0 { // it was prepared, so its end is forgotten
+			return nil, ErrExpired
+		}
+	}
+	forgetAt := binary.AppendVarint(nil, cmp.Or(c.Revision, c.ID.Began))
+	w.replace(txnKey(partDecided, c.ID), c.Decision.append(forgetAt))
+	reply := &Finished{Decision: c.Decision}
+	if r.txn = &c.ID; i < 0 {
+		return reply, nil
+	}
+	t := m.part.Prepared[i]
+	w.replace(txnKey(partPrepared, c.ID), nil)
+	p := w.changePart()
+	p.Prepared = slices.Delete(slices.Clone(p.Prepared), i, i+1)
+	if c.Revision == 0 {
+		return reply, nil
+	}
+	assert(c.Revision > t.Above && c.Revision > m.compacted, "a transaction gets its revision after it is prepared")
+	highest := max(m.rev, c.Revision)
+	m.rev = c.Revision - 1
+	for _, o := range t.Ops {
+		if _, chosen := slices.BinarySearch(c.Chosen, o.Position); chosen {
+			reply.Replies = append(reply.Replies, stamped(w.perform(o.Command), c.Revision))
+		}
+	}
+	w.finish()
+	m.rev = highest
+	w.did.Txns++
+	return reply, nil
+}

@@ -1,0 +1,264 @@
+package kv
+
+import (
+	"bytes"
+	"slices"
+
+	"althing/internal/session"
+	"althing/internal/wire"
+	"althing/process"
+	"althing/server/telemetry"
+)
+
+// onPart does a command of a divided cluster that is an entry of its own.
+func (w *writer) onPart(c partCommand) (Reply, error) {
+	m := &w.s.meta
+	if w.s.opts.Liars {
+		return nil, ErrCommand
+	}
+	if c, ok := c.(*Divide); ok {
+		err := m.mayDivide(c)
+		assert(err != nil, "Apply itself does a Divide that is possible")
+		return nil, err
+	}
+	if m.part == nil {
+		return nil, ErrCommand
+	}
+	if c, ok := c.(*Steps); ok {
+		return w.onSteps(c)
+	}
+	if m.part.Group != HomeGroup {
+		return nil, ErrCommand
+	}
+	switch c := c.(type) {
+	case *SetDirectory:
+		return nil, w.onSetDirectory(c)
+	case *Trim:
+		if c.Revision <= m.compacted {
+			return nil, ErrCompacted
+		}
+		return nil, w.onTrim(c)
+	case *Enlist:
+		return w.onEnlist(c), nil
+	case *LeaseGone:
+		w.onLeaseGone(c)
+		return nil, nil
+	}
+	return nil, ErrCommand
+}
+
+// changePart returns the part for a change. Readers keep the one that they have.
+func (w *writer) changePart() *Part {
+	p := *w.s.meta.part
+	w.s.meta.part = &p
+	return &p
+}
+
+func (w *writer) onSetDirectory(c *SetDirectory) error {
+	if c.Version != w.s.meta.part.Version+1 {
+		return ErrStale
+	}
+	p := w.changePart()
+	p.Version, p.Directory = c.Version, bytes.Clone(c.Directory)
+	w.replace(keyDirectory, directoryRecord(p.Version, p.Directory))
+	return nil
+}
+
+// A stepSlot is the result of a step, with what finds it for a sender that asks again.
+type stepSlot struct {
+	slot
+	client, seq uint64 // of a Write that was done
+	txn         *TxnID // of a Finish that was done
+}
+
+func (w *writer) onSteps(c *Steps) (Reply, error) {
+	if c.Reign != w.s.meta.reign {
+		return nil, ErrStale
+	}
+	slots := make([]stepSlot, len(c.Steps))
+	reply := &BatchReply{Results: make([]*Result, len(slots))}
+	w.s.lately.add(slots)
+	for i := range slots {
+		r := &slots[i]
+		r.Reply, r.Err = w.step(&c.Steps[i], r)
+		if r.Revision == 0 {
+			r.Revision = w.s.meta.rev
+		}
+		r.Index, reply.Results[i] = w.index, &r.Result
+	}
+	return reply, nil
+}
+
+func (w *writer) step(s *Step, r *stepSlot) (Reply, error) {
+	if b := s.Command; len(b) > 2 && b[0] == codecVersion && b[1] == tagWrite { // nearly always
+		d := wire.Decoder{B: b[2:]}
+		if cutWrite(&d, &w.write, &w.writePut); d.Done() {
+			return w.onWrite(&w.write, s.Number, r)
+		}
+	}
+	c, err := Decode(s.Command)
+	known(err)
+	switch c := c.(type) {
+	case *Prepare:
+		return w.onPrepare(c, s.Number, r)
+	case *Finish:
+		return w.onFinish(c, r)
+	case *Trim:
+		return nil, w.onTrim(c)
+	case *Reserve:
+		w.s.meta.rev = max(w.s.meta.rev, c.Revision)
+	case *Assign:
+		if c.Epoch > w.s.meta.part.Epoch {
+			p := w.changePart()
+			p.Epoch, p.Wanted = c.Epoch, c.Wanted
+		}
+	default:
+		return nil, ErrCommand
+	}
+	return nil, nil
+}
+
+// onWrite does a write as revision number. It looks at the session first: so ErrMoved proves that this group has
+// not done the write, and never will, and the sender may give it to another.
+func (w *writer) onWrite(c *Write, number int64, r *stepSlot) (Reply, error) {
+	m, sessions := &w.s.meta, &w.s.sessions
+	if !sessions.Has(c.Client) {
+		w.touch(c.Client)
+		if closed := sessions.Open(c.Client); closed != 0 {
+			w.touch(closed)
+		}
+	}
+	once := &process.Request{Client: c.Client, Seq: c.Seq}
+	if v, _ := sessions.Check(once); v != session.New {
+		was := w.s.lately.find(func(s *stepSlot) bool { return s.client == c.Client && s.seq == c.Seq })
+		if was != nil {
+			r.Revision = was.Revision
+			return was.Reply, was.Err
+		}
+		return nil, ErrDuplicate
+	}
+	if err := m.part.admits(c.Command); err != nil {
+		return nil, err
+	}
+	if number <= m.rev { // a transaction or a compaction with a higher one came first
+		return nil, ErrStale
+	}
+	sessions.Forget(c.Client, c.Done)
+	sessions.Done(once, nil)
+	w.touch(c.Client)
+	r.client, r.seq = c.Client, c.Seq
+	w.admitLeases(c.Leases)
+	m.rev = number - 1
+	reply, err := w.work(c.Command, &r.slot)
+	m.rev = number
+	if op, ok := opOf(c.Command); ok {
+		w.did.Done(op, err)
+	}
+	return stamped(reply, number), err
+}
+
+// work does the command of a Write.
+func (w *writer) work(c Command, r *slot) (Reply, error) {
+	if p, ok := c.(*Put); ok {
+		return w.onPut(p, r)
+	}
+	if err := Validate(c, 0); err != nil {
+		return nil, err
+	}
+	if t, ok := c.(*Txn); ok {
+		return w.onTxn(t)
+	}
+	defer w.finish()
+	return w.perform(c), nil
+}
+
+// perform does one operation that cannot fail, in the revision in the making.
+func (w *writer) perform(c Command) Reply {
+	switch c := c.(type) {
+	case *Put:
+		p := new(PutReply)
+		w.put(c, p)
+		return p
+	case *DeleteRange:
+		return w.deleteRange(c)
+	case *Range:
+		w.did.Ranges++
+		return w.read(c)
+	case *EndLease:
+		w.endLease(c)
+	}
+	return nil
+}
+
+// stamped gives a reply, and all within it, the revision of its command. The revision before it is no fact about the
+// cluster: another range may not have reached it yet.
+func stamped(r Reply, rev int64) Reply {
+	switch r := r.(type) {
+	case *DeleteReply:
+		r.Revision = rev
+	case *RangeReply:
+		r.Revision = rev
+	case *TxnReply:
+		r.Revision = rev
+		for _, in := range r.Replies {
+			stamped(in, rev)
+		}
+	}
+	return r
+}
+
+// onTrim compacts, and forgets the ends that nobody can ask for any more.
+func (w *writer) onTrim(c *Trim) error {
+	m := &w.s.meta
+	if len(m.part.Prepared) > 0 { // it may read an old revision, and its own may be a lower one
+		return ErrLocked
+	}
+	m.rev, m.compacted = max(m.rev, c.Revision), max(m.compacted, c.Revision)
+	if c.Forget <= m.part.Forgotten {
+		return nil
+	}
+	w.changePart().Forgotten = c.Forget
+	var old [][]byte
+	for _, kind := range []byte{partEnded, partDecided} {
+		must(eachPart(w.through(), kind, func(k, v []byte) error {
+			if d := (wire.Decoder{B: v}); d.Int() < c.Forget {
+				old = append(old, bytes.Clone(k))
+			}
+			return nil
+		}))
+	}
+	for _, k := range old {
+		w.replace(k, nil)
+	}
+	w.did.Done(telemetry.OpCompaction, nil)
+	return nil
+}
+
+// latelyEntries is for how many entries results are kept. A leader has fewer in flight.
+const latelyEntries = 16
+
+// lately has the results of the last steps, in memory only. A sender whose answer was lost with a leader asks the
+// next one, which has applied the same steps.
+type lately struct {
+	present, former [][]stepSlot // of this reign, and of those before
+}
+
+func (l *lately) add(slots []stepSlot) { l.present = lastOf(append(l.present, slots)) }
+
+// turn begins a reign, whose entries may be many before a sender has found the new leader.
+func (l *lately) turn() { l.former, l.present = lastOf(append(l.former, l.present...)), nil }
+
+func lastOf(all [][]stepSlot) [][]stepSlot {
+	return slices.Delete(all, 0, max(0, len(all)-latelyEntries))
+}
+
+func (l *lately) find(is func(*stepSlot) bool) *stepSlot {
+	for _, slots := range slices.Concat(l.former, l.present) {
+		for i := range slots {
+			if is(&slots[i]) {
+				return &slots[i]
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,232 @@
+package ranges
+
+import (
+	"bytes"
+	"cmp"
+	"reflect"
+	"slices"
+
+	"althing/partition"
+	"althing/process"
+	"althing/server/kv"
+)
+
+// A Report is what the leader of a group tells all members.
+type Report struct {
+	Group     uint32
+	Leader    process.ID // the member that reports
+	Reign     uint64
+	Epoch     uint64
+	Settled   bool // the group has the replicas of its epoch
+	Compacted int64
+	Bytes     int64 // less than 0: not measured yet
+	Rate      int64 // requests a second
+	// Middle halves the bytes, and Busy the load; each only if there is reason for a split.
+	Middle, Busy []byte
+}
+
+// A Survey is what Balance knows beside the directory.
+type Survey struct {
+	Members []process.ID // that vote in the home group, ascending
+	Well    []process.ID // those of them that are heard from, and may lead
+	Reports map[uint32]Report
+}
+
+// maxMoves bounds the moves that Balance has under way: each sends a whole range.
+const maxMoves = 2
+
+// Balance returns the next directory; nil if nothing is to change now. It completes the changes that leaders report as
+// done, and begins splits and moves. Replicas and leaders are spread by their number.
+func Balance(d *Directory, s *Survey) *Directory {
+	b := balancer{Directory: d.Clone(), Survey: s}
+	b.Draining = slices.DeleteFunc(b.Draining, func(id process.ID) bool { return !slices.Contains(s.Members, id) })
+	b.eligible = slices.DeleteFunc(usable(s.Members), func(id process.ID) bool {
+		return slices.Contains(b.Draining, id)
+	})
+	b.complete()
+	b.repair()
+	b.split()
+	b.spreadReplicas()
+	b.spreadLeaders()
+	if b.Compacted == d.Compacted && len(b.Cuts) == len(d.Cuts) && len(b.Draining) == len(d.Draining) &&
+		reflect.DeepEqual(b.Groups, d.Groups) {
+		return nil
+	}
+	return b.Directory
+}
+
+type balancer struct {
+	*Directory
+	*Survey
+	eligible []process.ID // members that may have replicas
+}
+
+// complete records what the leaders have done.
+func (b *balancer) complete() {
+	compacted := int64(kv.NoLimit)
+	for i := 0; i < len(b.Groups); i++ {
+		r := &b.Groups[i]
+		report := b.Reports[r.Group]
+		if i > 0 {
+			compacted = min(compacted, report.Compacted)
+		}
+		switch {
+		case r.Moving && report.Epoch == r.Epoch && report.Settled:
+			r.Moving, r.Leaving = false, nil
+		case r.SplitTo != 0 && report.Epoch == r.Epoch+1:
+			left, right := r.halves()
+			child := Range{Group: r.SplitTo, Span: right, Epoch: report.Epoch, Replicas: r.Replicas, Used: r.Replicas,
+				Leader: report.Leader, Placed: r.Placed}
+			r.Span, r.Epoch, r.SplitAt, r.SplitTo = left, report.Epoch, nil, 0
+			b.Groups = slices.Insert(b.Groups, i+1, child)
+		}
+	}
+	b.Compacted = max(b.Compacted, compacted)
+	b.Cuts = slices.DeleteFunc(b.Cuts, b.Begins)
+}
+
+// halves returns the spans of a range that is being split.
+func (r *Range) halves() (left, right kv.Span) {
+	left, right = kv.Span{First: r.Span.First, End: r.SplitAt}, r.Span
+	right.First = r.SplitAt
+	return left, right
+}
+
+// idle reports whether a group can begin a change: none is under way, and it has a leader that knows that.
+func (b *balancer) idle(r *Range) bool {
+	return !r.Moving && r.SplitTo == 0 && b.Reports[r.Group].Epoch == r.Epoch
+}
+
+func (b *balancer) moves() (n int) {
+	for i := range b.Groups {
+		if b.Groups[i].Moving {
+			n++
+		}
+	}
+	return n
+}
+
+// load returns how many replicas a member is to have.
+func (b *balancer) load(node process.ID) (n int) {
+	for i := range b.Groups {
+		if replicaOn(b.Groups[i].Replicas, node) != 0 {
+			n++
+		}
+	}
+	return n
+}
+
+// byLoad returns the eligible members that are well and not among some, those with the fewest replicas first.
+func (b *balancer) byLoad(but []process.ID) []process.ID {
+	nodes := slices.DeleteFunc(slices.Clone(b.eligible), func(id process.ID) bool {
+		return !slices.Contains(b.Well, id) || slices.Contains(but, id)
+	})
+	slices.SortStableFunc(nodes, func(x, y process.ID) int { return cmp.Compare(b.load(x), b.load(y)) })
+	return nodes
+}
+
+// repair takes replicas from members that leave, and gives each group its number of copies.
+func (b *balancer) repair() {
+	for i := range b.Groups {
+		r := &b.Groups[i]
+		had := r.Nodes()
+		nodes := slices.DeleteFunc(r.Nodes(), func(id process.ID) bool { return !slices.Contains(b.eligible, id) })
+		want := b.Copies
+		if r.Placed {
+			want = len(had)
+		}
+		// A move to a member that leaves would never end, so it is replaced.
+		stuck := r.Moving && len(nodes) < len(had)
+		if len(nodes) == len(had) && len(nodes) == want || !stuck && (!b.idle(r) || b.moves() >= maxMoves) {
+			continue
+		}
+		slices.SortStableFunc(nodes, func(x, y process.ID) int { return cmp.Compare(b.rank(x), b.rank(y)) })
+		if nodes = append(nodes, b.byLoad(nodes)...); len(nodes) > 0 {
+			_ = r.assign(nodes[:min(want, len(nodes))]) // without a number for the replica the group stays as it is
+		}
+	}
+}
+
+// rank orders the members that have a replica: the last ones lose it first.
+func (b *balancer) rank(node process.ID) int {
+	if !slices.Contains(b.Well, node) {
+		return MaxRanges + 2
+	}
+	return b.load(node)
+}
+
+// split begins the splits that an operator, the size or the load asks for.
+func (b *balancer) split() {
+	for _, key := range b.Cuts {
+		b.beginSplit(b.Find(key), key)
+	}
+	var largest *Range
+	quiet := len(b.Cuts) == 0
+	for i := range b.WithKeys() {
+		r := &b.WithKeys()[i]
+		report := b.Reports[r.Group]
+		switch {
+		case !b.idle(r) || report.Bytes < 0:
+			quiet = false
+		case b.Pinned(r):
+		case report.Busy != nil:
+			b.beginSplit(r, report.Busy)
+		case report.Bytes > b.SplitBytes:
+			b.beginSplit(r, report.Middle)
+		case largest == nil || report.Bytes > b.Reports[largest.Group].Bytes:
+			largest = r
+		}
+	}
+	if quiet && largest != nil && b.count() < b.Ranges {
+		b.beginSplit(largest, b.Reports[largest.Group].Middle)
+	}
+}
+
+func (b *balancer) beginSplit(r *Range, at []byte) {
+	at = at[:min(len(at), partition.MaxKey)]
+	if b.idle(r) && b.count() < MaxRanges && r.Span.Contains(at) && !bytes.Equal(at, r.Span.First) {
+		r.SplitAt, r.SplitTo = at, SequencerGroup+1+uint32(b.count())
+	}
+}
+
+// spreadReplicas moves a replica from the member with the most to the one with the fewest.
+func (b *balancer) spreadReplicas() {
+	nodes := b.byLoad(nil)
+	if len(nodes) < 2 || b.moves() >= maxMoves {
+		return
+	}
+	to, from := nodes[0], nodes[len(nodes)-1]
+	if b.load(from)-b.load(to) < 2 {
+		return
+	}
+	for i := range b.Groups {
+		r := &b.Groups[i]
+		on := r.Nodes()
+		at := slices.Index(on, from)
+		unwell := slices.ContainsFunc(on, func(id process.ID) bool { return !slices.Contains(b.Well, id) })
+		if at < 0 || slices.Contains(on, to) || r.Placed || unwell || !b.idle(r) {
+			continue
+		}
+		if on[at] = to; r.assign(on) == nil {
+			return
+		}
+	}
+}
+
+// spreadLeaders gives the lead of a group to a replica whose member leads at least two groups fewer.
+func (b *balancer) spreadLeaders() {
+	leads := make(map[process.ID]int)
+	for i := range b.Groups {
+		leads[b.Groups[i].Leader]++
+	}
+	for i := range b.Groups {
+		r := &b.Groups[i]
+		for _, node := range r.Nodes() {
+			if b.idle(r) && !r.Placed && slices.Contains(b.Well, node) && leads[node]+2 <= leads[r.Leader] {
+				leads[r.Leader]--
+				leads[node]++
+				r.Leader = node
+			}
+		}
+	}
+}

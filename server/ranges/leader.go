@@ -1,0 +1,306 @@
+package ranges
+
+import (
+	"errors"
+	"slices"
+
+	"althing/process"
+	"althing/server/kv"
+)
+
+const (
+	// batchJobs and batchBytes bound one entry.
+	batchJobs  = 1024
+	batchBytes = 1 << 20
+	// maxBatches bounds the batches of a group that are under way. With more, each would be smaller.
+	maxBatches = 3
+	// maxJobs bounds the jobs that wait at a leader. Further ones are refused, and their senders try again.
+	maxJobs = 1 << 14
+)
+
+// A leader orders the steps of one group, for one reign.
+type leader struct {
+	n     *Node
+	group uint32
+	reign uint64 // 0: its entry is not applied yet
+	over  bool
+
+	queue   []job
+	batches []*batch // under way, oldest first
+	parked  []job    // refused by a lock: they are tried again when a transaction ends
+	waiting int      // jobs that were parked and have no answer yet
+	held    []job    // prepares that would overtake those, or a split
+
+	reads      []job // wait until the range is closed
+	locked     []job // reads that wait for a transaction
+	ends       int   // counts the transactions that ended
+	confirming bool
+	confirmed  int64 // a number that had passed when the reign was last confirmed
+
+	sequencer sequencer
+	upkeep
+}
+
+// A batch is the jobs of one entry.
+type batch struct {
+	jobs     []job
+	above    int64 // its writes have higher numbers
+	proposed bool
+}
+
+func (n *Node) leader(group uint32) *leader {
+	if n.knownRoute(group) == nil {
+		return nil
+	}
+	return n.leaders[group-SequencerGroup]
+}
+
+// lead begins or ends the reign over a group, and does its upkeep.
+func (n *Node) lead(r *Range, rep Replica, elected, fit bool) {
+	l := n.leader(r.Group)
+	if l != nil && (!elected || !fit || l.reign != 0 && l.reign != rep.Reign) {
+		l.resign()
+		l = nil
+	}
+	switch {
+	case !elected:
+	case !fit:
+		n.abdicate(r.Group, rep)
+	case l == nil:
+		n.reignOver(r.Group)
+	case l.reign != 0:
+		l.look(r, rep)
+	}
+}
+
+func (n *Node) reignOver(group uint32) {
+	l := &leader{n: n, group: group}
+	n.leaders[group-SequencerGroup], n.leading = l, append(n.leading, l)
+	n.host.Propose(group, process.Command, kv.Encode(&kv.LeasePromote{}), func(r *kv.Result, err error) {
+		if err != nil || r.Err != nil {
+			l.resign()
+			return
+		}
+		l.reign = r.Index
+		l.sequencer.last, l.sequencer.ceiling = r.Revision, r.Revision
+		n.observe(r.Revision)
+		n.lookAt = n.now
+	})
+}
+
+// resign ends the reign here. Its steps that are under way are applied before the next reign, or never.
+func (l *leader) resign() {
+	if l.over {
+		return
+	}
+	l.over = true
+	n := l.n
+	n.leaders[l.group-SequencerGroup] = nil
+	n.leading = slices.DeleteFunc(slices.Clone(n.leading), func(x *leader) bool { return x == l })
+	jobs := slices.Concat(l.queue, l.parked, l.held, l.reads, l.locked, l.sequencer.arrived, l.sequencer.confirmed)
+	for _, b := range l.batches {
+		jobs = append(jobs, b.jobs...)
+	}
+	for _, x := range l.sequencer.listeners {
+		jobs = append(jobs, x.job)
+	}
+	for i := range jobs {
+		n.refuse(&jobs[i])
+	}
+}
+
+func (l *leader) take(j job) {
+	s := &l.sequencer
+	switch numbers := j.kind == askNumbers || j.kind == askPassed; {
+	case len(l.queue)+len(l.parked)+len(l.held)+len(l.reads)+len(l.locked)+len(s.arrived) >= maxJobs,
+		numbers && l.group != SequencerGroup:
+		l.n.refuse(&j)
+	case j.kind == askNumbers:
+		s.arrived = append(s.arrived, j)
+	case j.kind == askPassed:
+		s.listeners = append(s.listeners, listener{j, l.n.now + l.n.Patience/2})
+	case j.kind == askQuery:
+		l.n.learn(j.query.At)
+		l.measure(&j)
+		l.reads = append(l.reads, j)
+	case j.kind == askPrepare:
+		l.held = append(l.held, j)
+	default:
+		l.measure(&j)
+		l.queue = append(l.queue, j)
+	}
+}
+
+// own queues a step of the leader itself.
+func (l *leader) own(c kv.Command, then func(*kv.Result)) {
+	l.queue = append(l.queue, job{request: request{kind: askStep, group: l.group, command: kv.Encode(c)}, then: then})
+}
+
+// begin starts all that can be started now.
+func (l *leader) begin() {
+	if l.reign == 0 || l.over {
+		return
+	}
+	if l.group == SequencerGroup {
+		l.sequence()
+	}
+	// A prepare that is held waits for transactions that are prepared here, and these wait for later ranges only.
+	if len(l.held) > 0 && l.waiting == 0 && !l.splitting {
+		l.queue, l.held = append(l.queue, l.held...), nil
+	}
+	l.beginBatch()
+	l.serveReads()
+}
+
+func (l *leader) beginBatch() {
+	if n := len(l.batches); len(l.queue) == 0 || n >= maxBatches || n > 0 && !l.batches[n-1].proposed {
+		return
+	}
+	size, bytes, writes := 0, 0, int64(0)
+	for size < len(l.queue) && size < batchJobs && bytes < batchBytes {
+		if bytes += len(l.queue[size].command); l.queue[size].kind == askWrite {
+			writes++
+		}
+		size++
+	}
+	if writes > 0 && l.n.order.fetching {
+		return // more may come before the next request leaves
+	}
+	b := &batch{jobs: l.queue[:size:size], above: l.n.order.known}
+	l.batches, l.queue = append(l.batches, b), append(make([]job, 0, size), l.queue[size:]...)
+	if writes == 0 {
+		b.above = kv.NoLimit
+		l.propose(b, 0, 0)
+		return
+	}
+	l.n.want(writes, never, func(first, step int64, err error) {
+		if err != nil {
+			l.resign()
+		}
+		if !l.over {
+			b.above = first - 1
+			l.propose(b, first, step)
+		}
+	})
+}
+
+func (l *leader) propose(b *batch, next, step int64) {
+	b.proposed = true
+	c := &kv.Steps{Reign: l.reign, Steps: make([]kv.Step, len(b.jobs))}
+	for i := range b.jobs {
+		s := &c.Steps[i]
+		switch s.Command = b.jobs[i].command; b.jobs[i].kind {
+		case askWrite:
+			s.Number, next = next, next+step
+		case askPrepare:
+			s.Number = l.n.order.known
+		}
+	}
+	l.n.host.Propose(l.group, process.Command, kv.Encode(c), func(r *kv.Result, err error) {
+		if err != nil || r.Err != nil { // it may still be applied, and only a new reign rules that out
+			l.resign()
+		}
+		if !l.over {
+			l.applied(b, r.Reply.(*kv.BatchReply).Results)
+		}
+	})
+}
+
+// applied answers the jobs of a batch, or tries them again.
+func (l *leader) applied(b *batch, results []*kv.Result) {
+	l.batches = slices.DeleteFunc(l.batches, func(x *batch) bool { return x == b })
+	ended := false
+	for i, r := range results {
+		j := &b.jobs[i]
+		l.n.observe(r.Revision)
+		switch {
+		case r.Err != nil && errors.Is(r.Err, kv.ErrLocked):
+			if !j.waited {
+				j.waited = true
+				l.waiting++
+			}
+			l.parked = append(l.parked, *j)
+		case r.Err != nil && errors.Is(r.Err, kv.ErrStale):
+			l.queue = append(l.queue, *j)
+		default:
+			if j.waited {
+				l.waiting--
+			}
+			_, finished := r.Reply.(*kv.Finished)
+			ended = ended || finished
+			l.n.answer(j, r)
+		}
+	}
+	if ended {
+		l.ends++
+		l.queue, l.reads = append(l.parked, l.queue...), append(l.locked, l.reads...)
+		l.parked, l.locked = nil, nil
+		if l.splitting {
+			l.n.lookAt = l.n.now
+		}
+	}
+}
+
+// closed returns the number up to which the range is closed.
+func (l *leader) closed() int64 {
+	closed := l.confirmed
+	for _, b := range l.batches {
+		closed = min(closed, b.above)
+	}
+	return closed
+}
+
+func (l *leader) serveReads() {
+	if len(l.reads) == 0 {
+		return
+	}
+	closed, unconfirmed := l.closed(), false
+	l.reads = slices.DeleteFunc(l.reads, func(j job) bool {
+		if j.query.At > closed {
+			unconfirmed = unconfirmed || j.query.At > l.confirmed
+			return false
+		}
+		l.read(j)
+		return true
+	})
+	if unconfirmed && !l.confirming {
+		passed := l.n.order.known
+		l.confirm(nil, func() { l.confirmed = passed })
+	}
+}
+
+// confirm calls then if no later reign had begun when confirm was called. Otherwise it refuses some jobs.
+func (l *leader) confirm(jobs []job, then func()) {
+	l.confirming = true
+	l.n.host.Confirm(l.group, func(err error) {
+		l.confirming = false
+		if rep, ok := l.n.host.Replica(l.group); err != nil || !ok || rep.Reign != l.reign {
+			l.resign()
+		}
+		if !l.over {
+			then()
+			return
+		}
+		for i := range jobs {
+			l.n.refuse(&jobs[i])
+		}
+	})
+}
+
+func (l *leader) read(j job) {
+	ends := l.ends
+	l.n.host.Query(l.group, j.query, func(a *kv.Answer, err error) {
+		switch locked := errors.Is(err, kv.ErrLocked); {
+		case err == nil:
+			l.n.answer(&j, &kv.Result{Reply: a})
+		case locked && l.over || errors.Is(err, kv.ErrClosed):
+			l.n.refuse(&j)
+		case locked && ends == l.ends:
+			l.locked = append(l.locked, j)
+		case locked: // a transaction has ended meanwhile
+			l.reads = append(l.reads, j)
+		default:
+			l.n.answer(&j, &kv.Result{Err: err})
+		}
+	})
+}

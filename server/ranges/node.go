@@ -1,0 +1,292 @@
+package ranges
+
+import (
+	"errors"
+	"slices"
+	"sort"
+	"time"
+
+	"althing/process"
+	"althing/server/kv"
+)
+
+// Errors of operations, beside those of package kv.
+var (
+	// ErrTimeout says that an operation has no answer in time. A write may have been done, or may still be.
+	ErrTimeout = errors.New("the ranges did not answer in time")
+	// ErrClock says that an operation was not done.
+	ErrClock = errors.New("the uncertainty of this member's clock is unknown")
+)
+
+// A Host is what a Node has of its member. No method blocks or calls the node. The host calls each done function once,
+// later, as an input of the node; for the proposals of one group in the order in which they were applied.
+type Host interface {
+	// Send passes a packet to another member. It does not keep the packet.
+	Send(to process.ID, p *Packet)
+	// Connected reports whether a packet could reach another member now.
+	Connected(node process.ID) bool
+
+	// Home returns the home group as this member has applied it.
+	Home() Home
+	// Replica returns this member's replica of another group, if it has one with a state.
+	Replica(group uint32) (r Replica, ok bool)
+	// Progress returns what the replica knows of the others, if it leads.
+	Progress(group uint32) []process.Progress
+
+	// Propose has a request decided, and applied here. With an error, nobody knows whether it was or will be.
+	Propose(group uint32, kind process.Kind, cmd []byte, done func(*kv.Result, error))
+	// Confirm waits until the replica has applied all that was committed before the call.
+	Confirm(group uint32, done func(error))
+	// Query reads the replica's store.
+	Query(group uint32, q *kv.Query, done func(*kv.Answer, error))
+
+	// Time returns bounds of the true time since 1970; ok is false if there are none. See Settings.Clock.
+	Time() (earliest, latest time.Duration, ok bool)
+}
+
+// Home is the state of the home group.
+type Home struct {
+	Directory *Directory
+	Compacted int64
+	Leads     bool         // this member is its leader
+	Members   []process.ID // that vote, ascending
+	Ending    []kv.Tenancy // only if Leads
+}
+
+// A Replica is the state of a replica.
+type Replica struct {
+	kv.PartState
+	ID     process.ID
+	Leader process.ID // a member; 0: unknown
+	Bytes  int64      // less than 0: not measured yet
+}
+
+// Config has the settings of a Node.
+type Config struct {
+	Self process.ID
+	// Life is a random number for each start. It tells the requests of this start from all others.
+	Life uint64
+	// Patience is the longest election timeout. A request is sent again when it has no answer for so long.
+	Patience time.Duration
+	// Timeout is how long an operation is tried.
+	Timeout time.Duration
+}
+
+// A Node is one member's part in a cluster of ranges. One goroutine gives it inputs: Advance, then any of Look,
+// Receive, the operations and the done functions of its Host, then Flush.
+type Node struct {
+	Config
+	host Host
+	now  time.Duration
+	home Home
+
+	timers []timer    // by time
+	outbox []outgoing // by member; that of this one too
+	lookAt time.Duration
+
+	routes   []*route // by group, from SequencerGroup on
+	sweeping bool     // a timer for the calls is set
+	newer    []timer  // operations that wait for the next directory
+	serial   uint64   // of the last transaction
+	order    order
+
+	leaders []*leader // by group, like routes; nil: this member does not lead it
+	leading []*leader // those that are not nil
+	keeper  keeper
+}
+
+type timer struct {
+	at time.Duration
+	do func()
+}
+
+type outgoing struct {
+	to process.ID
+	Packet
+}
+
+// lookEvery is how often a node looks at its replicas without being told to.
+const lookEvery = 100 * time.Millisecond
+
+// New returns a node whose home group is divided.
+func New(c Config, h Host, now time.Duration) *Node {
+	n := &Node{Config: c, host: h, now: now, serial: c.Life >> 1}
+	n.keeper.begin()
+	n.Look()
+	return n
+}
+
+// Advance sets the clock, which never runs back, and does what is due.
+func (n *Node) Advance(now time.Duration) {
+	n.now = now
+	for len(n.timers) > 0 && n.timers[0].at <= now {
+		do := n.timers[0].do
+		n.timers[0], n.timers = timer{}, n.timers[1:]
+		do()
+	}
+	if now >= n.lookAt {
+		n.Look()
+	}
+}
+
+// Due returns when the node needs an Advance at the latest.
+func (n *Node) Due() time.Duration {
+	if len(n.timers) > 0 {
+		return min(n.lookAt, n.timers[0].at)
+	}
+	return n.lookAt
+}
+
+func (n *Node) after(d time.Duration, do func()) {
+	at := n.now + max(d, 1)
+	i := sort.Search(len(n.timers), func(i int) bool { return n.timers[i].at > at })
+	n.timers = slices.Insert(n.timers, i, timer{at, do})
+}
+
+// Look takes in what has changed at the member: the home group, or the leader of a replica.
+func (n *Node) Look() {
+	n.lookAt = n.now + lookEvery
+	was := n.home.Directory
+	n.home = n.host.Home()
+	n.learn(n.home.Compacted)
+	fit := n.fit()
+	for i := range n.home.Directory.Groups {
+		r := &n.home.Directory.Groups[i]
+		rep, ok := n.host.Replica(r.Group)
+		if route := n.route(r.Group); rep.Leader != route.seen {
+			route.seen = rep.Leader
+			n.found(route, rep.Leader)
+		}
+		n.lead(r, rep, ok && rep.Leader == n.Self, fit)
+	}
+	waiting := n.newer
+	n.newer = nil
+	for _, t := range waiting {
+		if was == n.home.Directory && t.at > n.now {
+			n.newer = append(n.newer, t)
+		} else {
+			t.do()
+		}
+	}
+	n.keep(fit)
+}
+
+// withNewer does something when the directory is not d any more, or after a while.
+func (n *Node) withNewer(d *Directory, do func()) {
+	if n.home.Directory != d {
+		n.after(0, do)
+	} else {
+		n.newer = append(n.newer, timer{n.now + n.Patience/2, do})
+	}
+}
+
+// Receive takes a packet of another member.
+func (n *Node) Receive(from process.ID, p *Packet) {
+	for i := range p.requests {
+		j := job{request: p.requests[i], from: from}
+		if l := n.leader(j.group); l != nil {
+			l.take(j)
+		} else {
+			n.refuse(&j)
+		}
+	}
+	for i := range p.replies {
+		n.onReply(from, &p.replies[i])
+	}
+	if from != n.Self || len(p.reports) > 0 {
+		n.hear(from, p)
+	}
+}
+
+// Flush begins all that the inputs so far have made possible, and sends the packets.
+func (n *Node) Flush() {
+	for {
+		for _, l := range n.leading {
+			l.begin()
+		}
+		progress := n.fetch()
+		own := n.packet(n.Self)
+		if own.empty() && !progress {
+			break
+		}
+		p := *own
+		*own = Packet{}
+		n.Receive(n.Self, &p)
+	}
+	for i := range n.outbox {
+		if o := &n.outbox[i]; !o.empty() {
+			n.post(o.to, &o.Packet)
+		}
+	}
+}
+
+func (p *Packet) empty() bool { return p.Items()+len(p.reports) == 0 }
+
+// packetBytes is the size at which a packet is sent without waiting for Flush.
+const packetBytes = 1 << 20
+
+// packet returns the packet for a member, until the next call.
+func (n *Node) packet(to process.ID) *Packet {
+	i := slices.IndexFunc(n.outbox, func(o outgoing) bool { return o.to == to })
+	if i < 0 {
+		i, n.outbox = len(n.outbox), append(n.outbox, outgoing{to: to})
+	}
+	p := &n.outbox[i].Packet
+	if p.bytes >= packetBytes && to != n.Self {
+		n.post(to, p)
+	}
+	return p
+}
+
+func (n *Node) post(to process.ID, p *Packet) {
+	p.unfit = n.keeper.unfit
+	n.host.Send(to, p)
+	clear(p.requests)
+	clear(p.replies)
+	*p = Packet{requests: p.requests[:0], replies: p.replies[:0]}
+}
+
+// A job is a request at the leader.
+type job struct {
+	request
+	from   process.ID
+	waited bool             // for a lock
+	then   func(*kv.Result) // of the leader's own job, which has no sender
+}
+
+func (n *Node) answer(j *job, r *kv.Result) {
+	if j.then != nil {
+		j.then(r)
+		return
+	}
+	p := n.packet(j.from)
+	p.replies = append(p.replies, reply{kind: j.kind, group: j.group, id: j.id, result: *r})
+	if a, ok := r.Reply.(*kv.Answer); ok {
+		for i := range a.KVs {
+			p.bytes += len(a.KVs[i].Key) + len(a.KVs[i].Value)
+		}
+		for _, c := range a.Changes {
+			for i := range c.Events {
+				p.bytes += len(c.Events[i].KV.Key) + len(c.Events[i].KV.Value)
+			}
+		}
+	}
+}
+
+// refuse sends a job back, with the member to ask instead.
+func (n *Node) refuse(j *job) {
+	if j.then != nil {
+		return
+	}
+	r := reply{kind: j.kind, group: j.group, id: j.id, refused: true}
+	if route := n.knownRoute(j.group); route != nil && route.seen != n.Self {
+		r.leader = route.seen
+	}
+	p := n.packet(j.from)
+	p.replies = append(p.replies, r)
+}
+
+// reaches reports whether a member is this one, or connected.
+func (n *Node) reaches(node process.ID) bool {
+	return node == n.Self || node != 0 && n.host.Connected(node)
+}

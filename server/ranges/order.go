@@ -1,0 +1,185 @@
+package ranges
+
+import (
+	"slices"
+	"time"
+
+	"althing/server/kv"
+)
+
+// order is a node's source of revisions: the sequencer, or its clock.
+type order struct {
+	known    int64 // the highest number that is known to have passed
+	floor    int64 // numbers of the clock are above this one
+	fetching bool
+	wants    []want
+	awaiting bool     // an askPassed is under way
+	awaiters []func() // wait for its answer
+}
+
+// A want waits for numbers that are fetched after it was made.
+type want struct {
+	count int64
+	until time.Duration
+	// then gets the first number and the distance between two. Without a count it gets a number that has passed, and
+	// is at least the revision of every answered write.
+	then func(first, step int64, err error)
+}
+
+const (
+	// maxNumbers bounds one request to the sequencer: a full batch for each range, and as many transactions.
+	maxNumbers = 2 * MaxRanges * batchJobs
+	// clockStep is the distance between two numbers of one clock: a number is a microsecond and a member.
+	clockStep = lifeStep
+	// never is the deadline of what is tried for ever.
+	never = time.Duration(1<<63 - 1)
+)
+
+func (n *Node) byClock() bool { return n.home.Directory.Clock }
+
+// Known returns a revision that has passed, and is at least that of every answer of this node.
+func (n *Node) Known() int64 { return n.order.known }
+
+// learn notes that a number has passed.
+func (n *Node) learn(passed int64) {
+	n.order.known = max(n.order.known, passed)
+	n.observe(passed)
+}
+
+// observe notes a revision that was given to something. With clocks it may lie ahead, and this node's numbers go on
+// above it: hybrid time.
+func (n *Node) observe(revision int64) { n.order.floor = max(n.order.floor, revision) }
+
+// Present calls done with a revision that has passed, and is at least that of every write that was answered anywhere.
+func (n *Node) Present(done func(revision int64, err error)) {
+	n.want(0, n.now+n.Timeout, func(last, _ int64, err error) { done(last, err) })
+}
+
+func (n *Node) want(count int64, until time.Duration, then func(first, step int64, err error)) {
+	n.order.wants = append(n.order.wants, want{count, until, then})
+}
+
+// fetch asks for the numbers of all wants, unless an earlier request is under way. It reports whether it did.
+func (n *Node) fetch() bool {
+	o := &n.order
+	if o.fetching || len(o.wants) == 0 {
+		return false
+	}
+	wants, total := o.wants, int64(0)
+	o.wants = nil
+	if n.byClock() {
+		n.readClock(wants)
+		return true
+	}
+	for i, w := range wants {
+		if total+w.count > maxNumbers {
+			wants, o.wants = wants[:i:i], wants[i:]
+			break
+		}
+		total += w.count
+	}
+	o.fetching = true
+	n.ask(request{kind: askNumbers, group: SequencerGroup, number: total}, n.now+2*n.Patience, func(r *kv.Result) {
+		o.fetching = false
+		if r.Err != nil {
+			n.fetchAgain(wants)
+			return
+		}
+		n.learn(r.Revision)
+		before := r.Revision - total
+		next := before + 1
+		for _, w := range wants {
+			if w.count == 0 {
+				w.then(before, 0, nil)
+			} else {
+				w.then(next, 1, nil)
+			}
+			next += w.count
+		}
+	})
+	return true
+}
+
+// fetchAgain ends the wants whose time is over. The others go with the next request.
+func (n *Node) fetchAgain(wants []want) {
+	all := slices.Concat(wants, n.order.wants)
+	n.order.wants = slices.DeleteFunc(slices.Clone(all), func(w want) bool { return w.until <= n.now })
+	for _, w := range all {
+		if w.until <= n.now {
+			w.then(0, 0, ErrTimeout)
+		}
+	}
+}
+
+// clock returns the highest number that has passed by the clock, and the lowest that may not have.
+func (n *Node) clock() (passed, ahead int64, ok bool) {
+	earliest, latest, ok := n.host.Time()
+	if ok {
+		n.learn(earliest.Microseconds()*clockStep - 1)
+	}
+	return n.order.known, (latest.Microseconds() + 1) * clockStep, ok
+}
+
+// readClock serves wants with numbers that are above the true time.
+func (n *Node) readClock(wants []want) {
+	_, ahead, ok := n.clock()
+	for _, w := range wants {
+		switch {
+		case !ok:
+			w.then(0, 0, ErrClock)
+		case w.count == 0:
+			n.whenPassed(ahead, w.until, func(err error) { w.then(ahead, 0, err) })
+		default:
+			first := max(ahead, (n.order.floor/clockStep+1)*clockStep) + int64(NodeOf(n.Self))
+			n.observe(first + (w.count-1)*clockStep)
+			w.then(first, clockStep, nil)
+		}
+	}
+}
+
+// whenPassed waits until a number that was handed out has passed: the commit wait. Those of the sequencer have.
+func (n *Node) whenPassed(number int64, until time.Duration, then func(error)) {
+	if !n.byClock() {
+		n.learn(number)
+		then(nil)
+		return
+	}
+	passed, _, ok := n.clock()
+	wait := time.Duration((number-passed)/clockStep+1) * time.Microsecond
+	switch {
+	case number <= passed:
+		then(nil)
+	case !ok || wait > until-n.now:
+		then(ErrTimeout)
+	default:
+		n.after(wait, func() { n.whenPassed(number, until, then) })
+	}
+}
+
+// clockPoll is how often a watch looks for events when numbers come from clocks.
+const clockPoll = 10 * time.Millisecond
+
+// Await calls then when a number above some other is known to have passed, or after a while.
+func (n *Node) Await(above int64, then func()) {
+	o := &n.order
+	if o.known > above {
+		then()
+		return
+	}
+	if n.byClock() {
+		n.after(clockPoll, func() { n.clock(); then() })
+		return
+	}
+	if o.awaiters = append(o.awaiters, then); o.awaiting {
+		return
+	}
+	o.awaiting = true
+	n.ask(request{kind: askPassed, group: SequencerGroup, number: o.known}, n.now+2*n.Patience, func(r *kv.Result) {
+		n.learn(r.Revision)
+		all := o.awaiters
+		o.awaiting, o.awaiters = false, nil
+		for _, then := range all {
+			then()
+		}
+	})
+}

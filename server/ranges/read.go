@@ -1,0 +1,227 @@
+package ranges
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"althing/server/kv"
+)
+
+// A gathering is queries to several ranges. It calls then when all are answered, or at the first error.
+type gathering struct {
+	n     *Node
+	until time.Duration
+	open  int
+	then  func(error)
+}
+
+// gather returns a gathering that waits for one call of end.
+func (n *Node) gather(until time.Duration, then func(error)) *gathering {
+	return &gathering{n: n, until: until, open: 1, then: then}
+}
+
+// end ends one part of a gathering.
+func (g *gathering) end(err error) {
+	if g.open--; g.then != nil && (g.open == 0 || err != nil) {
+		then := g.then
+		g.then = nil
+		then(err)
+	}
+}
+
+// A piece is the answer for some keys.
+type piece struct {
+	first []byte
+	*kv.Answer
+}
+
+func inOrder(pieces []piece) []piece {
+	slices.SortFunc(pieces, func(a, b piece) int { return bytes.Compare(a.first, b.first) })
+	return pieces
+}
+
+// all asks every range that has keys of q's span, and calls got with each answer.
+func (g *gathering) all(q kv.Query, got func(piece)) {
+	for _, r := range g.n.home.Directory.Meeting(q.Span) {
+		part := q
+		part.Span = q.Span.Clip(r.Span)
+		g.first(part, func(p piece, rest kv.Span) {
+			got(p)
+			part.Span = rest
+			g.all(part, got)
+		})
+	}
+}
+
+// first asks the range that has the first key of q's span. got gets the answer, and the keys that it leaves open.
+func (g *gathering) first(q kv.Query, got func(p piece, rest kv.Span)) {
+	d := g.n.home.Directory
+	r, part := d.Find(q.Span.First), q
+	part.Span = q.Span.Clip(r.Span)
+	g.open++
+	g.n.ask(request{kind: askQuery, group: r.Group, query: &part}, g.until, func(result *kv.Result) {
+		a, ok := result.Reply.(*kv.Answer)
+		switch {
+		case g.then == nil:
+		case errors.Is(result.Err, kv.ErrMoved) && g.n.now >= g.until:
+			g.end(ErrTimeout)
+		case errors.Is(result.Err, kv.ErrMoved):
+			g.n.withNewer(d, func() {
+				g.first(q, got)
+				g.end(nil)
+			})
+		case !ok:
+			g.end(cmp.Or(result.Err, kv.ErrCommand))
+		default:
+			rest := q.Span
+			if rest.First = a.Rest; a.Rest == nil {
+				rest.First = part.Span.End
+			}
+			if a.Rest == nil && part.Span.Open {
+				rest = kv.Span{}
+			}
+			got(piece{q.Span.First, a}, rest)
+			g.end(nil)
+		}
+	})
+}
+
+// some is all for a query with a limit: each range is asked for what those before it have left.
+func (g *gathering) some(q kv.Query, got func(piece)) {
+	if q.Limit == 0 || q.Limit == kv.NoLimit || q.Span.Empty() {
+		g.all(q, got)
+		return
+	}
+	g.first(q, func(p piece, rest kv.Span) {
+		got(p)
+		q.Span, q.Limit = rest, q.Limit-int64(len(p.KVs))
+		g.some(q, got)
+	})
+}
+
+// Read does a valid operation that changes nothing, and calls done once.
+func (n *Node) Read(op kv.Op, done func(*kv.Result)) { n.read(op, n.now+n.Timeout, done) }
+
+func (n *Node) read(op kv.Op, until time.Duration, done func(*kv.Result)) {
+	n.want(0, until, func(at, _ int64, err error) {
+		if err != nil {
+			done(&kv.Result{Err: err})
+			return
+		}
+		p := compile(op)
+		n.run(p, at, until, func(err error) {
+			switch {
+			case err == nil:
+				done(p.result(at))
+			case errors.Is(err, kv.ErrCompacted) && !p.asksBefore(n.home.Compacted) && n.now < until:
+				// A compaction has overtaken the read, or this member has not heard of it yet.
+				n.after(sweepEvery, func() { n.read(op, until, done) })
+			default:
+				done(&kv.Result{Err: err})
+			}
+		})
+	})
+}
+
+// asksBefore reports whether a chosen operation names a revision below some other.
+func (p *program) asksBefore(revision int64) bool {
+	return slices.ContainsFunc(p.choose(nil, &p.root), func(i int) bool {
+		r := p.ops[i].(*kv.Range)
+		return r.Revision > 0 && r.Revision < revision
+	})
+}
+
+// run makes the comparisons of a program as of a revision, and then the reads that they choose.
+func (n *Node) run(p *program, at int64, until time.Duration, then func(error)) {
+	g := n.gather(until, func(err error) {
+		if err == nil && p.asksBefore(n.home.Compacted) {
+			err = kv.ErrCompacted
+		}
+		if err != nil {
+			then(err)
+			return
+		}
+		n.readChosen(p, at, until, then)
+	})
+	for i, c := range p.compares {
+		g.all(kv.Query{Kind: kv.QueryCompare, Span: kv.SpanOf(c.Key, c.End), At: at, Compare: c}, func(x piece) {
+			p.outcomes[i] = max(p.outcomes[i], x.Outcome)
+		})
+	}
+	g.end(nil)
+}
+
+func (n *Node) readChosen(p *program, at int64, until time.Duration, then func(error)) {
+	chosen := p.choose(nil, &p.root)
+	pieces := make([][]piece, len(chosen))
+	g := n.gather(until, func(err error) {
+		for j := 0; err == nil && j < len(chosen); j++ {
+			p.replies[chosen[j]] = joinKeys(p.ops[chosen[j]].(*kv.Range), pieces[j])
+		}
+		then(err)
+	})
+	for j, i := range chosen {
+		r := p.ops[i].(*kv.Range)
+		q := kv.Query{Span: kv.SpanOf(r.Key, r.End), At: at, Limit: kv.NoLimit, KeysOnly: !needsValues(r)}
+		switch {
+		case r.Revision > at:
+			g.end(kv.ErrFutureRev)
+			return
+		case r.Revision > 0:
+			q.At = r.Revision
+		}
+		if r.CountOnly {
+			q.Limit = 0
+		} else if r.Streams() {
+			q.Limit = r.Most()
+		}
+		g.some(q, func(x piece) { pieces[j] = append(pieces[j], x) })
+	}
+	g.end(nil)
+}
+
+func joinKeys(r *kv.Range, pieces []piece) *kv.RangeReply {
+	reply := new(kv.RangeReply)
+	for _, x := range inOrder(pieces) {
+		if reply.Count += x.Count; reply.KVs == nil {
+			reply.KVs = slices.Clip(x.KVs)
+		} else {
+			reply.KVs = append(reply.KVs, x.KVs...)
+		}
+	}
+	reply.More = r.Streams() && !r.CountOnly && reply.Count > int64(len(reply.KVs))
+	return reply
+}
+
+// Page reads the first keys of a span as of a revision that has passed. rest has the keys that are still to be read.
+func (n *Node) Page(s kv.Span, at int64, done func(kvs []kv.KeyValue, rest kv.Span, err error)) {
+	var kvs []kv.KeyValue
+	g := n.gather(n.now+n.Timeout, func(err error) { done(kvs, s, err) })
+	g.first(kv.Query{Kind: kv.QueryPage, Span: s, At: at, Limit: kv.NoLimit}, func(p piece, rest kv.Span) {
+		kvs, s = p.KVs, rest
+	})
+	g.end(nil)
+}
+
+// LeaseKeys reads the keys that are attached to a lease, ascending.
+func (n *Node) LeaseKeys(t kv.Tenancy, done func(keys [][]byte, err error)) {
+	until := n.now + n.Timeout
+	n.want(0, until, func(at, _ int64, err error) {
+		var keys [][]byte
+		g := n.gather(until, func(err error) {
+			slices.SortFunc(keys, bytes.Compare)
+			done(slices.CompactFunc(keys, bytes.Equal), err) // spans may overlap
+		})
+		for i := 0; err == nil && i < len(t.Spans); i++ {
+			g.all(kv.Query{Kind: kv.QueryLease, Span: t.Spans[i], At: at, Lease: t.ID}, func(p piece) {
+				for _, x := range p.KVs {
+					keys = append(keys, x.Key)
+				}
+			})
+		}
+		g.end(err)
+	})
+}

@@ -1,0 +1,60 @@
+package ranges
+
+import (
+	"slices"
+	"time"
+
+	"althing/server/kv"
+)
+
+// reserveBlock is how many numbers one entry of the sequencer's log reserves. A new reign skips what is left of them.
+const reserveBlock = 1 << 16
+
+// A sequencer is the part of a leader that hands out numbers.
+type sequencer struct {
+	last      int64 // the last number handed out, in this reign or perhaps an earlier one
+	ceiling   int64 // the log allows numbers up to here
+	reserving bool
+
+	arrived   []job // wait for the next confirmation
+	confirmed []job // wait for a higher ceiling
+	listeners []listener
+}
+
+// A listener waits for a number to pass.
+type listener struct {
+	job
+	until time.Duration
+}
+
+// sequence does what the sequencer can do now.
+func (l *leader) sequence() {
+	s := &l.sequencer
+	// A request is answered only if this reign was the last one after the request had arrived. Otherwise a later reign
+	// may have handed out higher numbers to writes that are answered already.
+	if len(s.arrived) > 0 && !l.confirming {
+		jobs := s.arrived
+		s.arrived = nil
+		l.confirm(jobs, func() { s.confirmed = append(s.confirmed, jobs...) })
+	}
+	for len(s.confirmed) > 0 && s.last+s.confirmed[0].number <= s.ceiling {
+		s.last += s.confirmed[0].number
+		l.n.answer(&s.confirmed[0], &kv.Result{Revision: s.last})
+		s.confirmed = s.confirmed[1:]
+	}
+	s.listeners = slices.DeleteFunc(s.listeners, func(x listener) bool {
+		due := s.last > x.number || x.until <= l.n.now
+		if due {
+			l.n.answer(&x.job, &kv.Result{Revision: s.last})
+		}
+		return due
+	})
+	// Nothing is reserved before the first write, so that a change of the leader leaves an idle cluster as it is.
+	short := len(s.confirmed) > 0 || s.ceiling > s.last && s.ceiling-s.last < reserveBlock/2
+	if short && !s.reserving {
+		s.reserving = true
+		l.own(&kv.Reserve{Revision: s.ceiling + reserveBlock}, func(r *kv.Result) {
+			s.ceiling, s.reserving = r.Revision, false
+		})
+	}
+}

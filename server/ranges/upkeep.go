@@ -1,0 +1,245 @@
+package ranges
+
+import (
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"althing/partition"
+	"althing/process"
+	"althing/quorum"
+	"althing/server/kv"
+)
+
+// upkeep is what a leader does unasked: it ends transactions that were left behind, follows the directory, and reports.
+type upkeep struct {
+	prepared  map[kv.TxnID]time.Duration // when each is to be ended from here
+	following bool                       // a step that the directory asks for is under way
+	splitting bool                       // no transaction may prepare
+	handOver  time.Duration              // no transfer of the leadership before then
+
+	epoch    uint64 // of the fields below
+	meter    *partition.Meter
+	rate     float64 // at which the meter splits
+	requests int64   // since countedAt
+	counted  time.Duration
+	searchAt time.Duration // no search for the middle before then
+	report   Report
+}
+
+// sampleEvery is how many requests a leader's meter is told one of.
+const sampleEvery = 8
+
+func (l *leader) measure(j *job) {
+	if l.requests++; l.meter == nil {
+		return
+	}
+	switch {
+	case j.sample != nil:
+		l.meter.Record(l.n.now, string(j.sample))
+	case j.kind == askQuery && j.query.Kind == kv.QueryKeys && j.id%sampleEvery == 0:
+		l.meter.RecordScan(l.n.now, string(j.query.Span.First), string(j.query.Span.End))
+	}
+}
+
+func (l *leader) look(r *Range, rep Replica) {
+	l.endLeftBehind(rep)
+	if l.splitting = r.SplitTo != 0 && rep.Epoch == r.Epoch; !l.following {
+		l.follow(r, rep)
+	}
+	l.survey(r, rep)
+}
+
+// endLeftBehind ends the transactions whose gateway takes too long, or is gone.
+func (l *leader) endLeftBehind(rep Replica) {
+	n := l.n
+	if len(rep.Prepared)+len(l.prepared) == 0 {
+		return
+	}
+	was := l.prepared
+	l.prepared = make(map[kv.TxnID]time.Duration)
+	for _, t := range rep.Prepared {
+		at, seen := was[t.ID]
+		if !seen {
+			at = n.now + 2*n.Patience
+		}
+		if !seen && !n.reaches(t.ID.Node) || at <= n.now {
+			at = n.now + n.Timeout
+			n.step(t.Anchor, &kv.Finish{ID: t.ID}, at, func(r *kv.Result) {
+				if f, ok := r.Reply.(*kv.Finished); ok && t.Anchor != l.group {
+					n.step(l.group, &kv.Finish{ID: t.ID, Decision: f.Decision}, n.now+n.Timeout, func(*kv.Result) {})
+				}
+			})
+		}
+		l.prepared[t.ID] = at
+	}
+}
+
+// follow makes the next step towards what the directory and the home group say.
+func (l *leader) follow(r *Range, rep Replica) {
+	d, compacted := l.n.home.Directory, l.n.home.Compacted
+	done := func(*kv.Result) { l.following, l.n.lookAt = false, l.n.now }
+	l.following = true
+	switch {
+	case r.Epoch > rep.Epoch:
+		l.own(&kv.Assign{Epoch: r.Epoch, Wanted: r.Replicas}, done)
+	case l.splitting && len(rep.Prepared) == 0:
+		left, right := r.halves()
+		l.submit(process.Command, kv.Encode(&kv.Divide{Epoch: r.Epoch + 1, Keep: left,
+			Children: []kv.Child{{Group: r.SplitTo, Span: right, Voters: r.Replicas}}}))
+	case l.group != SequencerGroup && (compacted > rep.Compacted || d.Compacted > rep.Forgotten):
+		l.own(&kv.Trim{Revision: compacted, Forget: d.Compacted}, done)
+	default:
+		l.following = false
+		l.steer(r, rep)
+	}
+}
+
+// submit proposes a request beside the steps. If it is refused, the next look decides anew.
+func (l *leader) submit(kind process.Kind, cmd []byte) {
+	l.following = true
+	l.n.host.Propose(l.group, kind, cmd, func(r *kv.Result, err error) {
+		if l.following = false; err == nil && r.Err == nil {
+			l.n.lookAt = l.n.now
+		}
+	})
+}
+
+// steer makes one change of the group towards the replicas that its store wants, or hands the leadership over.
+func (l *leader) steer(r *Range, rep Replica) {
+	g, well := rep.Members.Clone(), l.n.wellReplicas(l.group, rep)
+	wanted := func(id process.ID) bool { return slices.Contains(rep.Wanted, id) }
+	missing := slices.IndexFunc(rep.Wanted, func(id process.ID) bool { return !g.Has(id) })
+	ripe := slices.IndexFunc(g.Learners, func(id process.ID) bool { return slices.Contains(well, id) })
+	switch extra := leaver(&g, rep, well); {
+	case g.Joint():
+		return
+	case slices.ContainsFunc(g.Learners, func(id process.ID) bool { return !wanted(id) }):
+		g.Learners = slices.DeleteFunc(g.Learners, func(id process.ID) bool { return !wanted(id) })
+	case missing >= 0:
+		g.Learners = slices.Sorted(slices.Values(append(g.Learners, rep.Wanted[missing])))
+	case ripe >= 0:
+		g.Voters = slices.Sorted(slices.Values(append(g.Voters, g.Learners[ripe])))
+		g.Learners = slices.Delete(g.Learners, ripe, ripe+1)
+	case extra != 0:
+		g.Voters = slices.DeleteFunc(g.Voters, func(id process.ID) bool { return id == extra })
+	default:
+		l.yield(r, rep, well)
+		return
+	}
+	l.submit(process.Members, kv.EncodeMembers(g, kv.MemberChange{}))
+}
+
+// leaver returns a voter other than the leader that is not wanted, and without which a quorum is well; 0: none. The
+// new replicas vote first.
+func leaver(g *process.Group, rep Replica, well []process.ID) (id process.ID) {
+	wellVoters := 0
+	for _, v := range g.Voters {
+		isWell := slices.Contains(well, v)
+		if isWell {
+			wellVoters++
+		}
+		if v != rep.ID && !slices.Contains(rep.Wanted, v) && (id == 0 || !isWell) {
+			id = v
+		}
+	}
+	if slices.Contains(well, id) {
+		wellVoters--
+	}
+	if len(g.Learners) > 0 || wellVoters < quorum.Majority(len(g.Voters)-1) {
+		return 0
+	}
+	return id
+}
+
+// yield hands the leadership to the member that the directory names, or to any if this replica is to leave.
+func (l *leader) yield(r *Range, rep Replica, well []process.ID) {
+	heirs := l.n.heirs(rep, well)
+	to := replicaOn(heirs, r.Leader)
+	if to == 0 && len(heirs) > 0 && len(rep.Members.Learners) == 0 && !slices.Contains(rep.Wanted, rep.ID) {
+		to = heirs[0]
+	}
+	if to != 0 && !l.splitting && l.n.now >= l.handOver {
+		l.handOver = l.n.now + 5*l.n.Patience // a transfer that fails stops the writes for a while
+		l.submit(process.Transfer, binary.AppendUvarint(nil, uint64(to)))
+	}
+}
+
+// heirs returns the other replicas that could lead.
+func (n *Node) heirs(rep Replica, well []process.ID) []process.ID {
+	return slices.DeleteFunc(slices.Clone(well), func(id process.ID) bool {
+		return id == rep.ID || !slices.Contains(rep.Wanted, id) || !rep.Members.Votes(id) || !n.well(NodeOf(id))
+	})
+}
+
+// abdicate hands over the leadership of a member that must not lead.
+func (n *Node) abdicate(group uint32, rep Replica) {
+	if heirs := n.heirs(rep, n.wellReplicas(group, rep)); len(heirs) > 0 {
+		n.host.Propose(group, process.Transfer, binary.AppendUvarint(nil, uint64(heirs[0])), func(*kv.Result, error) {})
+	}
+}
+
+// wellLag is how many entries a replica may lack and count as well.
+const wellLag = 64
+
+// wellReplicas returns the leader, and the replicas that answer it and have nearly all of its log.
+func (n *Node) wellReplicas(group uint32, rep Replica) []process.ID {
+	all := n.host.Progress(group)
+	var best process.Progress
+	for _, p := range all {
+		best.Heard, best.Match = max(best.Heard, p.Heard), max(best.Match, p.Match)
+	}
+	well := []process.ID{rep.ID}
+	for _, p := range all {
+		if p.Match > 0 && p.Match+wellLag >= best.Match && best.Heard-p.Heard < n.Patience/4 &&
+			n.reaches(NodeOf(p.ID)) {
+			well = append(well, p.ID)
+		}
+	}
+	return well
+}
+
+// survey brings the report up to date, and sends it if the directory has to know.
+func (l *leader) survey(r *Range, rep Replica) {
+	n, d, was := l.n, l.n.home.Directory, l.report
+	if l.epoch != rep.Epoch || l.rate != d.SplitRate {
+		p := partition.DefaultPolicy()
+		p.SplitRate, p.MergeRate = d.SplitRate/sampleEvery, 0
+		l.meter, _ = partition.NewMeter(p, n.Life, n.now) // the settings were checked
+		l.epoch, l.rate, l.searchAt, l.report = rep.Epoch, d.SplitRate, 0, Report{}
+	}
+	now := &l.report
+	now.Group, now.Leader, now.Reign, now.Epoch = l.group, n.Self, l.reign, rep.Epoch
+	now.Settled = !l.following && rep.Members.Equal(&process.Group{Voters: rep.Wanted})
+	now.Compacted, now.Bytes = rep.Compacted, rep.Bytes
+	if passed := n.now - l.counted; passed >= time.Second {
+		now.Rate, l.requests, l.counted = l.requests*int64(time.Second)/int64(passed), 0, n.now
+		if key, v := l.meter.Split(n.now); v == partition.Found {
+			now.Busy = []byte(key)
+		} else if v == partition.Calm {
+			now.Busy = nil
+		}
+	}
+	if due := rep.Bytes > d.SplitBytes || d.count() < d.Ranges; !due || d.Pinned(r) {
+		now.Middle = nil
+	} else if now.Middle == nil && rep.Bytes > 0 && n.now >= l.searchAt {
+		l.search(rep)
+	}
+	if was.Epoch != now.Epoch || !was.Settled && now.Settled || was.Compacted != now.Compacted || was.Bytes < 0 &&
+		now.Bytes >= 0 {
+		n.keeper.tellAt = n.now
+	}
+}
+
+// search looks for the middle of the range. That reads all of it.
+func (l *leader) search(rep Replica) {
+	l.searchAt = never
+	l.n.host.Query(l.group, &kv.Query{Kind: kv.QueryMiddle, Span: rep.Span}, func(a *kv.Answer, err error) {
+		if l.epoch != rep.Epoch {
+			return
+		}
+		if l.searchAt = l.n.now + 10*l.n.Patience; err == nil {
+			l.report.Middle, l.n.keeper.tellAt = a.Rest, l.n.now
+		}
+	})
+}

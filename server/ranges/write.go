@@ -1,0 +1,156 @@
+package ranges
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"althing/process"
+	"althing/server/kv"
+)
+
+// A write is an operation of this gateway that may change keys.
+type write struct {
+	op    kv.Op
+	ends  *kv.Tenancy // in place of op: the lease whose keys are to be deleted
+	until time.Duration
+	done  func(*kv.Result)
+
+	leases []kv.Enlisted
+	lacks  bool // one of its leases does not exist
+	tries  int
+}
+
+// Write does a valid operation that may change keys, and calls done once.
+func (n *Node) Write(op kv.Op, done func(*kv.Result)) {
+	if n.byClock() && !n.clockKnown() {
+		done(&kv.Result{Err: ErrClock})
+		return
+	}
+	n.write(&write{op: op, until: n.now + n.Timeout, done: done})
+}
+
+func (n *Node) clockKnown() bool {
+	_, _, ok := n.clock()
+	return ok
+}
+
+// write makes one try, with the directory of now.
+func (n *Node) write(w *write) {
+	d := n.home.Directory
+	if n.now >= w.until {
+		w.done(&kv.Result{Err: ErrTimeout})
+		return
+	}
+	if p, ok := w.op.(*kv.Put); ok {
+		n.writeTo(d, d.Find(p.Key), w, p.Key)
+		return
+	}
+	switch rs := w.ranges(d); len(rs) {
+	case 0: // it names no key that could exist
+		n.writeTo(d, d.Find(nil), w, nil)
+	case 1:
+		var key []byte
+		if w.op != nil {
+			key = kv.Spans(w.op)[0].First
+		}
+		n.writeTo(d, &rs[0], w, key)
+	default:
+		n.transact(d, rs, w)
+	}
+}
+
+// ranges returns the ranges that a write may read or change, in order.
+func (w *write) ranges(d *Directory) (rs []Range) {
+	var spans []kv.Span
+	if w.ends != nil {
+		spans = w.ends.Spans
+	} else {
+		spans = kv.Spans(w.op)
+	}
+	for _, s := range spans {
+		rs = append(rs, d.Meeting(s)...)
+	}
+	slices.SortFunc(rs, func(a, b Range) int { return cmp.Compare(string(a.Span.First), string(b.Span.First)) })
+	return slices.CompactFunc(rs, func(a, b Range) bool { return a.Group == b.Group })
+}
+
+// writeTo gives a write to the one range that it needs. key stands for it in the range's load.
+func (n *Node) writeTo(d *Directory, r *Range, w *write, key []byte) {
+	l := &n.route(r.Group).writes
+	c := kv.Write{Client: n.Life | 1<<63, Seq: l.next(), Done: l.done, Leases: w.leases, Command: w.op}
+	if w.ends != nil {
+		c.Command = &kv.EndLease{Expiry: w.ends.Expiry, Span: r.Span}
+	}
+	q := request{kind: askWrite, group: r.Group, command: kv.Encode(&c)}
+	if c.Seq%sampleEvery == 0 {
+		q.sample = key
+	}
+	n.ask(q, w.until, func(r *kv.Result) { n.written(d, w, r) })
+}
+
+// written handles the result of one try. Another follows only if this one has changed nothing, and never will.
+func (n *Node) written(d *Directory, w *write, r *kv.Result) {
+	switch {
+	case r.Err == nil && !d.Clock: // nearly always
+		n.learn(r.Revision)
+		w.done(r)
+	case errors.Is(r.Err, kv.ErrMoved):
+		n.withNewer(d, func() { n.write(w) })
+	case errors.Is(r.Err, kv.ErrAborted):
+		n.later(w, func() { n.write(w) })
+	case errors.Is(r.Err, kv.ErrLeaseNotFound) && !w.lacks:
+		n.enlist(w)
+	default:
+		n.whenPassed(r.Revision, w.until, func(err error) {
+			if err != nil {
+				r = &kv.Result{Err: err}
+			}
+			w.done(r)
+		})
+	}
+}
+
+// later does the next step of a write: the first time immediately, and then after longer and longer pauses.
+func (n *Node) later(w *write, do func()) {
+	n.after(time.Duration(1<<min(w.tries, 7)-1)*time.Millisecond, do)
+	w.tries++
+}
+
+// enlist has the home group note the ranges of a write for its leases, and tries again with the proof.
+func (n *Node) enlist(w *write) {
+	c := &kv.Enlist{IDs: leasesOf(nil, w.op), Span: hull(w.ranges(n.home.Directory))}
+	known := n.order.known
+	n.host.Propose(kv.HomeGroup, process.Command, kv.Encode(c), func(r *kv.Result, err error) {
+		if n.now >= w.until {
+			w.done(&kv.Result{Err: ErrTimeout})
+			return
+		}
+		// A lease does not count as missing while its keys can still be read.
+		if err != nil || r.Err != nil || r.Reply.(*kv.EnlistReply).Ending {
+			n.later(w, func() { n.enlist(w) })
+			return
+		}
+		alive := r.Reply.(*kv.EnlistReply).Alive
+		w.leases, w.lacks = nil, len(alive) < len(c.IDs) // the branch that is chosen may not need it
+		for _, e := range alive {
+			w.leases = append(w.leases, kv.Enlisted{Expiry: e, Span: c.Span, Known: known})
+		}
+		n.later(w, func() { n.write(w) })
+	})
+}
+
+func leasesOf(ids []int64, op kv.Op) []int64 {
+	switch op := op.(type) {
+	case *kv.Put:
+		if op.Lease != 0 && !slices.Contains(ids, op.Lease) {
+			ids = append(ids, op.Lease)
+		}
+	case *kv.Txn:
+		for _, in := range slices.Concat(op.Then, op.Else) {
+			ids = leasesOf(ids, in)
+		}
+	}
+	return ids
+}
