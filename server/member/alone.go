@@ -37,6 +37,9 @@ func (m *Member) force(id *identity) error {
 	case !process.Survives(c.agreement()):
 		return fmt.Errorf("--force-new-cluster: a member with protocol %s cannot continue alone: "+
 			"restore a backup to a new cluster (althing restore)", c.Protocol.Name)
+	case m.store.Divided() && !id.Forced:
+		return errors.New("--force-new-cluster: a member with ranges cannot continue alone, because it may lack some " +
+			"of them: restore a backup to a new cluster (althing restore)")
 	case m.store.State().Index == 0:
 		return fmt.Errorf("%w: %s has none yet", errNoData, c.Dir)
 	case id.Forced:

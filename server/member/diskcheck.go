@@ -36,7 +36,7 @@ func (m *Member) checkDisk(ctx context.Context) {
 			return
 		}
 		began := time.Now()
-		total, _ := m.store.Size()
+		total, _ := m.server.Size()
 		switch err := m.verify(ctx, max(diskCheckPace, total/diskCheckTime)); {
 		case ctx.Err() != nil, errors.Is(err, context.Canceled): // another state was loaded meanwhile
 		case errors.Is(err, kv.ErrDamaged):
@@ -54,7 +54,16 @@ func (m *Member) verify(ctx context.Context, pace int64) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	done := make(chan error, 1)
-	go func() { done <- m.store.Verify(ctx, pace) }()
+	go func() {
+		var err error
+		for _, s := range m.stores() {
+			// A range may leave this member meanwhile, or be split.
+			if failed := s.Verify(ctx, pace); s == m.store || errors.Is(failed, kv.ErrDamaged) {
+				err = errors.Join(err, failed)
+			}
+		}
+		done <- err
+	}()
 	tick := time.NewTicker(spaceInterval)
 	defer tick.Stop()
 	for {

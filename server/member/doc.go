@@ -6,6 +6,7 @@
 //	member.json  which member this is, and where the others are reached
 //	wal/         the log of the node
 //	kv/          the store
+//	ranges/      the stores of its ranges, if the cluster is divided
 //	evidence/    proofs that other members lied, if there are any
 //	tmp/         files that are being sent to clients; emptied at each start
 //

@@ -12,6 +12,7 @@ import (
 // one, if this one leads: then a stop is no outage. It does nothing if there
 // is nobody else.
 func (m *Member) HandOver(ctx context.Context) error {
+	m.ranges.HandOver(ctx)
 	return m.handOver(ctx, func(process.ID) bool { return true })
 }
 

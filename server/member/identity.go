@@ -20,6 +20,7 @@ import (
 	"althing/server/etcd/backup"
 	"althing/server/keys"
 	"althing/server/kv"
+	"althing/server/ranges/live"
 )
 
 const (
@@ -63,6 +64,8 @@ type identity struct {
 	Logs map[process.ID]logEnd `json:"logs,omitempty"`
 	// Keys are the public keys of all members, where they sign what they say.
 	Keys map[process.ID]keys.Public `json:"keys,omitempty"`
+	// Replicas are those of ranges that the member runs.
+	Replicas live.Roster `json:"replicas,omitzero"`
 	// Restored says that the store was there before the first start: see Restoration.
 	Restored bool `json:"restored,omitempty"`
 	// Started says that log and store have been there.
@@ -112,6 +115,9 @@ func (id *identity) whole(dir string) error {
 	}
 	if id.Protocol == dynamo.Protocol.Name && id.Started {
 		parts = append(parts, dataDir)
+	}
+	for group, replica := range id.Replicas.Running {
+		parts = append(parts, filepath.Join(rangesDir, live.DirOf(group, replica)))
 	}
 	for _, d := range parts {
 		inside, err := os.ReadDir(filepath.Join(dir, d))

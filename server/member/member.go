@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,13 +32,14 @@ import (
 	"althing/server/objects"
 	"althing/server/objects/redis"
 	"althing/server/page"
+	"althing/server/ranges/live"
 	"althing/server/records"
 	"althing/server/telemetry"
 )
 
 const (
 	// groupID is that of the one group a member has.
-	groupID = 1
+	groupID = kv.HomeGroup
 	// graceful bounds how long calls under way may go on after the end.
 	graceful = 2 * time.Second
 	// headerTimeout keeps one who dawdles from holding a connection.
@@ -51,7 +51,7 @@ const (
 
 // Level is the version of the messages between members. It grows with each release whose
 // messages an earlier release would not understand: commit 6270250 has level 0.
-const Level = 4
+const Level = 5
 
 // Config has the settings of a member.
 type Config struct {
@@ -97,6 +97,7 @@ type Config struct {
 
 	Signing Signing
 	Sealing Sealing
+	Ranges  Ranges
 
 	// Tokens and PasswordCost are those of etcd.Options. The client certificates that ClientTLS
 	// asks for name users, too.
@@ -170,6 +171,7 @@ type Member struct {
 	store      *kv.Store
 	node       *node.Node
 	group      *node.Group
+	ranges     *live.Ranges
 	data       *node.Store // nil: the store of the group has all data
 	consortium *node.Store // the same where members may lie: its process is a pnyx.Replica
 
@@ -229,6 +231,7 @@ func Start(ctx context.Context, c Config) (*Member, error) {
 	m.work.Go(func() { m.checkDisk(background) })
 	m.work.Go(func() { m.watchRing(background) })
 	m.work.Go(func() { m.keepPast(background) })
+	m.work.Go(func() { m.divide(background) })
 	for _, l := range m.c.Clients {
 		m.work.Go(func() { m.serve("clients", l, m.front.Serve(l)) })
 		m.log.Info("serving clients", "address", l.Addr().String())
@@ -285,7 +288,8 @@ func (m *Member) begin(ctx context.Context) error {
 	o.Cluster, o.Liars, o.Digest = m.id.Cluster, signs(c.Protocol), signs(c.Protocol)
 	o.Operators = c.Signing.Operators
 	m.metrics = telemetry.NewMetrics(c.Version, hex(id.Member), m.sample)
-	o.Metrics = m.metrics.Store
+	m.ranges = m.newRanges()
+	o.Metrics, o.Child = m.metrics.Store, m.ranges.Child
 	if m.store, err = kv.Open(o); err != nil {
 		return err
 	}
@@ -419,68 +423,5 @@ func (m *Member) ID() uint64 { return m.id.Member }
 // Status returns the current status of the member's replica, and a channel that is
 // closed when its role, term or leader changes.
 func (m *Member) Status() (process.Status, <-chan struct{}) { return m.group.Status() }
-
-// Close stops the member: no more clients, then the node, then the store. What
-// it acknowledged stays.
-func (m *Member) Close() (err error) {
-	m.closed.Do(func() {
-		m.end()
-		m.record.Close()
-		err = m.undo()
-		m.work.Wait()
-	})
-	return err
-}
-
-// undo closes what was opened, in the opposite order.
-func (m *Member) undo() (err error) {
-	keep := func(name string, e error) {
-		if e != nil && !errors.Is(e, net.ErrClosed) {
-			err = errors.Join(err, fmt.Errorf("close %s: %w", name, e))
-		}
-	}
-	if m.page != nil {
-		m.page.Close()
-	}
-	if m.http != nil {
-		keep("HTTP", m.http.Close())
-	}
-	if m.server != nil {
-		keep("server", m.server.Close())
-	}
-	if m.front != nil {
-		late := time.AfterFunc(graceful, m.front.Stop)
-		m.front.GracefulStop()
-		late.Stop()
-	}
-	if m.web != nil {
-		keep("HTTP", m.web.Close())
-	}
-	if m.redis != nil {
-		m.redis.Close()
-	}
-	if m.gateway != nil {
-		keep("gateway", m.gateway.Close())
-	}
-	for _, l := range slices.Concat(m.c.Clients, m.c.Web, m.c.HTTP, m.c.Redis) {
-		keep("listener", l.Close())
-	}
-	switch {
-	case m.node != nil:
-		keep("node", m.node.Close())
-	case m.c.Peer != nil:
-		keep("listener", m.c.Peer.Close())
-	}
-	if m.store != nil {
-		keep("store", m.store.Close())
-	}
-	if m.id != nil {
-		keep("identity", m.saveLogs(0))
-	}
-	if m.held != nil {
-		keep("directory", m.held.Close())
-	}
-	return err
-}
 
 func hex(id uint64) string { return fmt.Sprintf("%x", id) }

@@ -30,13 +30,20 @@ var operations = map[process.Kind]telemetry.Operation{
 func (m *Member) hooks() node.Hooks {
 	return node.Hooks{
 		Status: func(group uint32, was, is process.Status) {
+			if m.ranges.Changed(); m.isRange(group) {
+				return
+			}
 			if is.Leader != 0 {
 				m.led.Store(true)
 			}
 			m.regrouping.Store(is.Role == process.Regrouping)
 			m.record.Status(group, was, is)
 		},
-		Applied: m.record.Applied,
+		Applied: func(group uint32, entries int, index uint64, took time.Duration) {
+			if !m.isRange(group) {
+				m.record.Applied(group, entries, index, took)
+			}
+		},
 		Written: m.metrics.Written,
 		Late:    func(uint32, time.Duration) { m.metrics.Late() },
 		Synced: func(took time.Duration, bytes int) {
@@ -113,8 +120,9 @@ func (m *Member) sample() (s telemetry.Sample) {
 	s.Committed, s.Applied, s.Pending = st.Commit, m.group.Applied(), m.group.Pending()
 	state := m.store.State()
 	s.Learner = !state.Group.Votes(m.id.Replica)
-	s.SizeBytes, s.InUseBytes = m.store.Size()
-	s.Revision, s.Compacted = m.store.Revisions()
+	s.SizeBytes, s.InUseBytes = m.server.Size()
+	_, s.Compacted = m.store.Revisions()
+	s.Revision = m.server.Revision()
 	s.Leases, s.QuotaBytes = len(m.store.Leases()), m.server.QuotaBytes
 	s.AuthRevision, s.OpenReads = m.store.Access().Revision, m.store.OpenReads()
 	for _, a := range m.store.Alarms() {
@@ -155,6 +163,8 @@ func (m *Member) watchNode(ctx context.Context) {
 		m.fail(m.explain(m.node.Err()))
 	case <-m.store.Failed():
 		m.fail(m.explain(m.store.Err()))
+	case <-m.ranges.Failed():
+		m.fail(m.explain(m.ranges.Err()))
 	case <-m.server.Removed():
 		m.fail(ErrRemoved)
 	case <-ctx.Done():

@@ -17,11 +17,14 @@ import (
 	"time"
 
 	"althing/process"
+	"althing/protocol/raft"
 	"althing/server/etcd"
 	"althing/server/front"
 	"althing/server/gateway"
 	"althing/server/node"
 	"althing/server/node/link"
+	"althing/server/ranges"
+	"althing/server/ranges/live/admin"
 	"althing/server/telemetry"
 )
 
@@ -63,6 +66,12 @@ func (m *Member) openNode(ctx context.Context) error {
 	if o.Stores, err = m.storeOptions(); err != nil {
 		return err
 	}
+	if c.Protocol.Name == raft.Protocol.Name {
+		o.FirstGuest, o.OnNote = ranges.SequencerGroup, m.ranges.OnNote
+	}
+	if o.Guests, err = m.ranges.Open(m.store); err != nil {
+		return err
+	}
 	o.Config.Known = &process.Group{Voters: slices.Sorted(maps.Keys(m.id.Keys))}
 	o.CompactEvery, o.SegmentBytes, o.SealShare = c.CompactEvery, m.room.unit, c.Sealing.Share
 	if m.node, err = node.Open(o); err != nil {
@@ -72,6 +81,7 @@ func (m *Member) openNode(ctx context.Context) error {
 		return err
 	}
 	m.group = m.node.Group(groupID)
+	m.ranges.Start(m.node)
 	m.openObjects()
 	m.connect()
 	if err := m.started(); err != nil {
@@ -119,7 +129,7 @@ func (m *Member) openServer(context.Context) error {
 		return err
 	}
 	o := etcd.Options{
-		Store: m.store, Group: m.group, Cluster: m.id.Cluster, Member: m.id.Member,
+		Store: m.store, Group: m.group, Ranges: m.ranges, Cluster: m.id.Cluster, Member: m.id.Member,
 		Self: m.id.Replica, Name: c.Name, ClientURLs: c.ClientURLs, Election: 2 * c.Election, Space: m.space,
 		Admits: c.agreement().Facts.Shrinks, Log: m.log, Observe: m.called, Metrics: m.metrics,
 		Limits: c.Limits, Compaction: c.Compaction, CompareEvery: c.CompareEvery,
@@ -136,6 +146,7 @@ func (m *Member) openServer(context.Context) error {
 		return err
 	}
 	m.front = m.server.Front(front.Options{Began: m.metrics.Began, Refused: m.refused, TLS: config})
+	admin.Register(m.front, m.ranges)
 	served := methods(m.front)
 	m.metrics.Serve(served)
 	m.slow = slowLog{least: c.SlowCall, patient: patient(served)}

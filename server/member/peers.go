@@ -41,6 +41,7 @@ type machine struct {
 }
 
 func (a *machine) Apply(es []process.Entry, result func(i int, r any)) {
+	defer a.tellRanges()
 	if !slices.ContainsFunc(es, func(e process.Entry) bool { return e.Req.Kind == process.Members }) {
 		a.Store.Apply(es, result)
 		return
@@ -58,7 +59,14 @@ func (a *machine) Load() error {
 		return err
 	}
 	a.m.readPeers()
+	a.tellRanges()
 	return nil
+}
+
+func (a *machine) tellRanges() {
+	if a.Divided() {
+		a.m.ranges.Changed()
+	}
 }
 
 // readPeers takes the addresses that the store has, and the keys of members that have joined. While the group

@@ -254,6 +254,9 @@ func (m *Member) setRing(ctx context.Context, want []process.ID) error {
 // held is copied from the others afterwards.
 func (m *Member) beforeRemoval(ctx context.Context, r *kv.Member) error {
 	id := process.ID(r.Replica)
+	if m.store.Divided() {
+		return m.ranges.Release(ctx, id, m.nameOf(r))
+	}
 	if m.data == nil || id != m.id.Replica && !m.node.Connected(id) {
 		return nil
 	}

@@ -42,6 +42,8 @@ func (n *Node) takeOwn(from process.ID, f *link.Frame) error {
 	switch {
 	case f.Kind == frameNews && n.o.OnNews != nil:
 		n.o.OnNews(from, f.Payload)
+	case f.Kind == frameNote && n.o.OnNote != nil:
+		return n.o.OnNote(from, f.Payload)
 	case f.Kind == frameEnd && n.o.Heard != nil:
 		c := cut(f.Payload)
 		data := link.Data{Process: c.Uint(), End: c.Uint()}
@@ -66,7 +68,7 @@ func (n *Node) reachFirst() error {
 	for id := range n.o.First {
 		if err := n.transport.Tried(ctx, id); errors.Is(err, link.ErrLost) {
 			n.closing.Store(true) // nobody waits for room in an inbox
-			for _, g := range n.groups {
+			for g := range n.all {
 				g.mu.Lock()
 				g.room.Broadcast()
 				g.mu.Unlock()

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -16,6 +17,10 @@ type Group struct {
 	id      uint32
 	n       *Node
 	machine process.Machine
+	decode  func([]byte) (process.Msg, error)
+	guest   bool
+	ctx     context.Context // ends when the group is removed, or the node closes
+	cancel  context.CancelFunc
 	applied atomic.Uint64
 	pending atomic.Int64
 
@@ -153,10 +158,14 @@ func (g *Group) begin() {
 	state := g.machine.State()
 	g.applied.Store(state.Index)
 	g.now, g.date = g.n.clock(), time.Now().Unix()
-	if g.recalled = g.n.memory.slots[g.id].index; !g.lived {
+	decided := uint64(0)
+	if !g.guest {
+		decided = g.n.memory.slots[g.id].index
+	}
+	if g.recalled = decided; !g.lived {
 		g.recalled = state.Index
 	}
-	g.step(process.Input{Kind: process.Start, State: &state, Decided: g.n.memory.slots[g.id].index})
+	g.step(process.Input{Kind: process.Start, State: &state, Decided: decided})
 	g.replays = g.proc.Status().Commit
 	if g.n.o.Alone {
 		g.proc.(process.Survivor).Survive(&g.out)
@@ -267,7 +276,9 @@ func (g *Group) flush() {
 		case process.StopTimer:
 			g.timers[e.Timer] = 0
 		case process.Commit:
-			g.news[1] = committed{e.Entries[len(e.Entries)-1].Index, g.lsn}
+			if !g.guest {
+				g.news[1] = committed{e.Entries[len(e.Entries)-1].Index, g.lsn}
+			}
 			if g.news[0].index == 0 {
 				g.news[0] = g.news[1]
 			}

@@ -24,6 +24,7 @@ type loop struct {
 
 	mu    sync.Mutex
 	ready []*Group // each once
+	tasks []func() // add or remove a guest
 
 	// Its own.
 	spare []*Group      // the other slice
@@ -42,6 +43,11 @@ func (n *Node) newLoops() []*loop {
 		g.loop = l
 		l.groups = append(l.groups, g)
 		l.left++
+	}
+	for _, g := range n.guestsNow() {
+		g.loop = loops[int(g.id)%len(loops)]
+		g.loop.groups = append(g.loop.groups, g)
+		g.loop.left++
 	}
 	return loops
 }
@@ -106,7 +112,12 @@ func (l *loop) ring() {
 func (l *loop) round() {
 	l.mu.Lock()
 	l.ready, l.spare = l.spare, l.ready
+	tasks := l.tasks
+	l.tasks = nil
 	l.mu.Unlock()
+	for _, do := range tasks {
+		do()
+	}
 	saved := false
 	for _, g := range l.spare {
 		if g.ended {

@@ -124,6 +124,12 @@ type Options struct {
 	// run must hold the founding State, or the zero State to join a group that
 	// runs elsewhere.
 	Groups map[uint32]process.Machine
+	// Guests are the groups that were added and not removed: see Node.Add. Their numbers begin at FirstGuest. If that
+	// is not 0, the log drops what it has of other groups with such numbers.
+	Guests     map[uint32]Guest
+	FirstGuest uint32
+	// OnNote takes what another member has sent with Node.Note. It must be quick. An error ends the connection.
+	OnNote func(from process.ID, note []byte) error
 	// Stores are processes that are the data themselves, by numbers that no group has.
 	Stores map[uint32]StoreOptions
 
@@ -164,7 +170,12 @@ type Hooks struct {
 func Open(o Options) (*Node, error) { return open(o) }
 
 // Group returns a group, nil if the node does not have it.
-func (n *Node) Group(id uint32) *Group { return n.groups[id] }
+func (n *Node) Group(id uint32) *Group {
+	if g := n.groups[id]; g != nil {
+		return g
+	}
+	return n.guestsNow()[id]
+}
 
 // SetPeer tells where another member is reached, anew if need be.
 func (n *Node) SetPeer(id process.ID, address string) { n.transport.Add(id, address) }

@@ -25,7 +25,9 @@ type Node struct {
 	log       *wal.Log
 	memory    *memory
 	transport *link.Transport
-	groups    map[uint32]*Group
+	groups    map[uint32]*Group // of Options.Groups
+	guests    atomic.Pointer[map[uint32]*Group]
+	loops     []*loop
 	stores    map[uint32]*Store
 	data      link.Data     // as this process found them
 	durable   atomic.Uint64 // LSN
@@ -85,12 +87,15 @@ func open(o Options) (*Node, error) {
 		failed: make(chan struct{}), grown: make(chan struct{}, 1)}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	for id, m := range o.Groups {
-		n.groups[id] = n.newGroup(id, m)
+		n.groups[id] = n.newGroup(id, m, o.Protocol)
+	}
+	for id, guest := range o.Guests {
+		n.setGuest(id, n.newGuest(id, guest))
 	}
 	for id, s := range o.Stores {
 		n.stores[id] = n.newStore(id, s)
 	}
-	loops := n.newLoops()
+	n.loops = n.newLoops()
 	err := n.openLog()
 	if err == nil {
 		if n.memory, err = recall(o.Dir, slices.Sorted(maps.Keys(n.groups))); err != nil {
@@ -116,7 +121,7 @@ func open(o Options) (*Node, error) {
 			}
 			n.transport.Send(id, frameEnd, 0, n.end())
 			peer(id, true)
-			for _, g := range n.groups {
+			for g := range n.all {
 				g.bring(func(in *inbox) { in.met = true })
 			}
 		},
@@ -132,7 +137,7 @@ func open(o Options) (*Node, error) {
 		return nil, errors.Join(err, n.transport.Close(), n.log.Close(), n.memory.file.Close())
 	}
 	n.begin()
-	n.run(loops)
+	n.run(n.loops)
 	if err := n.awaitBirth(); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
@@ -141,13 +146,13 @@ func open(o Options) (*Node, error) {
 
 // begin starts the processes, and what carries out their effects.
 func (n *Node) begin() {
-	for _, g := range n.groups {
+	for g := range n.all {
 		g.app.start(g)
 		if n.o.Keys != nil {
 			g.startSigner(n.o.Keys(g.id))
 		}
 	}
-	for _, g := range n.groups {
+	for g := range n.all {
 		g.begin()
 	}
 }
@@ -166,7 +171,7 @@ func (n *Node) run(loops []*loop) {
 
 // lost ends the questions to a member that is not connected any more.
 func (n *Node) lost(id process.ID) {
-	for _, g := range n.groups {
+	for g := range n.all {
 		g.inquiries.lost(id)
 	}
 	for _, s := range n.stores {
@@ -180,23 +185,20 @@ func (n *Node) awaitBirth() error {
 	if err := n.Err(); err != nil {
 		return err
 	}
-	for _, g := range n.groups {
+	for g := range n.all {
 		if n.o.Started && !n.o.Alone || g.born == 0 {
 			continue
 		}
-		for n.durable.Load() < g.born {
-			select {
-			case <-n.grown:
-			case <-n.failed:
-				return n.err
-			}
+		if err := n.awaitDurable(g.born); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-func (n *Node) newGroup(id uint32, m process.Machine) *Group {
-	g := &Group{id: id, n: n, machine: m, proc: n.o.Protocol.New(n.o.Config)}
+func (n *Node) newGroup(id uint32, m process.Machine, p process.Protocol) *Group {
+	g := &Group{id: id, n: n, machine: m, proc: p.New(n.o.Config), decode: p.Decode}
+	g.ctx, g.cancel = context.WithCancel(n.ctx)
 	g.room.L = &g.mu
 	g.inquiries.n, g.inquiries.group = n, id
 	g.out.Chooser = rand.IntN
@@ -218,7 +220,7 @@ func (n *Node) newGroup(id uint32, m process.Machine) *Group {
 func (n *Node) openLog() error {
 	var out process.Output
 	out.Chooser = rand.IntN
-	records := make(map[uint32]int)
+	records, left := make(map[uint32]int), make(map[uint32]bool)
 	disk := wal.Dir(filepath.Join(n.o.Dir, "wal"))
 	if n.o.Disk != nil {
 		disk = n.o.Disk(disk)
@@ -231,11 +233,15 @@ func (n *Node) openLog() error {
 		if s := n.stores[group]; s != nil {
 			return s.recover(rec)
 		}
-		g := n.groups[group]
+		g := n.Group(group)
+		if g == nil && n.o.FirstGuest != 0 && group >= n.o.FirstGuest {
+			left[group] = true
+			return nil
+		}
 		if g == nil {
 			return fmt.Errorf("the log has records of group %d, which this node does not have", group)
 		}
-		m, err := n.o.Protocol.Decode(slices.Clone(rec))
+		m, err := g.decode(slices.Clone(rec))
 		if err != nil {
 			return fmt.Errorf("group %d: a record: %w", group, err)
 		}
@@ -252,13 +258,16 @@ func (n *Node) openLog() error {
 			return errors.Join(err, log.Close())
 		}
 	}
+	for group := range left {
+		log.Drop(group)
+	}
 	n.log = log
 	n.durable.Store(log.Stats().Durable)
 	n.data = link.Data{Life: n.o.Life, Process: rand.Uint64() | 1, End: n.durable.Load()}
-	for id, g := range n.groups {
-		g.lived = records[id] > 0
+	for g := range n.all {
+		g.lived = records[g.id] > 0
 		// A machine that founds a group is at 1, and one that joins at 0.
-		if records[id] == 0 && (n.o.Started || g.machine.State().Index > 1) {
+		if !g.lived && (n.o.Started || g.guest || g.machine.State().Index > 1) {
 			return errors.Join(ErrLogGone, log.Close())
 		}
 	}
@@ -272,7 +281,7 @@ func (n *Node) onDurable(lsn uint64) {
 	case n.grown <- struct{}{}: // awaitBirth may look
 	default:
 	}
-	for _, g := range n.groups {
+	for g := range n.all {
 		if w := g.waits.Load(); w != 0 && w <= lsn {
 			g.rouse()
 		}
@@ -287,7 +296,7 @@ func (n *Node) onDurable(lsn uint64) {
 // onCrowded is called by the log's writer.
 func (n *Node) onCrowded(groups []uint32) {
 	for _, id := range groups {
-		if g := n.groups[id]; g != nil {
+		if g := n.Group(id); g != nil {
 			g.app.give(task{do: g.app.checkpoint})
 		}
 	}
@@ -296,96 +305,13 @@ func (n *Node) onCrowded(groups []uint32) {
 // clock is the node's time: it never runs back.
 func (n *Node) clock() time.Duration { return time.Since(n.origin) + time.Nanosecond }
 
-// handle takes frames from another member into the inboxes.
-func (n *Node) handle(from process.ID, frames []link.Frame) error {
-	for i := range frames {
-		f := &frames[i]
-		if f.Kind == frameNews || f.Kind == frameEnd {
-			if err := n.takeOwn(from, f); err != nil {
-				return fmt.Errorf("frame of kind %d: %w", f.Kind, err)
-			}
-			continue
-		}
-		if s := n.stores[f.Group]; s != nil {
-			if err := s.take(from, f); err != nil {
-				return fmt.Errorf("store %d, frame of kind %d: %w", f.Group, f.Kind, err)
-			}
-			continue
-		}
-		g := n.groups[f.Group]
-		if g == nil {
-			continue // a group that this member does not have, or not yet
-		}
-		if err := g.take(from, f); err != nil {
-			return fmt.Errorf("group %d, frame of kind %d: %w", f.Group, f.Kind, err)
-		}
-	}
-	for i := range frames { // one wake-up each, for most frames are of one group
-		if i == len(frames)-1 || frames[i].Group != frames[i+1].Group {
-			if g := n.groups[frames[i].Group]; g != nil {
-				g.rouse()
-			}
-		}
-	}
-	return nil
-}
-
-// take decodes a frame and puts it into the inbox.
-func (g *Group) take(from process.ID, f *link.Frame) error {
-	var put func(*inbox)
-	if g.signer != nil && f.Kind != frameMessage && f.Kind != frameQuestion && f.Kind != frameReply {
-		return errors.New("only signed messages are accepted")
-	}
-	switch f.Kind {
-	case frameMessage:
-		m, err := g.n.o.Protocol.Decode(f.Payload)
-		if err != nil {
-			return err
-		}
-		if b, ok := m.(process.Bulk); ok && g.signer != nil {
-			g.signer.bulkOf(from).take(g, from, b)
-			return nil
-		}
-		g.accept(from, m)
-		return nil
-	case frameForward:
-		rs, err := decodeForward(f.Payload)
-		if err != nil {
-			return err
-		}
-		put = func(in *inbox) { in.forwards = append(in.forwards, forward{from, rs}) }
-	case frameAnswer:
-		a, err := decodeAnswer(f.Payload)
-		if err != nil {
-			return err
-		}
-		put = func(in *inbox) { in.answers = append(in.answers, a) }
-	case frameServe:
-		s, err := decodeServed(f.Payload)
-		if err != nil {
-			return err
-		}
-		put = func(in *inbox) { in.served = append(in.served, s) }
-	case frameQuestion:
-		return g.inquiries.takeQuestion(from, f.Payload)
-	case frameReply:
-		return g.inquiries.takeReply(f.Payload)
-	default:
-		return nil // of a later release
-	}
-	g.mu.Lock()
-	put(&g.in)
-	g.mu.Unlock()
-	return nil
-}
-
 // fail stops the node for good.
 func (n *Node) fail(err error) {
 	n.failOnce.Do(func() {
 		n.err = err
 		close(n.failed)
 		n.closing.Store(true)
-		for _, g := range n.groups {
+		for g := range n.all {
 			g.mu.Lock()
 			g.room.Broadcast()
 			g.mu.Unlock()
@@ -419,7 +345,7 @@ func (n *Node) Close() error {
 		return ErrClosed
 	}
 	n.cancel()
-	for _, g := range n.groups {
+	for g := range n.all {
 		g.mu.Lock()
 		g.in.stop = true
 		g.room.Broadcast()
@@ -431,7 +357,7 @@ func (n *Node) Close() error {
 		s.bring(func(in *storeInbox) { in.stop = true })
 	}
 	n.done.Wait()
-	for _, g := range n.groups {
+	for g := range n.all {
 		if g.sealer != nil {
 			g.sealer.close()
 		}
@@ -444,7 +370,7 @@ func (n *Node) Close() error {
 	err := n.log.Close()
 	n.tellEnd()
 	err = errors.Join(err, n.transport.Close())
-	for _, g := range n.groups {
+	for g := range n.all {
 		g.inquiries.work.Wait()
 		if g.signer != nil {
 			g.signer.verifying.Wait()
@@ -456,8 +382,8 @@ func (n *Node) Close() error {
 			err = errors.Join(err, s.o.Records.Close())
 		}
 	}
-	for _, g := range n.groups {
-		if err == nil && g.news[1].index != 0 { // all that was saved is durable now
+	for g := range n.all {
+		if err == nil && !g.guest && g.news[1].index != 0 { // all that was saved is durable now
 			n.memory.note(g.id, g.news[1].index)
 		}
 	}

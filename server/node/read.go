@@ -20,23 +20,31 @@ type readBatch struct {
 	result barrierDone
 	done   chan struct{} // closed when result is set
 	woken  chan struct{} // closed with done, or by alarm
-	alarm  *time.Timer
+	alarm  *time.Timer   // nil: nobody waits
+	then   []func(error)
 }
 
 // deafTime is how long a barrier may wait without a look at its context. To wait for a context takes timers and several
 // allocations, which is more than all else that a read costs here, and nearly all reads are done sooner.
 const deafTime = 50 * time.Millisecond
 
-func newReadBatch() *readBatch {
-	b := &readBatch{done: make(chan struct{}), woken: make(chan struct{})}
-	b.alarm = time.AfterFunc(deafTime, func() { close(b.woken) })
-	return b
+// awaited prepares a batch for a goroutine that waits for it.
+func (b *readBatch) awaited() {
+	if b.alarm == nil {
+		b.done, b.woken = make(chan struct{}), make(chan struct{})
+		b.alarm = time.AfterFunc(deafTime, func() { close(b.woken) })
+	}
 }
 
 // finish answers the barriers. Only the first call counts.
 func (b *readBatch) finish(d barrierDone) {
 	b.once.Do(func() {
-		b.result = d
+		for _, then := range b.then {
+			then(d.err)
+		}
+		if b.result = d; b.alarm == nil {
+			return
+		}
 		close(b.done)
 		if b.alarm.Stop() {
 			close(b.woken)
@@ -77,14 +85,31 @@ func (g *Group) barrier(ctx context.Context) (uint64, error) {
 	return d.index, d.err
 }
 
+// Confirm is Barrier without a goroutine and without a time limit. done is called once, and must be quick.
+func (g *Group) Confirm(done func(error)) {
+	join := func(in *inbox) {
+		b := in.nextRead()
+		b.then = append(b.then, done)
+	}
+	if g.n.closing.Load() || !g.bring(join) {
+		done(ErrClosed)
+	}
+}
+
+// nextRead returns the read that the loop begins next.
+func (in *inbox) nextRead() *readBatch {
+	if in.read == nil {
+		in.read = new(readBatch)
+	}
+	return in.read
+}
+
 // confirm joins the next read of the protocol, and waits for it.
 func (g *Group) confirm(ctx context.Context) barrierDone {
 	var b *readBatch
 	join := func(in *inbox) {
-		if in.read == nil {
-			in.read = newReadBatch()
-		}
-		b = in.read
+		b = in.nextRead()
+		b.awaited()
 	}
 	if g.n.closing.Load() || !g.bring(join) {
 		return barrierDone{err: ErrClosed}

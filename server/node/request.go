@@ -225,7 +225,10 @@ func (g *Group) submitAll(reqs []process.Request) {
 // stamp numbers the calls that waited for it and submits them.
 func (g *Group) stamp() {
 	r := &g.req
-	calls := r.lane.take(r.unstamped)
+	calls := r.unstamped
+	if !g.guest { // its requests keep their order
+		calls = r.lane.take(calls)
+	}
 	reqs := make([]process.Request, 0, len(calls))
 	r.mu.Lock()
 	for _, c := range calls {
@@ -439,6 +442,7 @@ func (g *Group) failAll(err error) {
 	r := &g.req
 	g.mu.Lock()
 	g.over = true
+	g.room.Broadcast()
 	r.unstamped = append(append(r.unstamped, g.in.calls...), g.spare.calls...)
 	reads := []*readBatch{g.in.read, g.spare.read}
 	g.mu.Unlock()

@@ -68,7 +68,7 @@ func (g *Group) stream(to process.ID, m process.Msg, at uint64) (n int64, err er
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	stop := context.AfterFunc(g.n.ctx, cancel)
+	stop := context.AfterFunc(g.ctx, cancel)
 	defer stop()
 	w, err := g.n.transport.Stream(ctx, to, g.id, h)
 	if err != nil {
@@ -99,7 +99,7 @@ func (g *Group) takeOwn(h *stateHeader, image process.Image) (n int64, err error
 // takeState takes in a state from another member and steps the process with
 // it. The next one has to wait until the process has decided about this one.
 func (n *Node) takeState(from process.ID, group uint32, header []byte, body io.Reader) error {
-	g := n.groups[group]
+	g := n.Group(group)
 	if g == nil {
 		return fmt.Errorf("no group %d", group)
 	}
@@ -107,7 +107,7 @@ func (n *Node) takeState(from process.ID, group uint32, header []byte, body io.R
 	if err != nil {
 		return err
 	}
-	m, err := n.o.Protocol.Decode(h.msg)
+	m, err := g.decode(h.msg)
 	if err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func (n *Node) takeState(from process.ID, group uint32, header []byte, body io.R
 		return nil
 	case <-n.failed:
 		return ErrClosed
-	case <-n.ctx.Done():
+	case <-g.ctx.Done():
 		return ErrClosed
 	}
 }

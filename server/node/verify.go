@@ -81,7 +81,7 @@ func (g *Group) accept(from process.ID, m process.Msg) (took time.Duration) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for len(g.in.msgs) >= maxInbox && !g.n.closing.Load() {
+	for len(g.in.msgs) >= maxInbox && !g.n.closing.Load() && !g.over {
 		g.rouse()
 		g.room.Wait()
 	}

@@ -19,6 +19,7 @@ const (
 	frameQuestion                 // of Group.Ask
 	frameReply                    // to it
 	frameEnd                      // how far the sender's log is durable; of group 0
+	frameNote                     // of Node.Note; of group 0
 )
 
 // news is the payload of frameNews.

@@ -1,0 +1,94 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+
+	"althing/process"
+	"althing/server/node/link"
+)
+
+// handle takes frames from another member into the inboxes.
+func (n *Node) handle(from process.ID, frames []link.Frame) error {
+	for i := range frames {
+		f := &frames[i]
+		if f.Kind == frameNews || f.Kind == frameEnd || f.Kind == frameNote {
+			if err := n.takeOwn(from, f); err != nil {
+				return fmt.Errorf("frame of kind %d: %w", f.Kind, err)
+			}
+			continue
+		}
+		if s := n.stores[f.Group]; s != nil {
+			if err := s.take(from, f); err != nil {
+				return fmt.Errorf("store %d, frame of kind %d: %w", f.Group, f.Kind, err)
+			}
+			continue
+		}
+		g := n.Group(f.Group)
+		if g == nil {
+			continue // a group that this member does not have, or not yet
+		}
+		if err := g.take(from, f); err != nil {
+			return fmt.Errorf("group %d, frame of kind %d: %w", f.Group, f.Kind, err)
+		}
+	}
+	for i := range frames { // one wake-up each, for most frames are of one group
+		if i == len(frames)-1 || frames[i].Group != frames[i+1].Group {
+			if g := n.Group(frames[i].Group); g != nil {
+				g.rouse()
+			}
+		}
+	}
+	return nil
+}
+
+// take decodes a frame and puts it into the inbox.
+func (g *Group) take(from process.ID, f *link.Frame) error {
+	var put func(*inbox)
+	if g.signer != nil && f.Kind != frameMessage && f.Kind != frameQuestion && f.Kind != frameReply {
+		return errors.New("only signed messages are accepted")
+	}
+	switch f.Kind {
+	case frameMessage:
+		m, err := g.decode(f.Payload)
+		if err != nil {
+			return err
+		}
+		if b, ok := m.(process.Bulk); ok && g.signer != nil {
+			g.signer.bulkOf(from).take(g, from, b)
+			return nil
+		}
+		g.accept(from, m)
+		return nil
+	case frameForward:
+		rs, err := decodeForward(f.Payload)
+		if err != nil {
+			return err
+		}
+		put = func(in *inbox) { in.forwards = append(in.forwards, forward{from, rs}) }
+	case frameAnswer:
+		a, err := decodeAnswer(f.Payload)
+		if err != nil {
+			return err
+		}
+		put = func(in *inbox) { in.answers = append(in.answers, a) }
+	case frameServe:
+		s, err := decodeServed(f.Payload)
+		if err != nil {
+			return err
+		}
+		put = func(in *inbox) { in.served = append(in.served, s) }
+	case frameQuestion:
+		return g.inquiries.takeQuestion(from, f.Payload)
+	case frameReply:
+		return g.inquiries.takeReply(f.Payload)
+	default:
+		return nil // of a later release
+	}
+	g.mu.Lock()
+	if !g.over {
+		put(&g.in)
+	}
+	g.mu.Unlock()
+	return nil
+}
