@@ -1,0 +1,219 @@
+package cluster
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"time"
+
+	"althing/process"
+	"althing/server/kv"
+	"althing/server/ranges"
+	"althing/sim/dice"
+	"althing/sim/fault"
+)
+
+// A nemesis causes the faults of members and links, and does what an operator does.
+type nemesis struct {
+	w       *world
+	clients *clients
+	result  *Result
+	over    bool
+}
+
+func (n *nemesis) begin() {
+	w := n.w
+	for _, m := range w.members {
+		if w.faults&(fault.Drift|fault.Skew) != 0 { // the date keeps within its uncertainty
+			m.ppm = time.Duration(w.dice.Below(100_000))
+		}
+	}
+	for _, f := range []struct {
+		kinds fault.Set
+		do    func()
+	}{
+		{fault.Crash | fault.FailFlush, n.crash}, {fault.Partition, n.partition}, {fault.Pause, n.pause},
+		{fault.SlowDisk, n.slowDisk}, {fault.LoseDisk | fault.Corrupt, n.loseDisk}, {fault.Compact, n.checkpoint},
+		{fault.Compact, n.compact}, {fault.Members, n.split}, {fault.Members, n.move}, {fault.Transfer, n.transfer},
+	} {
+		if w.faults&f.kinds != 0 {
+			n.every(w.dice.Span(w.patience(), 16*w.patience()), f.do)
+		}
+	}
+}
+
+func (n *nemesis) every(mean time.Duration, do func()) {
+	n.w.after(n.w.dice.Around(mean), func() {
+		if !n.over {
+			do()
+			n.every(mean, do)
+		}
+	})
+}
+
+// while returns how long a fault lasts.
+func (n *nemesis) while() time.Duration { return n.w.dice.Span(n.w.patience()/20, 3*n.w.patience()) }
+
+func (n *nemesis) crash() {
+	if m := dice.Pick(&n.w.dice, n.w.members); m.up {
+		n.result.Crashes++
+		m.crash()
+		n.w.after(n.while(), m.start)
+	}
+}
+
+// partition cuts a member off from some others, in one direction or both.
+func (n *nemesis) partition() {
+	w := n.w
+	one, both, some := dice.Pick(&w.dice, w.members).id, w.dice.Below(3) > 0, w.dice.Below(2) == 0
+	var links [][2]process.ID
+	for _, id := range w.ids() {
+		if some && w.dice.Below(2) == 0 {
+			continue
+		}
+		if links = append(links, [2]process.ID{id, one}); both {
+			links = append(links, [2]process.ID{one, id})
+		}
+	}
+	for _, l := range links {
+		w.cut[l] = true
+	}
+	w.after(n.while(), func() {
+		for _, l := range links {
+			delete(w.cut, l)
+		}
+	})
+}
+
+func (n *nemesis) pause()    { dice.Pick(&n.w.dice, n.w.members).busy = n.w.now + n.while() }
+func (n *nemesis) slowDisk() { dice.Pick(&n.w.dice, n.w.members).slow = n.w.now + n.while() }
+
+// loseDisk ends one member for good, if the others can take its replicas.
+func (n *nemesis) loseDisk() {
+	w := n.w
+	lost := slices.ContainsFunc(w.members, func(m *member) bool { return m.lost })
+	if len(w.members) < 4 || w.settings().Copies < 3 || w.Lost != 0 || lost {
+		return
+	}
+	m := dice.Pick(&w.dice, w.members)
+	m.crash()
+	m.lost = true
+	w.repeat(func() (*member, kv.Command) {
+		return n.change(func(d *ranges.Directory) error { d.Drain(m.id, true); return nil })
+	}, func() bool {
+		d := w.any().directory
+		return d != nil && slices.Contains(d.Draining, m.id)
+	})
+}
+
+// change returns a member, and the command that changes the directory as it knows it; nil if that is not possible.
+func (n *nemesis) change(f func(*ranges.Directory) error) (*member, kv.Command) {
+	m := n.w.any()
+	if m.directory == nil {
+		return m, nil
+	}
+	d := m.directory.Clone()
+	if f(d) != nil {
+		return m, nil
+	}
+	return m, &kv.SetDirectory{Version: d.Version, Directory: d.Encode()}
+}
+
+func (n *nemesis) propose(m *member, c kv.Command) {
+	if c != nil {
+		m.post(func() { m.Propose(kv.HomeGroup, process.Command, kv.Encode(c), func(*kv.Result, error) {}) })
+	}
+}
+
+func (n *nemesis) split() {
+	n.propose(n.change(func(d *ranges.Directory) error { return d.Cut(dice.Pick(&n.w.dice, allKeys)) }))
+}
+
+func (n *nemesis) move() {
+	w := n.w
+	n.propose(n.change(func(d *ranges.Directory) error {
+		nodes := w.ids()
+		for i := range nodes {
+			j := i + w.dice.Below(len(nodes)-i)
+			nodes[i], nodes[j] = nodes[j], nodes[i]
+		}
+		n.result.Moves++
+		return d.Move(dice.Pick(&w.dice, d.Groups).Group, nodes[:min(w.settings().Copies, len(nodes))])
+	}))
+}
+
+// replica returns any replica that runs; nil if it draws a member that does not.
+func (n *nemesis) replica() *replica {
+	if m := dice.Pick(&n.w.dice, n.w.members); m.up {
+		return dice.Pick(&n.w.dice, m.sorted())
+	}
+	return nil
+}
+
+func (n *nemesis) checkpoint() {
+	for range 4 {
+		if r := n.replica(); r != nil {
+			r.m.post(r.compact)
+		}
+	}
+}
+
+// compact compacts the revisions that all watchers have seen.
+func (n *nemesis) compact() {
+	n.propose(n.w.any(), &kv.Trim{Revision: n.clients.watched()})
+}
+
+func (n *nemesis) transfer() {
+	r := n.replica()
+	if r == nil {
+		return
+	}
+	if voters := r.store.State().Group.Voters; len(voters) > 0 {
+		to := binary.AppendUvarint(nil, uint64(dice.Pick(&n.w.dice, voters)))
+		r.m.post(func() { r.m.Propose(r.group, process.Transfer, to, func(*kv.Result, error) {}) })
+	}
+}
+
+func (n *nemesis) end() {
+	n.over, n.w.faults = true, fault.None
+	clear(n.w.cut)
+	for _, m := range n.w.members {
+		m.start()
+	}
+}
+
+// awaitRest waits until no split, move, transaction or end of a lease is under way.
+func (n *nemesis) awaitRest() {
+	w, open := n.w, ""
+	for range 100 {
+		if open = w.unfinished(); open == "" {
+			return
+		}
+		w.pass(w.patience())
+	}
+	w.fail("Liveness: %s", open)
+}
+
+// unfinished names something that is under way; "" if nothing is.
+func (w *world) unfinished() string {
+	if !w.settled() {
+		return "a group has no leader, or a split or a move does not end: " + string(w.any().directory.Encode())
+	}
+	for _, m := range w.members {
+		if m.lost && w.any().directory.Holds(m.id) > 0 {
+			return "a member that is lost keeps its replicas"
+		}
+		for _, r := range m.sorted() {
+			switch s := r.store.PartState(); {
+			case s.Part == nil:
+				return "a replica has no state"
+			case len(s.Prepared) > 0:
+				return fmt.Sprintf("transaction %+v stays prepared in group %d on member %d", s.Prepared[0].ID, r.group,
+					m.id)
+			case len(r.store.Ending()) > 0:
+				return "a lease does not end"
+			}
+		}
+	}
+	return ""
+}
