@@ -58,6 +58,7 @@ func decide(r Request) (*Plan, error) {
 			"is causal, ask for eventual consistency: that plan's store holds more than memory, and forgets " +
 			"deleted keys.")
 	}
+	p.noteRanges()
 	if p.system.Kind == lying && r.Problem == Partitioning {
 		p.note("Each part of the keys has its own group: to tolerate f liars, it needs at least 3f+1 nodes.")
 	}

@@ -35,6 +35,7 @@ type system struct {
 	Key       string
 	Row       string // of the catalog of protocols, for running it; "": none runs
 	Serves    bool   // a cluster of "althing serve" with that row is all of it
+	Ranged    bool   // that cluster is divided into ranges
 	Name      string
 	Kind      kind
 	Gives     Consistency

@@ -8,6 +8,7 @@ import (
 
 	"althing/cmd/althing/compare"
 	"althing/cmd/althing/oracles"
+	"althing/cmd/althing/ranging"
 	"althing/process"
 	"althing/protocol"
 )
@@ -15,6 +16,7 @@ import (
 type simCommands struct {
 	Run     simCommand      `cmd:"" default:"withargs" help:"Simulate a protocol under faults (the default command of sim)."`
 	Compare compare.Command `cmd:"" help:"Compare the latency, outage and cost of protocols under the same fault."`
+	Ranges  ranging.Sim     `cmd:"" help:"Simulate a whole cluster of ranges, with transactions across them."`
 	Oracle  oracles.Sim     `cmd:"" help:"Simulate an oracle network whose sources and operators lie."`
 }
 

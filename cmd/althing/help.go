@@ -15,6 +15,8 @@ const (
 // help has the text of each flag and argument of each command.
 var help = terminal.Help{
 	"up": {
+		"ranges": "Divide the keys into so many ranges, each a group of its own (docs/ranges.md). It also divides a " +
+			"cluster that has data, for good.",
 		"nodes": "Number of members of a new cluster (default 3).",
 		"data": "Directory for the cluster's data. When you run up again with the same directory, " +
 			"the cluster continues with its data.",
@@ -33,6 +35,14 @@ var help = terminal.Help{
 		"log-level":     "Lowest level to log: debug, info, warn or error.",
 	},
 	"serve": {
+		"ranges": "Divide the keys into so many ranges, each a group of its own, as soon as all members are of this " +
+			"release (docs/ranges.md). It cannot be undone, and is ignored once the cluster is divided.",
+		"range-copies": "With --ranges: replicas of each range.",
+		"range-order": "With --ranges: where revisions come from. sequencer is a small group; clock is for members " +
+			"far " +
+			"apart with good clocks.",
+		"clock-uncertainty": "With revisions from clocks: how far this member's is from the true time at most " +
+			"(default: what the kernel says).",
 		"config-file": "YAML file with values for the other flags, under their names, or one of etcd. Flags and " +
 			"environment variables override it, unless the program is called etcd.",
 		"initial-data": "With --protocol=pnyx: a file of althing tx export that the cluster began with, the same " +

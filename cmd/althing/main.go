@@ -6,6 +6,7 @@
 //	althing proxy    the API for clients that trust no single member
 //	althing keys     the keys with which members sign
 //	althing evidence proofs that a member lied
+//	althing ranges   the ranges of a cluster with many groups
 //	althing ring     which members hold the data, where they have no common log
 //	althing tx       transactions of a consortium whose members may lie
 //	althing oracle   a network that brings facts from outside, although some lie
@@ -47,6 +48,7 @@ import (
 	"althing/cmd/althing/oracles"
 	"althing/cmd/althing/parts"
 	"althing/cmd/althing/planning"
+	"althing/cmd/althing/ranging"
 	"althing/internal/terminal"
 )
 
@@ -57,6 +59,7 @@ type commands struct {
 	Proxy     proxyCommand     `cmd:"" help:"Serve clients that trust no single member of a cluster whose members may lie."`
 	Keys      keysCommands     `cmd:"" help:"Create the keys with which members sign, for protocols that survive liars."`
 	Evidence  evidenceCommand  `cmd:"" help:"Check proofs that a member lied, which the others keep."`
+	Ranges    ranging.Commands `cmd:"" help:"Divide a cluster into ranges of keys, look at them, split and move them."`
 	Ring      ringCommand      `cmd:"" help:"Show which members hold the data, and what a change of them would move."`
 	Tx        txCommands       `cmd:"" help:"Submit transactions to a consortium whose members may lie, and check receipts."`
 	Oracle    oracles.Commands `cmd:"" help:"Run and read a network that agrees on prices and other facts from outside."`
@@ -81,7 +84,7 @@ type commands struct {
 
 // allHelp has the texts of flags, from each package with commands.
 var allHelp = []terminal.Help{help, planning.Help, calc.Help, mining.Help, beacons.Help, oracles.Help,
-	parts.Help, manual.Help}
+	parts.Help, ranging.Help, manual.Help}
 
 func main() {
 	name := strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe")

@@ -20,8 +20,9 @@ import (
 var (
 	shares = []string{"attacker", "chance", "down", "drift", "eclipsed", "gamma", "loss", "reads", "region-down",
 		"risk"}
-	rates = []string{"applied", "capacity", "writes"}
-	sizes = []string{"history-size", "key-size", "max-request-bytes", "quota-backend-bytes", "value-size"}
+	rates = []string{"applied", "capacity", "split-rate", "writes"}
+	sizes = []string{"history-size", "key-size", "max-request-bytes", "quota-backend-bytes", "split-bytes",
+		"value-size"}
 )
 
 // quantities lets flags have values as people write them: 30 ms, 1%, 5k, JSON, "VA, OR".

@@ -68,6 +68,7 @@ type serveCommand struct {
 	discoveryFlags
 	signingFlags
 	sealingFlags
+	rangeFlags
 	etcdFlags
 	tuningFlags
 

@@ -43,6 +43,7 @@ const (
 
 type upCommand struct {
 	Nodes     int    `placeholder:"N"`
+	Ranges    int    `placeholder:"N"`
 	Data      string `default:"althing.data" placeholder:"DIR"`
 	Client    string `placeholder:"HOST:PORT"`
 	Processes bool
@@ -97,6 +98,9 @@ func (u *upCommand) Run(to *terminal.Output) error {
 		return err
 	}
 	c, err := u.cluster()
+	if err == nil {
+		err = checkRanges(u.Ranges, c.protocol())
+	}
 	if err != nil {
 		return err
 	}
@@ -111,6 +115,9 @@ func (u *upCommand) Run(to *terminal.Output) error {
 func (u *upCommand) check() error {
 	if u.Nodes < 0 || u.Nodes > maxNodes {
 		return terminal.Wrong("nodes", u.Nodes, "expected from 1 to %d", maxNodes)
+	}
+	if err := checkRanges(u.Ranges, cmp.Or(u.Protocol, raft.Protocol.Name)); err != nil {
+		return err
 	}
 	if u.Protocol != "" {
 		if _, err := served(u.Protocol); err != nil {
@@ -289,6 +296,9 @@ func (u *upCommand) serve(c *cluster, i int) []string {
 		"--initial-cluster-token=" + c.Token, "--log-level=" + u.LogLevel, "--log-format=text",
 		"--protocol=" + c.protocol(),
 	}
+	if u.Ranges > 0 {
+		flags = append(flags, fmt.Sprint("--ranges=", u.Ranges))
+	}
 	if m.Redis != "" {
 		flags = append(flags, "--listen-redis-urls=redis://"+m.Redis)
 	}
@@ -396,6 +406,8 @@ func (u *upCommand) tell(c *cluster, link string, to *terminal.Output) {
 	try := fmt.Sprintf("  etcdctl --endpoints %s put greeting hello\n  etcdctl --endpoints %s get greeting\n",
 		all, all)
 	switch p, _ := served(c.protocol()); {
+	case u.Ranges > 0:
+		try += fmt.Sprintf("  althing ranges --endpoints %s\n", all)
 	case p.Facts.Seals:
 		try = tryChain(c, all)
 	case p.Name == pnyx.Protocol.Name:

@@ -21,6 +21,22 @@ const connectTimeout = 10 * time.Second
 
 // To returns a client of a cluster that has answered. Errors name the flags that had the endpoints and the user.
 func To(flag, userFlag string, endpoints []string, user string, files member.TLS) (*clientv3.Client, error) {
+	return open(flag, userFlag, endpoints, user, files, func(ctx context.Context, c *clientv3.Client) error {
+		_, err := c.Get(ctx, "\x00")
+		return err
+	})
+}
+
+// Member is To for a command that needs no keys: some of them may have no leader.
+func Member(flag, userFlag string, endpoints []string, user string, files member.TLS) (*clientv3.Client, error) {
+	return open(flag, userFlag, endpoints, user, files, func(ctx context.Context, c *clientv3.Client) error {
+		_, err := c.MemberList(ctx, clientv3.WithSerializable())
+		return err
+	})
+}
+
+func open(flag, userFlag string, endpoints []string, user string, files member.TLS,
+	try func(context.Context, *clientv3.Client) error) (*clientv3.Client, error) {
 	config, err := files.Client()
 	if err != nil {
 		return nil, terminal.Usage(err)
@@ -34,7 +50,7 @@ func To(flag, userFlag string, endpoints []string, user string, files member.TLS
 	if err == nil {
 		ctx, cancel := context.WithTimeout(context.Background(), connectTimeout)
 		defer cancel()
-		if _, err = c.Get(ctx, "\x00"); errors.Is(err, rpctypes.ErrPermissionDenied) {
+		if err = try(ctx, c); errors.Is(err, rpctypes.ErrPermissionDenied) {
 			err = nil // the user may have other keys
 		} else if err != nil {
 			err = errors.Join(err, c.Close())

@@ -3,6 +3,7 @@
 # row: the name in the catalog of protocols, to simulate it; without it nothing runs.
 # part: which part of the system that protocol covers, if not the whole.
 # serves: "althing serve" with that protocol runs the whole system.
+# ranged: it does so with --ranges.
 
 - key: raft
   row: raft
@@ -186,7 +187,9 @@
 
 - key: ranges
   row: raft
-  part: 'one of its groups; the table, its epochs and moves are not simulated'
+  serves: true
+  ranged: true
+  part: 'one of its groups'
   name: 'Ranges or a directory with epochs, over Raft groups'
   kind: 'majority with a leader'
   gives: linearizable
@@ -220,19 +223,23 @@
 
 - key: 2pc
   row: raft
-  part: 'one of its groups; transactions across groups, and commit wait, are not simulated'
+  serves: true
+  ranged: true
+  part: 'one of its groups'
   name: 'Two-phase commit over Raft groups'
   kind: 'majority with a leader'
   gives: linearizable
   cap: CP
   pacelc: PC/EC
-  what: 'Each part of the data is a Raft group, and another one stores the coordinator''s decision, so that no crash leaves a transaction in doubt for good. Timestamps come from clocks with a known error, and each commit waits until that error has passed.'
+  what: 'Each part of the data is a Raft group, and the first that a transaction needs stores its decision, so that no crash leaves a transaction in doubt for good. Timestamps come from clocks with a known error, and each commit waits until that error has passed.'
   guarantee: 'Strictly serializable: transactions are atomic, in an order that agrees with real time.'
   source: 'Gray 1978; Gray, Lamport 2006; Corbett et al. 2012'
 
 - key: 2pc-sequential
   row: raft
-  part: 'one of its groups; transactions across groups are not simulated'
+  serves: true
+  ranged: true
+  part: 'one of its groups'
   name: 'Two-phase commit over Raft groups, without commit wait'
   kind: 'majority with a leader'
   gives: sequential

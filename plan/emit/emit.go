@@ -114,6 +114,9 @@ var (
 
 func clusterOf(p *plan.Plan, form string, o Options) (*cluster, error) {
 	n := p.Configuration.Voters
+	if d := p.Division(); d != nil {
+		n = d.Members
+	}
 	c := &cluster{Plan: p, Image: o.Image, Options: options(p), Lost: p.FaultTolerance.Crashes,
 		Spread: "topology.kubernetes.io/zone"}
 	if c.Image == "" {
@@ -193,6 +196,15 @@ func options(p *plan.Plan) []string {
 	}
 	if c.Acknowledged > 0 {
 		all = append(all, fmt.Sprint("--acks=", c.Acknowledged))
+	}
+	if d := p.Division(); d != nil {
+		all = append(all, fmt.Sprint("--ranges=", d.Ranges), fmt.Sprint("--range-copies=", d.Copies))
+		if d.Clock {
+			all = append(all, "--range-order=clock")
+		}
+		if d.Clock && d.Promised { // otherwise the kernel is asked
+			all = append(all, fmt.Sprintf("--clock-uncertainty=%dus", d.Uncertainty.Microseconds()))
+		}
 	}
 	return all
 }

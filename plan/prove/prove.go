@@ -107,7 +107,10 @@ func Prove(ctx context.Context, p *plan.Plan, o Options, progress func(done, tot
 		unsimulated(p)
 	} else {
 		p.Evidence = append(p.Evidence, expected(runs[:len(plan.Scenarios)]))
-		if part := p.Part(); part != "" {
+		if p.Division() != nil {
+			e := wholeCluster(p, first.protocol, o.Seed)
+			p.Evidence, contradicted = append(p.Evidence, e), contradicted || e.Verdict == plan.Contradicted
+		} else if part := p.Part(); part != "" {
 			p.Notes = append(p.Notes, fmt.Sprintf("For %s, the simulator ran only a part: %s.", p.Protocol.Name, part))
 		}
 	}

@@ -1,0 +1,45 @@
+package plan
+
+import "time"
+
+// maxRanges is the most ranges that a cluster of "althing serve" has.
+const maxRanges = 256
+
+// A Division says how a cluster of "althing serve" is divided into ranges for a plan.
+type Division struct {
+	Members, Ranges, Copies int
+	// Clock says that revisions come from clocks that are within Uncertainty of the true time.
+	Clock       bool
+	Uncertainty time.Duration
+	Promised    bool // the requirements state the uncertainty; otherwise it is assumed
+}
+
+// Division returns how the cluster is divided; nil if it is one group. Each member leads one range at first.
+func (p *Plan) Division() *Division {
+	if !p.system.Ranged {
+		return nil
+	}
+	r := p.request
+	return &Division{Members: r.Cluster.Nodes, Ranges: min(r.Cluster.Nodes, maxRanges), Copies: p.Configuration.Voters,
+		Clock: p.system.Key == "2pc", Uncertainty: max(r.Uncertainty(), time.Microsecond),
+		Promised: r.Environment.ClockUncertaintyMS != nil}
+}
+
+// noteRanges says how to start the cluster, and where that differs from the plan.
+func (p *Plan) noteRanges() {
+	d := p.Division()
+	if d == nil {
+		return
+	}
+	text := "To start this cluster: althing plan " + p.request.flags() + " --emit serve. Its ranges keep the keys in " +
+		"order, and it is strictly serializable."
+	if !d.Clock {
+		text += " Revisions come from a sequencer, which adds a round trip and a quorum's answer to each request."
+	}
+	if len(p.request.Cluster.Regions) > 1 {
+		text += " It spreads copies over the members without looking at regions: put each range where this plan " +
+			"says, " +
+			"with althing ranges move."
+	}
+	p.note(text)
+}
