@@ -15,7 +15,7 @@ LIARS = hotstuff $(TOGETHER),pbft $(TOGETHER),tendermint $(TOGETHER),pbft,pbft b
 PREFIX = /usr/local
 SHARE = $(DESTDIR)$(PREFIX)/share
 
-.PHONY: help build run install uninstall dist test programs lint vuln mutants seeds fuzz spec race bench bench-docs bench-protocols bench-parts bench-oracle clean etcdctl prometheus ip chromium types
+.PHONY: help build run install uninstall dist test programs lint vuln mutants seeds kubernetes fuzz spec race bench bench-docs bench-protocols bench-parts bench-oracle clean etcdctl prometheus ip chromium types
 
 help: ## what there is to make
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -108,6 +108,10 @@ seeds: ## 10,000 seeds of raft, and 1,000 of each of the others, under all fault
 	$(GO) test ./protocol -run 'TestSeeds$$/^raft$$' -seeds 10000 -seconds 20 -v -timeout 60m
 	$(GO) test ./protocol -run 'TestSeeds$$' -skip 'TestSeeds$$/^raft$$' -seeds 1000 -v -timeout 120m
 	$(GO) test ./oracle/trial -run TestSeeds -seeds 10000 -v -timeout 30m
+	$(GO) test ./sim/cluster -seeds 1000 -v -timeout 60m
+
+kubernetes: ## the storage tests of Kubernetes against clusters of ranges; downloads them into bin/kubernetes
+	tools/kubernetes/run.sh bin/kubernetes
 
 race: ## the tests of the packages that have goroutines, under the race detector; needs gcc
 	CGO_ENABLED=1 $(GO) test -race -timeout 20m ./server/... ./internal/load ./explore/...
@@ -136,6 +140,7 @@ bench: ## ours and the best peers, measured side by side; see docs/performance.m
 bench-docs: ## the same, and its tables into docs/performance.md
 	cd bench && $(GO) run ./cmd/compare --parts api --measure 3s --into ../docs/performance.md --mark api
 	cd bench && $(GO) run ./cmd/compare --parts stored --rounds 1 --measure 30s --into ../docs/performance.md --mark stored
+	cd bench && $(GO) run ./cmd/compare --parts ranges --measure 3s --into ../docs/performance.md --mark ranges
 	cd bench && $(GO) run ./cmd/compare --parts solo,floor,durable,groups --in-flight 1,64,1000 --ready 8s --measure 2s --into ../docs/performance.md
 	cd bench && $(GO) run ./cmd/compare --parts large --rounds 1 --measure 8s --into ../docs/performance.md --mark large
 	cd bench && $(GO) run ./cmd/compare --parts liars --rounds 1 --ready 5s --measure 5s --systems "$(LIARS)" --into ../docs/performance.md --mark liars

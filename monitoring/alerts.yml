@@ -211,6 +211,14 @@ groups:
           summary: "{{ $labels.job }}: the data of {{ $labels.instance }} are damaged"
           description: Stop the member, and replace it. Its log has the command.
 
+      - alert: AlthingRangeWithoutLeader
+        expr: min by (job) (althing_ranges_without_leader{job=~".*althing.*"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $value }} ranges have no leader, so their keys are not served"
+          description: althing ranges shows which, and their members. Start those.
+
       - alert: AlthingBackupsFail
         expr: |
           increase(althing_backups_total{job=~".*althing.*",result="failure"}[30m]) > 0

@@ -86,6 +86,22 @@ func TestMigrate(t *testing.T) {
 	}
 }
 
+// TestMigrateFromRanges switches when the last revision of the source is a gap.
+func TestMigrateFromRanges(t *testing.T) {
+	from, to := newCluster(t, 1, "--ranges=3"), newCluster(t, 1)
+	ctx, a, b := minutes(t), from.client(), to.client()
+	from.ranges("--wait")
+	to.leader(b)
+	sure(a.Put(ctx, "before", "1"))
+	m := start(t, "migrate", "--from", from.clients[0], "--to", to.clients[0])
+	m.await("press Ctrl-C")
+	sure(a.Put(ctx, "while it follows", "1"))
+	sure(a.Delete(ctx, "nothing"))
+	if code := m.stop(); code != 0 || !strings.Contains(m.out.text(), "complete and equal") {
+		t.Errorf("exit %d: %s", code, m.out.text())
+	}
+}
+
 // until waits for a key.
 func until(t *testing.T, ctx context.Context, c *clientv3.Client, key string) {
 	t.Helper()

@@ -109,6 +109,11 @@ func TestAddBesideOlder(t *testing.T) {
 	if err == nil || !strings.Contains(string(out), "does not know users and roles: upgrade it first") {
 		t.Errorf("beside an older member, user add says %q, %v", out, err)
 	}
+	c.clients, c.members = c.clients[:2], c.members[:2] // the older one does not know the request
+	if _, err := c.tryRanges("set", "--ranges=2"); err == nil || !strings.Contains(err.Error(), "upgrade it first") {
+		t.Errorf("beside an older member, a division says %v", err)
+	}
+	c.clients, c.members = c.clients[:3], c.members[:3]
 	s.until("member", "add", "m3", "--learner", "--peer-urls", "http://127.0.0.1:1")
 	c.members[2].stop()
 	c.start(2)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -13,18 +14,26 @@ import (
 // pageKeys is how many keys are compared at a time.
 const pageKeys = 1000
 
+// progressEvery is how often the source is asked, after the switch, whether the watch has all.
+const progressEvery = time.Second
+
 // follow copies each revision of the source as it comes, until the switch, and then all that is left.
 func (o *Options) follow(ctx context.Context, t *target, changes clientv3.WatchChan) error {
 	o.Told(Progress{Following: true, Revision: t.at, Newest: t.at})
 	over, end := o.Switch, int64(-1)
+	var ask <-chan time.Time
 	for end < 0 || t.at < end {
 		select {
+		case <-ask: // in a cluster of ranges the last revision may have no event
+			if err := o.From.RequestProgress(clientv3.WithRequireLeader(ctx)); err != nil {
+				return fmt.Errorf("ask the cluster to copy from how far the watch is: %w", err)
+			}
 		case <-over:
 			now, err := o.From.Get(ctx, markerKey)
 			if err != nil {
 				return fmt.Errorf("ask the cluster to copy from for its last revision: %w", err)
 			}
-			over, end = nil, now.Header.Revision
+			over, end, ask = nil, now.Header.Revision, time.Tick(progressEvery)
 		case r, ok := <-changes:
 			if !ok {
 				return errors.Join(errors.New("the cluster to copy from has ended the watch"), ctx.Err())
@@ -34,6 +43,9 @@ func (o *Options) follow(ctx context.Context, t *target, changes clientv3.WatchC
 					return ErrCompacted
 				}
 				return fmt.Errorf("follow the cluster to copy from: %w", err)
+			}
+			if r.IsProgressNotify() && end >= 0 && r.Header.Revision >= end {
+				return nil
 			}
 			if err := o.take(ctx, t, r.Events); err != nil {
 				return err

@@ -97,6 +97,7 @@ func TestExamine(t *testing.T) {
 		{"an alarm", []string{"", `etcd_debugging_server_alarms{server_id="2",alarm_type="NOSPACE"} 1` + "\n", ""},
 			"critical alarm n2 has raised the alarm NOSPACE"},
 		{"damage", []string{"althing_disk_damaged 1\n", "", ""}, "critical damage n1"},
+		{"a range", []string{"althing_ranges_without_leader 2\n", "", ""}, "critical ranges 2 ranges have no leader"},
 		{"a liar", []string{"althing_proven_liars 1\n", "", ""}, "critical liar n1 has proof"},
 		{"writes undone", []string{`althing_entries_undone_total{certainty="certain"} 3` + "\n", "", ""},
 			"critical undone 3 writes"},

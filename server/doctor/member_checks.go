@@ -49,6 +49,16 @@ func checkDamage(c *Cluster, m *Member) (all []Finding) {
 	return all
 }
 
+func checkRanges(_ *Cluster, m *Member) []Finding {
+	n := m.value("althing_ranges_without_leader")
+	if n == 0 || m.Leader != m.Name { // all members would say the same
+		return nil
+	}
+	return []Finding{m.finds(Critical, "ranges",
+		"Run althing ranges to see which, and start their members. If most of these are lost, restore a backup.",
+		"%.0f ranges have no leader that %s hears of, so their keys are not served", n, m.Name)}
+}
+
 // manyRevisions is from when on it is worth asking whether anybody reads the old ones.
 const manyRevisions = 5_000_000
 
@@ -71,7 +81,7 @@ func checkSpace(_ *Cluster, m *Member) (all []Finding) {
 			"keys and values at %s take %s of a quota of %s", m.Name, bytes(used), bytes(quota)))
 	}
 	old := m.value("etcd_debugging_mvcc_current_revision") - m.value("etcd_debugging_mvcc_compact_revision")
-	if old > manyRevisions && m.Leader == m.Name {
+	if old > manyRevisions && m.Leader == m.Name && m.value("althing_ranges") == 0 { // theirs have gaps
 		all = append(all, m.finds(Advice, "revisions",
 			"Let the members forget them: --auto-compaction-mode=periodic --auto-compaction-retention=8h",
 			"%.0f old revisions are kept", old))

@@ -314,7 +314,7 @@ func (w *writer) rng(c *Range) (Reply, error) {
 // read does a Range whose revision exists. One key comes from memory if it is there: a transaction of Kubernetes reads
 // the key whose comparison has failed.
 func (w *writer) read(c *Range) *RangeReply {
-	if c.latest() {
+	if c.Latest() {
 		if kv := w.current(c.Key); kv != nil {
 			return c.replyOf(kv, w.rev())
 		}

@@ -179,7 +179,7 @@ func (v *view) version(key []byte, rev int64) (kv *KeyValue, err error) {
 // Range reads keys: all of one revision, whatever is applied meanwhile.
 func (s *Store) Range(r *Range) (reply *RangeReply, err error) {
 	s.opts.Metrics.Read(1)
-	if r.latest() {
+	if r.Latest() {
 		if kv, rev := s.recall(r.Key); kv != nil {
 			return r.replyOf(kv, rev), nil
 		}
@@ -208,8 +208,8 @@ func (s *Store) recall(key []byte) (kv *KeyValue, rev int64) {
 	return p.recent.find(key, p.meta.rev), p.meta.rev
 }
 
-// latest reports whether r asks only for the current version of one key.
-func (r *Range) latest() bool {
+// Latest reports whether r asks only for the current version of one key.
+func (r *Range) Latest() bool {
 	return len(r.End) == 0 && r.Revision <= 0 && !r.KeysOnly && r.Streams() && r.Check() == nil
 }
 

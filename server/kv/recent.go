@@ -26,8 +26,7 @@ const (
 type recentVersions struct {
 	mu         sync.RWMutex
 	young, old map[string]*recentVersion
-	bytes      int  // of young
-	shift      uint // see rangeShift
+	bytes      int // of young
 }
 
 // A recentVersion is overwritten by the next version of its key, unless a reader has it.
@@ -41,7 +40,7 @@ type recentVersion struct {
 func (v *recentVersions) put(kv *KeyValue) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.young == nil || v.bytes >= halfBytes>>v.shift {
+	if v.young == nil || v.bytes >= halfBytes {
 		v.old, v.young, v.bytes = v.young, make(map[string]*recentVersion), 0
 	}
 	p := v.young[string(kv.Key)]

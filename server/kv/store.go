@@ -26,7 +26,8 @@ const (
 	// A buffer grows with what is in it.
 	defaultCacheBytes    = 256 << 20
 	defaultMemTableBytes = 64 << 20
-	// rangeShift makes all buffers of a range a quarter of those of a whole store: a member has many ranges.
+	// rangeShift makes the buffers of a range a quarter of those of a whole store: a member has many ranges. Not so
+	// the recent versions, without which a get costs twice as much.
 	rangeShift = 2
 )
 
@@ -254,7 +255,7 @@ func (s *Store) install(e *disk.State, in *inventory) {
 	s.surplus.Store(nil)
 	s.freed.Store(in.swept.freed)
 	s.ring.reset(in.meta.rev)
-	now := &published{engine: e, meta: in.meta, recent: &recentVersions{shift: s.ring.shift},
+	now := &published{engine: e, meta: in.meta, recent: new(recentVersions),
 		given: new(frontier), flushed: new(atomic.Uint64)}
 	if old := s.pub.Swap(now); old != nil {
 		old.engine.Doom()

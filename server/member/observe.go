@@ -131,6 +131,7 @@ func (m *Member) sample() (s telemetry.Sample) {
 	s.SlowWatchers, s.PendingEvents = m.server.Behind()
 	s.DiskFree, s.DiskReserve = m.room.now()
 	s.ReceivedBytes, s.SentBytes = m.front.Traffic()
+	s.Ranges, s.Leaderless = m.ranges.Count()
 	s.Peers = m.peers()
 	return s
 }

@@ -64,7 +64,7 @@ func (d *Directory) Pin(prefix []byte) error {
 // Unpin lets the keys of a prefix be split again.
 func (d *Directory) Unpin(prefix []byte) error {
 	if !hasKey(d.Pins, prefix) {
-		return fmt.Errorf("the prefix %q is not pinned; these are: %q", prefix, d.Pins)
+		return fmt.Errorf("the prefix %q is not among those that are pinned: %q", prefix, d.Pins)
 	}
 	d.Pins = slices.DeleteFunc(d.Pins, func(p []byte) bool { return bytes.Equal(p, prefix) })
 	return nil
@@ -84,7 +84,7 @@ func (d *Directory) Move(group uint32, nodes []process.ID) error {
 		r.Placed = false
 		return nil
 	case len(nodes) > MaxCopies || len(slices.Compact(slices.Sorted(slices.Values(nodes)))) < len(nodes):
-		return fmt.Errorf("expected up to %d members, each once", MaxCopies)
+		return fmt.Errorf("name each member once, and at most %d", MaxCopies)
 	case slices.ContainsFunc(nodes, func(id process.ID) bool { return slices.Contains(d.Draining, id) }):
 		return errors.New("one of the members is being drained: end that first")
 	case r.SplitTo != 0:

@@ -34,7 +34,8 @@ type leader struct {
 	reads      []job // wait until the range is closed
 	locked     []job // reads that wait for a transaction
 	ends       int   // counts the transactions that ended
-	confirming bool
+	confirms   rounds
+	confirming int64 // like confirmed, for the last round that has begun
 	confirmed  int64 // a number that had passed when the reign was last confirmed
 
 	sequencer sequencer
@@ -163,7 +164,7 @@ func (l *leader) beginBatch() {
 		}
 		size++
 	}
-	if writes > 0 && l.n.order.fetching {
+	if writes > 0 && !l.n.order.fetches.ready(l.n) {
 		return // more may come before the next request leaves
 	}
 	b := &batch{jobs: l.queue[:size:size], above: l.n.order.known}
@@ -257,23 +258,24 @@ func (l *leader) serveReads() {
 	closed, unconfirmed := l.closed(), false
 	l.reads = slices.DeleteFunc(l.reads, func(j job) bool {
 		if j.query.At > closed {
-			unconfirmed = unconfirmed || j.query.At > l.confirmed
+			unconfirmed = unconfirmed || j.query.At > l.confirming
 			return false
 		}
 		l.read(j)
 		return true
 	})
-	if unconfirmed && !l.confirming {
+	if unconfirmed && l.confirms.ready(l.n) {
 		passed := l.n.order.known
-		l.confirm(nil, func() { l.confirmed = passed })
+		l.confirming = passed
+		l.confirm(nil, func() { l.confirmed = max(l.confirmed, passed) })
 	}
 }
 
 // confirm calls then if no later reign had begun when confirm was called. Otherwise it refuses some jobs.
 func (l *leader) confirm(jobs []job, then func()) {
-	l.confirming = true
+	l.confirms.begin(l.n)
 	l.n.host.Confirm(l.group, func(err error) {
-		l.confirming = false
+		l.confirms.end()
 		if rep, ok := l.n.host.Replica(l.group); err != nil || !ok || rep.Reign != l.reign {
 			l.resign()
 		}

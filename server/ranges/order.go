@@ -11,7 +11,7 @@ import (
 type order struct {
 	known    int64 // the highest number that is known to have passed
 	floor    int64 // numbers of the clock are above this one
-	fetching bool
+	fetches  rounds
 	wants    []want
 	awaiting bool     // an askPassed is under way
 	awaiters []func() // wait for its answer
@@ -59,10 +59,10 @@ func (n *Node) want(count int64, until time.Duration, then func(first, step int6
 	n.order.wants = append(n.order.wants, want{count, until, then})
 }
 
-// fetch asks for the numbers of all wants, unless an earlier request is under way. It reports whether it did.
+// fetch asks for the numbers of all wants, unless an earlier request has just left. It reports whether it did.
 func (n *Node) fetch() bool {
 	o := &n.order
-	if o.fetching || len(o.wants) == 0 {
+	if len(o.wants) == 0 || !o.fetches.ready(n) {
 		return false
 	}
 	wants, total := o.wants, int64(0)
@@ -78,9 +78,9 @@ func (n *Node) fetch() bool {
 		}
 		total += w.count
 	}
-	o.fetching = true
+	o.fetches.begin(n)
 	n.ask(request{kind: askNumbers, group: SequencerGroup, number: total}, n.now+2*n.Patience, func(r *kv.Result) {
-		o.fetching = false
+		o.fetches.end()
 		if r.Err != nil {
 			n.fetchAgain(wants)
 			return

@@ -111,18 +111,42 @@ func (n *Node) read(op kv.Op, until time.Duration, done func(*kv.Result)) {
 			done(&kv.Result{Err: err})
 			return
 		}
-		p := compile(op)
-		n.run(p, at, until, func(err error) {
-			switch {
-			case err == nil:
-				done(p.result(at))
-			case errors.Is(err, kv.ErrCompacted) && !p.asksBefore(n.home.Compacted) && n.now < until:
-				// A compaction has overtaken the read, or this member has not heard of it yet.
-				n.after(sweepEvery, func() { n.read(op, until, done) })
-			default:
-				done(&kv.Result{Err: err})
-			}
-		})
+		if r, ok := op.(*kv.Range); ok && r.Latest() && !r.CountOnly {
+			n.get(r, at, until, done)
+		} else {
+			n.readAt(op, at, until, done)
+		}
+	})
+}
+
+// get reads one key as it is now. That is nearly every read, and needs no program unless the range refuses it.
+func (n *Node) get(r *kv.Range, at int64, until time.Duration, done func(*kv.Result)) {
+	q := &kv.Query{Span: kv.SpanOf(r.Key, nil), At: at, Limit: 1}
+	n.ask(request{kind: askQuery, group: n.home.Directory.Find(r.Key).Group, query: q}, until, func(result *kv.Result) {
+		a, ok := result.Reply.(*kv.Answer)
+		switch {
+		case ok:
+			done(&kv.Result{Revision: at, Reply: &kv.RangeReply{Revision: at, KVs: a.KVs, Count: a.Count}})
+		case errors.Is(result.Err, ErrTimeout):
+			done(result)
+		default:
+			n.readAt(r, at, until, done)
+		}
+	})
+}
+
+func (n *Node) readAt(op kv.Op, at int64, until time.Duration, done func(*kv.Result)) {
+	p := compile(op)
+	n.run(p, at, until, func(err error) {
+		switch {
+		case err == nil:
+			done(p.result(at))
+		case errors.Is(err, kv.ErrCompacted) && !p.asksBefore(n.home.Compacted) && n.now < until:
+			// A compaction has overtaken the read, or this member has not heard of it yet.
+			n.after(sweepEvery, func() { n.read(op, until, done) })
+		default:
+			done(&kv.Result{Err: err})
+		}
 	})
 }
 

@@ -32,7 +32,7 @@ func (l *leader) sequence() {
 	s := &l.sequencer
 	// A request is answered only if this reign was the last one after the request had arrived. Otherwise a later reign
 	// may have handed out higher numbers to writes that are answered already.
-	if len(s.arrived) > 0 && !l.confirming {
+	if len(s.arrived) > 0 && l.confirms.ready(l.n) {
 		jobs := s.arrived
 		s.arrived = nil
 		l.confirm(jobs, func() { s.confirmed = append(s.confirmed, jobs...) })

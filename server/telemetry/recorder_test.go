@@ -24,7 +24,7 @@ var names = []string{
 	"replication_lag_entries", "althing_term", "althing_leases", "althing_peer_dropped_total",
 	"althing_peer_round_trip_seconds", "althing_states_sent_total", "althing_entries_undone_total",
 	"althing_backups_total", "althing_backup_last_success_timestamp_seconds", "althing_apply_duration_seconds",
-	"grpc_server_handling_seconds", "go_goroutines",
+	"althing_ranges", "althing_ranges_without_leader", "grpc_server_handling_seconds", "go_goroutines",
 }
 
 // A bench is a recorder whose clock stands still until it is moved.

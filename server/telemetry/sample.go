@@ -25,6 +25,8 @@ type Sample struct {
 
 	DiskFree, DiskReserve int64 // bytes; with less than the reserve, writes are refused
 
+	Ranges, Leaderless int // of the cluster, if it is divided; the sequencer may be among the second
+
 	ReceivedBytes, SentBytes uint64 // from and to clients
 
 	Peers []Peer
@@ -104,6 +106,11 @@ func newSampler(self string, sample func() Sample) *sampler {
 		func(s *Sample) float64 { return float64(s.ReceivedBytes) })
 	number(count, "etcd_network_client_grpc_sent_bytes_total", "Bytes sent to clients.",
 		func(s *Sample) float64 { return float64(s.SentBytes) })
+	add("althing_ranges", "Ranges of the cluster; 0 if it is one group.",
+		func(s *Sample) float64 { return float64(s.Ranges) })
+	add("althing_ranges_without_leader", "Ranges of whose leader this member has not heard for three election "+
+		"timeouts.",
+		func(s *Sample) float64 { return float64(s.Leaderless) })
 	add("althing_leases", "Number of active leases.", func(s *Sample) float64 { return float64(s.Leases) })
 	add("etcd_debugging_mvcc_slow_watcher_total", "Watchers that have not been sent all events yet.",
 		func(s *Sample) float64 { return float64(s.SlowWatchers) })

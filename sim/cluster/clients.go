@@ -163,6 +163,9 @@ func (c *clients) put(key []byte) *kv.Put {
 
 func (c *clients) anyRange() *kv.Range {
 	d := &c.w.dice
+	if d.Below(3) == 0 {
+		return &kv.Range{Key: dice.Pick(d, allKeys)}
+	}
 	return &kv.Range{Key: dice.Pick(d, allKeys[:3]), End: []byte{0}, Limit: int64(d.Below(6)),
 		KeysOnly:  d.Below(4) == 0,
 		CountOnly: d.Below(8) == 0, Target: kv.SortTarget(d.Below(5) * d.Below(2)), Order: kv.SortOrder(d.Below(3))}

@@ -21,8 +21,8 @@ type Costs struct {
 }
 
 // Measured are the costs of a put on the machine of docs/performance.md, which says how they were found.
-var Measured = Costs{Client: 12 * time.Microsecond, Pass: 4 * time.Microsecond, Apply: 9 * time.Microsecond,
-	Entry: 25 * time.Microsecond, Message: 30 * time.Microsecond, Flush: 40 * time.Microsecond}
+var Measured = Costs{Client: 14 * time.Microsecond, Pass: 12 * time.Microsecond, Apply: 14 * time.Microsecond,
+	Entry: 20 * time.Microsecond, Message: 30 * time.Microsecond, Flush: 147 * time.Microsecond}
 
 // A Load says what Measure asks of a cluster.
 type Load struct {
@@ -38,7 +38,8 @@ type Load struct {
 type Speed struct {
 	PerSecond float64
 	P50, P99  time.Duration
-	Busiest   float64 // the part of the time in which the busiest member worked
+	Work      time.Duration // of all members, for one operation
+	Busiest   float64       // the part of the time in which the busiest member worked
 }
 
 // Measure runs a load of puts or gets of random keys on a cluster without faults.
@@ -68,9 +69,13 @@ func Measure(p process.Protocol, l Load) (Speed, error) {
 		return Speed{}, w.err
 	}
 	slices.Sort(took)
+	var work time.Duration
+	for _, m := range w.members {
+		work += m.worked / time.Duration(len(took))
+	}
 	busiest := slices.MaxFunc(w.members, func(a, b *member) int { return cmp.Compare(a.worked, b.worked) })
 	return Speed{PerSecond: float64(len(took)) / l.Duration.Seconds(), P50: took[len(took)/2],
-		P99: took[len(took)*99/100], Busiest: min(1, float64(busiest.worked)/float64(l.Duration))}, nil
+		P99: took[len(took)*99/100], Work: work, Busiest: min(1, float64(busiest.worked)/float64(l.Duration))}, nil
 }
 
 func (l *Load) client(m *member, done func(took time.Duration)) {

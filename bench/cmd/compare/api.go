@@ -30,8 +30,11 @@ func (r *run) api(ctx context.Context, dir, part string) ([]result.Row, error) {
 	if err != nil {
 		return nil, err
 	}
-	servers, err := r.chosen(ctx, dir, "etcd", api.Server{Name: althing, Path: own, Args: []string{"serve"}, Profiled: true},
-		api.Server{Name: etcd})
+	ours := api.Server{Name: althing, Path: own, Args: []string{"serve"}, Profiled: true}
+	if part == "ranges" {
+		return api.MeasureRanges(ctx, ours, r.options(dir))
+	}
+	servers, err := r.chosen(ctx, dir, "etcd", ours, api.Server{Name: etcd})
 	if err != nil {
 		return nil, err
 	}

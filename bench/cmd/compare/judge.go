@@ -21,6 +21,7 @@ func judge(rows []result.Row) []result.Verdict {
 	j.five()
 	j.calls()
 	j.large()
+	j.ranges()
 	j.liars()
 	j.objects()
 	return j.verdicts
@@ -64,6 +65,18 @@ func (j *judgement) large() {
 		j.add(result.Verdict{Name: l.Name + ": elections", Value: a.Elections, Most: true, Met: a.Elections == 0})
 		if b.Memory > 0 {
 			j.add(result.AtMost(l.Name+": memory against etcd", a.Memory/b.Memory, mostMemory))
+		}
+	}
+}
+
+// ranges judges divided clusters against one group.
+func (j *judgement) ranges() {
+	for _, l := range []string{"put, 256 clients", "put, 1000 clients"} {
+		if a, b, ok := j.both(api.RangesPart, api.RangesName(1), api.RangesName(0), l); ok && b.PerSecond > 0 {
+			j.add(result.AtLeast(l+": 1 range against one group", a.PerSecond/b.PerSecond, 0.9))
+		}
+		if a, b, ok := j.both(api.RangesPart, api.RangesName(8), api.RangesName(0), l); ok && b.CPU > 0 {
+			j.add(result.AtMost(l+": CPU time of 8 ranges against one group", a.CPU/b.CPU, 1.3))
 		}
 	}
 }

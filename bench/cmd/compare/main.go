@@ -79,7 +79,7 @@ func main() {
 }
 
 type run struct {
-	Parts    []string       `default:"solo,floor,durable,groups,api,large,stored,liars,objects" help:"What to measure: ${default}."`
+	Parts    []string       `default:"solo,floor,durable,groups,api,large,stored,ranges,liars,objects" help:"What to measure: ${default}."`
 	Systems  []string       `help:"Only these systems, as the tables name them."`
 	Loads    *regexp.Regexp `help:"Only loads whose names match this regular expression, of parts api, large, liars and objects."`
 	InFlight []int          `default:"1,64,256,1000" help:"Proposals in flight, of parts durable and groups."`

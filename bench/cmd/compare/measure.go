@@ -19,7 +19,8 @@ import (
 )
 
 // parts are what can be measured, in this order.
-var parts = []string{"solo", "floor", "durable", "groups", "api", "large", "stored", "liars", "objects", "protocols"}
+var parts = []string{"solo", "floor", "durable", "groups", "api", "large", "stored", "ranges", "liars", "objects",
+	"protocols"}
 
 // served are the protocols that a store can stand on, and that survive such a
 // failure of a member.

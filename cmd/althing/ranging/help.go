@@ -1,14 +1,10 @@
 package ranging
 
-import (
-	"maps"
+import "althing/internal/terminal"
 
-	"althing/internal/terminal"
-)
-
-// withClient adds the texts of clientFlags.
-func withClient(own map[string]string) map[string]string {
-	all := map[string]string{
+// Help has the text of each flag and argument.
+var Help = terminal.Help{
+	"ranges": {
 		"endpoints": "Client URLs of members.",
 		"user":      "A user with the role root, if the cluster has users.",
 		"cacert":    "CA that signs the servers' certificates; turns TLS on.",
@@ -17,30 +13,23 @@ func withClient(own map[string]string) map[string]string {
 		"wait":      "Wait until no split or move is under way, and every range has its leader.",
 		"timeout":   "Time limit, with --wait.",
 		"output":    "text or json.",
-	}
-	maps.Copy(all, own)
-	return all
-}
-
-// Help has the text of each flag and argument.
-var Help = terminal.Help{
-	"ranges list": withClient(nil),
-	"ranges set": withClient(map[string]string{
+	},
+	"ranges set": {
 		"ranges":      "Split the largest range until there are so many. Ranges are never joined again.",
 		"copies":      "Replicas of each range (at first 3).",
 		"split-bytes": "Split a range that is larger, with its old versions (at first 512MiB).",
 		"split-rate":  "Split a range that has more requests a second for ten seconds (at first 2500).",
 		"order":       "Where revisions come from: sequencer or clock. Only when the cluster is divided.",
-	}),
-	"ranges split": withClient(map[string]string{"at": "The first key of the new range."}),
-	"ranges pin":   withClient(map[string]string{"prefix": "A prefix of keys, such as /registry/events/."}),
-	"ranges unpin": withClient(map[string]string{"prefix": "A prefix that is pinned."}),
-	"ranges move": withClient(map[string]string{
+	},
+	"ranges split": {"at": "The first key of the new range."},
+	"ranges pin":   {"prefix": "A prefix of keys, such as /registry/events/."},
+	"ranges unpin": {"prefix": "A prefix that is pinned."},
+	"ranges move": {
 		"range":   "Number of the range, as althing ranges shows it.",
 		"members": "Names of its members; the first leads. Without any, the cluster places it by itself again.",
-	}),
-	"ranges drain": withClient(map[string]string{"members": "Names of members."}),
-	"ranges keep":  withClient(map[string]string{"members": "Names of members."}),
+	},
+	"ranges drain": {"members": "Names of members."},
+	"ranges keep":  {"members": "Names of members."},
 	"sim ranges": {
 		"seed":        "First seed. The same seed and flags give the same run.",
 		"seeds":       "Number of seeds to run.",

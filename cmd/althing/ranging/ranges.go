@@ -24,6 +24,8 @@ import (
 
 // Commands are the commands of althing ranges.
 type Commands struct {
+	clientFlags
+
 	List  listCommand  `cmd:"" default:"withargs" help:"Show the ranges, and where they are (the default command of ranges)."`
 	Set   setCommand   `cmd:"" help:"Divide a running cluster into ranges, or change its settings."`
 	Split splitCommand `cmd:"" help:"Have a range begin at a key."`
@@ -46,7 +48,7 @@ type clientFlags struct {
 	Output    string        `short:"o" enum:"text,json" default:"text"`
 }
 
-type listCommand struct{ clientFlags }
+type listCommand struct{}
 
 // Help shows what is printed.
 func (listCommand) Help() string {
@@ -55,14 +57,14 @@ func (listCommand) Help() string {
   $ althing ranges
   RANGE  FROM         LEADER  MEMBERS   SIZE    REQUESTS/S
   2      (sequencer)  n1      n1 n2 n3
-  3      ""           n2      n1 n2 n3  1.2 MB  210
-  4      "n"          n3      n1 n2 n3  0.9 MB  180
+  3      ""           n2      n1 n2 n3  12 MiB  210
+  4      "n"          n3      n1 n2 n3  10 MiB  180
 
 See docs/ranges.md.`
 }
 
-func (c *listCommand) Run(to *terminal.Output) error {
-	return c.do(to, &admin.Request{Verb: admin.List})
+func (c *listCommand) Run(to *terminal.Output, at *Commands) error {
+	return at.do(to, &admin.Request{Verb: admin.List})
 }
 
 type setCommand struct {
@@ -71,10 +73,9 @@ type setCommand struct {
 	SplitBytes *int64   `placeholder:"SIZE"`
 	SplitRate  *float64 `placeholder:"N"`
 	Order      *string  `enum:"sequencer,clock"`
-	clientFlags
 }
 
-func (c *setCommand) Run(to *terminal.Output) error {
+func (c *setCommand) Run(to *terminal.Output, at *Commands) error {
 	var s admin.Settings
 	whole := ranges.DefaultSettings(1) // with the flags, also those that are 0
 	changes := take(c.Ranges, &s.Ranges, &whole.Ranges) + take(c.Copies, &s.Copies, &whole.Copies) +
@@ -88,7 +89,7 @@ func (c *setCommand) Run(to *terminal.Output) error {
 	if err := whole.Check(); err != nil {
 		return terminal.Usage(err)
 	}
-	return c.do(to, &admin.Request{Verb: admin.Set, Settings: s})
+	return at.do(to, &admin.Request{Verb: admin.Set, Settings: s})
 }
 
 // take copies the value of a flag, and returns 1 if it was given.
@@ -104,51 +105,47 @@ func take[T any](flag *T, to ...*T) int {
 
 type splitCommand struct {
 	At string `arg:"" placeholder:"KEY"`
-	clientFlags
 }
 
-func (c *splitCommand) Run(to *terminal.Output) error {
-	return c.do(to, &admin.Request{Verb: admin.Split, Key: []byte(c.At)})
+func (c *splitCommand) Run(to *terminal.Output, at *Commands) error {
+	return at.do(to, &admin.Request{Verb: admin.Split, Key: []byte(c.At)})
 }
 
 type pinCommand struct {
 	Prefix string `arg:""`
-	clientFlags
 }
 
-func (c *pinCommand) Run(to *terminal.Output) error {
-	return c.do(to, &admin.Request{Verb: admin.Pin, Key: []byte(c.Prefix)})
+func (c *pinCommand) Run(to *terminal.Output, at *Commands) error {
+	return at.do(to, &admin.Request{Verb: admin.Pin, Key: []byte(c.Prefix)})
 }
 
 type unpinCommand pinCommand
 
-func (c *unpinCommand) Run(to *terminal.Output) error {
-	return c.do(to, &admin.Request{Verb: admin.Unpin, Key: []byte(c.Prefix)})
+func (c *unpinCommand) Run(to *terminal.Output, at *Commands) error {
+	return at.do(to, &admin.Request{Verb: admin.Unpin, Key: []byte(c.Prefix)})
 }
 
 type moveCommand struct {
 	Range   uint32   `arg:""`
 	Members []string `arg:"" optional:""`
-	clientFlags
 }
 
-func (c *moveCommand) Run(to *terminal.Output) error {
-	return c.do(to, &admin.Request{Verb: admin.Move, Range: c.Range, Members: names(c.Members)})
+func (c *moveCommand) Run(to *terminal.Output, at *Commands) error {
+	return at.do(to, &admin.Request{Verb: admin.Move, Range: c.Range, Members: names(c.Members)})
 }
 
 type drainCommand struct {
 	Members []string `arg:""`
-	clientFlags
 }
 
-func (c *drainCommand) Run(to *terminal.Output) error {
-	return c.do(to, &admin.Request{Verb: admin.Drain, Members: names(c.Members)})
+func (c *drainCommand) Run(to *terminal.Output, at *Commands) error {
+	return at.do(to, &admin.Request{Verb: admin.Drain, Members: names(c.Members)})
 }
 
 type keepCommand drainCommand
 
-func (c *keepCommand) Run(to *terminal.Output) error {
-	return c.do(to, &admin.Request{Verb: admin.Keep, Members: names(c.Members)})
+func (c *keepCommand) Run(to *terminal.Output, at *Commands) error {
+	return at.do(to, &admin.Request{Verb: admin.Keep, Members: names(c.Members)})
 }
 
 // names reads members that are separated by spaces or commas.
@@ -186,7 +183,7 @@ func (c *clientFlags) do(to *terminal.Output, q *admin.Request) error {
 	case c.Output == "json":
 		return to.JSON(l)
 	}
-	return print(to.Out, l)
+	return show(to.Out, l)
 }
 
 // awaitEvery is how often --wait asks.
@@ -233,7 +230,7 @@ func open(l *admin.Listing) string {
 		leaderless)
 }
 
-func print(out io.Writer, l *admin.Listing) error {
+func show(out io.Writer, l *admin.Listing) error {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "RANGE\tFROM\tLEADER\tMEMBERS\tSIZE\tREQUESTS/S\t")
@@ -288,8 +285,8 @@ func notes(r *admin.Range) string {
 }
 
 func size(bytes int64) string {
-	if bytes < 100_000 {
-		return fmt.Sprintf("%.1f kB", float64(bytes)/1e3)
+	if bytes < 1<<20 {
+		return fmt.Sprintf("%d KiB", (bytes+1023)>>10)
 	}
-	return fmt.Sprintf("%.1f MB", float64(bytes)/1e6)
+	return strings.TrimSuffix(fmt.Sprintf("%.1f", float64(bytes)/(1<<20)), ".0") + " MiB"
 }

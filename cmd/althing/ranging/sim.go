@@ -105,7 +105,7 @@ func (s *Sim) growth(to *terminal.Output) error {
 		sizes = []int{3, s.Nodes}
 	}
 	fmt.Fprintf(to.Out, "Puts of random keys; each member leads one range, and each range has three copies.\n\n"+
-		"%7s  %8s  %6s  %8s  %s\n", "members", "puts/s", "growth", "p50", "busiest member")
+		"%7s  %8s  %6s  %8s  %9s  %s\n", "members", "puts/s", "growth", "p50", "CPU a put", "busiest member")
 	base := 0.0
 	for _, n := range sizes {
 		speed, err := cluster.Measure(raft.Protocol, cluster.Load{Costs: cluster.Measured, Clients: 500, Keys: 1,
@@ -117,8 +117,8 @@ func (s *Sim) growth(to *terminal.Output) error {
 		if base == 0 {
 			base = speed.PerSecond
 		}
-		fmt.Fprintf(to.Out, "%7d  %8.0f  %6.1f  %8v  %.0f %%\n", n, speed.PerSecond, speed.PerSecond/base,
-			speed.P50.Round(100*time.Microsecond), 100*speed.Busiest)
+		fmt.Fprintf(to.Out, "%7d  %8.0f  %6.1f  %8v  %9v  %.0f %%\n", n, speed.PerSecond, speed.PerSecond/base,
+			speed.P50.Round(100*time.Microsecond), speed.Work.Round(time.Microsecond), 100*speed.Busiest)
 	}
 	return nil
 }

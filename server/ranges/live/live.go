@@ -55,6 +55,7 @@ type Ranges struct {
 	known      atomic.Int64 // see ranges.Node.Known
 	operations operations
 	here, all  atomic.Int64 // see Bytes
+	leaderless atomic.Int64 // see Count
 
 	shelf
 

@@ -200,11 +200,20 @@ func (r *Ranges) arrange(d *ranges.Directory) error {
 
 // sumUp adds up what the leaders have reported.
 func (r *Ranges) sumUp(n *ranges.Node) {
-	all := int64(0)
-	for _, report := range n.Survey().Reports {
+	all, reports := int64(0), n.Survey().Reports
+	for _, report := range reports {
 		all += max(report.Bytes, 0)
 	}
 	r.all.Store(all)
+	r.leaderless.Store(int64(max(0, len(r.Directory().Groups)-len(reports))))
+}
+
+// Count returns how many ranges the cluster has, and of how many groups no leader is heard.
+func (r *Ranges) Count() (all, leaderless int) {
+	if d := r.directory.Load(); d != nil {
+		all = len(d.WithKeys())
+	}
+	return all, int(r.leaderless.Load())
 }
 
 // record changes the roster durably.

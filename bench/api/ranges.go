@@ -1,0 +1,127 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"strconv"
+	"time"
+
+	"althing/bench/result"
+	"althing/internal/load"
+	"althing/server/ranges"
+	"althing/server/ranges/live/admin"
+)
+
+// RangesPart is what rows of MeasureRanges are of.
+const RangesPart = "ranges, three processes, durable, 256 B, 9 connections to all members"
+
+// RangeCounts are the clusters that MeasureRanges compares; 0 is one that is not divided.
+var RangeCounts = []int{0, 1, 8}
+
+// RangesName returns the name of a cluster in rows.
+func RangesName(n int) string {
+	switch n {
+	case 0:
+		return "one group"
+	case 1:
+		return "1 range"
+	}
+	return fmt.Sprint(n, " ranges")
+}
+
+// RangeLoads are the loads of MeasureRanges.
+var RangeLoads = []Load{
+	{"put, 1 client", load.Put, 1, 0},
+	{"put, 256 clients", load.Put, 256, 0},
+	{"put, 1000 clients", load.Put, 1000, 0},
+	{"linearizable get, 1 client", load.Get, 1, 0},
+	{"linearizable get, 1000 clients", load.Get, 1000, 0},
+	{"compare, put, else get, 256 clients", load.Txn, 256, 0},
+	{"life of a lease, 64 clients", load.Lease, 64, 0},
+}
+
+// rangeKeys is how many keys the loads use.
+const rangeKeys = 10_000
+
+// MeasureRanges gives each load to a cluster of one group, and to clusters whose ranges have equal shares of its keys.
+// One cluster runs at a time: the heartbeats of many groups would count against the others.
+func MeasureRanges(ctx context.Context, s Server, o Options) (rows []result.Row, err error) {
+	defer debug.SetGCPercent(debug.SetGCPercent(400))
+	dir, err := os.MkdirTemp(o.Dir, "ranges-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	s.Profiled = s.Profiled && o.Profile != ""
+	for _, n := range RangeCounts {
+		s.Name = RangesName(n)
+		c, err := Start(ctx, s, filepath.Join(dir, strconv.Itoa(n)))
+		if err != nil {
+			return rows, err
+		}
+		got, err := c.measureRanges(ctx, n, o)
+		if rows = append(rows, got...); err != nil {
+			err = c.told(err)
+		}
+		if err = errors.Join(err, c.Stop()); err != nil {
+			return rows, fmt.Errorf("%s: %w", s.Name, err)
+		}
+	}
+	return rows, nil
+}
+
+func (c *Cluster) measureRanges(ctx context.Context, n int, o Options) (rows []result.Row, err error) {
+	if n > 0 {
+		if err := c.divide(ctx, n); err != nil {
+			return nil, err
+		}
+	}
+	for _, l := range RangeLoads {
+		if !o.wants(l.Name) {
+			continue
+		}
+		report, err := c.run(ctx, l.Name, load.Options{Endpoints: c.endpoints, Workload: l.Workload, Clients: l.Clients,
+			Connections: 9, Keys: rangeKeys}, o)
+		if err != nil {
+			return rows, fmt.Errorf("%s: %w", l.Name, err)
+		}
+		rows = append(rows, row(report, RangesPart, c.name, l.Name))
+	}
+	return rows, nil
+}
+
+// divide gives a cluster n ranges that no load splits.
+func (c *Cluster) divide(ctx context.Context, n int) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	clients, stop, err := connect(c.endpoints[0], 1)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	requests := []admin.Request{{Verb: admin.Set, Settings: admin.Settings{Settings: ranges.Settings{SplitRate: 1e9}}}}
+	for i := 1; i < n; i++ {
+		requests = append(requests, admin.Request{Verb: admin.Split, Key: []byte(load.Key(i*rangeKeys/n, keyBytes))})
+	}
+	for {
+		q := admin.Request{Verb: admin.List}
+		if len(requests) > 0 {
+			q = requests[0]
+		}
+		l, err := admin.Ask(ctx, clients[0].ActiveConnection(), &q)
+		switch {
+		case ctx.Err() != nil:
+			return fmt.Errorf("divide into %d ranges: %w", n, errors.Join(err, ctx.Err()))
+		case err == nil && len(requests) > 0:
+			requests = requests[1:]
+		case err == nil && l.Settled:
+			return nil
+		default:
+			time.Sleep(look)
+		}
+	}
+}

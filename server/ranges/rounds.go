@@ -1,0 +1,29 @@
+package ranges
+
+import "time"
+
+// roundEvery is how long a request waits for the end of the round before its own. Near members answer sooner, so that
+// rounds follow one another and are shared by many; between distant ones, nothing waits for two round trips.
+const roundEvery = 10 * time.Millisecond
+
+// rounds paces something that serves all who wait for it: a fetch of numbers, or a confirmation of a reign.
+type rounds struct {
+	open  int
+	next  time.Duration // from then on another may begin although some are open
+	woken bool          // the node has a timer for then
+}
+
+// ready reports whether a round may begin. If not, the node is flushed again when one may.
+func (r *rounds) ready(n *Node) bool {
+	if r.open == 0 || n.now >= r.next {
+		return true
+	}
+	if !r.woken {
+		r.woken = true
+		n.after(r.next-n.now, func() { r.woken = false })
+	}
+	return false
+}
+
+func (r *rounds) begin(n *Node) { r.open, r.next = r.open+1, n.now+roundEvery }
+func (r *rounds) end()          { r.open-- }
