@@ -146,6 +146,8 @@ func TestEmittedFlags(t *testing.T) {
 		"--problem=replication --nodes=3 --consistency=causal",
 		"--problem=replication --nodes=3 --consistency=linearizable --request-bytes=100000",
 		"--problem=conflict_resolution --nodes=4 --consistency=linearizable --hosts=a,b,10.0.0.3,::1",
+		"--problem=transaction --nodes=3 --consistency=linearizable",
+		"--problem=partitioning --nodes=9 --tolerate=1 --consistency=linearizable",
 	} {
 		for _, c := range emits(t, strings.Fields(args)...) {
 			s, err := parseServe(c[1:])
@@ -168,7 +170,7 @@ func TestEmittedFlags(t *testing.T) {
 		t.Errorf("only %v", rows)
 	}
 	for _, args := range []string{
-		"--problem=transaction --consistency=linearizable", "--problem=consensus --emit=helm",
+		"--problem=partitioning --consistency=causal", "--problem=consensus --emit=helm",
 		"--problem=consensus --hosts=a", "--problem=consensus --byzantine --nodes=4 --emit=kubernetes",
 	} {
 		code, out, err := command(append([]string{"plan", "--nodes=3", "--emit=serve"}, strings.Fields(args)...)...)

@@ -238,8 +238,6 @@ func TestRefused(t *testing.T) {
 		want          string
 	}{
 		{served[3], "helm", emit.Options{}, "serve, compose, kubernetes"},
-		{"{problem_type: transaction, cluster_config: {nodes: 3}, consistency_requirement: linearizable}", "serve",
-			emit.Options{}, "does not run it"},
 		{"{problem_type: partitioning, cluster_config: {nodes: 3}, consistency_requirement: causal}", "compose",
 			emit.Options{}, "does not run it"},
 		{"{problem_type: consensus, cluster_config: {nodes: 101, failure_tolerance: 50}}", "serve",

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"reflect"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -300,13 +301,13 @@ func TestAPartIsCalledOne(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, n := range p.Notes {
-			notes += strings.Count(n, "not simulated")
+			notes += strings.Count(n, "one of its groups")
 		}
 		for _, e := range p.Evidence {
-			evidence += strings.Count(e.Source, "not simulated")
+			evidence += strings.Count(e.Source, "one of its groups")
 		}
 		for _, a := range p.Alternatives {
-			instead += strings.Count(a.Simulated, "not simulated")
+			instead += strings.Count(a.Simulated, "one of its groups")
 		}
 		return notes, evidence, instead
 	}
@@ -315,8 +316,15 @@ func TestAPartIsCalledOne(t *testing.T) {
 		t.Errorf("Raft is run as it is: %d notes, %d evidence, %d alternatives", n, e, i)
 	}
 	r.Problem = plan.Transaction
-	if n, e, i := told(made(t, r)); n != 1 || e != len(plan.Scenarios) || i != 0 {
-		t.Errorf("of two-phase commit one group is run: %d notes, %d evidence, %d alternatives", n, e, i)
+	p := made(t, r)
+	if n, e, i := told(p); n != 0 || e != len(plan.Scenarios) || i != 0 {
+		t.Errorf("the scenarios of two-phase commit run one group: %d notes, %d evidence, %d alternatives", n, e, i)
+	}
+	whole := func(e plan.Evidence) bool {
+		return strings.HasPrefix(e.Command, "althing sim ranges") && e.Verdict == plan.Found
+	}
+	if !slices.ContainsFunc(p.Evidence, whole) {
+		t.Error("the whole cluster of two-phase commit is not run")
 	}
 	r.Problem, r.Consistency = plan.Partitioning, plan.Eventual
 	if n, e, i := told(made(t, r)); n != 0 || e != len(plan.Scenarios) || i != 1 {

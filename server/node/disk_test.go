@@ -59,6 +59,7 @@ func TestSendWaitsForTheDisk(t *testing.T) {
 	fs := heldFS{wal.Dir(t.TempDir()), make(chan struct{}), make(chan struct{})}
 	w := &writer{}
 	n := &Node{o: Options{Self: 1, Protocol: process.Protocol{New: func(process.Config) process.Process { return w }}}}
+	n.ctx = t.Context()
 	g := n.newGroup(0, nil, n.o.Protocol)
 	n.groups = map[uint32]*Group{0: g}
 	n.newLoops()

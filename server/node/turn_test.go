@@ -32,6 +32,7 @@ func TestAMessageIsNotOfThePast(t *testing.T) {
 	c := &clocked{}
 	n := &Node{origin: time.Now(), failed: make(chan struct{}), o: Options{Self: 1, Log: slog.New(slog.DiscardHandler),
 		Protocol: process.Protocol{New: func(process.Config) process.Process { return c }}}}
+	n.ctx = t.Context()
 	g := n.newGroup(0, nil, n.o.Protocol)
 	n.groups = map[uint32]*Group{0: g}
 	n.newLoops()

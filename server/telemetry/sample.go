@@ -106,11 +106,7 @@ func newSampler(self string, sample func() Sample) *sampler {
 		func(s *Sample) float64 { return float64(s.ReceivedBytes) })
 	number(count, "etcd_network_client_grpc_sent_bytes_total", "Bytes sent to clients.",
 		func(s *Sample) float64 { return float64(s.SentBytes) })
-	add("althing_ranges", "Ranges of the cluster; 0 if it is one group.",
-		func(s *Sample) float64 { return float64(s.Ranges) })
-	add("althing_ranges_without_leader", "Ranges of whose leader this member has not heard for three election "+
-		"timeouts.",
-		func(s *Sample) float64 { return float64(s.Leaderless) })
+	addRanges(add)
 	add("althing_leases", "Number of active leases.", func(s *Sample) float64 { return float64(s.Leases) })
 	add("etcd_debugging_mvcc_slow_watcher_total", "Watchers that have not been sent all events yet.",
 		func(s *Sample) float64 { return float64(s.SlowWatchers) })
@@ -185,4 +181,12 @@ func (s *sampler) Collect(c chan<- prometheus.Metric) {
 			c <- prometheus.MustNewConstMetric(n.desc, n.kind, n.of(p), p.ID)
 		}
 	}
+}
+
+func addRanges(add func(name, help string, of func(*Sample) float64)) {
+	add("althing_ranges", "Ranges of the cluster; 0 if it is one group.",
+		func(s *Sample) float64 { return float64(s.Ranges) })
+	add("althing_ranges_without_leader", "Ranges of whose leader this member has not heard for three election "+
+		"timeouts.",
+		func(s *Sample) float64 { return float64(s.Leaderless) })
 }

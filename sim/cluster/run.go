@@ -65,7 +65,8 @@ func Run(p process.Protocol, o Options) (result Result, err error) {
 	w.found()
 	c := &clients{w: w}
 	n := &nemesis{w: w, clients: c, result: &result}
-	w.faults, w.rate = o.Faults&fault.Set(d.Uint64()|d.Uint64()), d.Scale(100, 50_000)
+	some, more := d.Uint64(), d.Uint64() // so each fault is in three runs of four
+	w.faults, w.rate = o.Faults&fault.Set(some|more), d.Scale(100, 50_000)
 	result = Result{Nodes: o.Nodes, Faults: w.faults}
 	if w.err == nil {
 		c.begin(cmp.Or(o.Clients, 2+d.Below(6)))

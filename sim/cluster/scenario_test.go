@@ -1,0 +1,115 @@
+package cluster
+
+import (
+	"errors"
+	"testing"
+
+	"althing/process"
+	"althing/protocol/raft"
+	"althing/server/kv"
+	"althing/server/ranges"
+)
+
+// In a cluster of six with three ranges, the sequencer is on members 1 to 3, the keys from "i" on members 3 to 5, and
+// those from "r" on members 4 to 6. The first of each leads.
+const (
+	middleRange = ranges.SequencerGroup + 2
+	lastRange   = ranges.SequencerGroup + 3
+)
+
+func sixMembers(t *testing.T) *world {
+	w := newWorld(raft.Protocol, Shape{Seed: 1, Nodes: 6, Ranges: 3})
+	w.found()
+	n := &nemesis{w: w}
+	n.propose(n.change(func(d *ranges.Directory) error {
+		return errors.Join(d.Move(ranges.SequencerGroup, []process.ID{1, 2, 3}),
+			d.Move(middleRange, []process.ID{3, 4, 5}), d.Move(lastRange, []process.ID{4, 5, 6}))
+	}))
+	w.pass(20 * w.patience())
+	t.Cleanup(func() {
+		if w.close(); w.err != nil {
+			t.Error(w.err)
+		}
+	})
+	return w
+}
+
+// begin begins an operation at a member. The result has neither reply nor error until it is answered.
+func (w *world) begin(at process.ID, op kv.Op) *kv.Result {
+	m, result := w.members[at-1], new(kv.Result)
+	m.post(func() {
+		do := m.node.Write
+		if reads(op) {
+			do = m.node.Read
+		}
+		do(op, func(r *kv.Result) { *result = *r })
+	})
+	return result
+}
+
+func (w *world) await(at process.ID, op kv.Op) *kv.Result {
+	r := w.begin(at, op)
+	w.until(100*w.patience(), func() bool { return r.Reply != nil || r.Err != nil })
+	return r
+}
+
+// deceive cuts the leader of a group off from the other replicas, and stops its timers: it never learns of the next.
+func (w *world) deceive(t *testing.T, group uint32, leader process.ID, others ...process.ID) {
+	r := w.members[leader-1].replicas[group]
+	if r.leader != leader {
+		t.Fatalf("member %d leads group %d", r.leader, group)
+	}
+	for i := range r.timers {
+		r.timers[i]++
+	}
+	for _, id := range others {
+		w.cut[[2]process.ID{leader, id}], w.cut[[2]process.ID{id, leader}] = true, true
+	}
+}
+
+func valueOf(r *kv.Result) string {
+	if reply, ok := r.Reply.(*kv.RangeReply); ok && len(reply.KVs) > 0 {
+		return string(reply.KVs[0].Value)
+	}
+	return ""
+}
+
+func TestDeposedLeadersAnswerNothingOld(t *testing.T) {
+	for _, c := range []struct {
+		group                 uint32
+		leader, second, third process.ID
+	}{{ranges.SequencerGroup, 1, 2, 3}, {lastRange, 4, 5, 6}} {
+		w, key := sixMembers(t), []byte("z")
+		w.await(c.leader, &kv.Put{Key: key, Value: []byte("old")})
+		w.deceive(t, c.group, c.leader, c.second, c.third)
+		w.pass(5 * w.patience())
+		if r := w.await(c.second, &kv.Put{Key: key, Value: []byte("new")}); r.Err != nil {
+			t.Fatalf("group %d has no new leader: %v", c.group, r.Err)
+		}
+		if r := w.await(c.leader, &kv.Range{Key: key}); valueOf(r) != "new" && !errors.Is(r.Err, ranges.ErrTimeout) {
+			t.Errorf("the deposed leader of group %d reads %q: %v", c.group, valueOf(r), r.Err)
+		}
+	}
+}
+
+// A transaction is done in all ranges if its gateway dies after the decision, and in none if before.
+func TestGatewayDies(t *testing.T) {
+	for want, decided := range map[string]bool{"both": true, "": false} {
+		w, keys := sixMembers(t), [][]byte{[]byte("k"), []byte("z")}
+		prepared := func(at process.ID, group uint32) bool {
+			return len(w.members[at-1].replicas[group].store.PartState().Prepared) > 0
+		}
+		w.begin(2, &kv.Txn{Then: []kv.Op{&kv.Put{Key: keys[0], Value: []byte("both")},
+			&kv.Put{Key: keys[1], Value: []byte("both")}}})
+		ripe := func() bool { return prepared(4, lastRange) && prepared(3, middleRange) != decided }
+		if !w.until(w.patience(), ripe) {
+			t.Fatal("the transaction is not prepared")
+		}
+		w.members[1].crash()
+		for _, key := range keys {
+			if r := w.await(1, &kv.Range{Key: key}); r.Err != nil || valueOf(r) != want {
+				t.Errorf("%s is %q, want %q: %v", key, valueOf(r), want, r.Err)
+			}
+		}
+	}
+}
