@@ -70,15 +70,24 @@ type Options struct {
 	// Home makes this the store of a range. It shares the cache, the file system, the log and the metrics of the
 	// member's home store, which is closed after it.
 	Home *Store
+	// Heir gives that range buffers as large as those of a whole store. The home store has no keys to fill its own.
+	Heir bool
 	// Child is called while a Divide is applied, for each new group. If this member has a replica of the group, Child
 	// calls build with the directory for its store.
 	Child func(c Child, build func(dir string) error) error
 }
 
+func (o *Options) shift() uint {
+	if o.Heir {
+		return 0
+	}
+	return rangeShift
+}
+
 func (o *Options) complete() {
 	if h := o.Home; h != nil {
 		o.FS, o.Log, o.Metrics = h.files.FS, h.opts.Log, h.opts.Metrics
-		o.MemTableBytes = h.opts.MemTableBytes >> rangeShift
+		o.MemTableBytes = h.opts.MemTableBytes >> o.shift()
 	}
 	if o.FS == nil {
 		o.FS = vfs.Default
@@ -172,7 +181,7 @@ func Open(o Options) (*Store, error) {
 		MemTableBytes: o.MemTableBytes, Log: o.Log, Fault: disk.NewFault(),
 	}}
 	if o.Home != nil {
-		s.disk.Cache, s.ring.shift = o.Home.disk.Cache, rangeShift
+		s.disk.Cache, s.ring.shift = o.Home.disk.Cache, o.shift()
 		s.disk.Cache.Ref()
 	} else {
 		s.disk.Cache = pebble.NewCache(o.CacheBytes)

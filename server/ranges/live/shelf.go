@@ -119,7 +119,8 @@ func (r *Ranges) open(group uint32, id process.ID, eager bool) (node.Guest, erro
 		return node.Guest{}, err
 	}
 	x := &replica{id: id, closed: make(chan struct{})}
-	if x.Store, err = kv.Open(kv.Options{Dir: r.path(group, id), Home: r.home, Child: r.Child}); err != nil {
+	o := kv.Options{Dir: r.path(group, id), Home: r.home, Heir: group == ranges.SequencerGroup+1, Child: r.Child}
+	if x.Store, err = kv.Open(o); err != nil {
 		return node.Guest{}, fmt.Errorf("range %d: %w", group, err)
 	}
 	r.shelve(group, x)
