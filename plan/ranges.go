@@ -36,10 +36,12 @@ func (p *Plan) noteRanges() {
 	if !d.Clock {
 		text += " Revisions come from a sequencer, which adds a round trip and a quorum's answer to each request."
 	}
+	if d.Clock && !d.Promised {
+		text += " Each host needs chrony or ntpd, which tell how far its clock is off; or plan with --uncertainty."
+	}
 	if len(p.request.Cluster.Regions) > 1 {
 		text += " It spreads copies over the members without looking at regions: put each range where this plan " +
-			"says, " +
-			"with althing ranges move."
+			"says, with althing ranges move."
 	}
 	p.note(text)
 }

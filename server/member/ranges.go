@@ -33,7 +33,7 @@ func (m *Member) newRanges() *live.Ranges {
 	return live.New(live.Options{
 		Self: m.id.Replica, Dir: filepath.Join(m.c.Dir, rangesDir), Protocol: m.c.Protocol, Roster: m.id.Replicas,
 		Save: m.saveRoster, Election: election, Timeout: 5*time.Second + 2*election,
-		Uncertainty: m.c.Ranges.Uncertainty, MayDivide: m.mayDivide, Coming: m.c.Ranges.Divide != nil, Log: m.log,
+		Uncertainty: m.c.Ranges.Uncertainty, MayDivide: m.mayDivide, Coming: m.c.Ranges.Divide, Log: m.log,
 	})
 }
 

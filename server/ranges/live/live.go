@@ -39,8 +39,8 @@ type Options struct {
 
 	// MayDivide returns why the cluster cannot have ranges now.
 	MayDivide func() error
-	// Coming says that the member divides the cluster as soon as it may.
-	Coming bool
+	// Coming are the settings with which the member divides the cluster as soon as it may; nil if it does not.
+	Coming *ranges.Settings
 	Log    *slog.Logger
 }
 

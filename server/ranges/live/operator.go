@@ -37,9 +37,11 @@ func (r *Ranges) Do(ctx context.Context, q *admin.Request) (*admin.Listing, erro
 	}
 	switch {
 	case err != nil:
-	case r.Directory() == nil && r.Coming:
-		err = cmp.Or(r.MayDivide(), errors.New("try again"))
-		err = status.Errorf(codes.Unavailable, "etcdserver: the cluster is not divided yet: %v", err)
+	case r.Directory() == nil && r.Coming != nil:
+		if err = r.checkClock(r.Coming); err == nil {
+			err = status.Errorf(codes.Unavailable, "etcdserver: the cluster is not divided yet: %v",
+				cmp.Or(r.MayDivide(), errors.New("try again")))
+		}
 	case r.Directory() == nil:
 		err = errWhole
 	case q.Verb != admin.List:
@@ -74,8 +76,8 @@ func (r *Ranges) Divide(ctx context.Context, s ranges.Settings) error {
 	if err := r.MayDivide(); err != nil {
 		return refused(err)
 	}
-	if _, _, ok := new(kernelClock).bounds(r.Uncertainty); s.Clock && !ok {
-		return errClock
+	if err := r.checkClock(&s); err != nil {
+		return err
 	}
 	c, err := ranges.Divide(s, r.home.State().Group.Voters, r.home.InUse() == 0)
 	if err != nil {
@@ -224,6 +226,14 @@ func (r *Ranges) Release(ctx context.Context, id process.ID, name string) error 
 			return refused(fmt.Errorf("member %s is handing over its data: %d ranges are left; try again soon, or "+
 				"keep it with \"althing ranges keep %[1]s\"", name, r.Directory().Holds(id)))
 		}
+	}
+	return nil
+}
+
+// checkClock returns an error if the settings need a clock that this member does not have.
+func (r *Ranges) checkClock(s *ranges.Settings) error {
+	if _, _, ok := new(kernelClock).bounds(r.Uncertainty); s.Clock && !ok {
+		return errClock
 	}
 	return nil
 }
