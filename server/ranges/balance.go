@@ -23,6 +23,7 @@ type Report struct {
 	Rate      int64 // requests a second
 	// Middle halves the bytes, and Busy the load; each only if there is reason for a split.
 	Middle, Busy []byte
+	Indivisible  bool // the search for Middle has found none
 }
 
 // A Survey is what Balance knows beside the directory.
@@ -30,6 +31,26 @@ type Survey struct {
 	Members []process.ID // that vote in the home group, ascending
 	Well    []process.ID // those of them that are heard from, and may lead
 	Reports map[uint32]Report
+}
+
+// Settled reports whether every group has its leader, and no change is under way or due.
+func (s *Survey) Settled(d *Directory) bool {
+	for i := range d.Groups {
+		r, report := &d.Groups[i], s.Reports[d.Groups[i].Group]
+		heir := report.Leader != r.Leader && slices.Contains(s.Well, r.Leader)
+		searches := i > 0 && report.Bytes > 0 && d.halves(r, report.Bytes) && report.Middle == nil &&
+			!report.Indivisible
+		if r.Moving || r.SplitTo != 0 || report.Leader == 0 || report.Epoch != r.Epoch || report.Bytes < 0 || heir ||
+			searches {
+			return false
+		}
+	}
+	return len(d.Cuts) == 0 && Balance(d, s) == nil
+}
+
+// halves reports whether there is reason to split a range of some size in the middle.
+func (d *Directory) halves(r *Range, size int64) bool {
+	return (size > d.SplitBytes || d.count() < d.Ranges) && !d.Pinned(r)
 }
 
 // maxMoves bounds the moves that Balance has under way: each sends a whole range.

@@ -77,7 +77,8 @@ func (p *Packet) AppendBinary(b []byte) ([]byte, error) {
 	b = binary.AppendUvarint(b, uint64(len(p.reports)))
 	for i := range p.reports {
 		r := &p.reports[i]
-		b = wire.AppendUints(append(b, wire.Flag(r.Settled, 1)), uint64(r.Group), uint64(r.Leader), r.Reign, r.Epoch)
+		b = append(b, wire.Flag(r.Settled, 1), wire.Flag(r.Indivisible, 1))
+		b = wire.AppendUints(b, uint64(r.Group), uint64(r.Leader), r.Reign, r.Epoch)
 		b = binary.AppendVarint(binary.AppendVarint(binary.AppendVarint(b, r.Compacted), r.Bytes), r.Rate)
 		b = wire.AppendBytes(wire.AppendBytes(b, r.Middle), r.Busy)
 	}
@@ -107,9 +108,9 @@ func DecodePacket(b []byte) (*Packet, error) {
 			leader: kv.CutID(d), result: kv.CutResult(d)}
 	}
 	for range d.Count(10) {
-		p.reports = append(p.reports, Report{Settled: d.Flags(1) != 0, Group: kv.CutGroupNumber(d), Leader: kv.CutID(d),
-			Reign: d.Uint(), Epoch: d.Uint(), Compacted: d.Int(), Bytes: d.Int(), Rate: d.Int(), Middle: d.Bytes(),
-			Busy: d.Bytes()})
+		p.reports = append(p.reports, Report{Settled: d.Flags(1) != 0, Indivisible: d.Flags(1) != 0,
+			Group: kv.CutGroupNumber(d), Leader: kv.CutID(d), Reign: d.Uint(), Epoch: d.Uint(), Compacted: d.Int(),
+			Bytes: d.Int(), Rate: d.Int(), Middle: d.Bytes(), Busy: d.Bytes()})
 	}
 	if !d.Done() {
 		return nil, errPacket

@@ -178,8 +178,24 @@ func TestMergeChanges(t *testing.T) {
 	}
 }
 
+// A split is due also while the leader is still looking for the middle, or has not heard that it should.
+func TestNotSettledBeforeTheMiddleIsFound(t *testing.T) {
+	d, all := founded(t, 1, 3).Clone(), []process.ID{1, 2, 3}
+	d.Ranges = 3
+	for _, indivisible := range []bool{false, true} {
+		s := &Survey{Members: all, Well: all, Reports: make(map[uint32]Report)}
+		for _, r := range d.Groups {
+			s.Reports[r.Group] = Report{Group: r.Group, Leader: r.Leader, Epoch: r.Epoch, Settled: true, Bytes: 1000,
+				Indivisible: indivisible}
+		}
+		if s.Settled(d) != indivisible {
+			t.Errorf("indivisible: %v, but settled: %v", indivisible, !indivisible)
+		}
+	}
+}
+
 func FuzzPacket(f *testing.F) {
-	p := &Packet{unfit: true, reports: []Report{{Group: 3, Leader: 2, Bytes: -1, Middle: []byte("m")}},
+	p := &Packet{unfit: true, reports: []Report{{Group: 3, Leader: 2, Indivisible: true, Middle: []byte("m")}},
 		requests: []request{{kind: askQuery, group: 3, id: 9, query: &kv.Query{Span: kv.AllKeys, At: 4}}},
 		replies:  []reply{{kind: askWrite, group: 3, result: kv.Result{Err: kv.ErrMoved}}}}
 	b, _ := p.AppendBinary(nil)

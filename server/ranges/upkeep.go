@@ -220,8 +220,8 @@ func (l *leader) survey(r *Range, rep Replica) {
 			now.Busy = nil
 		}
 	}
-	if due := rep.Bytes > d.SplitBytes || d.count() < d.Ranges; !due || d.Pinned(r) {
-		now.Middle = nil
+	if !d.halves(r, rep.Bytes) {
+		now.Middle, now.Indivisible = nil, false
 	} else if now.Middle == nil && rep.Bytes > 0 && n.now >= l.searchAt {
 		l.search(rep)
 	}
@@ -239,7 +239,7 @@ func (l *leader) search(rep Replica) {
 			return
 		}
 		if l.searchAt = l.n.now + 10*l.n.Patience; err == nil {
-			l.report.Middle, l.n.keeper.tellAt = a.Rest, l.n.now
+			l.report.Middle, l.report.Indivisible, l.n.keeper.tellAt = a.Rest, len(a.Rest) == 0, l.n.now
 		}
 	})
 }

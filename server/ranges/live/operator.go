@@ -191,8 +191,7 @@ func (r *Ranges) list(ctx context.Context) (*admin.Listing, error) {
 		return nil, err
 	}
 	d := r.Directory()
-	l := &admin.Listing{Settings: d.Settings, Draining: r.names(d.Draining), Pins: d.Pins,
-		Settled: len(d.Cuts) == 0 && ranges.Balance(d, s) == nil}
+	l := &admin.Listing{Settings: d.Settings, Draining: r.names(d.Draining), Pins: d.Pins, Settled: s.Settled(d)}
 	for i := range d.Groups {
 		of, report := &d.Groups[i], s.Reports[d.Groups[i].Group]
 		x := admin.Range{Range: of.Group, Sequencer: i == 0, First: of.Span.First, End: of.Span.End,
@@ -201,8 +200,6 @@ func (r *Ranges) list(ctx context.Context) (*admin.Listing, error) {
 		if report.Leader != 0 {
 			x.Leader = r.names([]process.ID{report.Leader})[0]
 		}
-		heir := report.Leader != of.Leader && slices.Contains(s.Well, of.Leader)
-		l.Settled = l.Settled && !of.Moving && of.SplitTo == 0 && report.Leader != 0 && report.Bytes >= 0 && !heir
 		l.Ranges = append(l.Ranges, x)
 	}
 	return l, nil
