@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -263,8 +264,24 @@ func show(out io.Writer, l *admin.Listing) error {
 	}
 	if !l.Settled {
 		fmt.Fprintln(out, "Changes are under way: --wait waits for them.")
+	} else {
+		showShortfalls(out, l)
 	}
 	return nil
+}
+
+// showShortfalls says where a cluster has settled for less than its settings ask for.
+func showShortfalls(out io.Writer, l *admin.Listing) {
+	short := func(r admin.Range) bool { return !r.Placed && len(r.Members) < l.Settings.Copies }
+	if i := slices.IndexFunc(l.Ranges, short); i >= 0 {
+		fmt.Fprintf(out, "Too few members can have copies, so range %d has only %d: add a member, or keep a drained "+
+			"one.\n",
+			l.Ranges[i].Range, len(l.Ranges[i].Members))
+	}
+	if n := len(l.Ranges) - 1; n < l.Settings.Ranges {
+		fmt.Fprintf(out, "Only %d of %d ranges exist: the others come with more keys, or by althing ranges split.\n",
+			n, l.Settings.Ranges)
+	}
 }
 
 func notes(r *admin.Range) string {
