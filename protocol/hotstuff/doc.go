@@ -35,7 +35,7 @@
 //	Vote         replica, next leader      it saved the block, and votes for no other in the round
 //	Advance      next leader, all          it has a certificate, and nobody waits for another block
 //	Timeout      replica, all              the round brought nothing, or f+1 others say so
-//	Status       replica, all              regularly: how far it is, and which block it lacks
+//	Status       replica, all              regularly: how far it is, and which block it has lacked for a heartbeat
 //	Blocks       replica, one that lacks   the block, and some before it
 //	Checkpoint   replica, all              each 16 slots, or if one is far behind: the digest of its state
 //	State        replica, one far behind   the last stable checkpoint, with the application's state

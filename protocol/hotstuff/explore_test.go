@@ -16,10 +16,10 @@ func TestCounts(t *testing.T) {
 		depth               int
 	}{
 		{group.Bounds{Replicas: 1, Elections: 2, Requests: 2, Crashes: 1, SlowDisks: true}, 155, 119, 13},
-		{group.Bounds{Replicas: 2, Elections: 1, Requests: 1, Ordered: true}, 88, 62, 9},
+		{group.Bounds{Replicas: 2, Elections: 1, Requests: 1, Ordered: true}, 88, 64, 9},
 		{group.Bounds{Replicas: 3, Requests: 1, Ordered: true}, 459, 272, 13},
 		{group.Bounds{Replicas: 2, Elections: 2, Requests: 1, Crashes: 1, Ordered: true, SlowDisks: true},
-			75_795, 32_746, 43},
+			82_850, 37_022, 43},
 	} {
 		g, err := group.New(Protocol, c.bounds)
 		if err != nil {

@@ -13,7 +13,7 @@ const maxHelp = 16
 
 // tell says how far this replica is, and repeats what may have been lost.
 func (r *HotStuff) tell(out *process.Output) {
-	r.toOthers(r.status(), out)
+	r.toOthers(r.regularStatus(), out)
 	if r.timedOut == r.round() {
 		r.toAll(r.timeout(), out)
 	}
@@ -27,6 +27,27 @@ func (r *HotStuff) tell(out *process.Output) {
 		r.toAll(v, out)
 	}
 }
+
+// told is what a replica remembers of its last regular Status. Under load a block is nearly always on its way, and
+// each further copy of it makes the next one later. So blocks are sent again only when a heartbeat changed nothing.
+type told struct {
+	lacks   Digest
+	round   uint64
+	stalled bool // the Status before had the same round
+}
+
+// regularStatus returns the Status of a heartbeat. It names a block only if that was missing at the last one, too.
+func (r *HotStuff) regularStatus() *Status {
+	m, before := r.status(), r.told
+	r.told = told{lacks: m.Lacks, round: m.Round, stalled: m.Round == before.round}
+	if m.Lacks != before.lacks {
+		m.N, m.Lacks = 0, Digest{}
+	}
+	return m
+}
+
+// stalled reports whether the present round has lasted for a whole heartbeat.
+func (r *HotStuff) stalled() bool { return r.told.stalled && r.told.round == r.round() }
 
 func (r *HotStuff) status() *Status {
 	m := &Status{By: r.cfg.Self, Round: r.round(), High: r.high.View, Voted: max(r.voted, r.timedOut),
@@ -68,7 +89,8 @@ func (r *HotStuff) current() *Block {
 func (r *HotStuff) onStatus(m *Status, now time.Duration, out *process.Output) {
 	if m.Round < r.round() || m.High < r.high.View {
 		out.Send(m.By, r.advance())
-	} else if b := r.current(); b != nil && b.Line[0] == r.cfg.Self && m.Round == b.Round && m.Voted < b.Round {
+	} else if b := r.current(); b != nil && b.Line[0] == r.cfg.Self && m.Voted < b.Round && m.Round == b.Round &&
+		r.stalled() {
 		out.Send(m.By, &Proposal{By: r.cfg.Self, Block: b})
 	}
 	switch {

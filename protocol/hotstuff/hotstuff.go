@@ -63,6 +63,7 @@ type HotStuff struct {
 	waits   *Proposal  // of this round; this replica lacks the block before it
 	timed   uint64     // the round for which roundTimer is set; 0: it is not
 	epoch   uint64     // that of the highest block with a certificate
+	told    told
 
 	led    signed.Ledger
 	pool   signed.Pool
@@ -250,7 +251,8 @@ func (r *HotStuff) Clone() process.Process {
 
 // AppendState implements process.Process.
 func (r *HotStuff) AppendState(b []byte) []byte {
-	b = wire.AppendUints(b, uint64(r.cfg.Self), r.timed, r.epoch)
+	b = wire.AppendUints(b, uint64(r.cfg.Self), r.timed, r.epoch, r.told.round)
+	b = append(append(b, r.told.lacks[:]...), wire.Flag(r.told.stalled, 1))
 	b, _ = r.snapshot().AppendBinary(b) // never fails, by its contract
 	b = appendMsgs(appendMsgs(b, r.votes), r.endings)
 	if r.waits != nil {

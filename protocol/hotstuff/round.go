@@ -164,7 +164,7 @@ func (r *HotStuff) consider(m *Proposal, out *process.Output) {
 	}
 	parent := r.block(b.Parent)
 	if parent == nil {
-		r.waits = m // learn, or the next Status, asks for it
+		r.waits = m // learn, or a later Status, asks for it
 		return
 	}
 	r.waits = nil
