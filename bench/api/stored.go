@@ -70,18 +70,31 @@ func stored(ctx context.Context, s Server, o Options, keys int) (rows []result.R
 	add(result.Row{Load: "filling, 128 keys at a time", Seconds: time.Since(began).Seconds()})
 	for _, w := range []load.Workload{load.Put, load.Get} {
 		name := fmt.Sprintf("%s of any key, 1000 clients", w)
-		report, err := c.run(ctx, name, load.Options{Endpoints: []string{leader}, Workload: w, Clients: 1000, Keys: keys,
+		report, err := c.run(ctx, name, load.Options{Endpoints: []string{leader}, Workload: w, Clients: 1000,
+			Keys:   keys,
 			Filled: true, Seed: uint64(len(rows)), ValueBytes: 100}, o)
 		if err != nil {
 			return rows, err
 		}
 		add(row(report, part, s.Name, name))
 	}
-	took, err := c.restart(ctx, s.Path)
-	if err == nil {
-		add(result.Row{Load: "restart of a member", Seconds: took.Seconds()})
+	for _, r := range []struct {
+		load string
+		stop func(*child.Child) error
+	}{
+		{"restart of a member after kill -9", (*child.Child).Kill},
+		{"restart of a member after SIGINT", func(m *child.Child) error { return m.Interrupt(time.Minute) }},
+	} {
+		if err := r.stop(c.members[0]); err != nil {
+			return rows, err
+		}
+		took, err := c.restart(ctx, s.Path)
+		if err != nil {
+			return rows, err
+		}
+		add(result.Row{Load: r.load, Seconds: took.Seconds()})
 	}
-	return rows, err
+	return rows, nil
 }
 
 // randomPut has a value that no store can compress.
@@ -91,11 +104,8 @@ func randomPut(n int) clientv3.Op {
 	return clientv3.OpPut(load.Key(n, keyBytes), string(value))
 }
 
-// restart stops the first member, and returns the time from its start until it answers a linearizable read.
+// restart starts the first member, and returns the time until it answers a linearizable read.
 func (c *Cluster) restart(ctx context.Context, path string) (time.Duration, error) {
-	if err := c.members[0].Interrupt(time.Minute); err != nil {
-		return 0, err
-	}
 	began := time.Now()
 	m, err := child.Start(ctx, c.log, path, c.args[0]...)
 	if err != nil {

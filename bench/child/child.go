@@ -115,6 +115,15 @@ func (c *Child) Interrupt(grace time.Duration) error {
 	return err
 }
 
+// Kill ends the child by a SIGKILL.
+func (c *Child) Kill() error {
+	if err := c.cmd.Process.Kill(); err != nil {
+		return fmt.Errorf("kill child %d: %w", c.PID(), err)
+	}
+	_ = c.cmd.Wait() // it reports the signal
+	return nil
+}
+
 func (c *Child) await(grace time.Duration) error {
 	kill := time.AfterFunc(grace, func() { c.cmd.Process.Kill() })
 	defer kill.Stop()

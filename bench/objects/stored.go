@@ -142,7 +142,7 @@ var probe = asker{func(b []byte, _, value string) []byte { return set.request(b,
 
 // kill ends a member without warning.
 func (f *full) kill(i int) {
-	_ = f.running[i].Stop(0) // the error says that it was killed
+	_ = f.running[i].Kill() // it may have ended
 }
 
 // again starts a member that was stopped.

@@ -76,6 +76,9 @@ func (s *Store) apply(es []process.Entry, first int, result func(i int, r any)) 
 		changes: s.changes}
 	slots := make([]slot, len(es))
 	for i := range es {
+		if !w.ahead {
+			w.rest = es[i:]
+		}
 		w.entry(&es[i], &slots[i])
 	}
 	w.commit()
@@ -104,8 +107,10 @@ type writer struct {
 	b       *pebble.Batch // what they change; to be read only by through
 	before  *disk.State   // the store without it
 	recent  *recentVersions
-	flushed *atomic.Uint64   // see published
-	it      *pebble.Iterator // over before, for keys that have no head; nil until needed
+	flushed *atomic.Uint64  // see published
+	reader  *headReader     // over before; nil until needed
+	rest    []process.Entry // this entry and the later ones, until their heads are read ahead
+	ahead   bool            // they were
 
 	revisions *pebble.Batch   // the event log's records, for b: the engine is faster with ascending keys together
 	logged    []byte          // the event log's record of the revision in the making
@@ -404,7 +409,7 @@ func deletesRange(r *process.Request) bool {
 // an entry has done all that it does.
 func (w *writer) renew() {
 	w.commit()
-	w.b, w.it, w.clients = w.before.Lagging().NewBatch(), nil, nil
+	w.b, w.reader, w.clients = w.before.Lagging().NewBatch(), nil, nil
 }
 
 // addLog adds the event log's records to the batch.
@@ -424,8 +429,8 @@ func (w *writer) commit() {
 	}
 	must(w.b.Set(keyMeta, w.s.meta.append(nil), nil))
 	must(w.s.content.save(w.b, w.s.meta.state.Index))
-	if w.it != nil {
-		must(w.it.Close())
+	if w.reader != nil {
+		must(w.reader.it.Close())
 	}
 	must(w.before.Defer(w.b))
 	must(w.b.Close())

@@ -55,7 +55,8 @@
 //     fails has changed nothing.
 //  3. Changes are written as versions, and noted for the event log. What later
 //     operations of the batch must know of a key they find in heads, a small
-//     cache of what was written of late; a range within a transaction reads
+//     cache of what was written recently. At the first key that it lacks, the heads for
+//     the rest of the batch are read simultaneously. A range within a transaction reads
 //     through the batch.
 //  4. The write joins the backlog (see package disk), which reaches the engine in one
 //     sorted write when it is full, or when anybody reads the engine. Then it is published:
@@ -127,6 +128,7 @@
 //
 //	command.go, encode.go, decode.go, validate.go   the commands of the log, their bytes, their limits
 //	apply.go, write.go, versions.go, heads.go       entries change the store
+//	readahead.go                                    heads for a whole batch
 //	members.go                                      records and alarms of members
 //	read.go, scan.go, select.go, recent.go          ranges, and reads of one key
 //	watch.go, sweep.go, lessor.go                   events, compaction, deadlines of leases

@@ -303,6 +303,21 @@ func (s *Store) Close() error {
 	return errors.Join(err, s.place.Close())
 }
 
+// stopPatience bounds how long Stop waits for the disk.
+const stopPatience = 5 * time.Second
+
+// Stop is Close, but first writes what is only in memory: then the next start has no entries to apply again. It leaves
+// that out on a disk that is nearly full, and gives it up on one that is slow.
+func (s *Store) Stop() error {
+	p := s.pub.Load()
+	if p != nil && s.Err() == nil && s.files.HasRoom(disk.WriteBuffers*uint64(s.opts.MemTableBytes)) {
+		ctx, cancel := context.WithTimeout(context.Background(), stopPatience)
+		defer cancel()
+		_ = p.engine.Flush(ctx) // the log has it all
+	}
+	return s.Close()
+}
+
 func (s *Store) State() process.State {
 	if p := s.pub.Load(); p != nil {
 		return p.meta.state

@@ -24,29 +24,52 @@ func (w *writer) lookup(key []byte) *head {
 	if ok {
 		return h
 	}
-	// Not known, so the engine has its last change. If the files have it too, the write buffers need no search.
-	if w.it == nil {
-		it, err := w.before.Lagging().NewIter(&pebble.IterOptions{
-			LowerBound: []byte{tableData}, UpperBound: []byte{tableData + 1}, UseL6Filters: true,
-			OnlyReadGuaranteedDurable: w.s.heads.forgotten <= w.flushed.Load(),
-		})
+	if rest := w.rest; rest != nil {
+		w.rest, w.ahead = nil, true
+		w.readAhead(rest)
+		return w.lookup(key)
+	}
+	var err error
+	if w.reader == nil {
+		w.reader, err = w.newHeadReader()
 		must(err)
-		w.it = it
 	}
-	w.key = appendKey(append(w.key[:0], tableData), key)
-	found := head{}
-	if w.it.SeekPrefixGE(w.key) {
-		_, rev, tombstone := cutSuffix(w.it.Key())
-		if !tombstone {
-			b, err := w.it.ValueAndErr()
-			must(err)
-			kv := KeyValue{Mod: rev}
-			must(cutData(b, &kv))
-			found = headOf(&kv, len(key))
-		}
-	}
-	must(w.it.Error())
+	found, err := w.reader.read(key)
+	must(err)
 	return w.s.heads.put(key, found)
+}
+
+// A headReader reads from the engine the heads that are not in memory. The engine has the last change of such a key.
+type headReader struct {
+	it  *pebble.Iterator
+	key []byte // scratch
+}
+
+func (w *writer) newHeadReader() (*headReader, error) {
+	it, err := w.before.Lagging().NewIter(&pebble.IterOptions{
+		LowerBound: []byte{tableData}, UpperBound: []byte{tableData + 1}, UseL6Filters: true,
+		// If the files have that change too, the write buffers need no search.
+		OnlyReadGuaranteedDurable: w.s.heads.forgotten <= w.flushed.Load(),
+	})
+	return &headReader{it: it}, err
+}
+
+func (r *headReader) read(key []byte) (head, error) {
+	r.key = appendKey(append(r.key[:0], tableData), key)
+	if !r.it.SeekPrefixGE(r.key) {
+		return head{}, r.it.Error()
+	}
+	_, rev, tombstone := cutSuffix(r.it.Key())
+	if tombstone {
+		return head{}, nil
+	}
+	b, err := r.it.ValueAndErr()
+	if err != nil {
+		return head{}, err
+	}
+	kv := KeyValue{Mod: rev}
+	err = cutData(b, &kv)
+	return headOf(&kv, len(key)), err
 }
 
 // current returns the version of key that is in force, with Version 0 if there is none; nil if its value is not in

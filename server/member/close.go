@@ -64,7 +64,7 @@ func (m *Member) undo() (err error) {
 	}
 	if m.store != nil {
 		keep("ranges", m.ranges.Close())
-		keep("store", m.store.Close())
+		keep("store", m.store.Stop())
 	}
 	if m.id != nil {
 		keep("identity", m.saveLogs(0))

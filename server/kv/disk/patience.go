@@ -47,6 +47,12 @@ func NewPatience(fs vfs.FS, dir string, keep uint64) *Patience {
 // Wait has writes wait for room from now on.
 func (p *Patience) Wait() { p.waits.Store(true) }
 
+// HasRoom reports whether no write waits, and the disk is not known to have less free space than so many bytes.
+func (p *Patience) HasRoom(bytes uint64) bool {
+	u, err := p.FS.GetDiskUsage(p.dir)
+	return p.waiting.Load() == 0 && (err != nil || u.AvailBytes >= bytes)
+}
+
 // errEnded fails a merge of files after End.
 var errEnded = errors.New("the store is closing")
 

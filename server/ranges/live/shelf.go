@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -134,17 +135,17 @@ func (r *Ranges) open(group uint32, id process.ID, eager bool) (node.Guest, erro
 	return node.Guest{Machine: x.Store, Protocol: ranges.Protocol(r.Protocol, id, eager)}, nil
 }
 
-func (x *replica) close() error {
-	close(x.closed)
-	return x.Store.Close()
-}
-
 // Close closes the stores, after the node.
-func (r *Ranges) Close() (err error) {
-	for _, x := range r.replicasNow() {
-		err = errors.Join(err, x.close())
+func (r *Ranges) Close() error {
+	replicas := slices.Collect(maps.Values(r.replicasNow()))
+	errs := make([]error, len(replicas))
+	var work sync.WaitGroup
+	for i, x := range replicas {
+		close(x.closed)
+		work.Go(func() { errs[i] = x.Stop() })
 	}
-	return err
+	work.Wait()
+	return errors.Join(errs...)
 }
 
 // arrangeEvery is how often the replicas are looked at without a new directory: a split may have made a store.
@@ -256,7 +257,8 @@ func (r *Ranges) remove(group uint32) error {
 	}
 	r.shelve(group, nil)
 	r.Changed()
-	return errors.Join(x.close(), os.RemoveAll(r.path(group, x.id)))
+	close(x.closed)
+	return errors.Join(x.Close(), os.RemoveAll(r.path(group, x.id)))
 }
 
 // tidy removes the stores of replicas that have moved away before they ran, or whose removal a crash has interrupted.
