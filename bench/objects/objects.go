@@ -1,5 +1,4 @@
-// Package objects measures the store that always takes writes, beside what no such store can beat, and beside Redis. All
-// are asked by the protocol of Redis.
+// Package objects measures the store that always takes writes, beside what no such store can beat, and beside Redis.
 package objects
 
 import (
@@ -52,13 +51,15 @@ type Options struct {
 	Dir     string
 	Warm    time.Duration
 	Measure time.Duration
+	Profile string // a directory for CPU profiles of Althing's members; none if empty
 
 	Systems []string // only those whose names begin so; none: all
 	Args    []string // more flags for Althing
 
-	env     []string   // more variables for Althing
-	started [][]string // how each member was started
-	clients []string   // where they serve HTTP
+	env      []string   // more variables for Althing
+	started  [][]string // how each member was started
+	clients  []string   // where they serve HTTP
+	profiles []string   // where they serve profiles
 }
 
 const (
@@ -112,6 +113,7 @@ func (o *Options) system(
 		return nil, err
 	}
 	defer log.Close()
+	o.profiles = nil
 	children, addrs, err := start(ctx, log, dir)
 	defer func() {
 		for _, c := range children {
@@ -133,7 +135,7 @@ func (o *Options) system(
 	}
 	highest := 0.0
 	for _, n := range Crowds {
-		row, err := o.row(children, name, Crowd(n), ask, addrs, n, 0)
+		row, err := o.row(ctx, children, name, Crowd(n), ask, addrs, n, 0)
 		if err != nil {
 			return rows, err
 		}
@@ -142,16 +144,18 @@ func (o *Options) system(
 	if name == Floor {
 		*half = highest / 2
 	}
-	row, err := o.row(children, name, HalfLoad, ask, addrs, pacers, *half)
+	row, err := o.row(ctx, children, name, HalfLoad, ask, addrs, pacers, *half)
 	return append(rows, row), err
 }
 
 func (o *Options) row(
-	children []*child.Child, name, load string, ask asker, addrs []string, conns int, rate float64,
+	ctx context.Context, children []*child.Child, name, load string, ask asker, addrs []string, conns int, rate float64,
 ) (result.Row, error) {
+	profiled := make(chan error, 1)
+	go func() { profiled <- child.Profile(ctx, o.profiles, o.Measure, o.Profile, name+"-"+load) }()
 	before := spent(children)
 	perSecond, took, err := bear(ask, addrs, conns, rate, o.Measure)
-	if err != nil {
+	if err = errors.Join(err, <-profiled); err != nil {
 		return result.Row{Part: Part, System: name, Load: load}, err
 	}
 	at := func(part int) float64 { return float64(took[len(took)*part/100].Nanoseconds()) / 1000 }
@@ -201,7 +205,8 @@ func free(n int) (addrs []string, err error) {
 	return addrs, nil
 }
 
-func (o *Options) relays(ctx context.Context, log *os.File, dir string) (all []*child.Child, addrs []string, err error) {
+func (o *Options) relays(ctx context.Context, log *os.File, dir string) (all []*child.Child, addrs []string,
+	err error) {
 	ports, err := free(2 * nodes)
 	if err != nil {
 		return nil, nil, err
@@ -220,8 +225,9 @@ func (o *Options) relays(ctx context.Context, log *os.File, dir string) (all []*
 	return all, ports[nodes:], nil
 }
 
-func (o *Options) members(ctx context.Context, log *os.File, dir string) (all []*child.Child, addrs []string, err error) {
-	ports, err := free(3 * nodes)
+func (o *Options) members(ctx context.Context, log *os.File, dir string) (all []*child.Child, addrs []string,
+	err error) {
+	ports, err := free(4 * nodes)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -233,6 +239,10 @@ func (o *Options) members(ctx context.Context, log *os.File, dir string) (all []
 	for i := range nodes {
 		args := append(member(i, dir, ports[i], ports[nodes+i], ports[2*nodes+i]),
 			"--initial-cluster="+strings.Join(founders, ","))
+		if o.Profile != "" {
+			o.profiles = append(o.profiles, ports[3*nodes+i])
+			args = append(args, "--enable-pprof", "--listen-metrics-urls=http://"+ports[3*nodes+i])
+		}
 		o.started, o.clients = append(o.started, append(args, o.Args...)), append(o.clients, ports[nodes+i])
 		c, err := o.start(ctx, log, o.started[i])
 		if err != nil {
@@ -240,7 +250,7 @@ func (o *Options) members(ctx context.Context, log *os.File, dir string) (all []
 		}
 		all = append(all, c)
 	}
-	return all, ports[2*nodes:], nil
+	return all, ports[2*nodes : 3*nodes], nil
 }
 
 // start starts a member.

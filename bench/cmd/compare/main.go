@@ -93,7 +93,7 @@ type run struct {
 	Into     string         `help:"A document: what stands in it between the marks is replaced by the tables."`
 	Mark     string         `default:"compare" help:"The name in the marks."`
 	Althing  string         `help:"The program to measure, of parts api, large, liars and objects: built from this tree if none is named."`
-	Profile  string         `help:"A directory for profiles of leaders, of parts durable and groups, and of members, of parts api, stored and liars."`
+	Profile  string         `help:"A directory for profiles of leaders, of parts durable and groups, and of members, of parts api, stored, ranges, liars and objects."`
 }
 
 // Validate implements kong's check of flags.

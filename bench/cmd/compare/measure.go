@@ -98,7 +98,7 @@ func (r *run) part(ctx context.Context, part, path, dir string) ([]result.Row, e
 		}
 		redis, _ := exec.LookPath("redis-server") // else it is left out
 		o := objects.Options{Self: []string{path, "relay"}, Althing: own, Redis: redis, Dir: dir, Warm: r.Ready, Measure: r.Measure,
-			Systems: r.Systems, Loads: r.Loads}
+			Systems: r.Systems, Loads: r.Loads, Profile: r.Profile}
 		rows, err := objects.Measure(ctx, o)
 		if r.Keys == 0 || ctx.Err() != nil {
 			return rows, err
