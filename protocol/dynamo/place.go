@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
+	"sort"
 
 	"althing/clock"
 	"althing/crdt"
@@ -38,7 +39,7 @@ type holding struct {
 
 // find returns what is remembered of a place; nil before the first write there.
 func (r *Replica) find(p place) *holding {
-	if i, ok := slices.BinarySearchFunc(r.places, p, comparePlace); ok {
+	if i, ok := r.search(p); ok {
 		return &r.places[i]
 	}
 	return nil
@@ -46,14 +47,17 @@ func (r *Replica) find(p place) *holding {
 
 // holding is find for a place that is about to change.
 func (r *Replica) holding(p place) *holding {
-	i, ok := slices.BinarySearchFunc(r.places, p, comparePlace)
+	i, ok := r.search(p)
 	if !ok {
 		r.places = slices.Insert(r.places, i, holding{place: p})
 	}
 	return &r.places[i]
 }
 
-func comparePlace(h holding, p place) int { return cmp.Compare(h.place, p) }
+// search returns where a place is among the holdings, or would be. slices.BinarySearchFunc would copy each holding.
+func (r *Replica) search(p place) (i int, found bool) {
+	return sort.Find(len(r.places), func(i int) int { return cmp.Compare(p, r.places[i].place) })
+}
 
 // note adds a write to those seen, and reports whether it did.
 func (h *holding) note(d clock.Dot, copied bool) bool {

@@ -56,6 +56,10 @@ func (t *token) append(b []byte, key string) []byte {
 }
 
 func parseToken(text, key string) (t token, err error) {
+	var room [64]byte
+	if text == string(t.append(room[:0], key)) { // see Unseen
+		return t, nil
+	}
 	parts := strings.Split(text, ";")
 	if len(parts) != 4 || parts[3] != mark(key) ||
 		t.past.UnmarshalText([]byte(strings.ReplaceAll(parts[0], ",", " "))) != nil ||
