@@ -86,7 +86,7 @@ func Open(o Options) (*DB, error) {
 		cacheBytes: o.CacheBytes}
 	number := max(1, p.Number())
 	d.state, err = disk.Open(disk.Config{FS: files, Comparer: pebble.DefaultComparer, Cache: d.cache,
-		MemTableBytes: o.MemTableBytes, Log: o.Log, Fault: d.fault}, p.Path(number))
+		MemTableBytes: o.MemTableBytes, Log: o.Log, Fault: d.fault, Paced: true}, p.Path(number))
 	if err != nil {
 		d.cache.Unref()
 		return nil, errors.Join(err, p.Close())
@@ -112,7 +112,7 @@ func (d *DB) Failed() <-chan struct{} { return d.fault.Seen() }
 func (d *DB) Err() error { return d.fault.Err() }
 
 // Size returns the bytes on disk.
-func (d *DB) Size() uint64 { return d.state.DB().Metrics().DiskSpaceUsage() }
+func (d *DB) Size() uint64 { return d.state.Lagging().Metrics().DiskSpaceUsage() }
 
 // Read implements node.Records.
 func (d *DB) Read(key string) ([]byte, error) {
@@ -164,11 +164,12 @@ func (d *DB) Apply(changes []node.Change) error {
 		d.unmeasured.Store(0)
 		d.measure()
 	}
-	b := d.state.DB().NewBatch()
+	b, commit := d.state.Lagging().NewBatch(), d.state.Defer
 	var err error
 	for i := range changes {
 		c := &changes[i]
 		if c.Erase != nil {
+			commit = d.state.Commit
 			err = errors.Join(err, b.DeleteRange([]byte(c.Erase.From), []byte(c.Erase.To), nil))
 		}
 		for _, r := range c.Records {
@@ -181,7 +182,7 @@ func (d *DB) Apply(changes []node.Change) error {
 		}
 	}
 	d.unmeasured.Add(int64(b.Len()))
-	if err = errors.Join(err, d.state.Commit(b), b.Close()); err != nil {
+	if err = errors.Join(err, commit(b), b.Close()); err != nil {
 		return fmt.Errorf("change records: %w", err)
 	}
 	return nil

@@ -129,6 +129,7 @@ func (s *State) Defer(b *pebble.Batch) error {
 	if b.Len() > l.limitBytes/2 || b.Len() > int(b.Count())*largeRecordBytes || s.starves() {
 		return s.Commit(b)
 	}
+	s.pace.arrive(b, s.db)
 	l.mu.Lock()
 	before := l.held.sizeBytes()
 	l.held.add(b)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
@@ -49,6 +50,7 @@ type Config struct {
 	MemTableBytes int
 	Log           *slog.Logger // of the storage engine's complaints
 	Fault         *Fault
+	Paced         bool // flushes and merges make pauses while changes arrive; see pace
 }
 
 // A State is one state on disk. Readers hold it while they read, so that
@@ -57,6 +59,7 @@ type Config struct {
 type State struct {
 	db      *pebble.DB
 	backlog backlog
+	pace    *pace // nil: none
 
 	fs     vfs.FS
 	fault  *Fault
@@ -78,6 +81,9 @@ type State struct {
 // that a flush under way does not stop Apply.
 const WriteBuffers = 3
 
+// mergedLayers is how many flushed layers of files are merged at once.
+const mergedLayers = 8
+
 // Open opens the state in dir, or makes an empty one there. It is held once.
 func Open(c Config, dir string) (*State, error) {
 	s := &State{fs: c.FS, fault: c.Fault, dir: dir, closed: make(chan struct{}),
@@ -95,7 +101,7 @@ func Open(c Config, dir string) (*State, error) {
 		// What is written is merged with all that lies below it, for keys come in
 		// any order: the more at once, the less often. Filters keep a read of one
 		// key from having to look into each level.
-		L0CompactionThreshold: 8,
+		L0CompactionThreshold: mergedLayers,
 		// Without it Apply waits for a merge of the whole store when a few flushes have come
 		// while one was under way. Their tables are small: large values lie elsewhere.
 		L0StopWritesThreshold: 128,
@@ -103,6 +109,10 @@ func Open(c Config, dir string) (*State, error) {
 		FormatMajorVersion:    pebble.FormatNewest,
 		Logger:                logger{c.Log, c.Fault, new(complaints)},
 		EventListener:         c.Fault.listen(),
+	}
+	if c.Paced {
+		s.pace = &pace{FS: c.FS, bufferBytes: int64(c.MemTableBytes), sleep: time.Sleep}
+		opts.FS, opts.EventListener.FlushBegin = s.pace, s.pace.beginFlush
 	}
 	opts.TargetFileSizes[0] = 8 << 20
 	opts.Experimental.ValueSeparationPolicy = s.separation
@@ -124,6 +134,7 @@ func Open(c Config, dir string) (*State, error) {
 
 // Commit makes a batch part of the state, not yet durable, while others read.
 func (s *State) Commit(b *pebble.Batch) error {
+	s.pace.arrive(b, s.db)
 	s.commits.Lock()
 	defer s.commits.Unlock()
 	s.handOver(s.backlog.deferred.Load())
