@@ -49,7 +49,7 @@ type Options struct {
 
 	Dir           string // on the disk that is to be measured
 	Warm, Measure time.Duration
-	Ready         time.Duration  // of MeasureLiars: how long a load runs before all
+	Ready         time.Duration  // of MeasureLiars and MeasureRanges: how long a load runs before all
 	Loads         *regexp.Regexp // only loads whose names match; nil: all
 	Profile       string         // a directory for CPU profiles of the members; none if empty
 }
@@ -105,7 +105,8 @@ func (c *Cluster) measure(ctx context.Context, l Load, o Options) (result.Row, e
 		return result.Row{}, err
 	}
 	report, err := c.run(ctx, l.Name, load.Options{
-		Endpoints: []string{leader}, Workload: l.Workload, Clients: l.Clients, Connections: 8, Watchers: max(l.Watchers, 1),
+		Endpoints: []string{leader}, Workload: l.Workload, Clients: l.Clients, Connections: 8, Watchers: max(l.Watchers,
+			1),
 	}, o)
 	if err != nil {
 		return result.Row{}, err

@@ -48,7 +48,7 @@ var RangeLoads = []Load{
 const rangeKeys = 10_000
 
 // MeasureRanges gives each load to a cluster of one group, and to clusters whose ranges have equal shares of its keys.
-// One cluster runs at a time: the heartbeats of many groups would count against the others.
+// All clusters run at the same time and are asked in turns, so that a change of the machine's speed falls on all alike.
 func MeasureRanges(ctx context.Context, s Server, o Options) (rows []result.Row, err error) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
 	dir, err := os.MkdirTemp(o.Dir, "ranges-")
@@ -57,39 +57,50 @@ func MeasureRanges(ctx context.Context, s Server, o Options) (rows []result.Row,
 	}
 	defer os.RemoveAll(dir)
 	s.Profiled = s.Profiled && o.Profile != ""
+	var clusters []*Cluster
+	defer func() {
+		for _, c := range clusters {
+			err = errors.Join(err, c.Stop())
+		}
+	}()
 	for _, n := range RangeCounts {
 		s.Name = RangesName(n)
 		c, err := Start(ctx, s, filepath.Join(dir, strconv.Itoa(n)))
 		if err != nil {
-			return rows, err
+			return nil, err
 		}
-		got, err := c.measureRanges(ctx, n, o)
-		if rows = append(rows, got...); err != nil {
-			err = c.told(err)
+		if clusters = append(clusters, c); n == 0 {
+			continue
 		}
-		if err = errors.Join(err, c.Stop()); err != nil {
-			return rows, fmt.Errorf("%s: %w", s.Name, err)
+		if err := c.divide(ctx, n); err != nil {
+			return nil, c.told(err)
 		}
 	}
-	return rows, nil
-}
-
-func (c *Cluster) measureRanges(ctx context.Context, n int, o Options) (rows []result.Row, err error) {
-	if n > 0 {
-		if err := c.divide(ctx, n); err != nil {
+	give := func(c *Cluster, l Load, o Options) (*load.Report, error) {
+		report, err := c.run(ctx, l.Name, load.Options{Endpoints: c.endpoints, Workload: l.Workload, Clients: l.Clients,
+			Connections: 9, Keys: rangeKeys}, o)
+		if err != nil {
+			return nil, fmt.Errorf("%s, %s: %w", c.name, l.Name, c.told(err))
+		}
+		return report, nil
+	}
+	for i := 0; o.Ready > 0 && i < len(clusters); i++ { // until all keys exist, and the processes have their memory
+		if _, err := give(clusters[i], Load{"getting ready", load.Put, 1000, 0}, Options{Warm: -1,
+			Measure: o.Ready}); err != nil {
 			return nil, err
 		}
 	}
 	for _, l := range RangeLoads {
-		if !o.wants(l.Name) {
-			continue
+		for _, c := range clusters {
+			if !o.wants(l.Name) {
+				break
+			}
+			report, err := give(c, l, o)
+			if err != nil {
+				return rows, err
+			}
+			rows = append(rows, row(report, RangesPart, c.name, l.Name))
 		}
-		report, err := c.run(ctx, l.Name, load.Options{Endpoints: c.endpoints, Workload: l.Workload, Clients: l.Clients,
-			Connections: 9, Keys: rangeKeys}, o)
-		if err != nil {
-			return rows, fmt.Errorf("%s: %w", l.Name, err)
-		}
-		rows = append(rows, row(report, RangesPart, c.name, l.Name))
 	}
 	return rows, nil
 }

@@ -65,7 +65,35 @@ const (
 
 // Encode returns the bytes of a command, in the one form there is for it:
 // unsigned and zigzag varints, byte strings behind their length.
-func Encode(c Command) []byte { return c.append([]byte{codecVersion}) }
+func Encode(c Command) []byte { return c.append(append(make([]byte, 0, usualSize(c)), codecVersion)) }
+
+// usualSize returns about how many bytes one of the frequent commands takes.
+func usualSize(c Command) int {
+	const numbers = 16 // tag, flags and lengths, and a lease or a revision
+	size := numbers
+	switch c := c.(type) {
+	case *Put:
+		size += len(c.Key) + len(c.Value)
+	case *Range:
+		size += len(c.Key) + len(c.End)
+	case *Txn:
+		for i := range c.Compare {
+			size += numbers + len(c.Compare[i].Key)
+		}
+		for _, branch := range [][]Op{c.Then, c.Else} {
+			for _, op := range branch {
+				size += usualSize(op)
+			}
+		}
+	case *Write:
+		size += usualSize(c.Command)
+	case *Steps:
+		for i := range c.Steps {
+			size += numbers/2 + len(c.Steps[i].Command)
+		}
+	}
+	return size
+}
 
 // EncodeMembers returns the Cmd of a Members request: the group that is
 // wanted, and what becomes of the member records with it.

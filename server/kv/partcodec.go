@@ -238,3 +238,8 @@ func CutGroupNumber(d *wire.Decoder) uint32 {
 	d.Require(n <= math.MaxUint32)
 	return uint32(n)
 }
+
+// IsSteps reports whether a request is a Steps, without decoding it.
+func IsSteps(r *process.Request) bool {
+	return r.Kind == process.Command && len(r.Cmd) > 1 && r.Cmd[0] == codecVersion && r.Cmd[1] == tagSteps
+}

@@ -85,7 +85,7 @@ type run struct {
 	InFlight []int          `default:"1,64,256,1000" help:"Proposals in flight, of parts durable and groups."`
 	Rounds   int            `default:"3" help:"How often all is repeated, in turns; medians are printed."`
 	Measure  time.Duration  `default:"4s" help:"How long each load is measured."`
-	Ready    time.Duration  `default:"12s" help:"How long the largest load runs before all, of parts durable, groups, liars and objects."`
+	Ready    time.Duration  `default:"12s" help:"How long the largest load runs before all, of parts durable, groups, ranges, liars and objects."`
 	Warm     time.Duration  `default:"1s" help:"How long it runs before."`
 	Keys     int            `default:"10000000" help:"How many keys parts stored and objects fill a store with, in the first round; 0: none."`
 	Dir      string         `default:"data" help:"Where files go: on the disk that is to be measured."`
