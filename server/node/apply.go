@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"althing/process"
 )
@@ -23,6 +24,8 @@ type applier struct {
 	applied uint64
 	closed  bool
 	ended   chan struct{}
+
+	restingBytes int // of the tasks of commitSoon
 
 	appliedBytes atomic.Int64 // of all commands applied in this life
 
@@ -52,6 +55,8 @@ const (
 	maxApply = 1024
 	// maxApplyBytes bounds their commands: a batch is held in memory as a whole.
 	maxApplyBytes = 4 << 20
+	// maxRestingBytes of commands are a batch that is large enough; see commitSoon.
+	maxRestingBytes = 256 << 10
 	// compactBytes is how many bytes of commands may lie in the log before the
 	// machine's state takes their place, however few entries they are.
 	compactBytes = 32 << 20
@@ -65,6 +70,23 @@ func (a *applier) start(g *Group) {
 }
 
 func (a *applier) commit(es []process.Entry) { a.give(task{entries: es}) }
+
+// commitSoon is commit, but wakes the applier only after a heartbeat, or for a full batch. Each batch has a cost of its
+// own, and finds the machine's memory outside the processor's cache.
+func (a *applier) commitSoon(es []process.Entry) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.tasks = append(a.tasks, task{entries: es}); len(a.tasks) == 1 {
+		a.restingBytes = 0
+		time.AfterFunc(a.g.n.o.Config.Heartbeat, a.work.Signal)
+	}
+	for i := range es {
+		a.restingBytes += len(es[i].Req.Cmd)
+	}
+	if a.restingBytes >= maxRestingBytes || len(a.reads) > 0 {
+		a.work.Signal()
+	}
+}
 
 func (a *applier) give(t task) {
 	a.mu.Lock()
@@ -101,6 +123,7 @@ func (a *applier) await(index uint64, b *readBatch) {
 	late := index > a.applied
 	if late {
 		a.reads = append(a.reads, waiting{index, b})
+		a.work.Signal() // see commitSoon
 	}
 	a.mu.Unlock()
 	if !late {

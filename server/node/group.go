@@ -19,7 +19,8 @@ type Group struct {
 	machine process.Machine
 	decode  func([]byte) (process.Msg, error)
 	guest   bool
-	ctx     context.Context // ends when the group is removed, or the node closes
+	patient func(*process.Request) bool // see Guest
+	ctx     context.Context             // ends when the group is removed, or the node closes
 	cancel  context.CancelFunc
 	applied atomic.Uint64
 	pending atomic.Int64
@@ -272,7 +273,7 @@ func (g *Group) flush() {
 			g.app.load() // waits: later saves rest on it
 			g.loseCalls()
 		case process.SetTimer:
-			g.timers[e.Timer] = g.now + draw(e.Span)
+			g.timers[e.Timer] = g.dueAfter(e.Span)
 		case process.StopTimer:
 			g.timers[e.Timer] = 0
 		case process.Commit:
@@ -282,7 +283,11 @@ func (g *Group) flush() {
 			if g.news[0].index == 0 {
 				g.news[0] = g.news[1]
 			}
-			g.app.commit(e.Entries)
+			if g.mayWait(e.Entries) {
+				g.app.commitSoon(e.Entries)
+			} else {
+				g.app.commit(e.Entries)
+			}
 		case process.Certify:
 			index := e.Index // the effect is used again
 			g.app.give(task{do: func() { g.certify(index) }})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"althing/process"
 )
@@ -14,12 +15,37 @@ import (
 type Guest struct {
 	Machine  process.Machine
 	Protocol process.Protocol
+	// Patient reports whether a follower may apply a request up to a heartbeat late, together with later ones. A read
+	// at the follower ends the wait. Nil: none may.
+	Patient func(*process.Request) bool
 }
 
 func (n *Node) newGuest(id uint32, guest Guest) *Group {
 	g := n.newGroup(id, guest.Machine, guest.Protocol)
-	g.guest = true
+	g.guest, g.patient = true, guest.Patient
 	return g
+}
+
+// mayWait reports whether committed entries need not be applied immediately.
+func (g *Group) mayWait(es []process.Entry) bool {
+	if g.patient == nil || g.proc.Status().Leader == g.n.o.Self {
+		return false
+	}
+	for i := range es {
+		if !g.patient(&es[i].Req) {
+			return false
+		}
+	}
+	return true
+}
+
+// dueAfter returns when a timer ends. The heartbeats of all guests fall on the same moments, the first one early: so
+// they share their packets and wake-ups.
+func (g *Group) dueAfter(s process.Span) time.Duration {
+	if beat := g.n.o.Config.Heartbeat; g.guest && beat > 0 && s == (process.Span{Min: beat, Max: beat}) {
+		return (g.now + beat).Truncate(beat)
+	}
+	return g.now + draw(s)
 }
 
 func (n *Node) guestsNow() map[uint32]*Group {

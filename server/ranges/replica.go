@@ -2,10 +2,12 @@ package ranges
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"althing/internal/wire"
 	"althing/process"
+	"althing/protocol/raft"
 	"althing/server/kv"
 )
 
@@ -66,7 +68,8 @@ type replica struct {
 	id       process.ID
 	election process.Span
 	early    time.Duration
-	tries    int // early elections left
+	tries    int  // early elections left
+	quiet    bool // the last committed entry has steps
 }
 
 func (r *replica) Step(in process.Input, out *process.Output) {
@@ -81,6 +84,7 @@ func (r *replica) Step(in process.Input, out *process.Output) {
 	if r.tries > 0 && r.Process.Status().Epoch > 1 { // a new group is at epoch 1
 		r.tries = 0
 	}
+	r.dropNotices(out, first)
 	for i := first; i < len(out.Effects); i++ {
 		e := &out.Effects[i]
 		if e.Msg != nil {
@@ -90,6 +94,21 @@ func (r *replica) Step(in process.Input, out *process.Output) {
 		if e.Kind == process.SetTimer && e.Span == r.election && r.tries > 0 {
 			e.Span = process.Span{Min: r.early, Max: r.early}
 			r.tries--
+		}
+	}
+}
+
+// dropNotices takes out the messages that only tell followers of committed steps. Nobody waits for a follower to apply
+// those, and the next entry or heartbeat tells it too. A split or a change of the group is told immediately.
+func (r *replica) dropNotices(out *process.Output, first int) {
+	for i := first; i < len(out.Effects); i++ {
+		e := &out.Effects[i]
+		if e.Kind == process.Commit {
+			r.quiet = kv.IsSteps(&e.Entries[len(e.Entries)-1].Req)
+		}
+		if m, ok := e.Msg.(*raft.Heartbeat); ok && m.Round == 0 && r.quiet {
+			out.Effects = slices.Delete(out.Effects, i, i+1)
+			i--
 		}
 	}
 }
@@ -107,7 +126,7 @@ func (r *replica) Clone() process.Process {
 }
 
 func (r *replica) AppendState(b []byte) []byte {
-	return wire.AppendUints(r.Process.AppendState(b), uint64(r.tries))
+	return wire.AppendUints(r.Process.AppendState(b), uint64(r.tries), uint64(wire.Flag(r.quiet, 1)))
 }
 
 // A Held is a replica that a member runs.

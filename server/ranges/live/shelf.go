@@ -132,7 +132,7 @@ func (r *Ranges) open(group uint32, id process.ID, eager bool) (node.Guest, erro
 		case <-x.closed:
 		}
 	}()
-	return node.Guest{Machine: x.Store, Protocol: ranges.Protocol(r.Protocol, id, eager)}, nil
+	return node.Guest{Machine: x.Store, Protocol: ranges.Protocol(r.Protocol, id, eager), Patient: kv.IsSteps}, nil
 }
 
 // Close closes the stores, after the node.
