@@ -25,7 +25,7 @@
 // # A write to one range
 //
 //  1. The gateway sends it to the leader, and again until that group says what became of it.
-//  2. The leader fetches numbers for all writes that wait, with one request for all its ranges.
+//  2. The leader fetches numbers for all writes that wait, with one request for all its ranges: a wave.
 //  3. The sequencer confirms with a quorum that it still reigns, and answers. Its log reserves numbers in blocks, and
 //     the next reign begins above the last block.
 //  4. The leader proposes the writes with their numbers, as one entry. The store refuses a number that is not above

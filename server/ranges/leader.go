@@ -47,6 +47,7 @@ type batch struct {
 	jobs     []job
 	above    int64 // its writes have higher numbers
 	proposed bool
+	inWave   bool // it has writes
 }
 
 func (n *Node) leader(group uint32) *leader {
@@ -101,6 +102,7 @@ func (l *leader) resign() {
 	jobs := slices.Concat(l.queue, l.parked, l.held, l.reads, l.locked, l.sequencer.arrived, l.sequencer.confirmed)
 	for _, b := range l.batches {
 		jobs = append(jobs, b.jobs...)
+		n.waves.end(b)
 	}
 	for _, x := range l.sequencer.listeners {
 		jobs = append(jobs, x.job)
@@ -137,8 +139,8 @@ func (l *leader) own(c kv.Command, then func(*kv.Result)) {
 	l.queue = append(l.queue, job{request: request{kind: askStep, group: l.group, command: kv.Encode(c)}, then: then})
 }
 
-// begin starts all that can be started now.
-func (l *leader) begin() {
+// begin starts all that can be started now; writes only in a wave.
+func (l *leader) begin(wave bool) {
 	if l.reign == 0 || l.over {
 		return
 	}
@@ -149,11 +151,11 @@ func (l *leader) begin() {
 	if len(l.held) > 0 && l.waiting == 0 && !l.splitting {
 		l.queue, l.held = append(l.queue, l.held...), nil
 	}
-	l.beginBatch()
+	l.beginBatch(wave)
 	l.serveReads()
 }
 
-func (l *leader) beginBatch() {
+func (l *leader) beginBatch(wave bool) {
 	if n := len(l.batches); len(l.queue) == 0 || n >= maxBatches || n > 0 && !l.batches[n-1].proposed {
 		return
 	}
@@ -164,8 +166,8 @@ func (l *leader) beginBatch() {
 		}
 		size++
 	}
-	if writes > 0 && !l.n.order.fetches.ready(l.n) {
-		return // more may come before the next request leaves
+	if writes > 0 && !wave {
+		return
 	}
 	b := &batch{jobs: l.queue[:size:size], above: l.n.order.known}
 	l.batches, l.queue = append(l.batches, b), append(make([]job, 0, size), l.queue[size:]...)
@@ -174,6 +176,7 @@ func (l *leader) beginBatch() {
 		l.propose(b, 0, 0)
 		return
 	}
+	l.n.waves.begin(l.n, b)
 	l.n.want(writes, never, func(first, step int64, err error) {
 		if err != nil {
 			l.resign()
@@ -210,6 +213,7 @@ func (l *leader) propose(b *batch, next, step int64) {
 // applied answers the jobs of a batch, or tries them again.
 func (l *leader) applied(b *batch, results []*kv.Result) {
 	l.batches = slices.DeleteFunc(l.batches, func(x *batch) bool { return x == b })
+	l.n.waves.end(b)
 	ended := false
 	for i, r := range results {
 		j := &b.jobs[i]

@@ -92,6 +92,7 @@ type Node struct {
 
 	leaders []*leader // by group, like routes; nil: this member does not lead it
 	leading []*leader // those that are not nil
+	waves   waves
 	keeper  keeper
 }
 
@@ -201,8 +202,9 @@ func (n *Node) Receive(from process.ID, p *Packet) {
 // Flush begins all that the inputs so far have made possible, and sends the packets.
 func (n *Node) Flush() {
 	for {
+		wave := n.waves.ready(n)
 		for _, l := range n.leading {
-			l.begin()
+			l.begin(wave)
 		}
 		progress := n.fetch()
 		own := n.packet(n.Self)

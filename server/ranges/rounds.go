@@ -6,7 +6,7 @@ import "time"
 // rounds follow one another and are shared by many; between distant ones, nothing waits for two round trips.
 const roundEvery = 10 * time.Millisecond
 
-// rounds paces something that serves all who wait for it: a fetch of numbers, or a confirmation of a reign.
+// rounds paces something that serves all who wait for it: a fetch of numbers, a confirmation, or a wave.
 type rounds struct {
 	open  int
 	next  time.Duration // from then on another may begin although some are open
@@ -25,5 +25,9 @@ func (r *rounds) ready(n *Node) bool {
 	return false
 }
 
-func (r *rounds) begin(n *Node) { r.open, r.next = r.open+1, n.now+roundEvery }
-func (r *rounds) end()          { r.open-- }
+func (r *rounds) begin(n *Node) { r.beginFor(n, roundEvery) }
+
+// beginFor begins a round that the next one waits for at most so long.
+func (r *rounds) beginFor(n *Node, d time.Duration) { r.open, r.next = r.open+1, n.now+d }
+
+func (r *rounds) end() { r.open-- }
