@@ -303,11 +303,11 @@ func (s *Store) Close() error {
 	return errors.Join(err, s.place.Close())
 }
 
-// stopPatience bounds how long Stop waits for the disk.
+// stopPatience bounds how long Stop waits for a disk that has become full.
 const stopPatience = 5 * time.Second
 
 // Stop is Close, but first writes what is only in memory: then the next start has no entries to apply again. It leaves
-// that out on a disk that is nearly full, and gives it up on one that is slow.
+// that out on a disk that is nearly full.
 func (s *Store) Stop() error {
 	p := s.pub.Load()
 	if p != nil && s.Err() == nil && s.files.HasRoom(disk.WriteBuffers*uint64(s.opts.MemTableBytes)) {
