@@ -99,3 +99,18 @@ func TestColdHeadsAreReadSimultaneously(t *testing.T) {
 		t.Error("no other block was read beside the first")
 	}
 }
+
+// Stop writes what Close would leave to the log.
+func TestStopWritesTheStore(t *testing.T) {
+	fs := vfs.NewMem()
+	r := openRig(t, fs)
+	applied := r.ok(put("k", "v")).Index
+	if err := r.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	r = openRig(t, fs)
+	defer r.Close()
+	if got := r.State().Index; got != applied {
+		t.Errorf("the store stopped at entry %d, and starts at %d", applied, got)
+	}
+}
