@@ -213,7 +213,7 @@ func (*EnlistReply) reply() {}
 type PartState struct {
 	*Part               // nil: the store is whole, or waits for its first state
 	Members             process.Group
-	Reign               uint64
+	Index, Reign        uint64 // of the last entry, and of the one that began the reign
 	Revision, Compacted int64
 }
 
@@ -224,7 +224,7 @@ func (s *Store) PartState() PartState {
 		return PartState{}
 	}
 	m := &p.meta
-	return PartState{m.part, m.state.Group, m.reign, m.rev, m.compacted}
+	return PartState{m.part, m.state.Group, m.state.Index, m.reign, m.rev, m.compacted}
 }
 
 // Divided reports whether the store belongs to a cluster with ranges. Then it answers no read but a Query.

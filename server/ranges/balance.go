@@ -234,8 +234,15 @@ func (b *balancer) spreadReplicas() {
 	}
 }
 
-// spreadLeaders gives the lead of a group to a replica whose member leads at least two groups fewer.
+// spreadLeaders gives the lead of a group to a replica whose member leads at least two groups fewer. A single range is
+// the sequencer's only writer, so one member leads both.
 func (b *balancer) spreadLeaders() {
+	if s, node := &b.Groups[0], b.Groups[1].Leader; b.count() == 1 && !s.Placed && s.On(node) != 0 {
+		if b.idle(s) && slices.Contains(b.Well, node) {
+			s.Leader = node
+		}
+		return
+	}
 	leads := make(map[process.ID]int)
 	for i := range b.Groups {
 		leads[b.Groups[i].Leader]++

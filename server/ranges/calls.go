@@ -36,6 +36,9 @@ type route struct {
 	seen   process.ID // the leader that the replica here knows; 0: none
 	// Writes are numbered by themselves, so that the session of this node has no gaps.
 	writes, others line
+
+	queries []query // wait for Flush
+	closed  closure // the highest that a leader has told
 }
 
 const (

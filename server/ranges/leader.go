@@ -260,12 +260,13 @@ func (l *leader) serveReads() {
 		return
 	}
 	closed, unconfirmed := l.closed(), false
+	rep, _ := l.n.host.Replica(l.group)
 	l.reads = slices.DeleteFunc(l.reads, func(j job) bool {
 		if j.query.At > closed {
 			unconfirmed = unconfirmed || j.query.At > l.confirming
 			return false
 		}
-		l.read(j)
+		l.read(j, rep.Index)
 		return true
 	})
 	if unconfirmed && l.confirms.ready(l.n) {
@@ -293,12 +294,13 @@ func (l *leader) confirm(jobs []job, then func()) {
 	})
 }
 
-func (l *leader) read(j job) {
+// read answers a query. A replica that has applied index is closed up to the query's revision.
+func (l *leader) read(j job, index uint64) {
 	ends := l.ends
 	l.n.host.Query(l.group, j.query, func(a *kv.Answer, err error) {
 		switch locked := errors.Is(err, kv.ErrLocked); {
 		case err == nil:
-			l.n.answer(&j, &kv.Result{Reply: a})
+			l.n.answer(&j, &kv.Result{Reply: a, Index: index})
 		case locked && l.over || errors.Is(err, kv.ErrClosed):
 			l.n.refuse(&j)
 		case locked && ends == l.ends:

@@ -39,7 +39,8 @@ type reply struct {
 	id      uint64
 	refused bool       // by this member, now; the request may have been done all the same
 	leader  process.ID // of a refusal: whom to ask; 0: unknown
-	result  kv.Result
+	// The result of a query has no revision. In its place travels the Index of a closure; 0 from an older member.
+	result kv.Result
 }
 
 // A Packet is all that one node has for another at one moment. Packets may be lost, repeated or reordered.
@@ -72,7 +73,11 @@ func (p *Packet) AppendBinary(b []byte) ([]byte, error) {
 	for i := range p.replies {
 		r := &p.replies[i]
 		b = wire.AppendUints(append(b, byte(r.kind), wire.Flag(r.refused, 1)), uint64(r.group), r.id, uint64(r.leader))
-		b = kv.AppendResult(b, &r.result)
+		result := r.result
+		if r.kind == askQuery {
+			result.Revision = int64(result.Index)
+		}
+		b = kv.AppendResult(b, &result)
 	}
 	b = binary.AppendUvarint(b, uint64(len(p.reports)))
 	for i := range p.reports {
@@ -104,8 +109,12 @@ func DecodePacket(b []byte) (*Packet, error) {
 	}
 	p.replies = make([]reply, d.Count(8))
 	for i := range p.replies {
-		p.replies[i] = reply{kind: kind(d.Byte()), refused: d.Flags(1) != 0, group: kv.CutGroupNumber(d), id: d.Uint(),
+		r := &p.replies[i]
+		*r = reply{kind: kind(d.Byte()), refused: d.Flags(1) != 0, group: kv.CutGroupNumber(d), id: d.Uint(),
 			leader: kv.CutID(d), result: kv.CutResult(d)}
+		if r.kind == askQuery {
+			r.result.Index, r.result.Revision = uint64(r.result.Revision), 0
+		}
 	}
 	for range d.Count(10) {
 		p.reports = append(p.reports, Report{Settled: d.Flags(1) != 0, Indivisible: d.Flags(1) != 0,

@@ -37,6 +37,8 @@ type Host interface {
 	Propose(group uint32, kind process.Kind, cmd []byte, done func(*kv.Result, error))
 	// Confirm waits until the replica has applied all that was committed before the call.
 	Confirm(group uint32, done func(error))
+	// Glance reads the replica's store if that needs no disk, and has no error.
+	Glance(group uint32, q *kv.Query) (a *kv.Answer, ok bool)
 	// Query reads the replica's store.
 	Query(group uint32, q *kv.Query, done func(*kv.Answer, error))
 
@@ -85,6 +87,7 @@ type Node struct {
 	lookAt time.Duration
 
 	routes   []*route // by group, from SequencerGroup on
+	queried  []*route // those that have queries
 	sweeping bool     // a timer for the calls is set
 	newer    []timer  // operations that wait for the next directory
 	serial   uint64   // of the last transaction
@@ -206,7 +209,8 @@ func (n *Node) Flush() {
 		for _, l := range n.leading {
 			l.begin(wave)
 		}
-		progress := n.fetch()
+		progress := n.beginQueries()
+		progress = n.fetch() || progress
 		own := n.packet(n.Self)
 		if own.empty() && !progress {
 			break

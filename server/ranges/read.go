@@ -2,7 +2,6 @@ package ranges
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -62,19 +61,18 @@ func (g *gathering) first(q kv.Query, got func(p piece, rest kv.Span)) {
 	r, part := d.Find(q.Span.First), q
 	part.Span = q.Span.Clip(r.Span)
 	g.open++
-	g.n.ask(request{kind: askQuery, group: r.Group, query: &part}, g.until, func(result *kv.Result) {
-		a, ok := result.Reply.(*kv.Answer)
+	g.n.query(r.Group, query{&part, g.until, func(a *kv.Answer, err error) {
 		switch {
 		case g.then == nil:
-		case errors.Is(result.Err, kv.ErrMoved) && g.n.now >= g.until:
+		case errors.Is(err, kv.ErrMoved) && g.n.now >= g.until:
 			g.end(ErrTimeout)
-		case errors.Is(result.Err, kv.ErrMoved):
+		case errors.Is(err, kv.ErrMoved):
 			g.n.withNewer(d, func() {
 				g.first(q, got)
 				g.end(nil)
 			})
-		case !ok:
-			g.end(cmp.Or(result.Err, kv.ErrCommand))
+		case err != nil:
+			g.end(err)
 		default:
 			rest := q.Span
 			if rest.First = a.Rest; a.Rest == nil {
@@ -86,7 +84,7 @@ func (g *gathering) first(q kv.Query, got func(p piece, rest kv.Span)) {
 			got(piece{q.Span.First, a}, rest)
 			g.end(nil)
 		}
-	})
+	}})
 }
 
 // some is all for a query with a limit: each range is asked for what those before it have left.
@@ -122,17 +120,16 @@ func (n *Node) read(op kv.Op, until time.Duration, done func(*kv.Result)) {
 // get reads one key as it is now. That is nearly every read, and needs no program unless the range refuses it.
 func (n *Node) get(r *kv.Range, at int64, until time.Duration, done func(*kv.Result)) {
 	q := &kv.Query{Span: kv.SpanOf(r.Key, nil), At: at, Limit: 1}
-	n.ask(request{kind: askQuery, group: n.home.Directory.Find(r.Key).Group, query: q}, until, func(result *kv.Result) {
-		a, ok := result.Reply.(*kv.Answer)
+	n.query(n.home.Directory.Find(r.Key).Group, query{q, until, func(a *kv.Answer, err error) {
 		switch {
-		case ok:
+		case err == nil:
 			done(&kv.Result{Revision: at, Reply: &kv.RangeReply{Revision: at, KVs: a.KVs, Count: a.Count}})
-		case errors.Is(result.Err, ErrTimeout):
-			done(result)
+		case errors.Is(err, ErrTimeout):
+			done(&kv.Result{Err: err})
 		default:
 			n.readAt(r, at, until, done)
 		}
-	})
+	}})
 }
 
 func (n *Node) readAt(op kv.Op, at int64, until time.Duration, done func(*kv.Result)) {

@@ -124,6 +124,9 @@ func (c *clients) next(id int) {
 		c.readLists(id, c.some(listKeys), again)
 	case 5:
 		c.do(c.anyRange(), again)
+		if d.Below(4) == 0 {
+			c.burst()
+		}
 	case 6, 7:
 		c.do(c.put(dice.Pick(d, plainKeys)), again)
 	case 8:
@@ -136,6 +139,16 @@ func (c *clients) next(id int) {
 		c.do(t, again)
 	default:
 		c.do(&kv.DeleteRange{Key: dice.Pick(d, plainKeys)}, again)
+	}
+}
+
+// burst asks one member for so many reads simultaneously that its own replicas answer them.
+func (c *clients) burst() {
+	m := c.w.any()
+	for i := 0; m.node != nil && i < 12; i++ {
+		o := &operation{op: c.anyRange(), call: c.w.now}
+		c.operations = append(c.operations, o)
+		m.post(func() { m.node.Read(o.op, func(r *kv.Result) { o.result, o.returned = r, c.w.now }) })
 	}
 }
 

@@ -304,6 +304,14 @@ func (m *member) request(group uint32, q process.Request, done func(*kv.Result, 
 	m.after(3*m.w.patience(), func() { r.finish(q.Seq, nil, ranges.ErrTimeout) })
 }
 
+// Glance has an answer only at times, for a live store has not every key in memory.
+func (m *member) Glance(group uint32, q *kv.Query) (*kv.Answer, bool) {
+	if r := m.replicas[group]; r != nil && m.w.dice.Below(2) == 0 {
+		return r.store.Glance(q)
+	}
+	return nil, false
+}
+
 // Query reads a little later, and answers later still: the store changes meanwhile.
 func (m *member) Query(group uint32, q *kv.Query, done func(*kv.Answer, error)) {
 	r := m.replicas[group]

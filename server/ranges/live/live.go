@@ -285,6 +285,13 @@ func (h *host) Confirm(group uint32, done func(error)) {
 	}
 }
 
+func (h *host) Glance(group uint32, q *kv.Query) (*kv.Answer, bool) {
+	if x := h.replica(group); x != nil {
+		return x.Glance(q)
+	}
+	return nil, false
+}
+
 func (h *host) Query(group uint32, q *kv.Query, done func(*kv.Answer, error)) {
 	answer := func(a *kv.Answer, err error) { (*Ranges)(h).post(func(*ranges.Node) { done(a, err) }) }
 	x := h.replica(group)
