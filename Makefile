@@ -140,8 +140,7 @@ bench: ## ours and the best peers, measured side by side; see docs/performance.m
 bench-docs: ## the same, and its tables into docs/performance.md
 	cd bench && $(GO) run ./cmd/compare --parts api --measure 3s --into ../docs/performance.md --mark api
 	cd bench && $(GO) run ./cmd/compare --parts stored --rounds 1 --measure 30s --into ../docs/performance.md --mark stored
-	cd bench && $(GO) run ./cmd/compare --parts ranges --rounds 1 --measure 60s --loads '^put, (256|1000) ' --into ../docs/performance.md --mark ranges
-	cd bench && $(GO) run ./cmd/compare --parts ranges --rounds 1 --measure 10s --loads '^put, 1 |get|lease' --into ../docs/performance.md --mark ranges-other
+	cd bench && $(GO) run ./cmd/compare --parts ranges --rounds 1 --measure 30s --into ../docs/performance.md --mark ranges
 	cd bench && $(GO) run ./cmd/compare --parts solo,floor,durable,groups --in-flight 1,64,1000 --ready 8s --measure 2s --into ../docs/performance.md
 	cd bench && $(GO) run ./cmd/compare --parts large --rounds 1 --measure 8s --into ../docs/performance.md --mark large
 	cd bench && $(GO) run ./cmd/compare --parts liars --rounds 1 --ready 5s --measure 5s --systems "$(LIARS)" --into ../docs/performance.md --mark liars

@@ -47,6 +47,9 @@ var RangeLoads = []Load{
 // rangeKeys is how many keys the loads use.
 const rangeKeys = 10_000
 
+// rangeTurn is how long a cluster has the load before the next one gets it.
+const rangeTurn = 2 * time.Second
+
 // MeasureRanges gives each load to a cluster of one group, and to clusters whose ranges have equal shares of its keys.
 // All clusters run at the same time and are asked in turns, so that a change of the machine's speed falls on all alike.
 func MeasureRanges(ctx context.Context, s Server, o Options) (rows []result.Row, err error) {
@@ -90,16 +93,27 @@ func MeasureRanges(ctx context.Context, s Server, o Options) (rows []result.Row,
 			return nil, err
 		}
 	}
+	turns := 1 // a profile is of one piece
+	if o.Profile == "" {
+		turns = max(1, int(o.Measure/rangeTurn))
+		o.Measure, o.Warm = o.Measure/time.Duration(turns), min(o.Warm, rangeTurn/10)
+	}
 	for _, l := range RangeLoads {
-		for _, c := range clusters {
-			if !o.wants(l.Name) {
-				break
+		if !o.wants(l.Name) {
+			continue
+		}
+		measured := make([][]result.Row, len(clusters))
+		for range turns {
+			for i, c := range clusters {
+				report, err := give(c, l, o)
+				if err != nil {
+					return rows, err
+				}
+				measured[i] = append(measured[i], row(report, RangesPart, c.name, l.Name))
 			}
-			report, err := give(c, l, o)
-			if err != nil {
-				return rows, err
-			}
-			rows = append(rows, row(report, RangesPart, c.name, l.Name))
+		}
+		for _, turns := range measured {
+			rows = append(rows, result.Total(turns))
 		}
 	}
 	return rows, nil

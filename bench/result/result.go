@@ -105,6 +105,20 @@ func Medians(rows []Row) []Row {
 	return joined
 }
 
+// Total joins the rows of equally long turns of one load. The rate and the CPU times are of all turns together, so work
+// that falls into few turns counts. The other numbers are medians.
+func Total(turns []Row) Row {
+	row := Medians(turns)[0]
+	var rates, cpu, clientCPU float64
+	for _, r := range turns {
+		rates, cpu, clientCPU = rates+r.PerSecond, cpu+r.CPU*r.PerSecond, clientCPU+r.ClientCPU*r.PerSecond
+	}
+	if rates > 0 {
+		row.PerSecond, row.CPU, row.ClientCPU = rates/float64(len(turns)), cpu/rates, clientCPU/rates
+	}
+	return row
+}
+
 // median is the lower one of the two in the middle, if there are two.
 func median(rows []Row, of func(*Row) *float64) float64 {
 	values := make([]float64, len(rows))

@@ -121,3 +121,10 @@ func TestReplace(t *testing.T) {
 		t.Error("a document that is not there was written")
 	}
 }
+
+func TestTotalCountsTheSlowTurn(t *testing.T) {
+	quick, slow := Row{PerSecond: 400, CPU: 10, P50: 1}, Row{PerSecond: 100, CPU: 100, P50: 9, Errors: 2}
+	if got, want := Total([]Row{quick, slow, quick}), (Row{PerSecond: 300, CPU: 20, P50: 1, Errors: 2}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}

@@ -40,6 +40,9 @@
 //     passed. When its own entries up to t are applied, the range is closed up to t.
 //  3. The store answers as of t, unless a prepared transaction may change the keys at or below t. Then the read waits.
 //
+// The leader's answer names the index that it had applied: a closure. Every replica that has applied this index is
+// closed up to t as well, so the gateway's own replica answers further reads. Many reads ask the leader only for that.
+//
 // A watch is a repeated read of the events up to the last number: see Node.Events.
 //
 // # A transaction over several ranges

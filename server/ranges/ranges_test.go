@@ -95,6 +95,19 @@ func TestMembersComeAndGo(t *testing.T) {
 	}
 }
 
+func TestSequencerLeadsBesideASingleRangeOnly(t *testing.T) {
+	d := settle(t, founded(t, 1, 3), 3, nil).Clone()
+	if d.Groups[0].Leader != d.Groups[1].Leader {
+		t.Errorf("with one range: %+v", d.Groups)
+	}
+	if err := d.Cut([]byte("m")); err != nil {
+		t.Fatal(err)
+	}
+	if g := settle(t, d, 3, nil).Groups; g[0].Leader == g[1].Leader || g[0].Leader == g[2].Leader {
+		t.Errorf("with two ranges: %+v", g)
+	}
+}
+
 func TestSplits(t *testing.T) {
 	d := founded(t, 1, 3).Clone()
 	if err := d.Pin([]byte("/e/")); err != nil {
@@ -197,7 +210,8 @@ func TestNotSettledBeforeTheMiddleIsFound(t *testing.T) {
 func FuzzPacket(f *testing.F) {
 	p := &Packet{unfit: true, reports: []Report{{Group: 3, Leader: 2, Indivisible: true, Middle: []byte("m")}},
 		requests: []request{{kind: askQuery, group: 3, id: 9, query: &kv.Query{Span: kv.AllKeys, At: 4}}},
-		replies:  []reply{{kind: askWrite, group: 3, result: kv.Result{Err: kv.ErrMoved}}}}
+		replies: []reply{{kind: askWrite, group: 3, result: kv.Result{Err: kv.ErrMoved}},
+			{kind: askQuery, group: 3, result: kv.Result{Index: 7}}}}
 	b, _ := p.AppendBinary(nil)
 	if got, err := DecodePacket(b); err != nil || !reflect.DeepEqual(got, p) {
 		f.Errorf("%+v: %v", got, err)

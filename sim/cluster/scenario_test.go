@@ -92,6 +92,43 @@ func TestDeposedLeadersAnswerNothingOld(t *testing.T) {
 	}
 }
 
+// readMany asks a member for so many gets simultaneously that they share a question to the leader.
+func (w *world) readMany(t *testing.T, at process.ID, key []byte, want string) {
+	t.Helper()
+	var all []*kv.Result
+	for range 20 {
+		all = append(all, w.begin(at, &kv.Range{Key: key}))
+	}
+	for _, r := range all {
+		if w.until(100*w.patience(), func() bool { return r.Reply != nil || r.Err != nil }); valueOf(r) != want {
+			t.Fatalf("member %d reads %q, want %q: %v", at, valueOf(r), want, r.Err)
+		}
+	}
+}
+
+func TestFollowerAnswersReads(t *testing.T) {
+	w, key := sixMembers(t), []byte("z")
+	w.await(4, &kv.Put{Key: key, Value: []byte("old")})
+	w.readMany(t, 6, key, "old")
+	w.cut[[2]process.ID{6, 4}], w.cut[[2]process.ID{6, 5}] = true, true // no leader can be asked
+	w.readMany(t, 6, key, "old")
+}
+
+// The reads wait a while for a replica that lacks one entry, and not for one that lacks many.
+func TestFollowerThatIsBehindAnswersNothingOld(t *testing.T) {
+	for _, lacks := range []int{1, 300} {
+		w, key := sixMembers(t), []byte("z")
+		w.await(4, &kv.Put{Key: key, Value: []byte("old")})
+		w.readMany(t, 6, key, "old")
+		w.members[5].replicas[lastRange].closed = true // it has no more steps
+		for range lacks {
+			w.await(4, &kv.Put{Key: key, Value: []byte("new")})
+		}
+		w.readMany(t, 6, key, "new")
+		w.readMany(t, 6, key, "new")
+	}
+}
+
 // A transaction is done in all ranges if its gateway dies after the decision, and in none if before.
 func TestGatewayDies(t *testing.T) {
 	for want, decided := range map[string]bool{"both": true, "": false} {

@@ -71,11 +71,13 @@ func (j *judgement) large() {
 
 // ranges judges divided clusters against one group.
 func (j *judgement) ranges() {
-	for _, l := range []string{"put, 256 clients", "put, 1000 clients"} {
+	for _, each := range api.RangeLoads {
+		l := each.Name
 		if a, b, ok := j.both(api.RangesPart, api.RangesName(1), api.RangesName(0), l); ok && b.PerSecond > 0 {
 			j.add(result.AtLeast(l+": 1 range against one group", a.PerSecond/b.PerSecond, 0.9))
 		}
-		if a, b, ok := j.both(api.RangesPart, api.RangesName(8), api.RangesName(0), l); ok && b.CPU > 0 {
+		a, b, ok := j.both(api.RangesPart, api.RangesName(8), api.RangesName(0), l)
+		if ok && b.CPU > 0 && each.Workload == load.Put && each.Clients > 1 {
 			j.add(result.AtMost(l+": CPU time of 8 ranges against one group", a.CPU/b.CPU, 1.3))
 		}
 	}
