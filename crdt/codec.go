@@ -128,16 +128,23 @@ func (r *reader) context() Context {
 	c := Context{make([]span, 0, n)}
 	for range n {
 		s := span{actor: r.uint(), first: r.uint()}
-		more := r.uint()
-		s.last = s.first + more
-		r.require(s.first > 0 && s.first <= maxSeq && more <= maxSeq-s.first)
-		if k := len(c.spans) - 1; k >= 0 {
-			p := c.spans[k]
-			r.require(p.actor < s.actor || p.actor == s.actor && p.last+1 < s.first)
-		}
+		s.last = s.first + r.uint()
+		r.require(c.continuesWith(s))
 		c.spans = append(c.spans, s)
 	}
 	return c
+}
+
+// continuesWith reports whether s is a span that may follow those of c.
+func (c *Context) continuesWith(s span) bool {
+	if s.first == 0 || s.first > s.last || s.last > maxSeq {
+		return false
+	}
+	if len(c.spans) == 0 {
+		return true
+	}
+	p := c.spans[len(c.spans)-1]
+	return p.actor < s.actor || p.actor == s.actor && p.last+1 < s.first
 }
 
 // appendDot writes a dot that c has seen as its place there: short, whatever

@@ -1,11 +1,11 @@
 package crdt
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"althing/clock"
 )
@@ -252,26 +252,29 @@ func (c Context) AppendText(b []byte) ([]byte, error) { return c.text(b), nil }
 // other text, and leaves c as it was.
 func (c *Context) UnmarshalText(text []byte) error {
 	var read Context
-	for word := range strings.FieldsSeq(string(text)) {
-		actor, dots, _ := strings.Cut(word, ":")
-		first, last, from := strings.Cut(dots, "-")
+	valid := true
+	for word := range bytes.FieldsSeq(text) {
+		actor, dots, _ := bytes.Cut(word, []byte{':'})
+		first, last, from := bytes.Cut(dots, []byte{'-'})
 		if !from {
-			first, last = "1", dots
+			first, last = []byte{'1'}, dots
 		}
-		var s span
-		for _, n := range []struct {
-			to   *uint64
-			text string
-		}{{&s.actor, actor}, {&s.first, first}, {&s.last, last}} {
-			*n.to, _ = strconv.ParseUint(n.text, 10, 64)
-		}
+		s := span{decimal(actor), decimal(first), decimal(last)}
+		valid = valid && read.continuesWith(s)
 		read.spans = append(read.spans, s)
 	}
-	r := reader{s: string(read.append(nil))} // which says whether these are spans in order
-	again := r.context()
-	if r.done("") != nil || again.String() != string(text) {
+	var room [96]byte
+	if !valid || !bytes.Equal(read.text(room[:0]), text) {
 		return fmt.Errorf("parse context: %w", ErrBytes)
 	}
-	*c = again
+	*c = read
 	return nil
+}
+
+// decimal reads digits. Other bytes and an overflow give a number whose text is another one.
+func decimal(digits []byte) (n uint64) {
+	for _, d := range digits {
+		n = 10*n + uint64(d-'0')
+	}
+	return n
 }

@@ -18,7 +18,9 @@ const (
 // algorithm, version 0.1.1, XXH64), which is the same in every process, on every machine,
 // in every version, and in other languages. It is fast and distributes well, but it is not
 // cryptographic: a client that chooses its keys can choose their positions.
-func Hash(key []byte) Point { return xxh64(key) }
+//
+//go:noinline
+func Hash(key []byte) Point { return xxh64(key) } // inlined, the generic call would move its caller's bytes to the heap
 
 // HashString returns Hash of the bytes of a string.
 func HashString(key string) Point { return xxh64(key) }
