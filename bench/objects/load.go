@@ -18,17 +18,23 @@ import (
 // An asker speaks the protocol of a server.
 type asker struct {
 	request func(b []byte, key, value string) []byte
-	answer  func(r *bufio.Reader) error
+	answer  func(r *bufio.Reader, key string) error
 }
 
-// put is of Riak's API, and set of Redis.
-var (
-	put = asker{
+// putter returns an asker of Riak's API. Each PUT has the vector clock of the last answer about its key, and so replaces
+// the value. Without that, each would add a sibling, and the values would grow for as long as the run lasts.
+func putter() asker {
+	var mu sync.Mutex
+	clocks := make(map[string]string)
+	return asker{
 		request: func(b []byte, key, value string) []byte {
+			mu.Lock()
+			clock := clocks[key]
+			mu.Unlock()
 			return fmt.Appendf(b, "PUT /buckets/b/keys/%s HTTP/1.1\r\nHost: x\r\nContent-Type: text/plain\r\n"+
-				"Content-Length: %d\r\n\r\n%s", key, len(value), value)
+				"X-Riak-Vclock: %s\r\nContent-Length: %d\r\n\r\n%s", key, clock, len(value), value)
 		},
-		answer: func(r *bufio.Reader) error {
+		answer: func(r *bufio.Reader, key string) error {
 			a, err := http.ReadResponse(r, nil)
 			if err != nil {
 				return err
@@ -37,22 +43,27 @@ var (
 			if err != nil || a.StatusCode != http.StatusNoContent {
 				return fmt.Errorf("a PUT was answered by %s %s: %w", a.Status, text, err)
 			}
+			mu.Lock()
+			defer mu.Unlock()
+			clocks[key] = a.Header.Get("X-Riak-Vclock")
 			return nil
 		},
 	}
-	set = asker{
-		request: func(b []byte, key, value string) []byte {
-			return fmt.Appendf(b, "*3\r\n$3\r\nSET\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n", len(key), key, len(value), value)
-		},
-		answer: func(r *bufio.Reader) error {
-			line, err := r.ReadString('\n')
-			if err == nil && !strings.HasPrefix(line, "+OK") {
-				err = fmt.Errorf("a SET was answered by %q", line)
-			}
-			return err
-		},
-	}
-)
+}
+
+// set is of Redis.
+var set = asker{
+	request: func(b []byte, key, value string) []byte {
+		return fmt.Appendf(b, "*3\r\n$3\r\nSET\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n", len(key), key, len(value), value)
+	},
+	answer: func(r *bufio.Reader, _ string) error {
+		line, err := r.ReadString('\n')
+		if err == nil && !strings.HasPrefix(line, "+OK") {
+			err = fmt.Errorf("a SET was answered by %q", line)
+		}
+		return err
+	},
+}
 
 const (
 	valueBytes = 100
@@ -84,7 +95,8 @@ func bear(ask asker, addrs []string, conns int, rate float64, d time.Duration) (
 	return float64(len(took)) / time.Since(began).Seconds(), took, err
 }
 
-func send(ask asker, addr string, i, conns int, rate float64, began time.Time, d time.Duration) (took []time.Duration, err error) {
+func send(ask asker, addr string, i, conns int, rate float64, began time.Time, d time.Duration) (took []time.Duration,
+	err error) {
 	c, err := net.Dial("tcp", addr)
 	if err != nil {
 		return nil, err
@@ -109,7 +121,7 @@ func send(ask asker, addr string, i, conns int, rate float64, began time.Time, d
 		if _, err := c.Write(request); err != nil {
 			return took, err
 		}
-		if err := ask.answer(r); err != nil {
+		if err := ask.answer(r, key); err != nil {
 			return took, err
 		}
 		took = append(took, time.Since(due))

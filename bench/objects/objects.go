@@ -84,7 +84,7 @@ func Measure(ctx context.Context, o Options) (rows []result.Row, err error) {
 		name  string
 		ask   asker
 		start starter
-	}{{Floor, put, o.relays}, {Althing, put, puts}, {Sets, set, o.members}, {Redis, set, o.redis}} {
+	}{{Floor, putter(), o.relays}, {Althing, putter(), puts}, {Sets, set, o.members}, {Redis, set, o.redis}} {
 		named := func(name string) bool { return strings.HasPrefix(s.name, name) }
 		if s.name == Redis && o.Redis == "" || len(o.Systems) > 0 && !slices.ContainsFunc(o.Systems, named) {
 			continue

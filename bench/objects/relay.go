@@ -103,13 +103,16 @@ func (*relay) Progress(b []process.Progress) []process.Progress { return b }
 func (r *relay) Clone() process.Process                         { c := *r; return &c }
 func (*relay) AppendState(b []byte) []byte                      { return b }
 
+// usualToken is as long as those of dynamo, so that the floor gets the same requests.
+const usualToken = "1:1200-1200,3:1500-1500;3:1500;1798000000000+1;c0de"
+
 // writer is the way of the HTTP API to the relay.
 type writer struct{ *node.Store }
 
 func (w writer) Do(ctx context.Context, c *dynamo.Command) (*dynamo.Answer, error) {
 	cmd, _ := c.AppendBinary(nil) // never fails
 	_, err := w.Store.Do(ctx, process.Command, cmd)
-	return &dynamo.Answer{}, err
+	return &dynamo.Answer{Token: usualToken}, err
 }
 
 func (writer) Keys(context.Context, string, uint64, int) ([]string, uint64, error) {

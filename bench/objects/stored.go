@@ -347,7 +347,7 @@ func reads(addrs []string, keys int, rate float64, d time.Duration) (result.Row,
 			key := keyName(rand.IntN(keys))
 			return fmt.Appendf(b, "*2\r\n$3\r\nGET\r\n$%d\r\n%s\r\n", len(key), key)
 		},
-		answer: func(r *bufio.Reader) error {
+		answer: func(r *bufio.Reader, _ string) error {
 			if line, err := r.ReadString('\n'); line != want {
 				return errors.Join(fmt.Errorf("a GET was answered by %q", line), err)
 			}
