@@ -95,11 +95,10 @@ func (c *Command) UnmarshalBinary(b []byte) error {
 	d := &wire.Decoder{B: b}
 	d.Require(d.Byte() == tagCommand)
 	*c = Command{Back: d.Flags(1) != 0}
-	words := d.Strings()
-	if d.Require(len(words) == 4); d.Bad {
+	if d.Require(d.Count(1) == 4); d.Bad {
 		return errCommand
 	}
-	c.Verb, c.Quorums, c.Key, c.Token = words[0], words[1], words[2], words[3]
+	c.Verb, c.Quorums, c.Key, c.Token = string(d.Bytes()), string(d.Bytes()), string(d.Bytes()), string(d.Bytes())
 	c.Value = d.Bytes()
 	for range d.Count(3) {
 		c.Changes = append(c.Changes, Change{d.Strings(), Action(d.Byte()), d.Bytes()})

@@ -213,7 +213,8 @@ func (c *command) read(known *Object) (a Answer) {
 // shown returns the token of a client that is shown an object.
 func (c *command) shown(o *Object) string {
 	t := c.token.shown(o)
-	return string(t.append(nil, c.key.name))
+	var room [96]byte
+	return string(t.append(room[:0], c.key.name))
 }
 
 // encode returns an answer in the form of the question.

@@ -112,7 +112,8 @@
 //     the keys of leaves that differ, then those keys. At the end it has seen all that the other
 //     had seen at the beginning, which closes the gaps that lost messages left. After a change of
 //     the members, and while much differs, it does not wait for the tick. While one comparison brings
-//     a node many keys of a place, the node takes part in no further one of that place.
+//     a node many keys of a place, the node takes part in no further one of that place. A
+//     place that is being written waits a tick for the writes under way, and then mostly needs no keys.
 //  7. Handover. A fallback sends each hint to its owner, to be merged, and deletes it when the
 //     owner's disk has it. It tries for ever.
 //  8. Members are two sets that only grow, so changes commute. A new owner gets its keys by

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"althing/clock"
@@ -448,8 +449,9 @@ func context(d *wire.Decoder) (c crdt.Context) {
 func object(d *wire.Decoder) Object { return Object{Past: context(d), Versions: versions(d)} }
 
 func versions(d *wire.Decoder) []Version {
-	var vs []Version
-	for i := range d.Count(4) {
+	n := d.Count(4)
+	vs := slices.Grow([]Version(nil), n)
+	for i := range n {
 		v := Version{clock.Dot{Actor: d.Uint(), Seq: d.Uint()}, clock.Hybrid(d.Uint()), d.Bytes()}
 		d.Require(v.Dot.Seq > 0 && (i == 0 || vs[i-1].Dot.Compare(v.Dot) < 0))
 		vs = append(vs, v)

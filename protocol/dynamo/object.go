@@ -33,16 +33,19 @@ type Object struct {
 func merge(a, b *Object) Object {
 	m := Object{Past: a.Past.Clone()}
 	m.Past.Join(&b.Past)
+	var room [8]Version
+	all := room[:0]
 	for _, v := range a.Versions {
 		if !b.Past.Has(v.Dot) || b.has(v.Dot) {
-			m.Versions = append(m.Versions, v)
+			all = append(all, v)
 		}
 	}
 	for _, v := range b.Versions {
 		if !a.Past.Has(v.Dot) {
-			m.Versions = append(m.Versions, v)
+			all = append(all, v)
 		}
 	}
+	m.Versions = append(m.Versions, all...)
 	slices.SortFunc(m.Versions, func(v, w Version) int { return v.Dot.Compare(w.Dot) })
 	return m
 }

@@ -23,6 +23,7 @@ type session struct {
 	open  []string // keys on their way
 	quiet uint8    // ticks without progress
 	stale bool     // the place has changed here since the session began
+	waits bool     // for the next tick: see onDiffer
 	far   bool     // much was exchanged, so much more may differ
 }
 
@@ -37,11 +38,23 @@ const (
 	maxKeys = 1024
 	// farKeys that differ in one List suggest that other places differ, too.
 	farKeys = 64
+	// thoroughOneIn so many comparisons of a busy place read its leaves all the same: a delete has no dot, so only the
+	// leaves show that one is missing.
+	thoroughOneIn = 8
 )
 
 // tendSession begins the next session, or ends one that is stuck.
 func (r *Replica) tendSession(out *process.Output) {
 	s := &r.session
+	if s.waits {
+		if s.waits = false; r.owns(s.place) && r.holding(s.place).seen.Covers(&s.seen) &&
+			out.Choose(thoroughOneIn) > 0 {
+			s.todo = s.todo[:0]
+		}
+		if r.proceed(out); s.id != 0 {
+			return
+		}
+	}
 	if s.id != 0 {
 		if s.quiet++; s.quiet < sessionTicks || s.far && s.quiet < farTicks {
 			return
@@ -124,7 +137,9 @@ func (r *Replica) onCompare(from process.ID, m *Compare, out *process.Output) {
 	out.Send(from, answer)
 }
 
-// onDiffer begins with the first leaf that differs.
+// onDiffer begins with the first leaf that differs. While a place is being written, its trees nearly always differ by
+// the writes under way. So the session then waits for a tick, and reads no leaf if all that the other had seen has
+// arrived by then. What the other lacks, its own comparison brings it.
 func (r *Replica) onDiffer(from process.ID, m *Differ, out *process.Output) {
 	s := &r.session
 	if s.id != m.ID || s.with != from || s.hints || s.todo != nil {
@@ -137,7 +152,9 @@ func (r *Replica) onDiffer(from process.ID, m *Differ, out *process.Output) {
 			s.todo = append(s.todo, l.Number)
 		}
 	}
-	r.proceed(out)
+	if s.waits = len(s.todo) > 0 && s.stale && r.hurry == 0; !s.waits {
+		r.proceed(out)
+	}
 }
 
 // proceed goes on with the session when nothing of it is on its way. When all leaves are
@@ -420,7 +437,8 @@ func (s *session) append(b []byte) []byte {
 	b = wire.AppendUints(b, uint64(s.id), uint64(s.place), uint64(s.with), uint64(s.quiet), uint64(len(s.todo)))
 	b = wire.AppendStrings(appendContext(wire.AppendUints(b, s.todo...), &s.seen), s.open)
 	b = wire.AppendString(wire.AppendString(b, s.rest.From), s.rest.To)
-	return append(b, wire.Flag(s.hints, 1)|wire.Flag(s.stale, 2)|wire.Flag(s.sweep, 4)|wire.Flag(s.far, 8))
+	return append(b, wire.Flag(s.hints, 1)|wire.Flag(s.stale, 2)|wire.Flag(s.sweep, 4)|wire.Flag(s.far, 8)|
+		wire.Flag(s.waits, 16))
 }
 
 func (l *listed) append(b []byte) []byte {

@@ -1,10 +1,10 @@
 package dynamo
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 	"strconv"
-	"strings"
 
 	"althing/clock"
 	"althing/crdt"
@@ -36,11 +36,7 @@ func (t *token) append(b []byte, key string) []byte {
 	first := len(b)
 	b = slices.Grow(b, usual)
 	b, _ = t.past.AppendText(b) // never fails
-	for i := first; i < len(b); i++ {
-		if b[i] == ' ' {
-			b[i] = ','
-		}
-	}
+	replace(b[first:], ' ', ',')
 	for i, d := range t.dots {
 		sep := byte(',')
 		if i == 0 {
@@ -55,23 +51,33 @@ func (t *token) append(b []byte, key string) []byte {
 	return appendMark(append(b, ';'), key)
 }
 
+func replace(b []byte, old, with byte) {
+	for i := range b {
+		if b[i] == old {
+			b[i] = with
+		}
+	}
+}
+
 func parseToken(text, key string) (t token, err error) {
-	var room [64]byte
+	var room [96]byte
 	if text == string(t.append(room[:0], key)) { // see Unseen
 		return t, nil
 	}
-	parts := strings.Split(text, ";")
-	if len(parts) != 4 || parts[3] != mark(key) ||
-		t.past.UnmarshalText([]byte(strings.ReplaceAll(parts[0], ",", " "))) != nil ||
-		t.at.UnmarshalText([]byte(parts[2])) != nil {
+	b := append(room[:0], text...)
+	past, rest, _ := bytes.Cut(b, []byte{';'})
+	dots, rest, _ := bytes.Cut(rest, []byte{';'})
+	at, rest, _ := bytes.Cut(rest, []byte{';'})
+	replace(past, ',', ' ')
+	if string(rest) != mark(key) || t.past.UnmarshalText(past) != nil || t.at.UnmarshalText(at) != nil {
 		return token{}, errToken
 	}
-	for word := range strings.SplitSeq(parts[1], ",") {
+	for word := range bytes.SplitSeq(dots, []byte{','}) {
 		var d clock.Dot
-		if parts[1] == "" {
+		if len(dots) == 0 {
 			break
 		}
-		if d.UnmarshalText([]byte(word)) != nil || !t.past.Has(d) {
+		if d.UnmarshalText(word) != nil || !t.past.Has(d) {
 			return token{}, errToken
 		}
 		t.dots = append(t.dots, d)

@@ -52,12 +52,20 @@ func outcomeOf(err error) outcome {
 type metrics struct {
 	served func(process.Kind, time.Duration) // see OnServed
 
+	reads, writes successes
+
 	requests  *prometheus.CounterVec // kind, outcome
 	took      *prometheus.HistogramVec
 	offset    *prometheus.GaugeVec
 	numbers   []number
 	report    func() (dynamo.Report, error)
 	unapplied prometheus.GaugeFunc
+}
+
+// successes are the metrics of one kind of request that was done: to find them by their labels takes longer than to count.
+type successes struct {
+	count prometheus.Counter
+	took  prometheus.Observer
 }
 
 // A number is one of a report.
@@ -82,8 +90,8 @@ func newMetrics(report func() (dynamo.Report, error), unapplied func() int64) *m
 			Help: "How far the clock of another member is ahead. The last writer is found by these clocks."},
 			[]string{"To"}),
 	}
-	for _, kind := range []string{"read", "write"} {
-		m.took.WithLabelValues(kind)
+	for kind, s := range map[string]*successes{"read": &m.reads, "write": &m.writes} {
+		*s = successes{m.requests.WithLabelValues(kind, string(done)), m.took.WithLabelValues(kind)}
 		for _, o := range outcomes {
 			m.requests.WithLabelValues(kind, string(o))
 		}
@@ -115,16 +123,17 @@ func newMetrics(report func() (dynamo.Report, error), unapplied func() int64) *m
 
 // observe counts a request.
 func (m *metrics) observe(verb string, took time.Duration, err error) {
-	kind, as := "write", process.Command
+	kind, as, s := "write", process.Command, &m.writes
 	if verb == "get" || verb == "who" {
-		kind, as = "read", process.Read
+		kind, as, s = "read", process.Read, &m.reads
 	}
-	m.requests.WithLabelValues(kind, string(outcomeOf(err))).Inc()
-	if err == nil {
-		m.took.WithLabelValues(kind).Observe(took.Seconds())
-		if m.served != nil {
-			m.served(as, took)
-		}
+	if err != nil {
+		m.requests.WithLabelValues(kind, string(outcomeOf(err))).Inc()
+		return
+	}
+	s.count.Inc()
+	if s.took.Observe(took.Seconds()); m.served != nil {
+		m.served(as, took)
 	}
 }
 
