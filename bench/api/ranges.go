@@ -79,9 +79,9 @@ func MeasureRanges(ctx context.Context, s Server, o Options) (rows []result.Row,
 			return nil, c.told(err)
 		}
 	}
-	give := func(c *Cluster, l Load, o Options) (*load.Report, error) {
+	give := func(c *Cluster, l Load, o Options, filled bool) (*load.Report, error) {
 		report, err := c.run(ctx, l.Name, load.Options{Endpoints: c.endpoints, Workload: l.Workload, Clients: l.Clients,
-			Connections: 9, Keys: rangeKeys}, o)
+			Connections: 9, Keys: rangeKeys, Filled: filled}, o)
 		if err != nil {
 			return nil, fmt.Errorf("%s, %s: %w", c.name, l.Name, c.told(err))
 		}
@@ -89,7 +89,7 @@ func MeasureRanges(ctx context.Context, s Server, o Options) (rows []result.Row,
 	}
 	for i := 0; o.Ready > 0 && i < len(clusters); i++ { // until all keys exist, and the processes have their memory
 		if _, err := give(clusters[i], Load{"getting ready", load.Put, 1000, 0}, Options{Warm: -1,
-			Measure: o.Ready}); err != nil {
+			Measure: o.Ready}, false); err != nil {
 			return nil, err
 		}
 	}
@@ -103,9 +103,9 @@ func MeasureRanges(ctx context.Context, s Server, o Options) (rows []result.Row,
 			continue
 		}
 		measured := make([][]result.Row, len(clusters))
-		for range turns {
+		for turn := range turns {
 			for i, c := range clusters {
-				report, err := give(c, l, o)
+				report, err := give(c, l, o, turn > 0)
 				if err != nil {
 					return rows, err
 				}
