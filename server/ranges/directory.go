@@ -242,6 +242,9 @@ func Divide(s Settings, members []process.ID, empty bool) (*kv.Divide, error) {
 		d.Groups = append(d.Groups, r)
 		c.Children = append(c.Children, kv.Child{Group: r.Group, Span: span, Voters: r.Replicas})
 	}
+	if s, node := &d.Groups[0], d.Groups[1].Leader; len(spans) == 2 && s.On(node) != 0 { // see spreadLeaders
+		s.Leader = node
+	}
 	c.Directory = d.Encode()
 	return c, nil
 }
