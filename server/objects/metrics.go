@@ -62,7 +62,7 @@ type metrics struct {
 	unapplied prometheus.GaugeFunc
 }
 
-// successes are the metrics of one kind of request that was done: to find them by their labels takes longer than to count.
+// successes are the metrics of requests of one kind that were done: to find them by their labels takes long.
 type successes struct {
 	count prometheus.Counter
 	took  prometheus.Observer
