@@ -22,6 +22,8 @@ const (
 	// maxQuestions bounds the questions that a group answers simultaneously: clients
 	// of all other members may wait for it.
 	maxQuestions = 1 << 14
+	// maxRefusals bounds the refusals that wait for a connection.
+	maxRefusals = 1 << 14
 	// answerPause is between two tries to send an answer while there is no connection.
 	answerPause = 20 * time.Millisecond
 )
@@ -51,7 +53,6 @@ type inquiries struct {
 	group    uint32
 	answerer atomic.Pointer[Answerer]
 	running  atomic.Int64 // answers in the making
-	work     sync.WaitGroup
 
 	mu      sync.Mutex
 	last    uint64
@@ -135,40 +136,76 @@ func (in *inquiries) ask(ctx context.Context, to process.ID, text []byte) ([]byt
 	}
 }
 
-// takeQuestion answers a question of another member, beside everything else.
-func (in *inquiries) takeQuestion(from process.ID, payload []byte) error {
+func decodeQuestion(payload []byte) (question, error) {
 	d := wire.Decoder{B: payload}
 	q := question{id: d.Uint(), left: time.Duration(d.Uint())}
 	if d.Bad || q.left < 0 {
-		return errFrame
+		return q, errFrame
 	}
 	q.text = append(q.text, d.B...) // or it would keep all that came with it
+	return q, nil
+}
+
+// takeQuestion answers a question of another member, beside everything else.
+func (in *inquiries) takeQuestion(from process.ID, payload []byte) error {
 	f := in.answerer.Load()
-	if f == nil || in.running.Add(1) > maxQuestions {
-		if f != nil {
-			in.running.Add(-1)
-		}
-		in.n.transport.Send(from, frameReply, in.group, &reply{id: q.id, refused: true})
-		return nil
+	if f == nil || in.running.Load() >= maxQuestions {
+		return in.n.refuse(from, in.group, payload)
 	}
-	in.work.Go(func() {
+	q, err := decodeQuestion(payload)
+	if err != nil {
+		return err
+	}
+	in.running.Add(1)
+	in.n.replying.Go(func() {
 		defer in.running.Add(-1)
-		ctx, cancel := in.n.ctx, context.CancelFunc(func() {})
-		if q.left > 0 {
-			ctx, cancel = context.WithTimeout(ctx, q.left)
-		}
+		ctx, cancel := q.context(in.n.ctx)
 		defer cancel()
-		r := &reply{id: q.id, text: (*f)(ctx, from, q.text)}
-		for !in.n.transport.Send(from, frameReply, in.group, r) && ctx.Err() == nil {
-			pause := time.NewTimer(answerPause)
-			select {
-			case <-pause.C:
-			case <-ctx.Done():
-				pause.Stop()
-			}
-		}
+		in.n.reply(ctx, from, in.group, &reply{id: q.id, text: (*f)(ctx, from, q.text)})
 	})
 	return nil
+}
+
+// context returns a context that ends when the asker waits no longer.
+func (q *question) context(parent context.Context) (context.Context, context.CancelFunc) {
+	if q.left > 0 {
+		return context.WithTimeout(parent, q.left)
+	}
+	return parent, func() {}
+}
+
+// refuse tells the asker that a question is not answered. A member that has just started may have no connection to
+// the asker yet.
+func (n *Node) refuse(from process.ID, group uint32, payload []byte) error {
+	q, err := decodeQuestion(payload)
+	if err != nil {
+		return err
+	}
+	r := &reply{id: q.id, refused: true}
+	if n.transport.Send(from, frameReply, group, r) || n.refusals.Load() >= maxRefusals {
+		return nil
+	}
+	q.text = nil
+	n.refusals.Add(1)
+	n.replying.Go(func() {
+		defer n.refusals.Add(-1)
+		ctx, cancel := q.context(n.ctx)
+		defer cancel()
+		n.reply(ctx, from, group, r)
+	})
+	return nil
+}
+
+// reply sends r as soon as there is a connection, unless ctx ends first.
+func (n *Node) reply(ctx context.Context, to process.ID, group uint32, r *reply) {
+	for !n.transport.Send(to, frameReply, group, r) && ctx.Err() == nil {
+		pause := time.NewTimer(answerPause)
+		select {
+		case <-pause.C:
+		case <-ctx.Done():
+			pause.Stop()
+		}
+	}
 }
 
 // takeReply passes an answer to the waiting call of Ask.
@@ -188,7 +225,7 @@ func (in *inquiries) takeReply(payload []byte) error {
 	return nil
 }
 
-// lost ends the questions to a member when the connection to it has ended.
+// lost ends the questions to a member when a connection to it or from it has ended.
 func (in *inquiries) lost(to process.ID) {
 	in.mu.Lock()
 	defer in.mu.Unlock()

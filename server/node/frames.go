@@ -24,11 +24,13 @@ func (n *Node) handle(from process.ID, frames []link.Frame) error {
 			}
 			continue
 		}
-		g := n.Group(f.Group)
-		if g == nil {
-			continue // a group that this member does not have, or not yet
+		var err error
+		if g := n.Group(f.Group); g != nil {
+			err = g.take(from, f)
+		} else if f.Kind == frameQuestion { // for a group that this member does not have, or not yet
+			err = n.refuse(from, f.Group, f.Payload)
 		}
-		if err := g.take(from, f); err != nil {
+		if err != nil {
 			return fmt.Errorf("group %d, frame of kind %d: %w", f.Group, f.Kind, err)
 		}
 	}

@@ -33,6 +33,8 @@ type Node struct {
 	durable   atomic.Uint64 // LSN
 	grown     chan struct{} // durable grew; holds one
 	done      sync.WaitGroup
+	replying  sync.WaitGroup // to questions of other members
+	refusals  atomic.Int64   // that wait for a connection
 	closing   atomic.Bool
 	ctx       context.Context
 	cancel    context.CancelFunc
@@ -129,6 +131,7 @@ func open(o Options) (*Node, error) {
 			peer(id, false)
 			n.lost(id)
 		},
+		Unheard: n.lost,
 	})
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open transport: %w", err), n.log.Close(), n.memory.file.Close())
@@ -370,14 +373,13 @@ func (n *Node) Close() error {
 	err := n.log.Close()
 	n.tellEnd()
 	err = errors.Join(err, n.transport.Close())
+	n.replying.Wait()
 	for g := range n.all {
-		g.inquiries.work.Wait()
 		if g.signer != nil {
 			g.signer.verifying.Wait()
 		}
 	}
 	for _, s := range n.stores {
-		s.inquiries.work.Wait()
 		if s.o.Records != nil {
 			err = errors.Join(err, s.o.Records.Close())
 		}

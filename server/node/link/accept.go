@@ -173,6 +173,7 @@ func (t *Transport) receive(conn net.Conn, h hello) error {
 	if _, err := conn.Write(answer); err != nil {
 		return fmt.Errorf("write the answer: %w", err)
 	}
+	defer t.c.Unheard(h.from)
 	t.c.Log.Info("accepted the connection of another member", "peer", h.from, "remote", conn.RemoteAddr().String())
 	return t.readFrames(in, h.from)
 }

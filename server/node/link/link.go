@@ -139,6 +139,9 @@ type Config struct {
 	// Up and Down tell that frames can, and can no longer, be sent to a peer.
 	// For each peer they alternate, Up first. They must not block.
 	Up, Down func(id process.ID)
+	// Unheard tells that a connection that frames of a peer came by has ended: its last
+	// frames may be lost. It must not block.
+	Unheard func(id process.ID)
 
 	// Log is told of connections and of why they end; nil discards.
 	Log *slog.Logger
@@ -179,6 +182,9 @@ func (c *Config) check() error {
 	}
 	if c.Down == nil {
 		c.Down = func(process.ID) {}
+	}
+	if c.Unheard == nil {
+		c.Unheard = func(process.ID) {}
 	}
 	if c.PendingBytes < 0 || c.FrameBytes < 0 || c.FrameBytes > MaxFrameBytes || c.Timeout < 0 {
 		return fmt.Errorf("limits out of range: %d bytes pending, %d bytes a frame, timeout %v",
