@@ -210,7 +210,24 @@ func (r *HotStuff) path(c *Certificate, n uint64) (blocks []*Block) {
 // decide finds blocks that are decided: a block with its certificate, and a child of the very next round
 // that has one too, decide it and all before it.
 func (r *HotStuff) decide() {
-	for c := r.high; c.N > r.last()+1; {
+	r.decideBy(r.high)
+	if r.path(r.high, r.last()) != nil {
+		return
+	}
+	for _, b := range slices.Clone(r.open) { // some are on their way: those before the gap need not wait
+		if b.N <= r.last()+maxAhead {
+			r.decideBy(b.Parent)
+		}
+	}
+}
+
+// maxAhead bounds how far after the last decided block decide looks for other certificates than high: a replica that
+// catches up may have thousands of open blocks.
+const maxAhead = 8
+
+// decideBy finds the decided blocks among the one that c certifies and those before it.
+func (r *HotStuff) decideBy(c *Certificate) {
+	for c.N > r.last()+1 {
 		b := r.block(c)
 		if b == nil {
 			return

@@ -20,6 +20,7 @@
 //	timeouts     those of a quorum, which ended a round without a certificate
 //	high         the certificate of the latest round that a replica has seen
 //	open         a block that is not decided yet
+//	spare        a block that a replica has neither voted for nor seen a certificate of; it is not saved
 //	decided      a block that all later ones follow, whoever leads
 //	slot         the place of a block in the chain
 //	line         the order in which replicas lead. Each block has it, so all who follow it agree
@@ -75,7 +76,8 @@
 // number of a round alone says who leads it.
 //
 // A replica votes only if it has the block before, because the line is in it. So whoever lacks a block finds
-// it at f+1 honest replicas.
+// it at f+1 honest replicas. A block that comes too early or too late for a vote stays in memory, and is saved
+// when its certificate is seen.
 //
 // If more than 64 rounds have passed since the last decided block, blocks must be empty until one is
 // decided: what a replica keeps is bounded, however long the network does not do its work.

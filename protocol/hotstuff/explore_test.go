@@ -17,9 +17,9 @@ func TestCounts(t *testing.T) {
 	}{
 		{group.Bounds{Replicas: 1, Elections: 2, Requests: 2, Crashes: 1, SlowDisks: true}, 155, 119, 13},
 		{group.Bounds{Replicas: 2, Elections: 1, Requests: 1, Ordered: true}, 88, 64, 9},
-		{group.Bounds{Replicas: 3, Requests: 1, Ordered: true}, 459, 272, 13},
+		{group.Bounds{Replicas: 3, Requests: 1, Ordered: true}, 471, 278, 12},
 		{group.Bounds{Replicas: 2, Elections: 2, Requests: 1, Crashes: 1, Ordered: true, SlowDisks: true},
-			82_850, 37_022, 43},
+			83_174, 37_278, 43},
 	} {
 		g, err := group.New(Protocol, c.bounds)
 		if err != nil {

@@ -31,19 +31,43 @@ func (r *HotStuff) tell(out *process.Output) {
 // told is what a replica remembers of its last regular Status. Under load a block is nearly always on its way, and
 // each further copy of it makes the next one later. So blocks are sent again only when a heartbeat changed nothing.
 type told struct {
-	lacks   Digest
-	round   uint64
-	stalled bool // the Status before had the same round
+	lacks    Digest
+	round    uint64
+	executed uint64
+	stalled  bool // the Status before had the same round
+	moved    bool // the Status before had fewer slots executed
+	asked    bool // for blocks, since then
 }
 
 // regularStatus returns the Status of a heartbeat. It names a block only if that was missing at the last one, too.
 func (r *HotStuff) regularStatus() *Status {
 	m, before := r.status(), r.told
-	r.told = told{lacks: m.Lacks, round: m.Round, stalled: m.Round == before.round}
+	r.told = told{lacks: m.Lacks, round: m.Round, executed: m.Executed, stalled: m.Round == before.round,
+		moved: m.Executed > before.executed}
 	if m.Lacks != before.lacks {
 		m.N, m.Lacks = 0, Digest{}
 	}
 	return m
+}
+
+// ask asks a replica for blocks before the next heartbeat, once, if this one has executed nothing for a whole heartbeat.
+// The block of the high certificate alone is no reason: that is nearly always on its way.
+func (r *HotStuff) ask(from process.ID, out *process.Output) {
+	c := r.missing()
+	if c == nil || r.told.asked || r.told.moved || r.last() > r.told.executed || c == r.high && c.N <= r.known()+1 {
+		return
+	}
+	r.told.asked = true
+	out.Send(from, r.status())
+}
+
+// known returns the place of the highest block that this replica has saved.
+func (r *HotStuff) known() uint64 {
+	n := r.last()
+	for _, b := range r.open {
+		n = max(n, b.N)
+	}
+	return n
 }
 
 // stalled reports whether the present round has lasted for a whole heartbeat.
@@ -124,17 +148,13 @@ func (r *HotStuff) sendBlocks(m *Status, out *process.Output) {
 
 // onBlocks takes in blocks that this replica lacks, and asks for those before them.
 func (r *HotStuff) onBlocks(m *Blocks, out *process.Output) {
-	lacked := r.missing()
-	for c, i := lacked, 0; c != nil && i < len(m.Blocks); i++ {
-		b := m.Blocks[i]
-		if b.N != c.N || b.digest() != c.Digest {
-			break
+	news := false
+	for _, b := range m.Blocks {
+		if c := r.missing(); c != nil && c.N == b.N && c.Digest == b.digest() || b.N > r.last() && r.hasCertificate(b) {
+			news = r.keep(b, false, out) || news
 		}
-		r.keep(b, false, out)
-		c = b.Parent
 	}
-	r.proceed(out)
-	if c := r.missing(); c != nil && c != lacked {
+	if r.proceed(out); news && r.missing() != nil {
 		out.Send(m.By, r.status())
 	}
 }

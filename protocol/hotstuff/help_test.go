@@ -2,6 +2,8 @@ package hotstuff
 
 import (
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
 
 	"althing/process"
@@ -40,5 +42,103 @@ func TestProposalIsRepeatedAfterAHeartbeat(t *testing.T) {
 			t.Errorf("after %d heartbeats the leader does %v", beats, effects)
 		}
 		heartbeat(r)
+	}
+}
+
+// chain returns blocks of consecutive rounds after the last decided one.
+func chain(r *HotStuff, n int) (blocks []*Block) {
+	for b := r.head(); len(blocks) < n; {
+		b = after(r, b, b.Round+1, "")
+		blocks = append(blocks, b)
+	}
+	return blocks
+}
+
+// questions counts the messages among effects that ask for a block.
+func questions(effects []process.Effect) (n int) {
+	for _, e := range effects {
+		if m, ok := e.Msg.(*Status); ok && m.Lacks != (Digest{}) {
+			n++
+		}
+	}
+	return n
+}
+
+// Two leaders take turns, and the connection of one is always some blocks behind. A replica that is not needed for
+// the quorum executes all blocks, and asks for none.
+func TestProposalsOutOfOrder(t *testing.T) {
+	const rounds, inOrder, behind = 60, 4, 6
+	r := replica(4, 4)
+	blocks := chain(r, rounds)
+	for i := range rounds + behind {
+		at := i
+		if i >= inOrder && i%2 == 1 {
+			at = i - behind
+		}
+		if at >= rounds || at < inOrder && at != i {
+			continue
+		}
+		b := blocks[at]
+		if questions(receive(r, b.Line[0], &Proposal{By: b.Line[0], Block: b})) > 0 {
+			t.Fatalf("it asks for a block when that of round %d arrives", b.Round)
+		}
+		if i%8 == 7 {
+			heartbeat(r)
+		}
+		if i == rounds-1 && r.last() < rounds-2*behind {
+			t.Errorf("it has decided only %d blocks while some are on their way", r.last())
+		}
+	}
+	if r.last() != rounds-2 {
+		t.Errorf("it has decided %d blocks", r.last())
+	}
+}
+
+// A replica that has missed blocks asks once in a heartbeat, however many proposals arrive. It takes the answer although
+// more have arrived since.
+func TestOneQuestionAtATime(t *testing.T) {
+	r := replica(4, 4)
+	blocks, asked := chain(r, 12), 0
+	for _, b := range blocks[5:] {
+		asked += questions(receive(r, b.Line[0], &Proposal{By: b.Line[0], Block: b}))
+	}
+	if asked != 1 {
+		t.Errorf("it has asked %d times", asked)
+	}
+	answer := slices.Clone(blocks[:5])
+	slices.Reverse(answer)
+	if receive(r, 1, &Blocks{By: 1, Blocks: answer}); r.last() != 10 {
+		t.Errorf("it has decided %d blocks", r.last())
+	}
+}
+
+// Blocks without a certificate are neither saved nor executed, and take a bounded amount of memory.
+func TestSpareBlocksAreBounded(t *testing.T) {
+	r := replica(4, 4)
+	parent := chain(r, 1)[0]
+	for i := range 2 * maxSpare {
+		b := after(r, parent, 2, strconv.Itoa(i))
+		for _, e := range receive(r, b.Line[0], &Proposal{By: b.Line[0], Block: b}) {
+			if _, ok := e.Msg.(*Kept); ok {
+				t.Fatal("it saves a block without a certificate")
+			}
+		}
+	}
+	if len(r.spare) > maxSpare {
+		t.Errorf("it holds %d blocks", len(r.spare))
+	}
+	b := after(r, parent, 2, strings.Repeat("x", maxSpareBatches*r.cfg.BatchBytes+1))
+	if receive(r, b.Line[0], &Proposal{By: b.Line[0], Block: b}); slices.Contains(r.spare, b) {
+		t.Error("it holds a block that is too large")
+	}
+}
+
+// Nobody verifies the certificates within Blocks. So a liar's own chain, with invented ones, must not be taken in.
+func TestBlocksNeedACertificate(t *testing.T) {
+	r := replica(4, 4)
+	invented := chain(r, 4)
+	slices.Reverse(invented)
+	if receive(r, 1, &Blocks{By: 1, Blocks: invented}); r.last() != 0 || len(r.open) > 0 {
+		t.Errorf("it has decided %d blocks, and %d are open", r.last(), len(r.open))
 	}
 }

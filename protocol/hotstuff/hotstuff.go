@@ -61,6 +61,7 @@ type HotStuff struct {
 	votes   []*Vote    // the latest of each replica, for blocks of this round or later ones
 	endings []*Timeout // of this round, ascending by replica
 	waits   *Proposal  // of this round; this replica lacks the block before it
+	spare   []*Block   // that it has neither voted for nor seen a certificate of; see hold
 	timed   uint64     // the round for which roundTimer is set; 0: it is not
 	epoch   uint64     // that of the highest block with a certificate
 	told    told
@@ -243,7 +244,7 @@ func (r *HotStuff) Progress(b []process.Progress) []process.Progress { return b 
 func (r *HotStuff) Clone() process.Process {
 	c := *r
 	c.decided, c.open = slices.Clone(r.decided), slices.Clone(r.open)
-	c.votes, c.endings = slices.Clone(r.votes), slices.Clone(r.endings)
+	c.votes, c.endings, c.spare = slices.Clone(r.votes), slices.Clone(r.endings), slices.Clone(r.spare)
 	c.led, c.pool = r.led.Clone(), r.pool.Clone()
 	c.images, c.contacts = slices.Clone(r.images), slices.Clone(r.contacts)
 	return &c
@@ -251,10 +252,11 @@ func (r *HotStuff) Clone() process.Process {
 
 // AppendState implements process.Process.
 func (r *HotStuff) AppendState(b []byte) []byte {
-	b = wire.AppendUints(b, uint64(r.cfg.Self), r.timed, r.epoch, r.told.round)
-	b = append(append(b, r.told.lacks[:]...), wire.Flag(r.told.stalled, 1))
+	b = wire.AppendUints(b, uint64(r.cfg.Self), r.timed, r.epoch, r.told.round, r.told.executed)
+	b = append(b, r.told.lacks[:]...)
+	b = append(b, wire.Flag(r.told.stalled, 1)|wire.Flag(r.told.moved, 2)|wire.Flag(r.told.asked, 4))
 	b, _ = r.snapshot().AppendBinary(b) // never fails, by its contract
-	b = appendMsgs(appendMsgs(b, r.votes), r.endings)
+	b = signed.AppendList(appendMsgs(appendMsgs(b, r.votes), r.endings), r.spare, appendBlock)
 	if r.waits != nil {
 		b, _ = r.waits.AppendBinary(b)
 	}

@@ -24,7 +24,7 @@ func (r *HotStuff) raise(c *Certificate, t *TimeoutCertificate) (high *Certifica
 }
 
 // learn takes in certificates that a replica has shown, saves what is news, and enters the round after
-// them. It asks that replica for blocks, if this one lacks more than the last: that is nearly always on its way.
+// them. It may ask that replica for blocks.
 func (r *HotStuff) learn(c *Certificate, t *TimeoutCertificate, from process.ID, out *process.Output) {
 	before := r.round()
 	high, timeouts := r.raise(c, t)
@@ -38,22 +38,14 @@ func (r *HotStuff) learn(c *Certificate, t *TimeoutCertificate, from process.ID,
 		r.votes = slices.DeleteFunc(r.votes, func(v *Vote) bool { return v.View < round })
 		r.endings, r.waits = nil, nil
 	}
-	if high != nil && from != r.cfg.Self && high.N > r.known()+1 {
-		out.Send(from, r.status())
+	if r.adopt(out); high != nil && from != r.cfg.Self {
+		r.ask(from, out)
 	}
-}
-
-// known returns the place of the highest block that this replica has.
-func (r *HotStuff) known() uint64 {
-	n := r.last()
-	for _, b := range r.open {
-		n = max(n, b.N)
-	}
-	return n
 }
 
 // proceed does what has become possible: execute what is decided, vote, propose, and wait.
 func (r *HotStuff) proceed(out *process.Output) {
+	r.adopt(out)
 	r.execute(out)
 	if b := r.block(r.high); b != nil {
 		r.epoch = max(r.epoch, b.Epoch)
@@ -62,6 +54,7 @@ func (r *HotStuff) proceed(out *process.Output) {
 		r.consider(r.waits, out)
 	}
 	r.propose(out)
+	r.execute(out) // the certificate in a block that was just saved may decide others
 	r.watch(out)
 }
 
@@ -128,16 +121,17 @@ func (r *HotStuff) propose(out *process.Output) {
 // collects reports whether this replica is to lead the round after b, and so gets the votes for b.
 func (r *HotStuff) collects(b *Block) bool { return r.turn(b, b.Round+1, 0) == r.cfg.Self }
 
-// keep saves a block that is news, and whether this replica votes for it.
-func (r *HotStuff) keep(b *Block, vote bool, out *process.Output) {
+// keep saves a block that is news, and whether this replica votes for it. It reports whether it saved anything.
+func (r *HotStuff) keep(b *Block, vote bool, out *process.Output) bool {
 	if !r.insert(b) && !vote {
-		return
+		return false
 	}
 	out.Save(&Kept{Voted: vote, Block: b})
 	if vote {
 		r.voted = b.Round
 	}
 	r.decide()
+	return true
 }
 
 // onProposal takes in the certificates that a block brings, and votes for it.
@@ -152,6 +146,7 @@ func (r *HotStuff) onProposal(m *Proposal, out *process.Output) {
 	if r.collects(b) {
 		r.onVote(m.vote(), out)
 	}
+	r.hold(b)
 	r.proceed(out)
 }
 
