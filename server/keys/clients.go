@@ -13,6 +13,8 @@ import (
 type Clients struct {
 	mu     sync.Mutex
 	recent [2]map[Public]*fast.ExpandedPublicKey // the newer half, and the older
+
+	singles singles
 }
 
 // maxExpanded bounds each half of Clients.recent: 2 MB.
@@ -27,6 +29,13 @@ type Claim struct {
 
 // Verify reports whether all claims are true.
 func (c *Clients) Verify(cluster uint64, claims []Claim) bool {
+	if len(claims) == 1 {
+		return c.verifyWithOthers(cluster, claims[0])
+	}
+	return c.verify(cluster, claims)
+}
+
+func (c *Clients) verify(cluster uint64, claims []Claim) bool {
 	if len(claims) == 1 {
 		k, m := c.key(claims[0].Client), &claims[0]
 		return k != nil && fast.VerifyExpandedWithOptions(k, signable(cluster, m.Root), m.Signature, rules)

@@ -4,7 +4,9 @@ import (
 	"crypto/ed25519"
 	"crypto/sha256"
 	"encoding/hex"
+	"runtime"
 	"slices"
+	"sync"
 	"testing"
 )
 
@@ -67,6 +69,41 @@ func TestClaims(t *testing.T) {
 	if hold == 0 {
 		t.Error("no claim is of the kind that could make a difference")
 	}
+}
+
+// Claims that come alone at one time are verified together. Each gets its own verdict, beside forged ones and those for
+// another cluster.
+func TestSingles(t *testing.T) {
+	_, k, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var c Clients
+	c.singles.verifiers = runtime.GOMAXPROCS(0) // none begins until all wait
+	const n = 3 * maxSingles
+	var calls sync.WaitGroup
+	for i := range n {
+		root, of, _ := Root(5, []byte{byte(i)}, SignCommands(k, 7, 5, [][]byte{{byte(i)}})[0])
+		cluster, forged := uint64(7), i == 3
+		if forged {
+			root[0] ^= 1
+		}
+		if i == n-2 {
+			cluster++
+		}
+		calls.Go(func() {
+			if holds := c.Verify(cluster, []Claim{{Of(k), root, of}}); holds != (cluster == 7 && !forged) {
+				t.Errorf("claim %d holds: %v", i, holds)
+			}
+		})
+		for waiting := 0; waiting <= i; runtime.Gosched() {
+			c.singles.mu.Lock()
+			waiting = len(c.singles.waiting)
+			c.singles.mu.Unlock()
+		}
+	}
+	c.verifySingles()
+	calls.Wait()
 }
 
 // smallOrder returns points whose multiples are few: of order 1, 2, 4 and 8, as RFC 8032 writes them.
