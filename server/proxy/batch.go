@@ -125,8 +125,9 @@ func (s *signer) hear(from int, a *batches.Answer) {
 		s.mu.Unlock()
 		return
 	}
-	s.retire(b, time.Now())
-	next := s.next()
+	now := time.Now()
+	s.retire(b, now)
+	next := s.next(now)
 	s.mu.Unlock()
 	s.submit(next)
 	if a.Size == 0 {
@@ -196,7 +197,7 @@ func (s *signer) settle(b *batch, results []byte) {
 			s.bytes += c.size
 		}
 		s.waiting = append(b.calls, s.waiting...)
-		next := s.cut()
+		next := s.cut(time.Now())
 		go s.submit(next)
 	case len(all) == 0 && b.why != nil:
 		b.finish(nil, b.why.Err())

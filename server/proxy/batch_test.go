@@ -32,3 +32,33 @@ func TestOverdue(t *testing.T) {
 		}
 	}
 }
+
+// A batch that is not full follows one in flight only after the pace, unless there are only a few clients.
+func TestPace(t *testing.T) {
+	const together = 64
+	for _, c := range []struct {
+		flying, waiting int
+		after           time.Duration
+		want            bool
+	}{
+		{1, 1, 0, true},
+		{fewFlying, fewFlying, 0, false},
+		{fewFlying, fewFlying, pace, true},
+		{together, together / 4, pace, false},
+		{together, together, 0, true},
+	} {
+		s := &signer{Proxy: &Proxy{together: together}, pending: make(map[uint64]*batch)}
+		add := func(n int) {
+			for range n {
+				s.waiting = append(s.waiting, new(call))
+			}
+		}
+		var began time.Time
+		if add(c.flying); s.next(began) == nil {
+			t.Fatal("the first batch waits")
+		}
+		if add(c.waiting); (s.next(began.Add(c.after)) != nil) != c.want {
+			t.Errorf("%+v: not so", c)
+		}
+	}
+}

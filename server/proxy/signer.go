@@ -37,6 +37,7 @@ type signer struct {
 	pending map[uint64]*batch // by number: signed, and not settled
 	flying  int               // commands in pending
 	last    time.Time         // when the last batch was settled
+	lastCut time.Time         // when the last batch was made
 	prefer  int               // the member that is asked to submit
 }
 
@@ -44,6 +45,11 @@ const (
 	// maxPending bounds the batches in flight. The fewer, the larger they are: most of what a batch
 	// costs does not depend on its size.
 	maxPending = 4
+	// pace is the least time between two batches in flight that are not full. Members with few processors take twice as
+	// long for each of two batches, so a second one pays only where most of the time is spent on the way.
+	pace = 25 * time.Millisecond
+	// fewFlying are so few commands in flight that the next one is not paced: a handful of clients would take turns.
+	fewFlying = 4
 	// maxFull bounds them if the next one is full: that gains nothing by waiting.
 	maxFull = 32
 	// maxFlying bounds the commands in those.
@@ -124,24 +130,25 @@ func (s *signer) do(ctx context.Context, cmd kv.Command, size int) ([]byte, erro
 	}
 	s.waiting = append(s.waiting, c)
 	s.bytes += size
-	b := s.next()
+	b := s.next(c.began)
 	s.mu.Unlock()
 	s.submit(b)
 	<-c.done // sweep minds ctx
 	return c.response, c.err
 }
 
-// next makes a batch of what waits, unless it would be much smaller than those in flight: then it waits for more
-// commands, for the end of another batch, or for sweep. s.mu is held.
-func (s *signer) next() *batch {
-	if len(s.pending) > 0 && len(s.waiting) < s.flying/(2*len(s.pending)) {
+// next makes a batch of what waits, unless it would be much smaller than those in flight, or would follow them too
+// soon: then it waits for more commands, for the end of another batch, or for sweep. s.mu is held.
+func (s *signer) next(now time.Time) *batch {
+	if len(s.pending) > 0 && len(s.waiting) < s.together && (len(s.waiting) < s.flying/(2*len(s.pending)) ||
+		s.flying >= fewFlying && now.Sub(s.lastCut) < pace) {
 		return nil
 	}
-	return s.cut()
+	return s.cut(now)
 }
 
 // cut makes a batch of what waits, if there is room for one in flight; nil if not. s.mu is held.
-func (s *signer) cut() *batch {
+func (s *signer) cut(now time.Time) *batch {
 	full := len(s.waiting) >= s.together && len(s.pending) < maxFull && s.flying < maxFlying
 	if len(s.waiting) == 0 || len(s.pending) >= maxPending && !full {
 		return nil
@@ -164,7 +171,7 @@ func (s *signer) cut() *batch {
 		s.bytes -= c.size
 	}
 	s.pending[b.number] = b
-	s.flying += n
+	s.flying, s.lastCut = s.flying+n, now
 	return b
 }
 
@@ -247,7 +254,7 @@ func (s *signer) sweep(now time.Time) (again []*batch) {
 			again = append(again, b)
 		}
 	}
-	if b := s.cut(); b != nil {
+	if b := s.cut(now); b != nil {
 		again = append(again, b)
 	}
 	return again
