@@ -115,7 +115,10 @@ func (p *Patience) pause() {
 
 func (p *Patience) Create(name string, category vfs.DiskWriteCategory) (f vfs.File, err error) {
 	err = p.begin(category, func() error { f, err = p.FS.Create(name, category); return err })
-	return p.file(f, category, err)
+	if err != nil {
+		return nil, err
+	}
+	return p.gather(&patientFile{f, p, category}), nil
 }
 
 func (p *Patience) OpenReadWrite(
@@ -153,11 +156,14 @@ type patientFile struct {
 	category vfs.DiskWriteCategory
 }
 
-func (f *patientFile) Write(b []byte) (n int, err error) {
-	category := f.category
+func (f *patientFile) Write(b []byte) (int, error) {
 	if len(b) <= tailBytes {
-		category = ""
+		return f.write("", b)
 	}
+	return f.write(f.category, b)
+}
+
+func (f *patientFile) write(category vfs.DiskWriteCategory, b []byte) (n int, err error) {
 	err = f.p.try(category, func() error {
 		k, err := f.File.Write(b[n:])
 		n += k
