@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"time"
 
@@ -79,9 +80,10 @@ func MeasureRanges(ctx context.Context, s Server, o Options) (rows []result.Row,
 			return nil, c.told(err)
 		}
 	}
-	give := func(c *Cluster, l Load, o Options, filled bool) (*load.Report, error) {
-		report, err := c.run(ctx, l.Name, load.Options{Endpoints: c.endpoints, Workload: l.Workload, Clients: l.Clients,
-			Connections: 9, Keys: rangeKeys, Filled: filled}, o)
+	give := func(c *Cluster, l Load, o Options, turn int) (*load.Report, error) {
+		first := turn % len(c.endpoints) // a single client asks each member in turn: a leader answers sooner
+		report, err := c.run(ctx, l.Name, load.Options{Endpoints: slices.Concat(c.endpoints[first:], c.endpoints[:first]),
+			Workload: l.Workload, Clients: l.Clients, Connections: 9, Keys: rangeKeys, Filled: turn > 0}, o)
 		if err != nil {
 			return nil, fmt.Errorf("%s, %s: %w", c.name, l.Name, c.told(err))
 		}
@@ -89,7 +91,7 @@ func MeasureRanges(ctx context.Context, s Server, o Options) (rows []result.Row,
 	}
 	for i := 0; o.Ready > 0 && i < len(clusters); i++ { // until all keys exist, and the processes have their memory
 		if _, err := give(clusters[i], Load{"getting ready", load.Put, 1000, 0}, Options{Warm: -1,
-			Measure: o.Ready}, false); err != nil {
+			Measure: o.Ready}, 0); err != nil {
 			return nil, err
 		}
 	}
@@ -105,7 +107,7 @@ func MeasureRanges(ctx context.Context, s Server, o Options) (rows []result.Row,
 		measured := make([][]result.Row, len(clusters))
 		for turn := range turns {
 			for i, c := range clusters {
-				report, err := give(c, l, o, turn > 0)
+				report, err := give(c, l, o, turn)
 				if err != nil {
 					return rows, err
 				}
