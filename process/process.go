@@ -365,7 +365,8 @@ type Config struct {
 	Drift float64
 
 	// Trailing is how many applied entries a Compact leaves in the log, so
-	// that a replica a little behind needs no application state.
+	// that a replica a little behind needs no application state. A protocol
+	// may leave fewer if they are large.
 	Trailing uint64
 	// BatchBytes bounds the commands of one message; 0 leaves it to the protocol.
 	BatchBytes int

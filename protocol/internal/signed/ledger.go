@@ -232,17 +232,29 @@ func (l *Ledger) trim() {
 	l.votes = slices.DeleteFunc(l.votes, func(v *Vote) bool { return v.N <= n })
 }
 
-// Compact takes in what the application has durably. batch returns that of an executed slot. It
-// returns true when Base has grown: the slots up to Low can go.
+// trailingBytes bounds the commands that Compact leaves of those that are durable, however few requests they are: each
+// checkpoint writes them again, and the group waits for that.
+const trailingBytes = 8 << 20
+
+// Compact takes in what the application has durably, but for the last trailing requests. batch returns that of an
+// executed slot. It returns true when Base has grown: the slots up to Low can go.
 func (l *Ledger) Compact(s *process.State, trailing uint64, batch func(n uint64) []*Bundle) bool {
 	l.safe = max(l.safe, s.Index)
-	began := l.Base.N
-	for l.Base.N < l.At.N {
-		next, _ := l.Base.Next(batch(l.Base.N+1), l.group, l.Last, nil)
-		if next.Index+trailing > s.Index {
+	var durable []Summary
+	size := 0
+	for at := l.Base; at.N < l.At.N; {
+		b := batch(at.N + 1)
+		if at, _ = at.Next(b, l.group, l.Last, nil); at.Index > s.Index {
 			break
 		}
-		l.Base = next
+		durable, size = append(durable, at), size+Size(b)
+	}
+	began := l.Base.N
+	for _, next := range durable {
+		if next.Index+trailing > s.Index && size <= trailingBytes {
+			break
+		}
+		l.Base, size = next, size-Size(batch(next.N))
 	}
 	return l.Base.N > began
 }

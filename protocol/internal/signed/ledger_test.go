@@ -18,3 +18,22 @@ func TestFounding(t *testing.T) {
 		t.Errorf("%+v", out.Effects)
 	}
 }
+
+// Each checkpoint writes the slots again that a replica keeps. So their bytes are bounded, not only their requests.
+func TestCompactBoundsBytes(t *testing.T) {
+	const slots, durable, trailing = 100, 90, 50
+	for _, c := range []struct{ cmdBytes, kept uint64 }{{10, trailing}, {trailingBytes / 8, 8}, {trailingBytes + 1, 0}} {
+		var l Ledger
+		l.Start(&process.State{Group: process.Group{Voters: []process.ID{1}}}, true)
+		cmd := make([]byte, c.cmdBytes)
+		batch := func(n uint64) []*Bundle {
+			return []*Bundle{{By: 1, Life: 1, Number: n, Reqs: []process.Request{{Cmd: cmd}}, sum: Digest{byte(n)}}}
+		}
+		for n := range uint64(slots) {
+			l.Execute(batch(n+1), &Pool{}, &process.Output{})
+		}
+		if !l.Compact(&process.State{Index: durable}, trailing, batch) || l.Base.N != durable-c.kept {
+			t.Errorf("commands of %d bytes: the slots after %d are kept", c.cmdBytes, l.Base.N)
+		}
+	}
+}
