@@ -50,7 +50,7 @@ func (r *HotStuff) regularStatus() *Status {
 	return m
 }
 
-// ask asks a replica for blocks before the next heartbeat, once, if this one has executed nothing for a whole heartbeat.
+// ask asks a replica for blocks, once in a heartbeat, if this one has executed nothing for a whole heartbeat.
 // The block of the high certificate alone is no reason: that is nearly always on its way.
 func (r *HotStuff) ask(from process.ID, out *process.Output) {
 	c := r.missing()

@@ -94,8 +94,8 @@ func TestProposalsOutOfOrder(t *testing.T) {
 	}
 }
 
-// A replica that has missed blocks asks once in a heartbeat, however many proposals arrive. It takes the answer although
-// more have arrived since.
+// A replica that has missed blocks asks once in a heartbeat, however many proposals arrive. It takes the answer
+// although more have arrived since.
 func TestOneQuestionAtATime(t *testing.T) {
 	r := replica(4, 4)
 	blocks, asked := chain(r, 12), 0

@@ -22,7 +22,9 @@ func TestFounding(t *testing.T) {
 // Each checkpoint writes the slots again that a replica keeps. So their bytes are bounded, not only their requests.
 func TestCompactBoundsBytes(t *testing.T) {
 	const slots, durable, trailing = 100, 90, 50
-	for _, c := range []struct{ cmdBytes, kept uint64 }{{10, trailing}, {trailingBytes / 8, 8}, {trailingBytes + 1, 0}} {
+	for _, c := range []struct{ cmdBytes, kept uint64 }{
+		{10, trailing}, {trailingBytes / 8, 8}, {trailingBytes + 1, 0},
+	} {
 		var l Ledger
 		l.Start(&process.State{Group: process.Group{Voters: []process.ID{1}}}, true)
 		cmd := make([]byte, c.cmdBytes)

@@ -40,8 +40,8 @@ func (f countedFile) Write(b []byte) (int, error) {
 // A file has all that was written when it is synced or closed, in few writes if the disk has room.
 func TestGather(t *testing.T) {
 	const writes = 300
-	ends := map[string]func(vfs.File) error{"Sync": vfs.File.Sync, "SyncData": vfs.File.SyncData, "Close": vfs.File.Close,
-		"SyncTo": func(f vfs.File) error { _, err := f.SyncTo(1); return err }}
+	ends := map[string]func(vfs.File) error{"Sync": vfs.File.Sync, "SyncData": vfs.File.SyncData,
+		"Close": vfs.File.Close, "SyncTo": func(f vfs.File) error { _, err := f.SyncTo(1); return err }}
 	for name, end := range ends {
 		for _, avail := range []uint64{gatherRoom, gatherRoom - 1} {
 			fs, dice := &roomy{FS: vfs.NewMem(), availBytes: avail}, rand.New(rand.NewPCG(1, 2))
@@ -60,7 +60,7 @@ func TestGather(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got, _ := io.ReadAll(r); !bytes.Equal(got, want) || (fs.writes < writes/10) != (avail == gatherRoom) {
-				t.Errorf("%s with %d bytes free: %d of %d bytes, in %d writes", name, avail, len(got), len(want), fs.writes)
+				t.Errorf("%s, %d bytes free: %d of %d bytes, %d writes", name, avail, len(got), len(want), fs.writes)
 			}
 		}
 	}
