@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"time"
 )
 
 // Names of the files, each after a number of 16 hexadecimal digits.
@@ -35,6 +37,8 @@ type pool struct {
 	bytes int64 // of a file
 	most  int   // files kept
 
+	usedBytes atomic.Int64 // of the segment that is being written; see pause
+
 	mu      sync.Mutex
 	idle    sync.Cond // filling has become false
 	filling bool      // a goroutine is making a file
@@ -50,6 +54,7 @@ func (p *pool) take(size int64, large bool) (string, error) {
 	if size > p.bytes {
 		return p.create(size, true)
 	}
+	p.usedBytes.Store(p.bytes)
 	p.mu.Lock()
 	for len(p.free) == 0 && p.filling && !large {
 		p.idle.Wait()
@@ -65,7 +70,7 @@ func (p *pool) take(size int64, large bool) (string, error) {
 			return "", err
 		}
 	}
-	if !large {
+	if p.usedBytes.Store(0); !large {
 		p.ahead()
 	}
 	return name, nil
@@ -93,6 +98,7 @@ func (p *pool) ahead() {
 
 // wait returns when no goroutine of the pool is left.
 func (p *pool) wait() {
+	p.usedBytes.Store(p.bytes)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for p.filling {
@@ -121,13 +127,16 @@ func (p *pool) create(size int64, holes bool) (name string, err error) {
 		at = size - sector // this one gives the file its size
 	}
 	for at < size {
+		began := time.Now()
 		n, err := f.WriteAt(zeros[:min(size-at, int64(len(zeros)))], at)
+		if at += int64(n); err == nil && at < size {
+			err = p.pause(f, at, began)
+		}
 		if err != nil {
 			f.Close()
 			p.fs.Remove(temp) // gives the room back if the disk is full; if not, Open does it
 			return "", fmt.Errorf("fill %s: %w", temp, err)
 		}
-		at += int64(n)
 	}
 	err = f.Sync()
 	if err := closed(f, err); err != nil {
@@ -140,6 +149,27 @@ func (p *pool) create(size int64, holes bool) (name string, err error) {
 		return "", fmt.Errorf("sync the directory after making %s: %w", name, err)
 	}
 	return name, nil
+}
+
+const (
+	// pauseFactor leaves the disk to the log for seven eighths of the time.
+	pauseFactor = 7
+	// longestPause bounds how long the log waits for a file that it needs after all.
+	longestPause = 50 * time.Millisecond
+)
+
+// pause syncs the piece of a file that was just written, and waits, as long as the file fills twice as fast as the
+// segment in use. A file that is synced as a whole holds up the log's own syncs for hundreds of milliseconds, at all
+// members simultaneously.
+func (p *pool) pause(f File, filledBytes int64, began time.Time) error {
+	if filledBytes < 2*p.usedBytes.Load() {
+		return nil
+	}
+	if err := f.Sync(); err != nil {
+		return err
+	}
+	time.Sleep(min(pauseFactor*time.Since(began), longestPause))
+	return nil
 }
 
 // closed closes f and returns err, or else why f did not close.

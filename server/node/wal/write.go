@@ -112,6 +112,7 @@ func (l *Log) sync(h *header, frame []byte) error {
 	}
 	l.o.Synced(time.Since(start), len(frame))
 	s.end += int64(len(frame))
+	l.pool.usedBytes.Store(s.end)
 	l.seq = h.seq
 	return nil
 }
