@@ -80,11 +80,15 @@ func (c *Context) Add(d clock.Dot) {
 
 // Join adds all dots of o.
 func (c *Context) Join(o *Context) {
-	if c.Covers(o) {
-		return
+	if !c.Covers(o) {
+		*c = c.Union(o)
 	}
-	a, b := c.spans, o.spans
-	all := make([]span, 0, len(a)+len(b))
+}
+
+// Union returns the dots of both, in a context that shares nothing with them.
+func (c *Context) Union(o *Context) Context {
+	var room [16]span
+	a, b, all := c.spans, o.spans, room[:0]
 	for len(a)+len(b) > 0 {
 		var s span
 		if len(b) == 0 || len(a) > 0 && compareSpans(a[0], b[0]) <= 0 {
@@ -98,7 +102,7 @@ func (c *Context) Join(o *Context) {
 			all = append(all, s)
 		}
 	}
-	c.spans = all
+	return Context{append([]span(nil), all...)}
 }
 
 func compareSpans(a, b span) int {
@@ -252,6 +256,9 @@ func (c Context) AppendText(b []byte) ([]byte, error) { return c.text(b), nil }
 // other text, and leaves c as it was.
 func (c *Context) UnmarshalText(text []byte) error {
 	var read Context
+	if len(text) > 0 {
+		read.spans = make([]span, 0, bytes.Count(text, []byte{':'}))
+	}
 	valid := true
 	for word := range bytes.FieldsSeq(text) {
 		actor, dots, _ := bytes.Cut(word, []byte{':'})

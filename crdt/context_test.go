@@ -30,7 +30,14 @@ func TestContextIsASet(t *testing.T) {
 			t.Fatalf("%v covers %v: %v", &c, &o, !covers)
 		}
 		if r.IntN(2) == 0 {
-			c.Join(&o)
+			before, union := c.String(), c.Union(&o)
+			kept := union.Clone()
+			if union.Add(c.Next(0)); c.String() != before {
+				t.Fatalf("a change of the union has made %s into %v", before, &c)
+			}
+			if c.Join(&o); !c.Equal(&kept) {
+				t.Fatalf("the union is %v, and the join %v", &kept, &c)
+			}
 			for d := range other {
 				in[d] = true
 			}

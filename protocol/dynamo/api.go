@@ -98,7 +98,11 @@ func (c *Command) UnmarshalBinary(b []byte) error {
 	if d.Require(d.Count(1) == 4); d.Bad {
 		return errCommand
 	}
-	c.Verb, c.Quorums, c.Key, c.Token = string(d.Bytes()), string(d.Bytes()), string(d.Bytes()), string(d.Bytes())
+	verb, quorums, key, token := d.Bytes(), d.Bytes(), d.Bytes(), d.Bytes()
+	words := string(verb) + string(quorums) + string(key) + string(token) // one allocation
+	c.Verb, words = words[:len(verb)], words[len(verb):]
+	c.Quorums, words = words[:len(quorums)], words[len(quorums):]
+	c.Key, c.Token = words[:len(key)], words[len(key):]
 	c.Value = d.Bytes()
 	for range d.Count(3) {
 		c.Changes = append(c.Changes, Change{d.Strings(), Action(d.Byte()), d.Bytes()})

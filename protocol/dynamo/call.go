@@ -222,7 +222,7 @@ func (c *command) encode(a *Answer) []byte {
 	if !c.binary {
 		return a.text(c.key.Content)
 	}
-	b, _ := a.AppendBinary(nil) // never fails
+	b, _ := a.AppendBinary(make([]byte, 0, len(a.Token)+8)) // never fails
 	return b
 }
 

@@ -254,8 +254,12 @@ func (c *command) writes() bool { return verbs[c.verb].write }
 func (r *Replica) Needs(in *process.Input, keys []string) []string {
 	first := len(keys)
 	add := func(name string) {
-		if k, err := parseKey(name, r.partitions); err == nil && !slices.Contains(keys[first:], k.record) {
-			keys = append(keys, k.record)
+		k, err := parseKey(name, r.partitions)
+		if err != nil {
+			return
+		}
+		if record := k.record(); !slices.Contains(keys[first:], record) {
+			keys = append(keys, record)
 		}
 	}
 	if in.Kind == process.Submit {

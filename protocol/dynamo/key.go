@@ -107,8 +107,7 @@ type key struct {
 	Bucket
 	place  place
 	leaf   int
-	record string // key of the record with its data: those of a place, and of a leaf, are one range
-	copied bool   // its versions come from a comparison
+	copied bool // its versions come from a comparison
 }
 
 // parseKey takes the name of a key apart. partitions is that of the ring.
@@ -138,10 +137,14 @@ func parseKey(name string, partitions int) (key, error) {
 	point := uint64(partition.HashString(name))
 	part, below := bits.Mul64(point, uint64(partitions))
 	k.place, k.leaf = place(part<<8)|place(k.Copies), int(below>>56)
+	return k, nil
+}
+
+// record returns the key of the record with the key's data. Those of a place, and of a leaf, are one range.
+func (k *key) record() string {
 	var room [64]byte
 	b := hex(append(k.place.append(room[:0]), '.'), k.leaf, 2)
-	k.record = string(append(append(b, ' '), name...))
-	return k, nil
+	return string(append(append(b, ' '), k.name...))
 }
 
 func index(names []string, name string) int {

@@ -31,8 +31,7 @@ type Object struct {
 // does not know its write. If one knows the write and does not have the version, the write was
 // replaced or deleted.
 func merge(a, b *Object) Object {
-	m := Object{Past: a.Past.Clone()}
-	m.Past.Join(&b.Past)
+	m := Object{Past: a.Past.Union(&b.Past)}
 	var room [8]Version
 	all := room[:0]
 	for _, v := range a.Versions {

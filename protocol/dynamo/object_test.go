@@ -82,12 +82,12 @@ func TestKeys(t *testing.T) {
 		"@/@a":        {Siblings, 3},
 	} {
 		k, err := parseKey(name, Partitions)
-		if err != nil || k.Bucket != want || k.place.copies() != want.Copies || recorded(k.record) != name {
+		if err != nil || k.Bucket != want || k.place.copies() != want.Copies || recorded(k.record()) != name {
 			t.Errorf("%s: %+v, %v", name, k, err)
 		}
 		span, leaf := k.place.span(), k.place.leaf(k.leaf)
-		if !span.Has(k.record) || !leaf.Has(k.record) || leaf.Has(k.place.leaf(255-k.leaf).From) {
-			t.Errorf("%s: record %q is not in %v and %v", name, k.record, span, leaf)
+		if !span.Has(k.record()) || !leaf.Has(k.record()) || leaf.Has(k.place.leaf(255-k.leaf).From) {
+			t.Errorf("%s: record %q is not in %v and %v", name, k.record(), span, leaf)
 		}
 	}
 	for _, name := range []string{"", "@", "@lww", "@lww/", "@lww3/a", "@0/a", "@05/a", "@16/a", "@x/a", "@/a",

@@ -56,6 +56,9 @@ func (r *Replica) holding(p place) *holding {
 
 // search returns where a place is among the holdings, or would be. slices.BinarySearchFunc would copy each holding.
 func (r *Replica) search(p place) (i int, found bool) {
+	if i = p.partition(); i < len(r.places) && r.places[i].place == p { // all keys have the same number of copies
+		return i, true
+	}
 	return sort.Find(len(r.places), func(i int) int { return cmp.Compare(p, r.places[i].place) })
 }
 
@@ -118,8 +121,8 @@ func (r *Replica) owed(p place, owed []process.ID) []process.ID {
 }
 
 // load returns what the record of a key and its place know together.
-func (r *Replica) load(k *key) *entry {
-	e := parseEntry(r.raw(k))
+func (r *Replica) load(k *key) entry {
+	e := parseEntry(r.raw(k).Value)
 	if h := r.find(k.place); h != nil {
 		e.Past.Join(&h.seen)
 	}
@@ -127,18 +130,17 @@ func (r *Replica) load(k *key) *entry {
 		e.Past.Add(e.Versions[i].Dot)
 	}
 	e.owed = r.owed(k.place, e.owed)
-	return &e
+	return e
 }
 
 // raw returns the record of a key as this Step has left it.
-func (r *Replica) raw(k *key) []byte {
-	name := k.record
+func (r *Replica) raw(k *key) *process.Record {
 	for i := range r.desk {
-		if r.desk[i].Key == name {
-			return r.desk[i].Value
+		if recorded(r.desk[i].Key) == k.name {
+			return &r.desk[i]
 		}
 	}
-	panic("dynamo: " + name + " was not asked for")
+	panic("dynamo: " + k.record() + " was not asked for")
 }
 
 // store puts e in the place of was, and saves it if it differs. Record, seen writes and hash
@@ -166,13 +168,13 @@ func (r *Replica) store(k *key, was, e *entry, out *process.Output) {
 	} else {
 		rest.Versions, m.Hash = nil, digest(k.name, was.Versions)
 	}
-	b, name := rest.append(rest.room()), k.record
+	b, record := rest.append(rest.room()), r.raw(k)
 	rest.count(b)
 	m.Hints, m.Empty = rest.hints-was.hints, rest.empty-was.empty
 	if rest.empty > 0 && whole && len(r.bare) < maxBare && !slices.Contains(r.bare, k.name) {
 		r.bare = append(r.bare, k.name)
 	}
-	if bytes.Equal(b, r.raw(k)) && len(m.Dots) == 0 {
+	if bytes.Equal(b, record.Value) && len(m.Dots) == 0 {
 		return
 	}
 	h.mix(k.leaf, m.Hash)
@@ -181,12 +183,8 @@ func (r *Replica) store(k *key, was, e *entry, out *process.Output) {
 	h.left, r.session.stale = nil, r.session.stale || r.session.id != 0 && r.session.place == k.place
 	r.name(m.Lost)
 	r.since++
-	out.Write(m, []process.Record{{Key: name, Value: b}})
-	for i := range r.desk {
-		if r.desk[i].Key == name {
-			r.desk[i].Value = b
-		}
-	}
+	record.Value = b
+	out.Write(m, []process.Record{*record})
 }
 
 // tidy looks again at the records of deleted keys. Such a record stays only until the place has

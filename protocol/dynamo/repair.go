@@ -363,7 +363,7 @@ func (r *Replica) located(items []Item) []located {
 	all := make([]located, 0, len(items))
 	for _, it := range items {
 		if k, err := parseKey(it.Key, r.partitions); err == nil {
-			all = append(all, located{it, k.record})
+			all = append(all, located{it, k.record()})
 		}
 	}
 	return all
@@ -387,7 +387,7 @@ func (r *Replica) onOpen(m *Open, out *process.Output) {
 	k, err := parseKey(m.Key, r.partitions)
 	if err == nil && m.To == r.cfg.Self {
 		e := r.load(&k)
-		r.store(&k, e, e, out)
+		r.store(&k, &e, &e, out)
 		return
 	}
 	if err == nil && m.ID == r.session.id {
@@ -402,7 +402,7 @@ func (r *Replica) onExchanged(from process.ID, m *Done, out *process.Output) {
 	if err != nil {
 		return
 	}
-	s, was := &r.session, &entry{}
+	s, was := &r.session, entry{}
 	if !m.bare() {
 		was = r.load(&k)
 	}
@@ -413,11 +413,11 @@ func (r *Replica) onExchanged(from process.ID, m *Done, out *process.Output) {
 	if i := slices.Index(was.owed, from); i >= 0 {
 		if m.Past.Covers(&was.Past) {
 			r.counts.HandedOver++
-			r.store(&k, was, &entry{Object: was.Object, owed: slices.Concat(was.owed[:i], was.owed[i+1:])}, out)
+			r.store(&k, &was, &entry{Object: was.Object, owed: slices.Concat(was.owed[:i], was.owed[i+1:])}, out)
 		}
 	} else if !m.Brief && r.whole(k.place) {
 		k.copied = true
-		r.merge(&k, was, &m.Object, r.cfg.Self, out)
+		r.merge(&k, &was, &m.Object, r.cfg.Self, out)
 	}
 	if s.id == m.ID {
 		r.proceed(out)

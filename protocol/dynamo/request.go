@@ -106,7 +106,8 @@ func (r *Replica) onResume(m *Resume, out *process.Output) {
 		out.RefuseOne(m.Req, process.NotLeader, r.group.First(), "this node no longer stores the key")
 		return
 	}
-	r.merge(&c.key, r.load(&c.key), &m.Object, slots[i].owner, out)
+	was := r.load(&c.key)
+	r.merge(&c.key, &was, &m.Object, slots[i].owner, out)
 	x := call{command: c, req: m.Req, write: true}
 	x.any, x.primary, x.durable = c.needs.counts(min(c.key.Copies, len(r.group.Members)))
 	r.put(x, slots, slots[i].owner, m.Now, out)
@@ -138,7 +139,7 @@ func (r *Replica) write(c *call, owner process.ID, now time.Duration, out *proce
 	case c.token.behind(&was.Object) && slices.ContainsFunc(c.changes, func(x Change) bool { return x.Do.takesBack() }):
 		return errBehind
 	case c.key.Content.dataType():
-		own, old := r.part(&c.key, was)
+		own, old := r.part(&c.key, &was)
 		put.Past = crdt.Context{}
 		for _, x := range old {
 			put.Past.Add(x.Dot)
@@ -155,12 +156,12 @@ func (r *Replica) write(c *call, owner process.ID, now time.Duration, out *proce
 	}
 	if c.verb != "del" {
 		put.Past.Add(v.Dot)
-		if err := fits(c.key.Content, was, &put); err != nil {
+		if err := fits(c.key.Content, &was, &put); err != nil {
 			return err
 		}
 	}
 	r.last = v.At
-	after := r.merge(&c.key, was, &put, owner, out)
+	after := r.merge(&c.key, &was, &put, owner, out)
 	a := Answer{Token: c.shown(&put)}
 	if c.back {
 		a = c.read(&after.Object)
@@ -212,13 +213,13 @@ func fits(c Content, was *entry, put *Object) error {
 
 // merge merges an object into the record of its key. An owner other than this node is to get
 // it from here.
-func (r *Replica) merge(k *key, was *entry, o *Object, owner process.ID, out *process.Output) *entry {
-	e := &entry{Object: merge(&was.Object, o), owed: was.owed}
+func (r *Replica) merge(k *key, was *entry, o *Object, owner process.ID, out *process.Output) entry {
+	e := entry{Object: merge(&was.Object, o), owed: was.owed}
 	if owner != r.cfg.Self && !r.whole(k.place) && !slices.Contains(e.owed, owner) {
 		e.owed = roster.Union(e.owed, []process.ID{owner})
 	}
 	r.last = max(r.last, e.latest())
-	r.store(k, was, e, out)
+	r.store(k, was, &e, out)
 	return e
 }
 
@@ -235,7 +236,8 @@ func (r *Replica) onPut(from process.ID, m *Put, out *process.Output) {
 		owner = owners[0]
 	}
 	k.copied = m.Back
-	e := r.merge(&k, r.load(&k), &m.Object, owner, out)
+	was := r.load(&k)
+	e := r.merge(&k, &was, &m.Object, owner, out)
 	if m.Early {
 		// Now: the client asked for fewer disks than copies, and this one does not count as a disk.
 		out.SendNow(from, &Done{ID: m.ID, Early: true})

@@ -314,7 +314,7 @@ func TestNoLeaveDuringAWrite(t *testing.T) {
 		if write { // from a node that does not reach 3
 			o := Object{Versions: []Version{{Dot: clock.Dot{Actor: 2, Seq: 1}}}}
 			m := &Put{ID: 9, Key: second, Owner: 3, Object: o}
-			in := process.Input{Kind: process.Receive, From: 2, Msg: m, Records: []process.Record{{Key: k.record}}}
+			in := process.Input{Kind: process.Receive, From: 2, Msg: m, Records: []process.Record{{Key: k.record()}}}
 			r.Step(in, &out)
 		}
 		r.Step(process.Input{Kind: process.Receive, From: 3, Msg: &Differ{ID: r.session.id}}, &out)

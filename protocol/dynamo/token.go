@@ -88,8 +88,7 @@ func parseToken(text, key string) (t token, err error) {
 // shown returns the token of who is shown o. Of a change of a data type, o has only the version of its node: what the
 // client was shown before is still there.
 func (t *token) shown(o *Object) token {
-	n := token{past: o.Past.Clone(), dots: o.dots(), at: max(t.at, o.latest())}
-	n.past.Join(&t.past)
+	n := token{past: o.Past.Union(&t.past), dots: o.dots(), at: max(t.at, o.latest())}
 	for _, d := range t.dots {
 		if !o.Past.Has(d) {
 			n.dots = append(n.dots, d)

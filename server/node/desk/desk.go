@@ -32,7 +32,8 @@ type Desk struct {
 	lines  map[string]*line
 	wiped  []wiped
 	ready  []*Item
-	absent []string // to be read
+	absent []string         // to be read
+	lent   []process.Record // what Enter has returned last
 }
 
 // wiped is a range whose records the database may still have.
@@ -47,22 +48,23 @@ func New(bytes int64) *Desk {
 	return &Desk{cache: newCache(bytes), lines: make(map[string]*line)}
 }
 
-// Enter returns the records that an input needs, if it may step now. Otherwise it waits.
+// Enter returns the records that an input needs, if it may step now. Otherwise it waits. The slice is valid until the
+// next call.
 func (d *Desk) Enter(in process.Input, keys []string) (records []process.Record, now bool) {
-	records = make([]process.Record, len(keys))
-	now = true
-	for i, key := range keys {
+	clear(d.lent)
+	d.lent = d.lent[:0]
+	for _, key := range keys {
 		value, here := d.find(key)
-		if now = now && here && d.lines[key] == nil; !now {
+		if !here || d.lines[key] != nil {
 			break
 		}
-		records[i] = process.Record{Key: key, Value: value}
+		d.lent = append(d.lent, process.Record{Key: key, Value: value})
 	}
-	if now {
-		return records, true
+	if len(d.lent) == len(keys) {
+		return d.lent, true
 	}
 	it := &Item{In: in}
-	it.lines, it.In.Records = it.room[:0], records[:0]
+	it.lines, it.In.Records = it.room[:0], make([]process.Record, 0, len(keys))
 	for _, key := range keys {
 		l := d.lines[key]
 		if l == nil {
