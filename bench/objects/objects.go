@@ -3,10 +3,8 @@ package objects
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -68,105 +66,156 @@ const (
 	nodes    = 3
 )
 
-// Measure takes all systems in turns.
+const (
+	// turn is how long a system has a load before the next one gets it.
+	turn = 5 * time.Second
+	// rest follows each turn, so that what a system has put off does not fall on the next one. Its CPU time counts.
+	rest = 1200 * time.Millisecond
+)
+
+// A system is what is measured, while it runs.
+type system struct {
+	name     string
+	ask      asker
+	log      *os.File
+	children []*child.Child
+	addrs    []string
+	profiles []string
+}
+
+// Measure runs all systems at the same time, and gives each load to them in turns. So a change of the machine's speed
+// falls on all alike.
 func Measure(ctx context.Context, o Options) (rows []result.Row, err error) {
 	dir, err := os.MkdirTemp(o.Dir, "objects-")
 	if err != nil {
 		return nil, fmt.Errorf("make a directory: %w", err)
 	}
 	defer os.RemoveAll(dir)
-	half := 0.0
 	puts := func(ctx context.Context, log *os.File, dir string) (all []*child.Child, addrs []string, err error) {
 		all, _, err = o.members(ctx, log, dir)
 		return all, o.clients, err
 	}
-	for _, s := range []struct {
+	var systems []*system
+	for _, x := range []struct {
 		name  string
 		ask   asker
 		start starter
 	}{{Floor, putter(), o.relays}, {Althing, putter(), puts}, {Sets, set, o.members}, {Redis, set, o.redis}} {
-		named := func(name string) bool { return strings.HasPrefix(s.name, name) }
-		if s.name == Redis && o.Redis == "" || len(o.Systems) > 0 && !slices.ContainsFunc(o.Systems, named) {
+		named := func(name string) bool { return strings.HasPrefix(x.name, name) }
+		if x.name == Redis && o.Redis == "" || len(o.Systems) > 0 && !slices.ContainsFunc(o.Systems, named) {
 			continue
 		}
-		own := filepath.Join(dir, strings.ReplaceAll(s.name, " ", "-"))
-		got, failed := o.system(ctx, s.name, own, s.ask, s.start, &half)
-		rows, err = append(rows, got...), errors.Join(err, failed)
-		if ctx.Err() != nil {
-			break
+		s := &system{name: x.name, ask: x.ask}
+		defer s.stop()
+		if err := o.begin(ctx, s, filepath.Join(dir, strings.ReplaceAll(s.name, " ", "-")), x.start); err != nil {
+			return nil, s.told(err)
 		}
+		systems = append(systems, s)
 	}
-	return rows, err
-}
-
-// A starter starts the processes of a system, and returns where clients ask them.
-type starter func(ctx context.Context, log *os.File, dir string) ([]*child.Child, []string, error)
-
-func (o *Options) system(
-	ctx context.Context, name, dir string, ask asker, start starter, half *float64,
-) (rows []result.Row, err error) {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, err
-	}
-	log, err := os.Create(filepath.Join(dir, "log"))
-	if err != nil {
-		return nil, err
-	}
-	defer log.Close()
-	o.profiles = nil
-	children, addrs, err := start(ctx, log, dir)
-	defer func() {
-		for _, c := range children {
-			_ = c.Interrupt(grace) // its files go next
-		}
-		if err != nil {
-			said, _ := os.ReadFile(log.Name())
-			err = fmt.Errorf("%s: %w: %s", name, err, said[max(0, len(said)-1000):])
-		}
-	}()
-	if err == nil {
-		err = ready(ctx, ask, addrs)
-	}
-	if err != nil {
-		return nil, err
-	}
-	if _, _, err := bear(ask, addrs, pacers, 0, o.Warm); err != nil {
-		return nil, err
-	}
-	highest := 0.0
+	highest := 0.0 // of the floor
 	for _, n := range Crowds {
-		row, err := o.row(ctx, children, name, Crowd(n), ask, addrs, n, 0)
-		if err != nil {
+		got, err := o.turns(ctx, systems, Crowd(n), n, 0)
+		if rows = append(rows, got...); err != nil {
 			return rows, err
 		}
-		highest, rows = max(highest, row.PerSecond), append(rows, row)
+		floor, _ := result.Find(got, Part, Floor, Crowd(n))
+		highest = max(highest, floor.PerSecond)
 	}
-	if name == Floor {
-		*half = highest / 2
+	if highest == 0 {
+		return rows, nil
 	}
-	row, err := o.row(ctx, children, name, HalfLoad, ask, addrs, pacers, *half)
-	return append(rows, row), err
+	got, err := o.turns(ctx, systems, HalfLoad, pacers, highest/2)
+	return append(rows, got...), err
 }
 
-func (o *Options) row(
-	ctx context.Context, children []*child.Child, name, load string, ask asker, addrs []string, conns int, rate float64,
-) (result.Row, error) {
-	profiled := make(chan error, 1)
-	go func() { profiled <- child.Profile(ctx, o.profiles, o.Measure, o.Profile, name+"-"+load) }()
-	before := spent(children)
-	perSecond, took, err := bear(ask, addrs, conns, rate, o.Measure)
-	if err = errors.Join(err, <-profiled); err != nil {
-		return result.Row{Part: Part, System: name, Load: load}, err
+// begin starts a system and warms it up.
+func (o *Options) begin(ctx context.Context, s *system, dir string, start starter) (err error) {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
 	}
-	at := func(part int) float64 { return float64(took[len(took)*part/100].Nanoseconds()) / 1000 }
-	row := result.Row{Part: Part, System: name, Load: load, PerSecond: perSecond, P50: at(50), P99: at(99),
-		CPU: float64((spent(children) - before).Microseconds()) / float64(len(took))}
-	for _, c := range children {
+	if s.log, err = os.Create(filepath.Join(dir, "log")); err != nil {
+		return err
+	}
+	o.profiles = nil
+	if s.children, s.addrs, err = start(ctx, s.log, dir); err != nil {
+		return err
+	}
+	s.profiles = o.profiles
+	if err := ready(ctx, s.ask, s.addrs); err != nil {
+		return err
+	}
+	_, _, err = bear(s.ask, s.addrs, pacers, 0, o.Warm)
+	return err
+}
+
+func (s *system) stop() {
+	for _, c := range s.children {
+		_ = c.Interrupt(grace) // its files go next
+	}
+	s.log.Close()
+}
+
+// told adds the end of the system's log to an error.
+func (s *system) told(err error) error {
+	var said []byte
+	if s.log != nil {
+		said, _ = os.ReadFile(s.log.Name())
+	}
+	return fmt.Errorf("%s: %w: %s", s.name, err, said[max(0, len(said)-1000):])
+}
+
+// A tally sums up the turns of a system.
+type tally struct {
+	seconds float64
+	cpu     time.Duration
+	took    []time.Duration
+}
+
+// turns measures one load. A row is of all requests of all turns, also its p99.
+func (o *Options) turns(ctx context.Context, systems []*system, load string, conns int, rate float64) (
+	rows []result.Row, err error) {
+	turns := 1 // a profile is of one piece
+	if o.Profile == "" {
+		turns = max(1, int(o.Measure/turn))
+	}
+	tallies, d := make([]tally, len(systems)), o.Measure/time.Duration(turns)
+	for range turns {
+		for i, s := range systems {
+			profiled := make(chan error, 1)
+			go func() { profiled <- child.Profile(ctx, s.profiles, d, o.Profile, s.name+"-"+load) }()
+			before := spent(s.children)
+			perSecond, took, err := bear(s.ask, s.addrs, conns, rate, d)
+			if err = errors.Join(err, <-profiled, ctx.Err()); err != nil {
+				return nil, s.told(err)
+			}
+			time.Sleep(min(rest, d))
+			t := &tallies[i]
+			t.seconds, t.cpu = t.seconds+float64(len(took))/perSecond, t.cpu+spent(s.children)-before
+			t.took = append(t.took, took...)
+		}
+	}
+	for i, s := range systems {
+		rows = append(rows, tallies[i].row(s, load))
+	}
+	return rows, nil
+}
+
+func (t *tally) row(s *system, load string) result.Row {
+	slices.Sort(t.took)
+	n := float64(len(t.took))
+	row := result.Row{Part: Part, System: s.name, Load: load, PerSecond: n / t.seconds, P50: percentile(t.took, 50),
+		P99: percentile(t.took, 99), CPU: float64(t.cpu.Microseconds()) / n}
+	for _, c := range s.children {
 		if bytes, err := c.PeakMemory(); err == nil {
 			row.Memory = max(row.Memory, float64(bytes)/(1<<20))
 		}
 	}
-	return row, nil
+	return row
+}
+
+// percentile returns microseconds. took is sorted.
+func percentile(took []time.Duration, percent int) float64 {
+	return float64(took[len(took)*percent/100].Nanoseconds()) / 1000
 }
 
 func spent(children []*child.Child) (sum time.Duration) {
@@ -190,95 +239,4 @@ func ready(ctx context.Context, ask asker, addrs []string) error {
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
-}
-
-// free finds ports that nobody listens on now.
-func free(n int) (addrs []string, err error) {
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
-		}
-		defer l.Close() // held until all are found, so that none is found twice
-		addrs = append(addrs, l.Addr().String())
-	}
-	return addrs, nil
-}
-
-func (o *Options) relays(ctx context.Context, log *os.File, dir string) (all []*child.Child, addrs []string,
-	err error) {
-	ports, err := free(2 * nodes)
-	if err != nil {
-		return nil, nil, err
-	}
-	for i := range nodes {
-		p, err := json.Marshal(Place{i + 1, filepath.Join(dir, fmt.Sprint(i)), ports[:nodes], ports[nodes:]})
-		if err != nil {
-			return all, nil, err
-		}
-		c, err := child.Start(ctx, log, o.Self[0], append(o.Self[1:], string(p))...)
-		if err != nil {
-			return all, nil, err
-		}
-		all = append(all, c)
-	}
-	return all, ports[nodes:], nil
-}
-
-func (o *Options) members(ctx context.Context, log *os.File, dir string) (all []*child.Child, addrs []string,
-	err error) {
-	ports, err := free(4 * nodes)
-	if err != nil {
-		return nil, nil, err
-	}
-	o.started, o.clients = nil, nil
-	var founders []string
-	for i := range nodes {
-		founders = append(founders, fmt.Sprintf("m%d=http://%s", i, ports[i]))
-	}
-	for i := range nodes {
-		args := append(member(i, dir, ports[i], ports[nodes+i], ports[2*nodes+i]),
-			"--initial-cluster="+strings.Join(founders, ","))
-		if o.Profile != "" {
-			o.profiles = append(o.profiles, ports[3*nodes+i])
-			args = append(args, "--enable-pprof", "--listen-metrics-urls=http://"+ports[3*nodes+i])
-		}
-		o.started, o.clients = append(o.started, append(args, o.Args...)), append(o.clients, ports[nodes+i])
-		c, err := o.start(ctx, log, o.started[i])
-		if err != nil {
-			return all, nil, err
-		}
-		all = append(all, c)
-	}
-	return all, ports[2*nodes : 3*nodes], nil
-}
-
-// start starts a member.
-func (o *Options) start(ctx context.Context, log *os.File, args []string) (*child.Child, error) {
-	return child.Start(ctx, log, "env", slices.Concat(o.env, []string{o.Althing}, args)...)
-}
-
-// member returns the arguments that start a member.
-func member(i int, dir, peer, client, redis string) []string {
-	return []string{"serve", "--protocol=dynamo", fmt.Sprintf("--name=m%d", i),
-		"--data-dir=" + filepath.Join(dir, fmt.Sprint(i)), "--listen-peer-urls=http://" + peer,
-		"--listen-client-urls=http://" + client, "--listen-redis-urls=redis://" + redis, "--listen-metrics-urls=",
-		"--log-level=warn"}
-}
-
-func (o *Options) redis(ctx context.Context, log *os.File, dir string) (all []*child.Child, addrs []string, err error) {
-	ports, err := free(1)
-	if err != nil {
-		return nil, nil, err
-	}
-	_, port, err := net.SplitHostPort(ports[0])
-	if err != nil {
-		return nil, nil, err
-	}
-	c, err := child.Start(ctx, log, o.Redis, "--bind", "127.0.0.1", "--port", port, "--dir", dir, "--appendonly", "yes",
-		"--appendfsync", "always", "--save", "")
-	if err != nil {
-		return nil, nil, err
-	}
-	return []*child.Child{c}, ports, nil
 }

@@ -359,6 +359,5 @@ func reads(addrs []string, keys int, rate float64, d time.Duration) (result.Row,
 	if err != nil {
 		return result.Row{}, err
 	}
-	at := func(part int) float64 { return float64(took[len(took)*part/100].Nanoseconds()) / 1000 }
-	return result.Row{PerSecond: perSecond, P50: at(50), P99: at(99)}, nil
+	return result.Row{PerSecond: perSecond, P50: percentile(took, 50), P99: percentile(took, 99)}, nil
 }
