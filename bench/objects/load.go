@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"althing/bench/result"
 )
 
 // An asker speaks the protocol of a server.
@@ -71,6 +73,31 @@ const (
 	// callTimeout ends a run whose server hangs.
 	callTimeout = 20 * time.Second
 )
+
+// A tally sums up the turns of one load.
+type tally struct {
+	seconds float64
+	cpu     time.Duration
+	took    []time.Duration
+}
+
+// bear adds a turn.
+func (t *tally) bear(ask asker, addrs []string, conns int, rate float64, d time.Duration) error {
+	perSecond, took, err := bear(ask, addrs, conns, rate, d)
+	if err == nil {
+		t.seconds, t.took = t.seconds+float64(len(took))/perSecond, append(t.took, took...)
+	}
+	return err
+}
+
+// row returns the figures of all requests of all turns.
+func (t *tally) row() result.Row {
+	slices.Sort(t.took)
+	n := len(t.took)
+	at := func(percent int) float64 { return float64(t.took[n*percent/100].Nanoseconds()) / 1000 }
+	return result.Row{PerSecond: float64(n) / t.seconds, P50: at(50), P99: at(99),
+		CPU: float64(t.cpu.Microseconds()) / float64(n)}
+}
 
 // bear has so many connections send SETs, each the next when it has an answer. With a rate, all together send so many a
 // second, and a request that starts late has waited since it was due.

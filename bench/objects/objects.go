@@ -164,13 +164,6 @@ func (s *system) told(err error) error {
 	return fmt.Errorf("%s: %w: %s", s.name, err, said[max(0, len(said)-1000):])
 }
 
-// A tally sums up the turns of a system.
-type tally struct {
-	seconds float64
-	cpu     time.Duration
-	took    []time.Duration
-}
-
 // turns measures one load. A row is of all requests of all turns, also its p99.
 func (o *Options) turns(ctx context.Context, systems []*system, load string, conns int, rate float64) (
 	rows []result.Row, err error) {
@@ -184,38 +177,29 @@ func (o *Options) turns(ctx context.Context, systems []*system, load string, con
 			profiled := make(chan error, 1)
 			go func() { profiled <- child.Profile(ctx, s.profiles, d, o.Profile, s.name+"-"+load) }()
 			before := spent(s.children)
-			perSecond, took, err := bear(s.ask, s.addrs, conns, rate, d)
-			if err = errors.Join(err, <-profiled, ctx.Err()); err != nil {
+			if err := errors.Join(tallies[i].bear(s.ask, s.addrs, conns, rate, d), <-profiled, ctx.Err()); err != nil {
 				return nil, s.told(err)
 			}
 			time.Sleep(min(rest, d))
-			t := &tallies[i]
-			t.seconds, t.cpu = t.seconds+float64(len(took))/perSecond, t.cpu+spent(s.children)-before
-			t.took = append(t.took, took...)
+			tallies[i].cpu += spent(s.children) - before
 		}
 	}
 	for i, s := range systems {
-		rows = append(rows, tallies[i].row(s, load))
+		row := tallies[i].row()
+		row.Part, row.System, row.Load, row.Memory = Part, s.name, load, peakMemory(s.children)
+		rows = append(rows, row)
 	}
 	return rows, nil
 }
 
-func (t *tally) row(s *system, load string) result.Row {
-	slices.Sort(t.took)
-	n := float64(len(t.took))
-	row := result.Row{Part: Part, System: s.name, Load: load, PerSecond: n / t.seconds, P50: percentile(t.took, 50),
-		P99: percentile(t.took, 99), CPU: float64(t.cpu.Microseconds()) / n}
-	for _, c := range s.children {
+// peakMemory returns the most that any process has held, in MB.
+func peakMemory(children []*child.Child) (most float64) {
+	for _, c := range children {
 		if bytes, err := c.PeakMemory(); err == nil {
-			row.Memory = max(row.Memory, float64(bytes)/(1<<20))
+			most = max(most, float64(bytes)/(1<<20))
 		}
 	}
-	return row
-}
-
-// percentile returns microseconds. took is sorted.
-func percentile(took []time.Duration, percent int) float64 {
-	return float64(took[len(took)*percent/100].Nanoseconds()) / 1000
+	return most
 }
 
 func spent(children []*child.Child) (sum time.Duration) {

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
@@ -39,6 +38,8 @@ const (
 	PacedCold = "the same, beside 1,000 cold ones a second"
 	Calm      = "300 hot GETs a second"
 	CalmCold  = "the same, beside 300 cold ones a second"
+	One       = "one member alone: 1,000 hot GETs a second"
+	OneCold   = "one member alone: the same, beside 1,000 cold ones a second"
 	Fill      = "SETs of new keys, 16 in a row"
 	Restart   = "restart of a member after kill -9"
 	Exchange  = "all trees compared, after a member missed 1,000 writes"
@@ -104,12 +105,7 @@ func Stored(ctx context.Context, o Options, keys int) (rows []result.Row, err er
 }
 
 func (f *full) add(load string, r result.Row) {
-	r.Part, r.System, r.Load = StoredPart, fmt.Sprintf("%d keys", f.keys), load
-	for _, c := range f.running {
-		if bytes, err := c.PeakMemory(); err == nil {
-			r.Memory = max(r.Memory, float64(bytes)/(1<<20))
-		}
-	}
+	r.Part, r.System, r.Load, r.Memory = StoredPart, fmt.Sprintf("%d keys", f.keys), load, peakMemory(f.running)
 	f.rows = append(f.rows, r)
 	fmt.Fprintf(os.Stderr, "measured: %s\n", load)
 }
@@ -199,8 +195,7 @@ func (f *full) grow(ctx context.Context) error {
 	moved := float64(f.keys+newKeys) * nodes / (nodes + 1)
 	f.add(Join, result.Row{Seconds: time.Since(began).Seconds(),
 		CPU: float64((spent(f.running) - before).Microseconds()) / moved})
-	_, err = reads(f.addrs, f.keys, 0, time.Second) // the keys are still there
-	return err
+	return new(tally).read(f.addrs, f.keys, 0, time.Second) // the keys are still there
 }
 
 type stats struct {
@@ -337,27 +332,4 @@ func pipeline(addr string, next func(b []byte, n int) []byte) error {
 			}
 		}
 	}
-}
-
-// reads has some connections read random ones of the first keys for a while, as bear does.
-func reads(addrs []string, keys int, rate float64, d time.Duration) (result.Row, error) {
-	want := fmt.Sprintf("$%d\r\n", storedValue)
-	get := asker{
-		request: func(b []byte, _, _ string) []byte {
-			key := keyName(rand.IntN(keys))
-			return fmt.Appendf(b, "*2\r\n$3\r\nGET\r\n$%d\r\n%s\r\n", len(key), key)
-		},
-		answer: func(r *bufio.Reader, _ string) error {
-			if line, err := r.ReadString('\n'); line != want {
-				return errors.Join(fmt.Errorf("a GET was answered by %q", line), err)
-			}
-			_, err := r.Discard(storedValue + len("\r\n"))
-			return err
-		},
-	}
-	perSecond, took, err := bear(get, addrs, readers, rate, max(d, time.Second))
-	if err != nil {
-		return result.Row{}, err
-	}
-	return result.Row{PerSecond: perSecond, P50: percentile(took, 50), P99: percentile(took, 99)}, nil
 }

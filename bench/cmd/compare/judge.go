@@ -227,6 +227,8 @@ func (j *judgement) objects() {
 			{"hot GETs beside cold ones, against beside hot ones: p99", objects.HotCold, objects.HotHot},
 			{"1,000 hot GETs a second beside 1,000 cold ones, against alone: p99", objects.PacedCold, objects.Paced},
 			{"300 hot GETs a second beside 300 cold ones, against alone: p99", objects.CalmCold, objects.Calm},
+			{"one member: 1,000 hot GETs a second beside 1,000 cold ones, against alone: p99", objects.OneCold,
+				objects.One},
 		} {
 			if with, ok := result.Find(j.rows, r.Part, r.System, g.with); ok && r.Load == g.without && r.P99 > 0 {
 				j.add(result.AtMost(g.name, with.P99/r.P99, 2))
