@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
+	"sync"
 	"time"
 
 	"althing/process"
@@ -179,17 +179,41 @@ func (s *Server) leaseKeys(ctx context.Context, lease int64) ([][]byte, error) {
 	return nil, nil
 }
 
+// hasOneRange reports whether the store is divided, and the range of the first key has all keys.
+func (s *Server) hasOneRange() bool {
+	return s.Store.Divided() && s.Ranges.Hull(kv.SpanOf(nil, nil)).Open
+}
+
+// grantEnlisted grants a lease in a cluster with a single range. All keys of the lease will be in that range, so the
+// home group notes it in the same batch, and the first put need not wait for an entry of its own.
+func (s *Server) grantEnlisted(ctx context.Context, id int64, grant []byte) (*kv.Result, error) {
+	bounded, cancel := s.bound(ctx)
+	defer cancel()
+	var v any
+	var err error
+	var both sync.WaitGroup
+	both.Add(2)
+	s.Group.Submit(bounded, process.Command, grant, func(result any, failed error) {
+		v, err = result, failed
+		both.Done()
+	})
+	s.Group.Submit(bounded, process.Command, kv.Encode(&kv.Enlist{IDs: []int64{id}, Span: kv.AllKeys}),
+		func(any, error) { both.Done() }) // if it fails, the first put does it
+	both.Wait()
+	return resultOf(ctx, v, err)
+}
+
 // awaitEnd waits until the keys of leases that were revoked are deleted, and this member knows the revision.
 func (s *Server) awaitEnd(ctx context.Context, leases []int64) error {
 	bounded, cancel := s.bound(ctx)
 	defer cancel()
-	ending := func(id int64) bool {
-		t, _ := s.Store.Tenancy(id)
-		return t.Ending
-	}
-	for slices.ContainsFunc(leases, ending) {
-		if !pause(bounded, rangePoll) {
-			return clientError(ctx, bounded.Err())
+	for _, id := range leases {
+		for gone := s.Store.Gone(id); gone != nil; gone = s.Store.Gone(id) {
+			select {
+			case <-gone:
+			case <-bounded.Done():
+				return clientError(ctx, bounded.Err())
+			}
 		}
 	}
 	_, err := s.present(ctx)

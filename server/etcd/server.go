@@ -296,6 +296,9 @@ func (s *Server) proposeAs(ctx context.Context, c kv.Command, cmd []byte) (*kv.R
 			cmd = kv.Encode(&kv.As{Who: who, Command: c})
 		}
 	}
+	if g, ok := c.(*kv.LeaseGrant); ok && s.hasOneRange() {
+		return s.grantEnlisted(ctx, g.ID, cmd)
+	}
 	return s.do(ctx, process.Command, cmd)
 }
 

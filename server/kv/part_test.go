@@ -268,10 +268,41 @@ func TestLeaseEndsInRanges(t *testing.T) {
 	}
 	r.stepFails(nil, 4, writeOf(3, &EndLease{life, AllKeys}))
 	r.stepFails(ErrLeaseNotFound, 5, writeOf(4, leased, Enlisted{life, AllKeys, 2})) // it was overtaken
-	r.stepFails(nil, 0, &Trim{Revision: 5, Forget: 5})
-	r.stepFails(ErrLeaseNotFound, 6, writeOf(5, leased, Enlisted{life, AllKeys, 2})) // and the end is forgotten
-	if d.home.ok(&LeaseGone{life}); len(d.home.Leases())+len(d.home.Ending()) > 0 {
+	var state bytes.Buffer
+	copyState(t, r, &state)
+	if _, err := r.Stage(&state); err != nil || r.Load() != nil {
+		t.Fatal(err)
+	}
+	r.stepFails(ErrLeaseNotFound, 6, writeOf(5, leased, Enlisted{life, AllKeys, 2})) // also at a new replica
+	r.stepFails(nil, 0, &Trim{Revision: 6, Forget: 6})
+	r.stepFails(ErrLeaseNotFound, 7, writeOf(6, leased, Enlisted{life, AllKeys, 2})) // and the end is forgotten
+	gone := d.home.Gone(7)
+	if d.home.ok(&LeaseGone{life}); len(d.home.Leases())+len(d.home.Ending()) > 0 || d.home.Gone(7) != nil {
 		t.Error("the lease is still there")
+	}
+	select {
+	case <-gone:
+	default:
+		t.Error("whoever waits for the end is not told")
+	}
+}
+
+func TestWithinAgreesWithSpans(t *testing.T) {
+	bounds := [][]byte{nil, {0}, []byte("a"), []byte("m"), []byte("m\x00"), []byte("z")}
+	for _, s := range []Span{AllKeys, {}, {End: []byte("m")}, {First: []byte("m"), Open: true}} {
+		for _, first := range bounds[1:] {
+			for _, end := range bounds {
+				read, compare := &Range{Key: first, End: end}, []Compare{{Key: first, End: end}}
+				for _, c := range []Command{&Put{Key: first}, read, &DeleteRange{Key: first, End: end},
+					&EndLease{Span: SpanOf(first, end)}, &Txn{Compare: compare}, &Txn{Then: []Op{read}},
+					&Txn{Else: []Op{&Txn{Then: []Op{read}}}}} {
+					outside := slices.ContainsFunc(Spans(c), func(x Span) bool { return !s.Covers(x) })
+					if Within(c, s) == outside {
+						t.Errorf("%T of %q to %q is within %v: %v", c, first, end, s, outside)
+					}
+				}
+			}
+		}
 	}
 }
 

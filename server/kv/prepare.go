@@ -50,13 +50,42 @@ func Spans(c Command) []Span {
 	return append(f.reads, f.writes...)
 }
 
+// Within reports whether s covers all Spans of a command. It allocates nothing.
+func Within(c Command, s Span) bool {
+	covers := func(key, end []byte) bool {
+		if len(end) == 0 {
+			return s.Contains(key)
+		}
+		return s.Covers(SpanOf(key, end))
+	}
+	switch c := c.(type) {
+	case *Put:
+		return s.Contains(c.Key)
+	case *DeleteRange:
+		return covers(c.Key, c.End)
+	case *Range:
+		return covers(c.Key, c.End)
+	case *EndLease:
+		return s.Covers(c.Span)
+	case *Txn:
+		for i := range c.Compare {
+			if !covers(c.Compare[i].Key, c.Compare[i].End) {
+				return false
+			}
+		}
+		outside := func(o Op) bool { return !Within(o, s) }
+		return !slices.ContainsFunc(c.Then, outside) && !slices.ContainsFunc(c.Else, outside)
+	}
+	return true
+}
+
 func anyMeet(these, those []Span) bool {
 	return slices.ContainsFunc(these, func(s Span) bool { return slices.ContainsFunc(those, s.Meets) })
 }
 
 // admits returns ErrMoved if a command has keys of another range, and ErrLocked if it must wait for a transaction.
 func (p *Part) admits(c Command) error {
-	if put, ok := c.(*Put); ok && len(p.Prepared) == 0 && p.Span.Contains(put.Key) { // nearly always
+	if len(p.Prepared) == 0 && Within(c, p.Span) { // nearly always
 		return nil
 	}
 	var f footprint

@@ -142,7 +142,10 @@ type Store struct {
 	alarms  []Alarm
 	// Of the home group, by lease.
 	tenancies map[int64]Tenancy
-	ending    map[int64]struct{}
+	ending    map[int64]chan struct{} // see Gone
+	// Of a range, and of the goroutine that applies: no lease that has ended here was granted at this index or later.
+	// 0: unknown.
+	endedBelow uint64
 
 	lessor  *Lessor
 	ring    ring
@@ -248,7 +251,7 @@ func (s *Store) open() error {
 // install makes a state the one that is applied to and read.
 func (s *Store) install(e *disk.State, in *inventory) {
 	s.meta, s.content, s.sessions, s.heads = in.meta, in.content, in.sessions, heads{shift: s.ring.shift}
-	s.signers, s.standings = in.signers, in.standings
+	s.signers, s.standings, s.endedBelow = in.signers, in.standings, 0
 	s.mu.Lock()
 	s.leases, s.members, s.alarms = in.leases, in.members, in.meta.alarms
 	s.installTenancies(in.tenancies)

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/binary"
 	"slices"
+
+	"althing/internal/wire"
 )
 
 // This file applies what concerns leases in a divided cluster. The home group has the leases, and knows in which spans
@@ -29,18 +31,30 @@ func (s *Store) Ending() (all []Tenancy) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	for id := range s.ending {
-		all = append(all, s.tenancies[id])
+		if t, ok := s.tenancies[id]; ok { // or it is just being removed
+			all = append(all, t)
+		}
 	}
 	slices.SortFunc(all, func(a, b Tenancy) int { return cmp.Compare(a.ID, b.ID) })
 	return all
 }
 
+// Gone returns nil unless a lease is ending. Otherwise it returns a channel that is closed when that may have changed.
+func (s *Store) Gone(lease int64) <-chan struct{} {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.ending[lease]
+}
+
 // installTenancies takes those of a new state. The caller holds s.mu.
 func (s *Store) installTenancies(all map[int64]Tenancy) {
-	s.tenancies, s.ending = all, make(map[int64]struct{})
+	for _, gone := range s.ending {
+		close(gone)
+	}
+	s.tenancies, s.ending = all, make(map[int64]chan struct{})
 	for id, t := range all {
 		if t.Ending {
-			s.ending[id] = struct{}{}
+			s.ending[id] = make(chan struct{})
 		}
 	}
 }
@@ -50,7 +64,7 @@ func (w *writer) setTenancy(t Tenancy) {
 	w.s.mu.Lock()
 	defer w.s.mu.Unlock()
 	if w.s.tenancies[t.ID] = t; t.Ending {
-		w.s.ending[t.ID] = struct{}{}
+		w.s.ending[t.ID] = make(chan struct{})
 	}
 }
 
@@ -91,9 +105,12 @@ func (w *writer) onLeaseGone(c *LeaseGone) {
 	w.replace(tenancyKey(c.ID), nil)
 	w.s.mu.Lock()
 	delete(w.s.tenancies, c.ID)
-	delete(w.s.ending, c.ID)
 	w.s.mu.Unlock()
 	w.revoke(c.ID, nil)
+	w.s.mu.Lock()
+	defer w.s.mu.Unlock()
+	close(w.s.ending[c.ID])
+	delete(w.s.ending, c.ID)
 }
 
 // admitLeases lets keys of this range be attached to leases, unless these may have ended here.
@@ -103,16 +120,36 @@ func (w *writer) admitLeases(all []Enlisted) {
 		if _, known := w.s.leases[e.ID]; known || !e.Span.Covers(p.Span) || e.Known < p.Forgotten {
 			continue
 		}
-		ended, err := value(w.through(), endedKey(e.Expiry))
-		if must(err); ended == nil {
+		if !w.hasEnded(e.Expiry) {
 			w.setLease(Lease{ID: e.ID, TTL: 1, Granted: e.Granted}) // only the home group counts its time
 		}
 	}
 }
 
+// hasEnded reports whether the end of a lease is recorded here. Most leases get their first key before any younger one
+// has ended, and need no read.
+func (w *writer) hasEnded(e Expiry) bool {
+	if w.s.endedBelow == 0 {
+		w.s.endedBelow = 1
+		must(eachPart(w.through(), partEnded, func(k, _ []byte) error {
+			w.s.endedBelow = max(w.s.endedBelow, cutExpiry(&wire.Decoder{B: k[2:]}).Granted+1)
+			return nil
+		}))
+	}
+	if e.Granted >= w.s.endedBelow {
+		return false
+	}
+	ended, err := value(w.through(), endedKey(e))
+	must(err)
+	return ended != nil
+}
+
 // endLease deletes the keys of a lease in the revision in the making.
 func (w *writer) endLease(c *EndLease) {
 	w.replace(endedKey(c.Expiry), binary.AppendVarint(nil, w.s.meta.rev+1))
+	if w.s.endedBelow > 0 {
+		w.s.endedBelow = max(w.s.endedBelow, c.Granted+1)
+	}
 	if l, ok := w.s.leases[c.ID]; ok && l.Granted == c.Granted {
 		w.dropLease(c.ID)
 	}

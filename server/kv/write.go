@@ -316,8 +316,12 @@ func (w *writer) revoke(id int64, granted *uint64) bool {
 
 // dropLease removes a lease, and deletes its keys in the revision in the making.
 func (w *writer) dropLease(id int64) {
-	keys, err := attached(w.through(), id)
-	must(err)
+	var keys [][]byte
+	if p := w.s.meta.part; p == nil || !p.Span.Empty() { // the home group has no keys
+		var err error
+		keys, err = attached(w.through(), id)
+		must(err)
+	}
 	for _, key := range keys {
 		h := w.lookup(key)
 		assert(h.version > 0 && h.lease == id, "an attached key must exist, on its lease")

@@ -72,6 +72,7 @@ type Group struct {
 	seen struct {
 		sync.Mutex
 		status   process.Status
+		foretold process.Status // see foretell; only the loop changes it
 		changed  chan struct{}
 		progress []process.Progress
 		at       time.Duration // of progress
@@ -254,6 +255,9 @@ func (g *Group) stepOwn() {
 
 // flush carries effects out, in order.
 func (g *Group) flush() {
+	if g.guest {
+		g.foretell()
+	}
 	for i := range g.out.Effects {
 		e := &g.out.Effects[i]
 		switch e.Kind {

@@ -39,6 +39,23 @@ func (g *Group) mayWait(es []process.Entry) bool {
 	return true
 }
 
+// foretell publishes the status that a step has left, before any of its effects is carried out.
+func (g *Group) foretell() {
+	if s := g.proc.Status(); s != g.seen.foretold {
+		g.seen.Lock()
+		g.seen.foretold = s
+		g.seen.Unlock()
+	}
+}
+
+// Standing returns the status of a guest. It accounts for every message that the guest has sent, whereas Status may be
+// a turn behind.
+func (g *Group) Standing() process.Status {
+	g.seen.Lock()
+	defer g.seen.Unlock()
+	return g.seen.foretold
+}
+
 // dueAfter returns when a timer ends. The heartbeats of all guests fall on the same moments, the first one early: so
 // they share their packets and wake-ups.
 func (g *Group) dueAfter(s process.Span) time.Duration {

@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -45,5 +46,59 @@ func TestPatientRequestsAreApplied(t *testing.T) {
 				t.Fatalf("member %d stays at %q", id, app.text())
 			}
 		}
+	}
+}
+
+// A watched process has each message that it sends checked against the status that the node shows at that moment.
+type watched struct {
+	process.Process
+	check func(process.Status)
+}
+
+type watchedMsg struct {
+	process.Msg
+	leaving func()
+}
+
+func (m *watchedMsg) AppendBinary(b []byte) ([]byte, error) {
+	m.leaving()
+	return m.Msg.AppendBinary(b)
+}
+
+func (w *watched) Step(in process.Input, out *process.Output) {
+	w.Process.Step(in, out)
+	for i, e := range out.Effects {
+		if _, ok := e.Msg.(*raft.AppendEntries); ok {
+			status := w.Status()
+			out.Effects[i].Msg = &watchedMsg{e.Msg, func() { w.check(status) }}
+		}
+	}
+}
+
+func TestStandingIsAheadOfMessages(t *testing.T) {
+	const guest = 2
+	c := newCluster(t, 3, func(o *node.Options) { o.FirstGuest = guest })
+	var checked atomic.Int64
+	for _, n := range c.nodes {
+		p := raft.Protocol
+		p.New = func(c process.Config) process.Process {
+			return &watched{raft.Protocol.New(c), func(was process.Status) {
+				if is := n.Group(guest).Standing(); is.Epoch < was.Epoch || is.Last < was.Last {
+					t.Errorf("a message of %+v leaves while the node shows %+v", was, is)
+				}
+				checked.Add(1)
+			}}
+		}
+		app, err := openAppender(t.TempDir(), c.founder)
+		if err == nil {
+			err = n.Add(guest, node.Guest{Machine: app, Protocol: p}, func() error { return nil })
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, err := c.nodes[1].Group(guest).Do(t.Context(), process.Command, []byte("a"))
+	if err != nil || checked.Load() == 0 {
+		t.Errorf("%d messages were checked: %v", checked.Load(), err)
 	}
 }

@@ -27,7 +27,8 @@
 //  1. The gateway sends it to the leader, and again until that group says what became of it.
 //  2. The leader fetches numbers for all writes that wait, with one request for all its ranges: a wave.
 //  3. The sequencer confirms with a quorum that it still reigns, and answers. Its log reserves numbers in blocks, and
-//     the next reign begins above the last block.
+//     the next reign begins above the last block. Of three replicas, the one on the asking member and the leader are a
+//     quorum: then the request names that replica's term, and needs no other confirmation.
 //  4. The leader proposes the writes with their numbers, as one entry. The store refuses a number that is not above
 //     its revision, keys that are not its own, and keys that a transaction has locked.
 //
@@ -59,7 +60,8 @@
 //
 // # Leases
 //
-// Before the first key of a range is attached to a lease, the home group notes that range. A lease ends in the home
+// Before the first key of a range is attached to a lease, the home group notes that range; a single range already with
+// the grant. A write brings the proof of that, from its gateway's replica if this has one. A lease ends in the home
 // group first, then by a transaction over the ranges that were noted, and then the home group removes it.
 //
 // # Splits and moves

@@ -137,19 +137,3 @@ func (n *Node) balance() {
 	cmd := kv.Encode(&kv.SetDirectory{Version: next.Version, Directory: next.Encode()})
 	n.host.Propose(kv.HomeGroup, process.Command, cmd, func(*kv.Result, error) { n.keeper.changing = false })
 }
-
-// endLease deletes the keys of a lease in one revision, and then the lease.
-func (n *Node) endLease(t kv.Tenancy) {
-	n.keeper.ending[t.ID] = true
-	n.write(&write{ends: &t, until: n.now + n.Timeout, done: func(r *kv.Result) {
-		if r.Err != nil { // the next look tries again
-			delete(n.keeper.ending, t.ID)
-			return
-		}
-		n.host.Propose(kv.HomeGroup, process.Command, kv.Encode(&kv.LeaseGone{Expiry: t.Expiry}),
-			func(*kv.Result, error) {
-				delete(n.keeper.ending, t.ID)
-				n.lookAt = n.now
-			})
-	}})
-}

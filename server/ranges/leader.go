@@ -118,6 +118,8 @@ func (l *leader) take(j job) {
 	case len(l.queue)+len(l.parked)+len(l.held)+len(l.reads)+len(l.locked)+len(s.arrived) >= maxJobs,
 		numbers && l.group != SequencerGroup:
 		l.n.refuse(&j)
+	case j.kind == askNumbers && l.witnessed(&j):
+		s.confirmed = append(s.confirmed, j)
 	case j.kind == askNumbers:
 		s.arrived = append(s.arrived, j)
 	case j.kind == askPassed:

@@ -17,7 +17,7 @@ const (
 	askPrepare                 // command: a kv.Prepare
 	askStep                    // command: a step that needs no number
 	askQuery                   // query
-	askNumbers                 // number: how many; the result's revision is the last one handed out
+	askNumbers                 // number: how many; command: see testify. The result has the last one handed out
 	askPassed                  // number: the answer waits a while for a higher one to pass
 )
 

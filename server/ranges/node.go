@@ -2,6 +2,7 @@ package ranges
 
 import (
 	"errors"
+	"math"
 	"slices"
 	"sort"
 	"time"
@@ -30,6 +31,11 @@ type Host interface {
 	Home() Home
 	// Replica returns this member's replica of another group, if it has one with a state.
 	Replica(group uint32) (r Replica, ok bool)
+	// Standing returns the status of such a replica, which accounts for every message that it has sent. Without a
+	// replica it is NoStanding.
+	Standing(group uint32) process.Status
+	// Tenancy returns what the home group knows of a lease. It is no older than the last Home.
+	Tenancy(lease int64) (t kv.Tenancy, ok bool)
 	// Progress returns what the replica knows of the others, if it leads.
 	Progress(group uint32) []process.Progress
 
@@ -62,6 +68,9 @@ type Replica struct {
 	Leader process.ID // a member; 0: unknown
 	Bytes  int64      // less than 0: not measured yet
 }
+
+// NoStanding is the status of a replica that does not run. It may have voted in any term.
+var NoStanding = process.Status{Epoch: math.MaxUint64}
 
 // Config has the settings of a Node.
 type Config struct {

@@ -79,7 +79,8 @@ func (n *Node) fetch() bool {
 		total += w.count
 	}
 	o.fetches.begin(n)
-	n.ask(request{kind: askNumbers, group: SequencerGroup, number: total}, n.now+2*n.Patience, func(r *kv.Result) {
+	q := request{kind: askNumbers, group: SequencerGroup, number: total, command: n.testify()}
+	n.ask(q, n.now+2*n.Patience, func(r *kv.Result) {
 		o.fetches.end()
 		if r.Err != nil {
 			n.fetchAgain(wants)

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"althing/internal/wire"
+	"althing/quorum"
 	"althing/server/kv"
 )
 
@@ -57,4 +59,35 @@ func (l *leader) sequence() {
 			s.ceiling, s.reserving = r.Revision, false
 		})
 	}
+}
+
+// testify returns the ID and the term of this member's replica of the sequencer; nil if it has none. They go with a
+// request for numbers, and say that the replica had voted in no later term after the writes had arrived.
+func (n *Node) testify() []byte {
+	term := n.host.Standing(SequencerGroup).Epoch // first: a replica that takes this one's place has not voted yet
+	rep, ok := n.host.Replica(SequencerGroup)
+	if !ok {
+		return nil
+	}
+	return wire.AppendUints(nil, uint64(rep.ID), term)
+}
+
+// witnessed reports whether a request for numbers needs no confirmation, because its sender and the leader are a
+// quorum. Any later leader needs the vote of one of them, and so is elected after the request was made.
+func (l *leader) witnessed(j *job) bool {
+	d := wire.Decoder{B: j.command}
+	witness, term := kv.CutID(&d), d.Uint()
+	if !d.Done() || j.from == l.n.Self {
+		return false
+	}
+	own := l.n.host.Standing(l.group)
+	rep, ok := l.n.host.Replica(l.group)
+	if !ok || own.Leader != l.n.Self || term > own.Epoch {
+		return false
+	}
+	if rep.Index != own.Last || rep.Reign != l.reign { // the log may have other members, or another reign
+		return false
+	}
+	g := &rep.Members
+	return !g.Joint() && g.Votes(rep.ID) && g.Votes(witness) && quorum.Majority(len(g.Voters)) <= 2
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"althing/process"
 	"althing/server/kv"
 )
 
@@ -28,7 +27,11 @@ func (n *Node) Write(op kv.Op, done func(*kv.Result)) {
 		done(&kv.Result{Err: ErrClock})
 		return
 	}
-	n.write(&write{op: op, until: n.now + n.Timeout, done: done})
+	if w := (&write{op: op, until: n.now + n.Timeout, done: done}); n.prove(w) {
+		n.write(w)
+	} else {
+		n.enlist(w)
+	}
 }
 
 func (n *Node) clockKnown() bool {
@@ -43,9 +46,11 @@ func (n *Node) write(w *write) {
 		w.done(&kv.Result{Err: ErrTimeout})
 		return
 	}
-	if p, ok := w.op.(*kv.Put); ok {
-		n.writeTo(d, d.Find(p.Key), w, p.Key)
-		return
+	if key := firstKey(w.op); key != nil {
+		if r := d.Find(key); kv.Within(w.op, r.Span) { // nearly always
+			n.writeTo(d, r, w, key)
+			return
+		}
 	}
 	switch rs := w.ranges(d); len(rs) {
 	case 0: // it names no key that could exist
@@ -59,6 +64,19 @@ func (n *Node) write(w *write) {
 	default:
 		n.transact(d, rs, w)
 	}
+}
+
+// firstKey returns the key of a put, or the first that a transaction compares; otherwise nil.
+func firstKey(op kv.Op) []byte {
+	switch op := op.(type) {
+	case *kv.Put:
+		return op.Key
+	case *kv.Txn:
+		if len(op.Compare) > 0 {
+			return op.Compare[0].Key
+		}
+	}
+	return nil
 }
 
 // ranges returns the ranges that a write may read or change, in order.
@@ -114,43 +132,9 @@ func (n *Node) written(d *Directory, w *write, r *kv.Result) {
 
 // later does the next step of a write: the first time immediately, and then after longer and longer pauses.
 func (n *Node) later(w *write, do func()) {
-	n.after(time.Duration(1<<min(w.tries, 7)-1)*time.Millisecond, do)
-	w.tries++
-}
-
-// enlist has the home group note the ranges of a write for its leases, and tries again with the proof.
-func (n *Node) enlist(w *write) {
-	c := &kv.Enlist{IDs: leasesOf(nil, w.op), Span: hull(w.ranges(n.home.Directory))}
-	known := n.order.known
-	n.host.Propose(kv.HomeGroup, process.Command, kv.Encode(c), func(r *kv.Result, err error) {
-		if n.now >= w.until {
-			w.done(&kv.Result{Err: ErrTimeout})
-			return
-		}
-		// A lease does not count as missing while its keys can still be read.
-		if err != nil || r.Err != nil || r.Reply.(*kv.EnlistReply).Ending {
-			n.later(w, func() { n.enlist(w) })
-			return
-		}
-		alive := r.Reply.(*kv.EnlistReply).Alive
-		w.leases, w.lacks = nil, len(alive) < len(c.IDs) // the branch that is chosen may not need it
-		for _, e := range alive {
-			w.leases = append(w.leases, kv.Enlisted{Expiry: e, Span: c.Span, Known: known})
-		}
-		n.later(w, func() { n.write(w) })
-	})
-}
-
-func leasesOf(ids []int64, op kv.Op) []int64 {
-	switch op := op.(type) {
-	case *kv.Put:
-		if op.Lease != 0 && !slices.Contains(ids, op.Lease) {
-			ids = append(ids, op.Lease)
-		}
-	case *kv.Txn:
-		for _, in := range slices.Concat(op.Then, op.Else) {
-			ids = leasesOf(ids, in)
-		}
+	if w.tries++; w.tries == 1 {
+		do()
+	} else {
+		n.after(time.Duration(1<<min(w.tries-1, 7)-1)*time.Millisecond, do)
 	}
-	return ids
 }

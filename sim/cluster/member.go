@@ -279,6 +279,17 @@ func (m *member) Replica(group uint32) (ranges.Replica, bool) {
 	return ranges.Replica{PartState: s, ID: m.ids[group], Leader: r.leader, Bytes: r.store.InUse()}, true
 }
 
+func (m *member) Standing(group uint32) process.Status {
+	if r := m.replicas[group]; r != nil {
+		return r.proc.Status()
+	}
+	return ranges.NoStanding
+}
+
+func (m *member) Tenancy(lease int64) (kv.Tenancy, bool) {
+	return m.replicas[kv.HomeGroup].store.Tenancy(lease)
+}
+
 func (m *member) Progress(group uint32) []process.Progress {
 	return m.replicas[group].proc.Progress(nil)
 }

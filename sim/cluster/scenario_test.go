@@ -92,6 +92,49 @@ func TestDeposedLeadersAnswerNothingOld(t *testing.T) {
 	}
 }
 
+// A member with a replica of the sequencer gets numbers although the leader hears from no follower's protocol.
+func TestSenderAndSequencerAreAQuorum(t *testing.T) {
+	w, key := sixMembers(t), []byte("z")
+	w.await(4, &kv.Put{Key: key, Value: []byte("old")})
+	w.pass(w.patience())
+	for _, m := range w.members[:3] {
+		m.replicas[ranges.SequencerGroup].closed = true // it has no more steps
+	}
+	if r := w.await(2, &kv.Range{Key: key}); valueOf(r) != "old" {
+		t.Errorf("a member with a replica reads %q: %v", valueOf(r), r.Err)
+	}
+	if r := w.await(6, &kv.Range{Key: key}); !errors.Is(r.Err, ranges.ErrTimeout) {
+		t.Errorf("a member without one reads %q: %v", valueOf(r), r.Err)
+	}
+}
+
+// A member whose replica of the home group is behind knows a lease that has ended, and that the range has forgotten.
+func TestOldProofAttachesNoKey(t *testing.T) {
+	w, leased := sixMembers(t), &kv.Put{Key: []byte("z"), Value: []byte("leased"), Lease: 7}
+	atHome := func(c kv.Command) {
+		(&nemesis{w: w}).propose(w.members[0], c)
+		w.pass(5 * w.patience())
+	}
+	atHome(&kv.LeaseGrant{ID: 7, TTL: 100})
+	if r := w.await(1, leased); r.Err != nil {
+		t.Fatal(r.Err)
+	}
+	w.pass(w.patience())
+	w.members[5].replicas[kv.HomeGroup].closed = true // it has no more steps
+	if r := w.await(6, leased); r.Err != nil {
+		t.Fatalf("a proof that is still good: %v", r.Err)
+	}
+	atHome(&kv.LeaseRevoke{IDs: []int64{7}})
+	last := w.await(1, &kv.Put{Key: []byte("y")}).Revision
+	atHome(&kv.Trim{Revision: last})
+	if p := w.members[3].replicas[lastRange].store.PartState(); p.Forgotten != last {
+		t.Fatalf("the range has forgotten up to %d, want %d", p.Forgotten, last)
+	}
+	if w.await(6, leased); valueOf(w.await(1, &kv.Range{Key: leased.Key})) != "" {
+		t.Error("a key is attached to a lease that has ended")
+	}
+}
+
 // readMany asks a member for so many gets simultaneously that they share a question to the leader.
 func (w *world) readMany(t *testing.T, at process.ID, key []byte, want string) {
 	t.Helper()

@@ -241,6 +241,15 @@ func (h *host) Replica(group uint32) (ranges.Replica, bool) {
 	return rep, rep.Part != nil
 }
 
+func (h *host) Standing(group uint32) process.Status {
+	if g := h.node.Group(group); g != nil {
+		return g.Standing()
+	}
+	return ranges.NoStanding
+}
+
+func (h *host) Tenancy(lease int64) (kv.Tenancy, bool) { return h.home.Tenancy(lease) }
+
 func (h *host) Progress(group uint32) []process.Progress {
 	if g := h.node.Group(group); g != nil {
 		return g.Progress()

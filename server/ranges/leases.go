@@ -1,0 +1,86 @@
+package ranges
+
+import (
+	"slices"
+
+	"althing/process"
+	"althing/server/kv"
+)
+
+// prove gives a write the proofs that the home group has noted its ranges for its leases, and reports whether this
+// member's replica has them all. That may be behind: a range refuses a lease that has ended there. Every end has a
+// higher number than a compaction that came before it in the home group's log, so the range has not forgotten it.
+func (n *Node) prove(w *write) bool {
+	ids := leasesOf(nil, w.op)
+	if len(ids) == 0 {
+		return true
+	}
+	keys := w.hull(n.home.Directory)
+	for _, id := range ids {
+		t, ok := n.host.Tenancy(id)
+		i := slices.IndexFunc(t.Spans, func(s kv.Span) bool { return s.Covers(keys) })
+		if !ok || t.Ending || i < 0 {
+			return false
+		}
+		w.leases = append(w.leases, kv.Enlisted{Expiry: t.Expiry, Span: keys, Known: n.home.Compacted})
+	}
+	return true
+}
+
+// hull returns the keys from the first range of a write to its last.
+func (w *write) hull(d *Directory) kv.Span { return hull(w.ranges(d)) }
+
+// enlist has the home group note the ranges of a write for its leases, and tries again with the proof.
+func (n *Node) enlist(w *write) {
+	c := &kv.Enlist{IDs: leasesOf(nil, w.op), Span: w.hull(n.home.Directory)}
+	known := n.order.known
+	n.host.Propose(kv.HomeGroup, process.Command, kv.Encode(c), func(r *kv.Result, err error) {
+		if n.now >= w.until {
+			w.done(&kv.Result{Err: ErrTimeout})
+			return
+		}
+		// A lease does not count as missing while its keys can still be read.
+		if err != nil || r.Err != nil || r.Reply.(*kv.EnlistReply).Ending {
+			n.later(w, func() { n.enlist(w) })
+			return
+		}
+		alive := r.Reply.(*kv.EnlistReply).Alive
+		w.leases, w.lacks = nil, len(alive) < len(c.IDs) // the branch that is chosen may not need it
+		for _, e := range alive {
+			w.leases = append(w.leases, kv.Enlisted{Expiry: e, Span: c.Span, Known: known})
+		}
+		n.later(w, func() { n.write(w) })
+	})
+}
+
+func leasesOf(ids []int64, op kv.Op) []int64 {
+	switch op := op.(type) {
+	case *kv.Put:
+		if op.Lease != 0 && !slices.Contains(ids, op.Lease) {
+			ids = append(ids, op.Lease)
+		}
+	case *kv.Txn:
+		for _, branch := range [...][]kv.Op{op.Then, op.Else} {
+			for _, in := range branch {
+				ids = leasesOf(ids, in)
+			}
+		}
+	}
+	return ids
+}
+
+// endLease deletes the keys of a lease in one revision, and then the lease.
+func (n *Node) endLease(t kv.Tenancy) {
+	n.keeper.ending[t.ID] = true
+	n.write(&write{ends: &t, until: n.now + n.Timeout, done: func(r *kv.Result) {
+		if r.Err != nil { // the next look tries again
+			delete(n.keeper.ending, t.ID)
+			return
+		}
+		n.host.Propose(kv.HomeGroup, process.Command, kv.Encode(&kv.LeaseGone{Expiry: t.Expiry}),
+			func(*kv.Result, error) {
+				delete(n.keeper.ending, t.ID)
+				n.lookAt = n.now
+			})
+	}})
+}
