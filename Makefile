@@ -144,7 +144,7 @@ bench-docs: ## the same, and its tables into docs/performance.md
 	cd bench && $(GO) run ./cmd/compare --parts solo,floor,durable,groups --in-flight 1,64,1000 --ready 8s --measure 2s --into ../docs/performance.md
 	cd bench && $(GO) run ./cmd/compare --parts large --rounds 1 --measure 8s --into ../docs/performance.md --mark large
 	cd bench && $(GO) run ./cmd/compare --parts liars --rounds 1 --ready 5s --measure 10s --systems "$(LIARS)" --into ../docs/performance.md --mark liars
-	cd bench && $(GO) run ./cmd/compare --parts objects --rounds 5 --ready 8s --measure 8s --into ../docs/performance.md --mark objects
+	cd bench && $(GO) run ./cmd/compare --parts objects --rounds 1 --ready 8s --measure 30s --into ../docs/performance.md --mark objects
 
 bench-protocols: ## the protocols side by side, measured and simulated; tables into docs/performance.md
 	cd bench && $(GO) run ./cmd/compare --parts protocols --in-flight 1,1000 --into ../docs/performance.md --mark protocols
