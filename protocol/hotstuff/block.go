@@ -193,10 +193,13 @@ func (r *HotStuff) insert(b *Block) bool {
 	return true
 }
 
-// path returns the blocks after slot n up to the one that c certifies, or nil if this replica lacks one
-// of them.
-func (r *HotStuff) path(c *Certificate, n uint64) (blocks []*Block) {
-	for c.N > n {
+// path returns the blocks after the last decided one up to the one that c certifies, or nil if this replica lacks one
+// of them. A replica that catches up asks several times for each message, so it counts its blocks before it searches.
+func (r *HotStuff) path(c *Certificate) (blocks []*Block) {
+	if c.N > r.last()+uint64(len(r.open)) {
+		return nil
+	}
+	for c.N > r.last() {
 		b := r.block(c)
 		if b == nil {
 			return nil
@@ -211,12 +214,14 @@ func (r *HotStuff) path(c *Certificate, n uint64) (blocks []*Block) {
 // that has one too, decide it and all before it.
 func (r *HotStuff) decide() {
 	r.decideBy(r.high)
-	if r.path(r.high, r.last()) != nil {
+	if r.path(r.high) != nil {
 		return
 	}
-	for _, b := range slices.Clone(r.open) { // some are on their way: those before the gap need not wait
-		if b.N <= r.last()+maxAhead {
-			r.decideBy(b.Parent)
+	for i := 0; i < len(r.open); i++ { // some are on their way: those before the gap need not wait
+		if b, last := r.open[i], r.last(); b.N <= last+maxAhead {
+			if r.decideBy(b.Parent); r.last() > last {
+				i = -1 // open was pruned
+			}
 		}
 	}
 }
@@ -236,8 +241,10 @@ func (r *HotStuff) decideBy(c *Certificate) {
 			c = b.Parent
 			continue
 		}
-		r.decided = append(r.decided, r.path(b.Parent, r.last())...) // none, if it lacks one of them
-		r.prune()
+		if blocks := r.path(b.Parent); blocks != nil {
+			r.decided = append(r.decided, blocks...)
+			r.prune()
+		}
 		return
 	}
 }

@@ -53,8 +53,10 @@ func (r *HotStuff) regularStatus() *Status {
 // ask asks a replica for blocks, once in a heartbeat, if this one has executed nothing for a whole heartbeat.
 // The block of the high certificate alone is no reason: that is nearly always on its way.
 func (r *HotStuff) ask(from process.ID, out *process.Output) {
-	c := r.missing()
-	if c == nil || r.told.asked || r.told.moved || r.last() > r.told.executed || c == r.high && c.N <= r.known()+1 {
+	if r.told.asked || r.told.moved || r.last() > r.told.executed {
+		return
+	}
+	if c := r.missing(); c == nil || c == r.high && c.N <= r.known()+1 {
 		return
 	}
 	r.told.asked = true
@@ -99,6 +101,12 @@ func (r *HotStuff) missing() *Certificate {
 		c = b.Parent
 	}
 	return nil
+}
+
+// lacks reports whether b is the block that is missing.
+func (r *HotStuff) lacks(b *Block) bool {
+	c := r.missing()
+	return c != nil && c.N == b.N && c.Digest == b.digest()
 }
 
 // current returns the block of the present round for which this replica voted; nil if it did not.
@@ -150,7 +158,7 @@ func (r *HotStuff) sendBlocks(m *Status, out *process.Output) {
 func (r *HotStuff) onBlocks(m *Blocks, out *process.Output) {
 	news := false
 	for _, b := range m.Blocks {
-		if c := r.missing(); c != nil && c.N == b.N && c.Digest == b.digest() || b.N > r.last() && r.hasCertificate(b) {
+		if b.N > r.last() && r.hasCertificate(b) || r.lacks(b) {
 			news = r.keep(b, false, out) || news
 		}
 	}

@@ -1,6 +1,7 @@
 package hotstuff
 
 import (
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -109,6 +110,33 @@ func TestOneQuestionAtATime(t *testing.T) {
 	slices.Reverse(answer)
 	if receive(r, 1, &Blocks{By: 1, Blocks: answer}); r.last() != 10 {
 		t.Errorf("it has decided %d blocks", r.last())
+	}
+}
+
+// A replica that lacks old blocks goes on saving new ones. If each of them cost more than the one before, it would fall
+// behind for good, and never reach the answers to its questions. Allocated bytes stand for the work.
+func TestGapDoesNotSlowProposals(t *testing.T) {
+	const gap, measured = 5, 50
+	cost := func(open int) uint64 {
+		r := replica(4, 4)
+		blocks := chain(r, gap+open+measured)
+		var before, after runtime.MemStats
+		for i, b := range blocks[gap:] {
+			if i == open {
+				runtime.ReadMemStats(&before)
+			}
+			receive(r, b.Line[0], &Proposal{By: b.Line[0], Block: b})
+		}
+		runtime.ReadMemStats(&after)
+		answer := slices.Clone(blocks[:gap])
+		slices.Reverse(answer)
+		if receive(r, 1, &Blocks{By: 1, Blocks: answer}); r.last() != uint64(len(blocks)-2) {
+			t.Errorf("it has decided %d blocks of %d", r.last(), len(blocks))
+		}
+		return (after.TotalAlloc - before.TotalAlloc) / measured
+	}
+	if few, many := cost(10), cost(1000); many > 2*few {
+		t.Errorf("a proposal takes %d bytes beside 10 open blocks, and %d beside 1,000", few, many)
 	}
 }
 

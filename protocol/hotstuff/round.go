@@ -82,7 +82,7 @@ func (r *HotStuff) settle(out *process.Output) {
 
 // unfinished reports whether requests are in blocks that have a certificate, and are not decided.
 func (r *HotStuff) unfinished() bool {
-	return slices.ContainsFunc(r.path(r.high, r.last()), func(b *Block) bool { return len(b.Batch) > 0 })
+	return slices.ContainsFunc(r.path(r.high), func(b *Block) bool { return len(b.Batch) > 0 })
 }
 
 // propose makes a block, if this replica leads the round, and somebody waits for one: with what clients
@@ -95,7 +95,7 @@ func (r *HotStuff) propose(out *process.Output) {
 	var batch []*Bundle
 	if round <= r.head().Round+maxOpen {
 		var proposed [][]*Bundle
-		for _, b := range r.path(r.high, r.last()) {
+		for _, b := range r.path(r.high) {
 			proposed = append(proposed, b.Batch)
 		}
 		r.pool.Proposed(proposed...)
