@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -87,7 +86,7 @@ func open(ctx context.Context, s Server, dir string, ready func(*Cluster) error)
 
 func (c *Cluster) start(ctx context.Context, s Server, dir string) error {
 	members := cmp.Or(s.Members, 3)
-	ports, err := free(3*members + 1)
+	ports, err := child.FreeAddrs(3*members + 1)
 	if err != nil {
 		return fmt.Errorf("find free ports: %w", err)
 	}
@@ -156,19 +155,6 @@ func createKeys(dir string, members int) (string, error) {
 		all = append(all, name+"="+k.String())
 	}
 	return strings.Join(all, ","), nil
-}
-
-// free finds ports that nobody listens on now.
-func free(n int) (addrs []string, err error) {
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
-		}
-		defer l.Close() // held until all are found, so that none is found twice
-		addrs = append(addrs, l.Addr().String())
-	}
-	return addrs, nil
 }
 
 // PIDs returns the processes of the members, and of the proxy.

@@ -16,22 +16,9 @@ import (
 // A starter starts the processes of a system, and returns where clients ask them.
 type starter func(ctx context.Context, log *os.File, dir string) ([]*child.Child, []string, error)
 
-// free finds ports that nobody listens on now.
-func free(n int) (addrs []string, err error) {
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
-		}
-		defer l.Close() // held until all are found, so that none is found twice
-		addrs = append(addrs, l.Addr().String())
-	}
-	return addrs, nil
-}
-
 func (o *Options) relays(ctx context.Context, log *os.File, dir string) (all []*child.Child, addrs []string,
 	err error) {
-	ports, err := free(2 * nodes)
+	ports, err := child.FreeAddrs(2 * nodes)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -51,7 +38,7 @@ func (o *Options) relays(ctx context.Context, log *os.File, dir string) (all []*
 
 func (o *Options) members(ctx context.Context, log *os.File, dir string) (all []*child.Child, addrs []string,
 	err error) {
-	ports, err := free(4 * nodes)
+	ports, err := child.FreeAddrs(4 * nodes)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -91,7 +78,7 @@ func member(i int, dir, peer, client, redis string) []string {
 }
 
 func (o *Options) redis(ctx context.Context, log *os.File, dir string) (all []*child.Child, addrs []string, err error) {
-	ports, err := free(1)
+	ports, err := child.FreeAddrs(1)
 	if err != nil {
 		return nil, nil, err
 	}

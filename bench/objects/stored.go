@@ -235,7 +235,7 @@ const joinTimeout = 30 * time.Minute
 func (o *Options) join(ctx context.Context, log *os.File, dir string) (all []*child.Child, err error) {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
-	ports, err := free(3)
+	ports, err := child.FreeAddrs(3)
 	if err != nil {
 		return nil, err
 	}
