@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
@@ -64,6 +65,33 @@ func TestRangesServeTheAPI(t *testing.T) {
 			rangesLock(t, one, other)
 			rangesCheckUsers(t, c, one)
 		})
+	}
+}
+
+// TestRangesLeaseOfOneRange covers grants that note the only range.
+func TestRangesLeaseOfOneRange(t *testing.T) {
+	c := newCluster(t, 3, "--ranges=1")
+	c.ranges("--wait")
+	ctx, one, other := minutes(t), c.clientAt(0, "", ""), c.clientAt(1, "", "")
+	leases, grant := pb.NewLeaseClient(one.ActiveConnection()), &pb.LeaseGrantRequest{ID: 7, TTL: 600}
+	before := sure(leases.LeaseGrant(ctx, grant)).Header.Revision
+	if _, err := leases.LeaseGrant(ctx, grant); !errors.Is(rpctypes.Error(err), rpctypes.ErrLeaseExist) {
+		t.Errorf("a second grant: %v", err)
+	}
+	// Only the end of a lease whose range was noted takes a revision.
+	if after := sure(other.Revoke(ctx, 7)).Header.Revision; after <= before {
+		t.Errorf("the lease began at revision %d, and ended at %d", before, after)
+	}
+	sure(leases.LeaseGrant(ctx, grant))
+	sure(other.Put(ctx, "a", "", clientv3.WithLease(7)))
+	c.ranges("split", "m", "--wait")
+	sure(other.Put(ctx, "z", "", clientv3.WithLease(7)))
+	sure(one.Revoke(ctx, 7))
+	if r := sure(other.Get(ctx, "a", clientv3.WithFromKey())); r.Count != 0 {
+		t.Errorf("%q are left after the revocation", keysOf(r))
+	}
+	if _, err := other.Revoke(ctx, 7); !errors.Is(err, rpctypes.ErrLeaseNotFound) {
+		t.Errorf("a second revocation: %v", err)
 	}
 }
 

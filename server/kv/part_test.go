@@ -276,15 +276,31 @@ func TestLeaseEndsInRanges(t *testing.T) {
 	r.stepFails(ErrLeaseNotFound, 6, writeOf(5, leased, Enlisted{life, AllKeys, 2})) // also at a new replica
 	r.stepFails(nil, 0, &Trim{Revision: 6, Forget: 6})
 	r.stepFails(ErrLeaseNotFound, 7, writeOf(6, leased, Enlisted{life, AllKeys, 2})) // and the end is forgotten
+	replaced := d.home.Gone(7)
+	state.Reset()
+	copyState(t, d.home, &state)
+	if _, err := d.home.Stage(&state); err != nil || d.home.Load() != nil {
+		t.Fatal(err)
+	}
 	gone := d.home.Gone(7)
 	if d.home.ok(&LeaseGone{life}); len(d.home.Leases())+len(d.home.Ending()) > 0 || d.home.Gone(7) != nil {
 		t.Error("the lease is still there")
 	}
-	select {
-	case <-gone:
-	default:
-		t.Error("whoever waits for the end is not told")
+	for what, c := range map[string]<-chan struct{}{"a new state": replaced, "the end": gone} {
+		select {
+		case <-c:
+		default:
+			t.Errorf("a revocation that waits is not told of %s", what)
+		}
 	}
+}
+
+// A range reads its ended leases once, for the first key that is attached. It has to keep up with later ends.
+func TestLeaseEndsAfterAnotherWasAdmitted(t *testing.T) {
+	r, first, second := newDivided(t).all(), Expiry{7, 3}, Expiry{8, 4}
+	r.stepFails(nil, 2, writeOf(1, &Put{Key: []byte("x"), Lease: first.ID}, Enlisted{first, AllKeys, 1}))
+	r.stepFails(nil, 3, writeOf(2, &EndLease{second, AllKeys}))
+	r.stepFails(ErrLeaseNotFound, 4, writeOf(3, &Put{Key: []byte("y"), Lease: second.ID}, Enlisted{second, AllKeys, 1}))
 }
 
 func TestWithinAgreesWithSpans(t *testing.T) {

@@ -33,3 +33,16 @@ func TestFillInPieces(t *testing.T) {
 		}
 	}
 }
+
+// The pauses depend on what the log tells the pool.
+func TestPoolKnowsTheUsedBytes(t *testing.T) {
+	var k book
+	l, _, err := open(newRAM(), k.options(Options{SegmentBytes: MinSegmentBytes}))
+	must(t, err)
+	k.append(l, save, 1, []byte("x"))
+	k.sync(t, l)
+	if used := l.pool.usedBytes.Load(); used != sector {
+		t.Errorf("after one small batch %d bytes count as used", used)
+	}
+	must(t, l.Close())
+}
