@@ -83,8 +83,8 @@ type commands struct {
 }
 
 // allHelp has the texts of flags, from each package with commands.
-var allHelp = []terminal.Help{help, planning.Help, calc.Help, mining.Help, beacons.Help, oracles.Help,
-	parts.Help, ranging.Help, manual.Help}
+var allHelp = []terminal.Help{serveHelp, clusterHelp, backupHelp, testingHelp, planning.Help, calc.Help, mining.Help,
+	beacons.Help, oracles.Help, parts.Help, ranging.Help, manual.Help}
 
 func main() {
 	name := strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe")
