@@ -50,8 +50,8 @@ const (
 )
 
 // Level is the version of the messages between members. It grows with each release whose
-// messages an earlier release would not understand: commit 6270250 has level 0.
-const Level = 5
+// messages an earlier release would not understand: release 0.1 has level 0, and 0.2 has level 5.
+const Level = 6
 
 // Config has the settings of a member.
 type Config struct {
