@@ -10,12 +10,12 @@ import (
 	"syscall"
 	"time"
 
+	"althing/cmd/althing/usable"
 	"althing/explore"
 	"althing/explore/group"
 	"althing/internal/campaign"
 	"althing/internal/terminal"
 	"althing/process"
-	"althing/protocol"
 	"althing/trace"
 	"althing/trace/replay"
 )
@@ -63,10 +63,9 @@ type exploreCommand struct {
 
 // Run explores the states and prints the result.
 func (e *exploreCommand) Run(to *terminal.Output) error {
-	p, ok := protocol.FindSteppable(e.Protocol)
-	if !ok {
-		return terminal.Usage(fmt.Errorf("there is no protocol %q: expected one of %s", e.Protocol,
-			strings.Join(protocols(), ", ")))
+	p, err := usable.Explore.Find(e.Protocol)
+	if err != nil {
+		return terminal.Usage(fmt.Errorf("there is no protocol %q: %w", e.Protocol, err))
 	}
 	return e.explore(p, to)
 }

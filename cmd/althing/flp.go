@@ -1,13 +1,14 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"althing/cmd/althing/usable"
 	"althing/explore/flp"
 	"althing/internal/terminal"
-	"althing/protocol"
 )
 
 type flpCommand struct {
@@ -26,19 +27,19 @@ func (f *flpCommand) Run(to *terminal.Output) error {
 	s := flp.Show{Out: to.Out, Steps: f.Steps, Draw: f.Draw, MaxStates: f.MaxStates, Mermaid: f.Mermaid,
 		PlantUML: f.Plantuml, Trace: f.Trace}
 	model := slices.Contains(flp.Models(), f.Protocol)
-	p, ok := protocol.Find(f.Protocol)
+	p, err := usable.FLP.Find(f.Protocol)
 	switch {
-	case !ok && !model:
-		return terminal.Usage(fmt.Errorf("there is no protocol %q: expected one of %s, or a model: %s", f.Protocol,
-			strings.Join(protocols(), ", "), strings.Join(flp.Models(), ", ")))
+	case errors.Is(err, usable.ErrUnknown) && !model:
+		return terminal.Usage(fmt.Errorf("there is no protocol %q: %w, or a model: %s", f.Protocol, err,
+			strings.Join(flp.Models(), ", ")))
 	case f.MaxStates < 1:
 		return terminal.Wrong("max-states", f.MaxStates, "expected at least 1")
 	case f.Steps < 1 || f.Steps > flp.MaxSteps:
 		return terminal.Wrong("steps", f.Steps, "expected from 1 to %d", flp.MaxSteps)
 	case model:
 		return s.Model(f.Protocol)
-	case !p.Facts.Order.One():
-		return terminal.Usage(fmt.Errorf("%s promises no order of all requests: FLP says nothing about it", p.Name))
+	case err != nil:
+		return terminal.Usage(fmt.Errorf("%s: %w", p.Name, err))
 	case f.Steps > flp.MaxReal:
 		return terminal.Wrong("steps", f.Steps, "expected up to %d for real processes", flp.MaxReal)
 	}

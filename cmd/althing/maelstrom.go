@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"althing/cmd/althing/usable"
 	"althing/internal/maelstrom"
 	"althing/internal/terminal"
 	"althing/process"
-	"althing/protocol"
 )
 
 type maelstromCommand struct {
@@ -55,15 +55,13 @@ func (m *maelstromCommand) options() (maelstrom.Options, error) {
 	case !ordered && m.Workload != "broadcast":
 		return o, terminal.Wrong("protocol", name, "the workload %s uses no protocol: remove this flag", m.Workload)
 	}
-	p, ok := protocol.Find(name)
-	if !ok {
-		return o, terminal.Wrong("protocol", name, "expected one of %s", strings.Join(protocols(), ", "))
+	set := usable.Broadcast
+	if ordered {
+		set = usable.Ordered
 	}
-	if p.Facts.Faults == process.Byzantine {
-		return o, terminal.Wrong("protocol", name, "it cannot be served yet, because members have no keys to sign with")
-	}
-	if ordered && !p.Facts.Serves() {
-		return o, terminal.Wrong("protocol", name, "expected one that promises a total order, for %s", m.Workload)
+	p, err := set.Find(name)
+	if err != nil {
+		return o, terminal.Wrong("protocol", name, "%v", err)
 	}
 	o.Protocol = p
 	return o, nil

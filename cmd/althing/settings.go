@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"althing/cmd/althing/usable"
 	"althing/internal/terminal"
 	"althing/process"
-	"althing/protocol"
 	"althing/server/etcd"
 	"althing/server/member"
 	"althing/server/telemetry"
@@ -109,27 +109,11 @@ func (s *serveCommand) named() error {
 
 // served returns a protocol that can serve.
 func served(name string) (process.Protocol, error) {
-	p, ok := protocol.Find(name)
-	switch {
-	case !ok:
-		return p, terminal.Wrong("protocol", name, "expected one of %s", strings.Join(protocols(), ", "))
-	case p.Facts.Stores:
-	case !p.Facts.Serves():
-		return p, terminal.Wrong("protocol", name, "it cannot serve a key-value store, which needs a total order of "+
-			"all writes; use one that has it, such as raft")
-	case p.Facts.Replicas(1) == 0:
-		return p, terminal.Wrong("protocol", name,
-			"it waits for every member, so the loss of one would stop the cluster for good: "+
-				"use one that survives it, such as raft")
+	p, err := usable.Serve.Find(name)
+	if err != nil {
+		return p, terminal.Wrong("protocol", name, "%v", err)
 	}
 	return p, nil
-}
-
-func protocols() (names []string) {
-	for _, p := range protocol.All {
-		names = append(names, p.Name)
-	}
-	return names
 }
 
 // leastDataCache is room for the largest values that are read at one time.

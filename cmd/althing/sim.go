@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
+	"althing/cmd/althing/usable"
 	"althing/cmd/althing/mining"
 	"althing/internal/campaign"
 	"althing/internal/terminal"
 	"althing/process"
-	"althing/protocol"
 	"althing/sim"
 	"althing/sim/fault"
 	"althing/trace/refine"
@@ -78,12 +78,11 @@ func (s *simCommand) Run(to *terminal.Output) error {
 }
 
 func (s *simCommand) options() (p process.Protocol, o sim.Options, err error) {
-	p, ok := protocol.Find(s.Protocol)
+	p, err = usable.Sim.Find(s.Protocol)
 	faults, ferr := fault.Parse(s.Faults)
 	switch {
-	case !ok:
-		err = terminal.Usage(fmt.Errorf("there is no protocol %q: expected one of %s", s.Protocol,
-			strings.Join(protocols(), ", ")))
+	case err != nil:
+		err = terminal.Usage(fmt.Errorf("there is no protocol %q: %w", s.Protocol, err))
 	case ferr != nil:
 		err = terminal.Wrong("faults", s.Faults, "%v", ferr)
 	case s.Seeds < 1:

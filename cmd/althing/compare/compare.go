@@ -12,6 +12,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"althing/cmd/althing/usable"
 	"althing/internal/terminal"
 	"althing/process"
 	"althing/protocol"
@@ -47,27 +48,35 @@ type Command struct {
 	Wide
 }
 
-// measured returns the protocols that can be compared: those that order all
-// commits alike, for their clients are promised the same; and all others, if they
-// are asked for, whose clients are promised less.
-func measured(others bool) (names []string) {
+// measured returns the protocols that are compared by default: those with a total order of commits, whose clients
+// have the same guarantees.
+func measured() (names []string) {
 	for _, p := range protocol.All {
-		if p.Facts.Serves() && !p.Facts.Seals || others && (p.Facts.Stores || p.Facts.Seals) {
+		if p.Facts.Serves() && !p.Facts.Seals {
 			names = append(names, p.Name)
 		}
 	}
 	return names
 }
 
+// Scenarios returns the values of --scenario.
+func Scenarios() []string {
+	names := []string{"all"}
+	for _, s := range sim.Scenarios {
+		names = append(names, s.Name)
+	}
+	return names
+}
+
 func (c *Command) choose() (ps []process.Protocol, ss []sim.Scenario, err error) {
 	if len(c.Protocols) == 0 {
-		c.Protocols = measured(false)
+		c.Protocols = measured()
 	}
 	for _, name := range c.Protocols {
-		p, ok := protocol.Find(name)
-		if !ok || !p.Facts.Serves() && !p.Facts.Stores {
+		p, err := usable.Compare.Find(name)
+		if err != nil {
 			return nil, nil, terminal.Wrong("protocols", name, "expected some of %s",
-				strings.Join(measured(true), ", "))
+				strings.Join(usable.Compare.Names(), ", "))
 		}
 		if p, err = c.flexible(p); err != nil {
 			return nil, nil, err
@@ -80,11 +89,7 @@ func (c *Command) choose() (ps []process.Protocol, ss []sim.Scenario, err error)
 		case name == "all":
 			ss = append(ss, sim.Scenarios...)
 		case i < 0:
-			names := []string{"all"}
-			for _, s := range sim.Scenarios {
-				names = append(names, s.Name)
-			}
-			return nil, nil, terminal.Wrong("scenario", name, "expected some of %s", strings.Join(names, ", "))
+			return nil, nil, terminal.Wrong("scenario", name, "expected some of %s", strings.Join(Scenarios(), ", "))
 		default:
 			ss = append(ss, sim.Scenarios[i])
 		}

@@ -5,9 +5,6 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
-
-	"althing/process"
-	"althing/protocol"
 )
 
 // A suggestion is what a word may become.
@@ -19,17 +16,17 @@ func complete(root *kong.Node, words []string) []suggestion {
 	if len(words) == 0 {
 		words = []string{""}
 	}
-	at, last := cursor{node: root}, words[len(words)-1]
+	at, last := cursor{node: root, given: flagValues{}}, words[len(words)-1]
 	for _, w := range words[:len(words)-1] {
 		at.pass(w)
 	}
 	var all []suggestion
 	switch name, _, assigned := strings.Cut(last, "="); {
 	case at.flag != nil:
-		all = values(at.node, at.flag.Value)
+		all = at.values(at.flag.Value)
 	case assigned && strings.HasPrefix(name, "-"):
 		if f := find(at.flags(), name); f != nil {
-			all = values(at.node, f.Value)
+			all = at.values(f.Value)
 		}
 		if split {
 			last = strings.TrimPrefix(last, name+"=")
@@ -74,17 +71,23 @@ type cursor struct {
 	args  int        // arguments of it
 	flag  *kong.Flag // expects its value as the next word; or nil
 	plain bool       // after --, nothing is a flag
+	given flagValues
 }
 
 // pass moves over a word.
 func (c *cursor) pass(word string) {
 	switch {
 	case c.flag != nil:
-		c.flag = nil
+		c.given[c.flag.Name], c.flag = word, nil
 	case word == "--":
 		c.plain = true
 	case strings.HasPrefix(word, "-") && !c.plain:
-		if f := find(c.flags(), word); f != nil && !f.IsBool() {
+		name, value, assigned := strings.Cut(word, "=")
+		switch f := find(c.flags(), name); {
+		case f == nil || f.IsBool():
+		case assigned:
+			c.given[f.Name] = value
+		default:
 			c.flag = f
 		}
 	default:
@@ -124,7 +127,7 @@ func (c *cursor) next() (all []suggestion) {
 		n = n.DefaultCmd
 	}
 	if c.args < len(n.Positional) {
-		all = append(all, values(n, n.Positional[c.args])...)
+		all = append(all, c.values(n.Positional[c.args])...)
 	}
 	return all
 }
@@ -138,19 +141,30 @@ func find(flags []*kong.Flag, word string) *kong.Flag {
 	return nil
 }
 
-// values returns the values of a flag or an argument, if they can be listed.
-func values(n *kong.Node, v *kong.Value) (all []suggestion) {
+// values returns the values of a flag or an argument of a command, if they can be listed.
+func (c *cursor) values(v *kong.Value) (all []suggestion) {
+	var names []string
 	if v.Enum != "" {
-		for _, e := range v.EnumSlice() {
-			all = append(all, suggestion{text: e})
-		}
+		names = v.EnumSlice()
 	}
-	if v.Name == "protocol" {
-		for _, p := range protocol.All {
-			if p.Facts.Serves() && p.Facts.Faults != process.Byzantine || n.Name != "serve" && n.Name != "up" {
-				all = append(all, suggestion{text: p.Name})
-			}
-		}
+	n := c.node
+	if n.DefaultCmd != nil {
+		n = n.DefaultCmd
+	}
+	if list := choices[path(n)][v.Name]; list != nil {
+		names = list(c.given)
+	}
+	for _, name := range names {
+		all = append(all, suggestion{text: name})
 	}
 	return all
+}
+
+// path returns the words of a command, without the name of the program.
+func path(n *kong.Node) string {
+	var words []string
+	for ; n.Parent != nil; n = n.Parent {
+		words = slices.Insert(words, 0, n.Name)
+	}
+	return strings.Join(words, " ")
 }
