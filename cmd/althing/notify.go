@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
+
+	"althing/process"
 )
 
 // A service manager, such as systemd for a unit with Type=notify, is told when the member is ready,
@@ -14,24 +16,30 @@ const (
 	// moreTimeInterval is how often the manager is asked for more time while the member starts.
 	moreTimeInterval = 10 * time.Second
 	moreTime         = "EXTEND_TIMEOUT_USEC=60000000"
+	// founderPatience is how long a founder has to connect to a quorum. Without one it reports that it is ready,
+	// because it cannot be listed until the manager has started the next founder.
+	founderPatience = time.Second
 	// leaderless is the number of intervals without a leader after which the member reports that it is
 	// ready all the same: too few members run, and the manager may be waiting to start the next one.
 	leaderless = 3
 )
 
 // A notifier tells the service manager, if there is one, about one member.
-type notifier struct{ started chan *running }
+type notifier struct {
+	started chan *running
+	listed  chan struct{} // closed once the member is listed as started
+}
 
 // newNotifier asks for time until the member is ready, or ctx ends.
 func newNotifier(ctx context.Context) *notifier {
-	n := &notifier{make(chan *running, 1)}
+	n := &notifier{make(chan *running, 1), make(chan struct{})}
 	go func() {
 		tick := time.NewTicker(moreTimeInterval)
 		defer tick.Stop()
 		for {
 			select {
 			case m := <-n.started:
-				if awaitReady(ctx, m, tick) {
+				if n.awaitReady(ctx, m, tick.C, func() { tell(m.log, moreTime) }) {
 					tell(m.log, daemon.SdNotifyReady)
 				}
 				return
@@ -48,19 +56,35 @@ func newNotifier(ctx context.Context) *notifier {
 // serves says that the member serves.
 func (n *notifier) serves(m *running) { n.started <- m }
 
-// awaitReady waits until the member takes part, or cannot for want of others. It returns false if ctx ends.
-func awaitReady(ctx context.Context, m *running, tick *time.Ticker) bool {
-	for alone := 0; alone < leaderless; {
+// A starting member is what awaitReady needs of member.Member.
+type starting interface {
+	Founds() bool
+	Reaches() (quorum, all bool)
+	Status() (process.Status, <-chan struct{})
+}
+
+// awaitReady waits until the member is listed as started, or cannot be until other members run. It calls extend at
+// each tick, and returns false if ctx ends.
+func (n *notifier) awaitReady(ctx context.Context, m starting, tick <-chan time.Time, extend func()) bool {
+	patience := time.After(founderPatience)
+	for stalled := 0; stalled < leaderless; {
 		select {
-		case <-m.Ready():
+		case <-n.listed:
 			return true
 		case <-ctx.Done():
 			return false
-		case <-tick.C:
-		}
-		tell(m.log, moreTime)
-		if st, _ := m.Status(); st.Leader == 0 {
-			alone++
+		case <-patience:
+			if quorum, _ := m.Reaches(); m.Founds() && !quorum {
+				return true
+			}
+		case <-tick:
+			extend()
+			// A known leader does not prove progress: some protocols name one without an election, and flexible
+			// quorums may need every founder.
+			st, _ := m.Status()
+			if quorum, all := m.Reaches(); st.Leader == 0 || !quorum || m.Founds() && !all {
+				stalled++
+			}
 		}
 	}
 	return true

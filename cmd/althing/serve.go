@@ -102,7 +102,7 @@ func (s *serveCommand) Run(to *terminal.Output) error {
 	}
 	defer m.journal.Close()
 	manager.serves(m)
-	go m.sayReady(ctx)
+	go m.sayReady(ctx, manager.listed)
 	select {
 	case <-ctx.Done():
 		tell(m.log, daemon.SdNotifyStopping)
@@ -116,22 +116,11 @@ func (s *serveCommand) Run(to *terminal.Output) error {
 	return err
 }
 
-// sayReady logs that the member serves, with the words that programs look for in etcd's log.
-func (m *running) sayReady(ctx context.Context) {
-	for st, changed := m.Status(); st.Leader == 0; st, changed = m.Status() {
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return
-		case <-m.Failed():
-			return
-		}
-	}
-	select {
-	case <-m.Ready():
+// sayReady logs that the member is ready, with the words that programs look for in etcd's log, and closes listed.
+func (m *running) sayReady(ctx context.Context, listed chan<- struct{}) {
+	if m.AwaitListed(ctx) {
 		m.log.Info("ready to serve client requests")
-	case <-ctx.Done():
-	case <-m.Failed():
+		close(listed)
 	}
 }
 

@@ -136,12 +136,18 @@ func (s *Server) serializableRead(context.Context) error {
 	return err
 }
 
+// linearizableRead also requires that the member is listed as started, so that /health and /readyz both imply it.
 func (s *Server) linearizableRead(ctx context.Context) error {
 	if !s.led() {
 		return rpctypes.ErrGRPCNoLeader // whoever asks need not wait for one
 	}
 	if err := s.barrier(ctx); err != nil {
 		return err
+	}
+	bounded, cancel := s.bound(ctx)
+	defer cancel()
+	if !s.AwaitRecord(bounded) {
+		return errUnlisted
 	}
 	if _, err := s.present(ctx); err != nil {
 		return err

@@ -30,8 +30,7 @@ func (s *Server) needless() bool {
 	return !s.Signs || st.Role == process.Removed
 }
 
-// upkeep publishes what this member is called and where clients reach it, and
-// minds the quota.
+// upkeep publishes the name and client URLs of this member, and enforces the quota.
 func (s *Server) upkeep() {
 	for {
 		s.publish()
@@ -39,23 +38,5 @@ func (s *Server) upkeep() {
 		if !pause(s.life, upkeepInterval) {
 			return
 		}
-	}
-}
-
-// publish sees to it that the record of this member says what it should. That
-// is looked at for ever: a change of the group replaces records, and what was
-// published while it was under way may be lost with it.
-func (s *Server) publish() {
-	members := s.Store.Members()
-	i := slices.IndexFunc(members, func(m kv.Member) bool { return m.ID == s.Member })
-	if i < 0 {
-		return // an image with our record is still to come
-	}
-	if m := &members[i]; m.Name == s.Name && slices.Equal(m.ClientURLs, s.ClientURLs) {
-		return
-	}
-	c := &kv.UpdateMember{ID: s.Member, Name: s.Name, ClientURLs: s.ClientURLs}
-	if _, err := s.propose(s.life, c); err != nil && s.life.Err() == nil {
-		s.Log.Warn("could not publish the name and client URLs of this member", "error", err)
 	}
 }
