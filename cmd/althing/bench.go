@@ -6,6 +6,7 @@ import (
 	"runtime/debug"
 	"time"
 
+	"althing/internal/connect"
 	"althing/internal/load"
 	"althing/internal/terminal"
 )
@@ -29,7 +30,7 @@ type benchCommand struct {
 	PID       []int         `name:"pid"`
 	Output    string        `short:"o" enum:"text,json" default:"text"`
 
-	tlsFlags
+	connect.Flags
 }
 
 // Run asks for work and prints how it went. A request that failed makes a bad
@@ -47,7 +48,7 @@ func (b *benchCommand) Run(to *terminal.Output) error {
 			return terminal.Wrong(v.flag, v.value, "expected more than 0")
 		}
 	}
-	config, err := b.tls()
+	config, err := b.TLS()
 	if err != nil {
 		return err
 	}
@@ -56,6 +57,9 @@ func (b *benchCommand) Run(to *terminal.Output) error {
 		Connections: min(b.Conns, max(b.Clients, 1)), Rate: b.Rate, Duration: b.Duration, Warmup: b.Warmup,
 		Requests: b.Requests, Keys: b.Keys, KeyBytes: b.KeySize, ValueBytes: b.ValueSize, Reads: b.Reads,
 		Watchers: b.Watchers, Timeout: b.Timeout, Seed: b.Seed, PIDs: b.PID,
+	}
+	if o.User, o.Password, err = b.Login(); err != nil {
+		return err
 	}
 	if o.Warmup == 0 {
 		o.Warmup = -1 // none
@@ -84,7 +88,7 @@ func (b *benchCommand) Run(to *terminal.Output) error {
 		return terminal.Usage(err)
 	}
 	if err != nil {
-		return err
+		return b.Explain(b.Endpoints, err)
 	}
 	if b.Output == "json" {
 		err = to.JSON(r)

@@ -32,7 +32,7 @@ func TestDamagedDisk(t *testing.T) {
 	holds(t, dial(t, client(2)), "k", "v")
 	members[2].await(t, "checked the files of the store", 2) // the second time with what was put
 	damage(t, filepath.Join(dir, "c", "kv", "*", "*.sst"))
-	replace := members[2].await(t, `replace it.*althing (member replace c --endpoints=[^\s;"]+)`, 1)[0][1]
+	replace := members[2].await(t, "replace it.*althing (member replace c --endpoints=[^`]+)", 1)[0][1]
 	members[2].stop(t, syscall.SIGKILL)
 	code, out, err := command(append(strings.Fields(replace), "--output=json")...)
 	var done replacement

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"time"
 
+	"althing/internal/connect"
 	"althing/internal/terminal"
 	"althing/protocol"
 	"althing/server/doctor"
@@ -18,7 +20,7 @@ type doctorCommand struct {
 	Endpoints []string      `default:"http://localhost:2379" placeholder:"URL"`
 	Timeout   time.Duration `default:"5s"`
 	Output    string        `short:"o" enum:"text,json" default:"text"`
-	tlsFlags
+	connect.Flags
 }
 
 // Help shows what is printed.
@@ -31,7 +33,7 @@ versions, backups and locks.
   2 of 3 members answer.
 
   CRITICAL  1 of 3 members do not answer: if one more fails, nothing can be written
-            Start or replace the members that do not answer.
+            Start the members that do not answer.
 
 It exits with 1 if anything is critical or a warning, with 0 if there is only advice, and with 3 if no member answers.`
 }
@@ -53,7 +55,7 @@ func (c *doctorCommand) Run(to *terminal.Output) error {
 	if err != nil {
 		return err
 	}
-	client, err := c.client(c.Timeout)
+	client, err := c.HTTP(c.Timeout)
 	if err != nil {
 		return err
 	}
@@ -71,6 +73,9 @@ func (c *doctorCommand) Run(to *terminal.Output) error {
 		}
 	}
 	d.Findings = append([]doctor.Finding{}, doctor.Examine(&doctor.Cluster{Members: d.Members, Survives: survives})...)
+	for i := range d.Findings {
+		d.Findings[i].Fix = c.withFlags(d.Findings[i].Fix)
+	}
 	if c.Output == "json" {
 		err = to.JSON(&d)
 	} else {
@@ -89,10 +94,18 @@ func (c *doctorCommand) Run(to *terminal.Output) error {
 	return err
 }
 
+// recommended matches a command in advice that connects to the cluster, up to a redirection or its end.
+var recommended = regexp.MustCompile("`(etcdctl|althing (member|why|ranges|ring|tx|proxy)) [^`>]*[^`> ]")
+
+// withFlags adds the doctor's own connection flags to the commands that it recommends.
+func (c *doctorCommand) withFlags(advice string) string {
+	return recommended.ReplaceAllStringFunc(advice, func(command string) string { return command + c.Args() })
+}
+
 func (c *doctorCommand) urls() (all []string, err error) {
 	for _, u := range strings.Split(strings.Join(c.Endpoints, ","), ",") {
 		if u = strings.TrimSpace(u); !strings.Contains(u, "://") {
-			u = c.scheme() + u
+			u = c.Scheme() + u
 		}
 		all = append(all, strings.TrimSuffix(u, "/"))
 	}

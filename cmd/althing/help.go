@@ -6,7 +6,6 @@ const (
 	helpBackup = "A backup written by etcdctl snapshot save, from Althing or etcd."
 	helpNoHash = "Accept a file without a hash: a copy of etcd's member/snap/db."
 	helpOutput = "text or json."
-	helpCACert = "CA that signs the servers' certificates; turns TLS on."
 	helpFrom   = "Number of the first event to draw (default 1)."
 	helpTo     = "Number of the last event to draw (default: the last event)."
 )

@@ -2,18 +2,17 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 
 	"althing/internal/terminal"
+	"althing/server/capability"
 )
 
 type memberCommands struct {
@@ -23,13 +22,12 @@ type memberCommands struct {
 
 // A replaceCommand removes a member and adds a new one under its name.
 type replaceCommand struct {
-	Member    string        `arg:""`
-	Endpoints []string      `default:"http://localhost:2379" placeholder:"URL"`
-	PeerURLs  []string      `name:"peer-urls" placeholder:"URL"`
-	Timeout   time.Duration `default:"30s"`
-	Output    string        `short:"o" enum:"text,json" default:"text"`
+	Member   string        `arg:""`
+	PeerURLs []string      `name:"peer-urls" placeholder:"URL"`
+	Timeout  time.Duration `default:"30s"`
+	Output   string        `short:"o" enum:"text,json" default:"text"`
 
-	tlsFlags
+	memberFlags
 }
 
 // A replacement says which members were removed and added, and how to start the new one.
@@ -41,26 +39,15 @@ type replacement struct {
 
 // Run replaces the member, and prints the command that starts the new one.
 func (r *replaceCommand) Run(to *terminal.Output) error {
-	if r.Timeout <= 0 {
-		return terminal.Wrong("timeout", r.Timeout, "expected more than 0")
-	}
 	if _, err := parseURLs("peer-urls", r.PeerURLs); err != nil {
 		return err
 	}
-	config, err := r.tls()
-	if err != nil {
+	var done *replacement
+	err := r.run(r.Timeout, to, func(ctx context.Context, c *memberClient) (err error) {
+		done, err = r.replace(ctx, c)
 		return err
-	}
-	ctx, stop := terminal.Interrupted()
-	defer stop()
-	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
-	defer cancel()
-	client, err := clientv3.New(clientv3.Config{Endpoints: r.Endpoints, TLS: config, Logger: zap.NewNop()})
+	})
 	if err != nil {
-		return terminal.Usage(err)
-	}
-	done, err := r.replace(ctx, client)
-	if err = errors.Join(err, client.Close()); err != nil {
 		return err
 	}
 	if r.Output == "json" {
@@ -76,13 +63,8 @@ func (r *replaceCommand) Run(to *terminal.Output) error {
 	return nil
 }
 
-func (r *replaceCommand) replace(ctx context.Context, client *clientv3.Client) (*replacement, error) {
-	list, err := client.MemberList(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("read the member list at %s: %w: if most members are lost for good, start one "+
-			"remaining member with --force-new-cluster", strings.Join(r.Endpoints, ","), err)
-	}
-	old, err := r.find(list.Members)
+func (r *replaceCommand) replace(ctx context.Context, c *memberClient) (*replacement, error) {
+	old, err := r.find(c.members)
 	if err != nil {
 		return nil, err
 	}
@@ -90,24 +72,44 @@ func (r *replaceCommand) replace(ctx context.Context, client *clientv3.Client) (
 	if len(urls) == 0 {
 		urls = old.PeerURLs
 	}
+	// Whatever would make the addition fail is checked before the removal.
+	if c.mode.Cells[capability.Replace] == capability.Signed && !slices.ContainsFunc(r.PeerURLs, hasKey) {
+		return nil, fmt.Errorf("--peer-urls lacks the new member's public key: %s",
+			c.mode.LostData(capability.Target{Member: r.Member}))
+	}
+	for _, m := range c.members {
+		if m.ID != old.ID && slices.ContainsFunc(m.PeerURLs, func(u string) bool { return slices.Contains(urls, u) }) {
+			return nil, fmt.Errorf("member %s (%x) already has the peer URL %s: name another one with --peer-urls",
+				m.Name, m.ID, strings.Join(m.PeerURLs, ","))
+		}
+	}
 	if old.ID != 0 {
-		if at := answers(ctx, client, old); at != "" {
+		if at := c.answers(ctx, old); at != "" {
 			return nil, fmt.Errorf("member %s is still running and answers at %s: stop it first", r.Member, at)
 		}
-		if _, err := client.MemberRemove(ctx, old.ID); err != nil {
+		if err := c.remove(ctx, old); err != nil {
 			return nil, fmt.Errorf("remove member %s: %w", r.Member, err)
 		}
 		done.Removed = fmt.Sprintf("%x", old.ID)
 	}
-	added, err := client.MemberAdd(ctx, urls)
+	added, err := c.add(ctx, urls)
 	if err != nil {
-		return nil, fmt.Errorf("add member %s: %w: to go on, run: "+
-			"althing member replace %s --peer-urls=%s --endpoints=%s",
-			r.Member, err, r.Member, strings.Join(urls, ","), strings.Join(r.Endpoints, ","))
+		return nil, fmt.Errorf("add member %s: %w: to go on, run "+
+			"`althing member replace %s --peer-urls=%s --endpoints=%s%s`",
+			r.Member, err, r.Member, strings.Join(urls, ","), strings.Join(r.Endpoints, ","), r.Args())
 	}
 	done.Added = fmt.Sprintf("%x", added.Member.ID)
 	done.Start = r.start(old, added.Member, added.Members)
+	if c.mode.Protocol != "" && c.mode.Protocol != "raft" {
+		done.Start = append(done.Start, "--protocol="+c.mode.Protocol)
+	}
 	return done, nil
+}
+
+// hasKey reports whether a peer URL carries a member's public key.
+func hasKey(peerURL string) bool {
+	u, err := url.Parse(peerURL)
+	return err == nil && u.User != nil
 }
 
 // find returns the member that is to be replaced. One that is in the list no more has only a name.
@@ -145,19 +147,6 @@ func listed(members []*pb.Member) string {
 		names = append(names, fmt.Sprintf("%s (%x)", m.Name, m.ID))
 	}
 	return strings.Join(names, ", ")
-}
-
-// answers returns the URL at which a member answers, or "".
-func answers(ctx context.Context, client *clientv3.Client, m *pb.Member) string {
-	for _, u := range m.ClientURLs {
-		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-		s, err := client.Status(ctx, u)
-		cancel()
-		if err == nil && s.Header.GetMemberId() == m.ID { // localhost may be another one's
-			return u
-		}
-	}
-	return ""
 }
 
 // start returns the command that starts the new member.

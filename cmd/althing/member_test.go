@@ -58,7 +58,7 @@ func TestReplaceAndForce(t *testing.T) {
 	}
 	alone := serve(0)
 	alone.await(t, "serving clients", 1)
-	if code, _, err := replace("b", "--timeout=1s"); code != exitBad || !strings.Contains(err, "--force-new-cluster") {
+	if code, _, err := replace("b", "--timeout=1s"); code != exitBad || !strings.Contains(err, "althing doctor") {
 		t.Errorf("without a majority: exit %d, %s", code, err)
 	}
 	alone.stop(t, syscall.SIGKILL)

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"time"
 
+	"althing/internal/connect"
 	"althing/internal/terminal"
 	"althing/server/front"
 	"althing/server/keys"
@@ -17,7 +19,7 @@ import (
 type proxyCommand struct {
 	Endpoints []string `required:"" placeholder:"HOST:PORT"`
 	Listen    string   `default:"127.0.0.1:2379" placeholder:"HOST:PORT"`
-	tlsFlags
+	connect.Flags
 	// OperatorKey signs for changes of the members.
 	OperatorKey string `placeholder:"FILE"`
 	LogLevel    string `enum:"debug,info,warn,error" default:"info"`
@@ -36,8 +38,11 @@ func (c *proxyCommand) Run(to *terminal.Output) error {
 			"such as 5s")
 	}
 	journal := telemetry.NewJournal("proxy", telemetry.Outlet{To: to.Err, Format: telemetry.Text, Level: level})
-	o := proxy.Options{Endpoints: c.Endpoints, Log: journal.Log(), Progress: c.WatchProgressNotifyInterval}
-	if o.TLS, err = c.tls(); err != nil {
+	o := proxy.Options{Log: journal.Log(), Progress: c.WatchProgressNotifyInterval}
+	for _, e := range c.Endpoints {
+		o.Endpoints = append(o.Endpoints, strings.TrimPrefix(strings.TrimPrefix(e, "http://"), "https://"))
+	}
+	if o.TLS, err = c.TLS(); err != nil {
 		return err
 	}
 	if c.OperatorKey != "" {
@@ -47,6 +52,9 @@ func (c *proxyCommand) Run(to *terminal.Output) error {
 	}
 	ctx, stop := terminal.Interrupted()
 	defer stop()
+	if err := c.checkEndpoints(ctx); err != nil {
+		return err
+	}
 	p, err := proxy.New(ctx, o)
 	if err != nil {
 		return err
@@ -61,6 +69,30 @@ func (c *proxyCommand) Run(to *terminal.Output) error {
 	fmt.Fprintf(to.Out, "Serving the etcd API at %s. What %d of %d members answer alike is passed on.\n",
 		l.Addr(), p.Enough(), len(c.Endpoints))
 	return errors.Join(s.Serve(l), p.Close())
+}
+
+// checkEndpoints uses --user to check that --endpoints are all members, which the proxy cannot do by itself when
+// authentication is enabled. The proxy's clients log in as themselves.
+func (c *proxyCommand) checkEndpoints(ctx context.Context) error {
+	if name, _, err := c.Login(); name == "" {
+		return err
+	}
+	client, err := c.Members(ctx, c.Endpoints)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	list, err := client.MemberList(ctx)
+	if err != nil {
+		return fmt.Errorf("read the member list: %w", c.Explain(c.Endpoints, err))
+	}
+	if len(list.Members) != len(c.Endpoints) {
+		return fmt.Errorf("the cluster has %d members, and %d were named: name one address of each",
+			len(list.Members), len(c.Endpoints))
+	}
+	return nil
 }
 
 const (

@@ -19,6 +19,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"althing/internal/connect"
 	"althing/internal/freeport"
 	"althing/server/keys"
 )
@@ -26,7 +27,7 @@ import (
 // A secured is a cluster whose members sign, with TLS on all connections, and with users. Ann may use the keys that
 // begin with /tx/ann/.
 type secured struct {
-	tlsFlags
+	connect.Flags
 	urls       []string
 	members    []*program
 	memberKeys string // the flag
@@ -42,7 +43,7 @@ func noError(t *testing.T, err error) {
 
 func startSecured(t *testing.T, n int, flags ...string) *secured {
 	cert, key := certificate(t)
-	s := &secured{tlsFlags: tlsFlags{CACert: cert, Cert: cert, Key: key}}
+	s := &secured{Flags: connect.Flags{CACert: cert, Cert: cert, Key: key}}
 	var dirs, peers, founders, public []string
 	for i := range n {
 		dirs, peers = append(dirs, t.TempDir()), append(peers, "https://"+freeport.Addr(t))
@@ -60,13 +61,13 @@ func startSecured(t *testing.T, n int, flags ...string) *secured {
 			"--peer-trusted-ca-file=" + cert, "--listen-metrics-urls=http://" + freeport.Addr(t)}, flags...)...))
 	}
 	var err error
-	s.http, err = s.client(time.Minute)
+	s.http, err = s.HTTP(time.Minute)
 	noError(t, err)
 	return s
 }
 
 func (s *secured) dial(t *testing.T, user string) *clientv3.Client {
-	config, err := s.tls()
+	config, err := s.TLS()
 	noError(t, err)
 	var c *clientv3.Client
 	eventually(t, "a client logs in", func() bool {

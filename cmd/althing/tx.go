@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"althing/internal/connect"
 	"althing/internal/terminal"
 	"althing/protocol/pnyx"
 	"althing/server/objects/transactions"
@@ -34,9 +35,7 @@ const helpKnownKeys = "Public keys that you know to be those of the members: NAM
 
 // txHelp returns the help for txFlags, and for more flags: a name, then its text.
 func txHelp(more ...string) map[string]string {
-	all := map[string]string{"url": "Client URL of a member.", "user": "User of the cluster, if it asks for one.",
-		"timeout": "Time limit.", "cacert": helpCACert, "cert": "Certificate of this client.",
-		"key": "Private key of --cert."}
+	all := map[string]string{"url": "Client URL of a member.", "timeout": "Time limit."}
 	for i := 0; i < len(more); i += 2 {
 		all[more[i]] = more[i+1]
 	}
@@ -46,9 +45,8 @@ func txHelp(more ...string) map[string]string {
 // txFlags say which member is asked.
 type txFlags struct {
 	URL     string        `default:"http://localhost:2379" placeholder:"URL"`
-	User    string        `placeholder:"NAME:PASSWORD"`
 	Timeout time.Duration `default:"30s"`
-	tlsFlags
+	connect.Flags
 }
 
 const (
@@ -63,12 +61,12 @@ func (c *txFlags) ask(method, path, body string) (int, []byte, error) {
 		return 0, nil, terminal.Wrong("timeout", c.Timeout, "expected more than 0")
 	}
 	if !strings.Contains(c.URL, "://") {
-		c.URL = c.scheme() + c.URL
+		c.URL = c.Scheme() + c.URL
 	}
 	if _, err := parseURLs("url", []string{c.URL}); err != nil {
 		return 0, nil, err
 	}
-	client, err := c.client(c.Timeout)
+	client, err := c.HTTP(c.Timeout)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -79,10 +77,8 @@ func (c *txFlags) ask(method, path, body string) (int, []byte, error) {
 	if err != nil {
 		return 0, nil, terminal.Usage(err)
 	}
-	if name, password, ok := strings.Cut(c.User, ":"); ok {
+	if name, password, _ := c.Login(); name != "" { // HTTP has checked the flags.
 		r.SetBasicAuth(name, password)
-	} else if c.User != "" {
-		return 0, nil, terminal.Wrong("user", c.User, "expected NAME:PASSWORD")
 	}
 	answer, err := client.Do(r)
 	if err != nil {

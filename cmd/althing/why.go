@@ -2,18 +2,16 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 	"unicode"
 
+	"althing/internal/connect"
 	"althing/internal/terminal"
 	"althing/server/member"
 )
@@ -24,7 +22,7 @@ type whyCommand struct {
 	Timeout time.Duration `default:"5s"`
 	Output  string        `short:"o" enum:"text,json" default:"text"`
 
-	tlsFlags
+	connect.Flags
 }
 
 // Help shows what members answer.
@@ -60,7 +58,7 @@ func (c *whyCommand) Run(to *terminal.Output) error {
 	if err != nil {
 		return err
 	}
-	client, err := c.client(c.Timeout)
+	client, err := c.HTTP(c.Timeout)
 	if err != nil {
 		return err
 	}
@@ -90,7 +88,7 @@ func (c *whyCommand) members() (all []*respondent, err error) {
 	var list []string
 	for _, u := range strings.Split(strings.Join(c.URLs, ","), ",") {
 		if u = strings.TrimSpace(u); !strings.Contains(u, "://") {
-			u = c.scheme() + u
+			u = c.Scheme() + u
 		}
 		list = append(list, u)
 	}
@@ -156,36 +154,11 @@ func ask(ctx context.Context, client *http.Client, all []*respondent) {
 	calls.Wait()
 }
 
-func (a *respondent) ask(ctx context.Context, client *http.Client) error {
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, a.URL+member.WhyPath, nil)
-	if err != nil {
-		return err
+func (a *respondent) ask(ctx context.Context, client *http.Client) (err error) {
+	if a.Waiting, err = member.AskWhy(ctx, client, a.URL); err == nil {
+		a.Member, a.Text = printable(a.Member), printable(a.Text)
 	}
-	answer, err := client.Do(r)
-	var failed *url.Error
-	if errors.As(err, &failed) {
-		switch {
-		case failed.Timeout():
-			return fmt.Errorf("nothing came within %v", client.Timeout)
-		case errors.Is(failed.Err, io.EOF):
-			return errors.New("the connection was closed: a member with TLS needs an URL with https://")
-		}
-		return failed.Err // without the URL
-	}
-	if err != nil {
-		return err
-	}
-	defer answer.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(answer.Body, maxAnswer))
-	if err != nil {
-		return err
-	}
-	a.Waiting = new(member.Waiting)
-	if json.Unmarshal(b, a.Waiting) != nil || a.Member == "" {
-		return fmt.Errorf("%s: that is no member of Althing, or one of an earlier release", answer.Status)
-	}
-	a.Member, a.Text = printable(a.Member), printable(a.Text)
-	return nil
+	return err
 }
 
 // printable returns what a member says without what could control a terminal: it may lie.

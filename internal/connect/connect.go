@@ -1,4 +1,4 @@
-// Package connect opens a client of the etcd API for a command.
+// Package connect has the connection flags that commands share, and opens clients with them.
 package connect
 
 import (
@@ -8,56 +8,162 @@ import (
 	"strings"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"althing/internal/terminal"
 	"althing/server/member"
 )
 
-// connectTimeout bounds how long a cluster may take to answer at all.
-const connectTimeout = 10 * time.Second
+const (
+	// connectTimeout bounds how long a cluster may take to answer at all.
+	connectTimeout = 10 * time.Second
+	// probeTimeout bounds the request that finds out why a cluster did not answer.
+	probeTimeout = 2 * time.Second
+)
 
 // To returns a client of a cluster that has answered. Errors name the flags that had the endpoints and the user.
 func To(flag, userFlag string, endpoints []string, user string, files member.TLS) (*clientv3.Client, error) {
-	return open(flag, userFlag, endpoints, user, files, func(ctx context.Context, c *clientv3.Client) error {
+	f := Flags{User: user, CACert: files.CA, Cert: files.Cert, Key: files.Key}
+	return f.WithPrefix(strings.TrimSuffix(userFlag, "user")).Keys(context.Background(), endpoints)
+}
+
+// Keys returns a client of a cluster that has answered a linearizable read.
+func (f *Flags) Keys(ctx context.Context, endpoints []string) (*clientv3.Client, error) {
+	return f.open(ctx, endpoints, func(ctx context.Context, c *clientv3.Client) error {
 		_, err := c.Get(ctx, "\x00")
 		return err
 	})
 }
 
-// Member is To for a command that needs no keys: some of them may have no leader.
-func Member(flag, userFlag string, endpoints []string, user string, files member.TLS) (*clientv3.Client, error) {
-	return open(flag, userFlag, endpoints, user, files, func(ctx context.Context, c *clientv3.Client) error {
+// Members is Keys for a command that needs no keys: some ranges may have no leader.
+func (f *Flags) Members(ctx context.Context, endpoints []string) (*clientv3.Client, error) {
+	return f.open(ctx, endpoints, func(ctx context.Context, c *clientv3.Client) error {
 		_, err := c.MemberList(ctx, clientv3.WithSerializable())
 		return err
 	})
 }
 
-func open(flag, userFlag string, endpoints []string, user string, files member.TLS,
-	try func(context.Context, *clientv3.Client) error) (*clientv3.Client, error) {
-	config, err := files.Client()
-	if err != nil {
-		return nil, terminal.Usage(err)
+func (f *Flags) open(
+	ctx context.Context, endpoints []string, try func(context.Context, *clientv3.Client) error,
+) (*clientv3.Client, error) {
+	if _, err := f.HTTP(0); err != nil { // Wrong flags are usage errors, and not the cluster's.
+		return nil, err
 	}
-	name, password, given := strings.Cut(user, ":")
-	if user != "" && (!given || name == "") {
-		return nil, terminal.Usage(fmt.Errorf("--%s: expected NAME:PASSWORD", userFlag))
-	}
-	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, TLS: config, Username: name, Password: password,
-		DialTimeout: connectTimeout, Logger: zap.NewNop()})
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	c, err := f.dial(ctx, endpoints)
 	if err == nil {
-		ctx, cancel := context.WithTimeout(context.Background(), connectTimeout)
-		defer cancel()
-		if err = try(ctx, c); errors.Is(err, rpctypes.ErrPermissionDenied) {
-			err = nil // the user may have other keys
-		} else if err != nil {
-			err = errors.Join(err, c.Close())
+		if err = try(ctx, c); err == nil || errors.Is(err, rpctypes.ErrPermissionDenied) { // it may have other keys
+			return c, nil
+		}
+		_ = c.Close() // The cause is in err.
+	}
+	flag := "endpoints"
+	if f.prefix != "" {
+		flag = strings.TrimSuffix(f.prefix, "-")
+	}
+	return nil, fmt.Errorf("--%s=%s: %w", flag, strings.Join(endpoints, ","), f.Explain(endpoints, err))
+}
+
+// dial returns a client that has logged in, if there is a user, before the deadline of ctx.
+func (f *Flags) dial(ctx context.Context, endpoints []string) (*clientv3.Client, error) {
+	config, err := f.config(endpoints)
+	if err != nil {
+		return nil, err
+	}
+	if config.Username, config.Password, err = f.Login(); err != nil {
+		return nil, err
+	}
+	if deadline, ok := ctx.Deadline(); ok {
+		config.DialTimeout = max(time.Until(deadline), time.Millisecond)
+	}
+	return clientv3.New(config)
+}
+
+// config returns the configuration of a client that does not log in.
+func (f *Flags) config(endpoints []string) (clientv3.Config, error) {
+	secure, err := f.TLS()
+	if err == nil && len(endpoints) == 0 {
+		err = terminal.Usage(errors.New("expected the client URL of at least one member"))
+	}
+	return clientv3.Config{Endpoints: endpoints, TLS: secure, DialTimeout: connectTimeout, Logger: zap.NewNop()}, err
+}
+
+// Explain adds the cause and the remedy to the error of a request to a cluster.
+func (f *Flags) Explain(endpoints []string, err error) error {
+	user := "--" + f.prefix + "user"
+	switch known := rpctypes.Error(err); {
+	case errors.Is(known, rpctypes.ErrUserEmpty):
+		return fmt.Errorf("%w: authentication is enabled: add %s=NAME:PASSWORD", err, user)
+	case errors.Is(known, rpctypes.ErrPermissionDenied), errors.Is(known, rpctypes.ErrUserNotFound):
+		return fmt.Errorf("%w: log in as a user with the role root: %s=NAME:PASSWORD", err, user)
+	case !unanswered(known):
+		return err
+	}
+	if cause := f.probe(endpoints); cause != nil {
+		return cause
+	}
+	return fmt.Errorf("%w: a member is reachable, but the cluster does not answer, so it may have lost its quorum: "+
+		"`althing doctor --endpoints=%s%s` says what to do", err, strings.Join(endpoints, ","), f.Args())
+}
+
+// unanswered reports whether a request failed for lack of a connection or of a leader.
+func unanswered(err error) bool {
+	var known rpctypes.EtcdError
+	code := status.Code(err)
+	if errors.As(err, &known) {
+		code = known.Code()
+	}
+	return errors.Is(err, context.DeadlineExceeded) || code == codes.DeadlineExceeded || code == codes.Unavailable
+}
+
+// probe returns why no endpoint can be reached, or nil if one can. The etcd client retries until its deadline
+// and then reports only that, so this request bypasses its retries.
+func (f *Flags) probe(endpoints []string) error {
+	config, err := f.config(endpoints)
+	if err != nil {
+		return err
+	}
+	config.DialTimeout, config.MaxUnaryRetries = 0, 1
+	c, err := clientv3.New(config)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
+	defer cancel()
+	_, err = pb.NewClusterClient(c.ActiveConnection()).MemberList(ctx, &pb.MemberListRequest{},
+		grpc.WaitForReady(false))
+	if !unanswered(err) {
+		return nil
+	}
+	hint := "check the URLs, and that the members run"
+	text := status.Convert(err).Message()
+	for _, sign := range []string{"tls:", "x509:", "server preface", "broken pipe", "connection reset"} {
+		if strings.Contains(text, sign) {
+			hint = fmt.Sprintf("a member with TLS needs an https:// URL and --%scacert, and --%[1]scert and "+
+				"--%[1]skey if it requires client certificates", f.prefix)
 		}
 	}
+	return fmt.Errorf("no member is reachable: %s: %s", text, hint)
+}
+
+// MemberID returns the ID of the member that answers at a client URL.
+func (f *Flags) MemberID(ctx context.Context, endpoint string) (uint64, error) {
+	c, err := f.dial(ctx, []string{endpoint})
 	if err != nil {
-		return nil, fmt.Errorf("--%s=%s: %w", flag, strings.Join(endpoints, ","), err)
+		return 0, err
 	}
-	return c, nil
+	defer c.Close()
+	list, err := c.MemberList(ctx, clientv3.WithSerializable())
+	if err != nil {
+		return 0, err
+	}
+	return list.Header.GetMemberId(), nil
 }

@@ -46,7 +46,7 @@ var levels = map[string]int{
 	"server/kv": 3, "server/gateway": 3, "server/etcd": 4, "server/etcd/queue": 2, "server/etcd/batches": 2,
 	"server/member": 5, "server/proxy": 5, "server/objects": 4, "server/records": 4, "server/doctor": 3,
 	"server/ranges": 4, "sim/cluster": 5,
-	"server/web": 1, "server/page": 4, "server/stage": 5,
+	"server/capability": 1, "server/web": 1, "server/page": 4, "server/stage": 5,
 	// Parts of oracles that programs can import on their own.
 	"oracle/attack": 1, "oracle/attest": 1, "oracle/beacon": 1, "oracle/reputation": 1, "oracle/reveal": 1,
 	"oracle/twap": 1, "oracle/vrf": 1, "oracle/optimistic": 2,

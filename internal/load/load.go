@@ -54,6 +54,8 @@ const (
 type Options struct {
 	Endpoints []string    // connections are shared out among them
 	TLS       *tls.Config // nil: in the clear
+	// User and Password are for servers with authentication enabled.
+	User, Password string
 
 	Workload    Workload      // Put
 	Clients     int           // requests in flight, at most: 64
@@ -204,7 +206,7 @@ func (g *generator) connect(ctx context.Context) error {
 		c, err := clientv3.New(clientv3.Config{
 			Endpoints: []string{g.o.Endpoints[i%len(g.o.Endpoints)]}, TLS: g.o.TLS, Logger: zap.NewNop(),
 			DialTimeout: g.o.Timeout, MaxCallSendMsgSize: 4 << 20, Context: context.WithoutCancel(ctx),
-			DialOptions: g.o.Dial,
+			DialOptions: g.o.Dial, Username: g.o.User, Password: g.o.Password,
 		})
 		if err != nil {
 			return fmt.Errorf("connect to %s: %w", g.o.Endpoints[i%len(g.o.Endpoints)], err)

@@ -212,6 +212,12 @@ func TestHabits(t *testing.T) {
 		{"pnyx", []string{changes, "", "down"}, "tx export", "member replace"},
 		{"nakamoto", []string{"", "", "down", "down", "down"}, "no-spare-member", "majority-lost"},
 		{"nakamoto", []string{""}, "althing restore", "member add"},
+		{"chain", []string{"", "", "down"}, "etcdctl snapshot save", "member replace"},
+		{"pbft", []string{"", "", "", "down"}, "--operator-key", "new cluster"},
+		{"vr", []string{"", "down", "down"}, "althing restore", "--force-new-cluster"},
+		{"raft", []string{"", "down", "down"}, "--force-new-cluster", "member replace"},
+		{"raft", []string{"althing_ranges 4\n", "down", "down"}, "althing restore", "--force-new-cluster"},
+		{"dynamo", []string{"", "", ""}, "none of the store's data", "--backup-dir"},
 	} {
 		cluster := of(t, c.beside...)
 		cluster.Members[0].Protocol = c.protocol

@@ -15,7 +15,6 @@ func finds(how Severity, check, fix, text string, args ...any) Finding {
 
 // checkSize finds members that do not answer, and groups that would be better with one more.
 func checkSize(c *Cluster) (all []Finding) {
-	add := c.change("Add members: etcdctl member add NAME --peer-urls=URL")
 	voters := c.voters()
 	n, down := len(voters), 0
 	for _, m := range voters {
@@ -24,48 +23,47 @@ func checkSize(c *Cluster) (all []Finding) {
 		}
 	}
 	spare := c.spare(n)
+	lost := down > spare || c.leaderless() && 2*down >= n // Beside the store, Raft agrees on the members.
 	for _, m := range c.Members {
-		if m.Error != "" {
-			fix := "Start it again. " + c.change(fmt.Sprintf("If its data are lost, replace it: "+
-				"althing member replace %s --endpoints=%s", m.Name, c.someURL()))
-			all = append(all, m.finds(Warning, "member-down", fix, "%s does not answer: %s", m.Name, m.Error))
+		if m.Error == "" {
+			continue
 		}
+		fix := "Start it again."
+		if !lost && down < n { // Replacing a member needs a quorum.
+			fix += " If its data are lost, " + c.lostData(m) + "."
+		}
+		all = append(all, m.finds(Warning, "member-down", fix, "%s does not answer: %s", m.Name, m.Error))
 	}
+	grow := "For another member: " + c.mode().Grow(c.target(nil)) + "."
+	restart := "Start them again. If they are lost for good, " + c.mode().LostQuorum(c.target(nil)) + "."
 	switch {
 	case down == n: // then nothing is known
-	case down > spare:
-		all = append(all, finds(Critical, "majority-lost", "Start them again. "+c.change("If most are lost for "+
-			"good, start one that is left with --force-new-cluster, or begin a new cluster with a backup."),
+	case lost && c.leaderless():
+		all = append(all, finds(Critical, "majority-lost", restart, "%d of %d members do not answer: the store "+
+			"takes writes, but members, users and bucket properties cannot change", down, n))
+	case lost:
+		all = append(all, finds(Critical, "majority-lost", restart,
 			"%d of %d members do not answer, and the group survives %d: nothing can be written", down, n, spare))
 	case down > 0 && down == spare:
-		all = append(all, finds(Critical, "no-spare-member", "Start or replace the members that do not answer.",
+		all = append(all, finds(Critical, "no-spare-member", "Start the members that do not answer.",
 			"%d of %d members do not answer: if one more fails, nothing can be written", down, n))
 	case n == 1:
-		all = append(all, finds(Advice, "size", add,
+		all = append(all, finds(Advice, "size", grow,
 			"there is one member: when it is down, so is the cluster, and its disk has the only copy of the data"))
 	case spare == 0:
-		all = append(all, finds(Advice, "size", add, "%d members survive no failure", n))
+		all = append(all, finds(Advice, "size", grow, "%d members survive no failure", n))
 	case spare == c.spare(n-1):
-		all = append(all, finds(Advice, "size",
-			c.change("Add a member, or remove one: each write waits for more than it needs."),
+		all = append(all, finds(Advice, "size", "Each write waits for more members than it needs. "+grow,
 			"%d members survive %d failures, and %d would survive as many", n, spare, n-1))
 	}
 	return all
 }
 
-// someURL returns where a member answers.
-func (c *Cluster) someURL() string {
-	for _, m := range c.answering() {
-		return m.URL
-	}
-	return "URL"
-}
-
 func checkLeader(c *Cluster) (all []Finding) {
 	for _, m := range c.answering() {
 		if m.metrics["etcd_server_has_leader"] != nil && m.value("etcd_server_has_leader") == 0 {
-			fix := "More than half of the voters must run and reach one another. This says what it waits for: " +
-				"althing why " + m.URL
+			fix := "A quorum of the voters must run and reach one another. `althing why " + m.URL +
+				"` says what it waits for."
 			all = append(all, m.finds(Critical, "no-leader", fix, "%s knows no leader and takes no writes", m.Name))
 		}
 	}
@@ -189,6 +187,11 @@ func checkVersions(c *Cluster) []Finding {
 const maxBackupAge = 25 * time.Hour
 
 func checkBackups(c *Cluster) []Finding {
+	if c.leaderless() {
+		return []Finding{finds(Advice, "backups", "Replicas protect the data from lost disks, but not from deletion. "+
+			"Read what you cannot lose through the Redis or Riak API, and keep it elsewhere.",
+			"with %s, backups contain users and bucket properties, but none of the store's data", c.protocol())}
+	}
 	const (
 		last = "althing_backup_last_success_timestamp_seconds"
 		fix  = "Let a member write them: --backup-dir=DIR --backup-interval=1h"

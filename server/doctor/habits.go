@@ -1,30 +1,61 @@
 package doctor
 
+import (
+	"strings"
+
+	"althing/server/capability"
+)
+
 // Habits are how a protocol differs from one with a lasting leader and a majority. What is a fault there may be the
 // rule here.
 type Habits struct {
-	Rotates bool   // members take turns to lead
-	Mines   bool   // nobody leads, and any two members go on
-	Refound string // if members cannot be added or replaced: the commands that found a cluster with the data
+	Rotates bool // members take turns to lead
+	Mines   bool // nobody leads, and any two members go on
 }
 
 var habits = map[string]Habits{
 	"hotstuff":   {Rotates: true},
 	"tendermint": {Rotates: true},
-	"pnyx":       {Rotates: true, Refound: "althing tx export > FILE, then althing serve --initial-data=FILE"},
-	"nakamoto":   {Mines: true, Refound: "etcdctl snapshot save FILE, then althing restore FILE"},
+	"pnyx":       {Rotates: true},
+	"nakamoto":   {Mines: true},
 }
 
 // HabitsOf returns those of a protocol.
 func HabitsOf(protocol string) Habits { return habits[protocol] }
 
-// change returns a fix that changes the members, or what has to be done in its place.
-func (c *Cluster) change(fix string) string {
-	if how := HabitsOf(c.protocol()).Refound; how != "" {
-		return "With " + c.protocol() + ", other members need a new cluster: " + how
+// mode returns the cluster's row of the capability matrix.
+func (c *Cluster) mode() capability.Mode {
+	sharded := false
+	for _, m := range c.answering() {
+		sharded = sharded || m.value("althing_ranges") > 0
 	}
-	return fix
+	return capability.Of(c.protocol(), sharded)
 }
+
+// target describes a member for advice, with the URL of another one that answers. Nil is the cluster.
+func (c *Cluster) target(m *Member) (t capability.Target) {
+	if m != nil && !strings.Contains(m.Name, "://") { // A URL stands for a name that nobody knows.
+		t.Member = m.Name
+	}
+	for _, o := range c.answering() {
+		if o != m {
+			t.Endpoint = o.URL
+			break
+		}
+	}
+	return t
+}
+
+// lostData says what to do about a member whose data are lost.
+func (c *Cluster) lostData(m *Member) string {
+	if len(c.Members) == 1 {
+		return c.mode().LostAll()
+	}
+	return c.mode().LostData(c.target(m))
+}
+
+// leaderless reports whether the data are in a store that needs no quorum of the members.
+func (c *Cluster) leaderless() bool { return c.mode().Cells[capability.Backup] == capability.NoData }
 
 // spare returns how many of n members may stop while the others take writes.
 func (c *Cluster) spare(n int) int {

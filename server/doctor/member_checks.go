@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -10,15 +11,17 @@ func (m *Member) finds(how Severity, check, fix, text string, args ...any) Findi
 	return Finding{how, check, m.Name, fmt.Sprintf(text, args...), fix}
 }
 
-func checkAlarms(_ *Cluster, m *Member) (all []Finding) {
+func checkAlarms(c *Cluster, m *Member) (all []Finding) {
 	m.each("etcd_debugging_server_alarms", func(labels map[string]string, v float64) {
 		if v == 0 || labels["server_id"] != m.ID {
 			return
 		}
-		fix := "All requests are refused. Replace the member whose data differ, then run: etcdctl alarm disarm"
+		disarm := "run `etcdctl alarm disarm --endpoints=" + m.URL + "`."
+		fix := "All requests are refused. Stop the member whose data differ, and " + c.lostData(m) + ". " +
+			"If the alarm remains, run `etcdctl alarm disarm --endpoints=" + cmp.Or(c.target(m).Endpoint, m.URL) + "`."
 		if labels["alarm_type"] == "NOSPACE" {
-			fix = "Puts are refused. Delete keys and run etcdctl compact, or raise --quota-backend-bytes; then: " +
-				"etcdctl alarm disarm"
+			fix = "Puts are refused. If a disk is full, free space on it. If the quota is reached, delete keys and " +
+				"compact, or raise --quota-backend-bytes; then " + disarm
 		}
 		all = append(all, m.finds(Critical, "alarm", fix, "%s has raised the alarm %s", m.Name, labels["alarm_type"]))
 	})
@@ -27,7 +30,7 @@ func checkAlarms(_ *Cluster, m *Member) (all []Finding) {
 
 func checkDamage(c *Cluster, m *Member) (all []Finding) {
 	if m.value("althing_disk_damaged") > 0 {
-		fix := c.change("Stop it, then run: althing member replace " + m.Name + " --endpoints=URL of another member")
+		fix := "Stop it, and " + c.lostData(m) + "."
 		all = append(all, m.finds(Critical, "damage", fix, "files of the store of %s are damaged", m.Name))
 	}
 	if n := m.value("althing_proven_liars"); n > 0 {
@@ -49,13 +52,14 @@ func checkDamage(c *Cluster, m *Member) (all []Finding) {
 	return all
 }
 
-func checkRanges(_ *Cluster, m *Member) []Finding {
+func checkRanges(c *Cluster, m *Member) []Finding {
 	n := m.value("althing_ranges_without_leader")
 	if n == 0 || m.Leader != m.Name { // all members would say the same
 		return nil
 	}
 	return []Finding{m.finds(Critical, "ranges",
-		"Run althing ranges to see which, and start their members. If most of these are lost, restore a backup.",
+		"`althing ranges --endpoints="+m.URL+"` shows which: start their members. If most of these are lost, "+
+			c.mode().LostAll()+".",
 		"%.0f ranges have no leader that %s hears of, so their keys are not served", n, m.Name)}
 }
 

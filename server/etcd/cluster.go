@@ -16,6 +16,7 @@ import (
 
 	"althing/process"
 	"althing/quorum"
+	"althing/server/capability"
 	"althing/server/kv"
 	"althing/server/node"
 )
@@ -52,8 +53,11 @@ func (s *cluster) MemberAdd(
 	ctx context.Context, r *pb.MemberAddRequest,
 ) (*pb.MemberAddResponse, error) {
 	if s.Signs {
-		members, err := s.changeSigned(ctx)
+		members, err := s.changeSigned(ctx, capability.Add)
 		return &pb.MemberAddResponse{Header: s.headerNow(), Members: members}, err
+	}
+	if err := s.refuse(capability.Add); err != nil {
+		return nil, err
 	}
 	urls, err := CleanURLs(r.GetPeerURLs())
 	if err != nil {
@@ -95,7 +99,7 @@ func (s *cluster) MemberAdd(
 func (s *cluster) MemberRemove(
 	ctx context.Context, r *pb.MemberRemoveRequest,
 ) (*pb.MemberRemoveResponse, error) {
-	members, err := s.changeMembers(ctx, func(ro *roster) (kv.MemberChange, error) {
+	members, err := s.changeMembers(ctx, capability.Remove, func(ro *roster) (kv.MemberChange, error) {
 		m := ro.find(r.GetID())
 		if m == nil {
 			return kv.MemberChange{}, rpctypes.ErrGRPCMemberNotFound
@@ -127,7 +131,7 @@ func (s *cluster) MemberUpdate(
 	if err != nil {
 		return nil, err
 	}
-	members, err := s.changeMembers(ctx, func(ro *roster) (kv.MemberChange, error) {
+	members, err := s.changeMembers(ctx, capability.Move, func(ro *roster) (kv.MemberChange, error) {
 		m := ro.find(r.GetID())
 		if m == nil {
 			return kv.MemberChange{}, rpctypes.ErrGRPCMemberNotFound
@@ -151,7 +155,7 @@ func (s *cluster) MemberPromote(
 	ctx context.Context, r *pb.MemberPromoteRequest,
 ) (*pb.MemberPromoteResponse, error) {
 	leads := false
-	members, err := s.changeMembers(ctx, func(ro *roster) (kv.MemberChange, error) {
+	members, err := s.changeMembers(ctx, capability.Add, func(ro *roster) (kv.MemberChange, error) {
 		leads = true
 		m := ro.find(r.GetID())
 		switch {
@@ -182,11 +186,14 @@ func (s *cluster) MemberPromote(
 // changeMembers changes the group, here or at the leader, and returns the
 // members after it.
 func (s *cluster) changeMembers(
-	ctx context.Context, plan func(*roster) (kv.MemberChange, error),
+	ctx context.Context, p capability.Procedure, plan func(*roster) (kv.MemberChange, error),
 	there func(context.Context, pb.ClusterClient) ([]*pb.Member, error),
 ) ([]*pb.Member, error) {
 	if s.Signs {
-		return s.changeSigned(ctx)
+		return s.changeSigned(ctx, p)
+	}
+	if err := s.refuse(p); err != nil {
+		return nil, err
 	}
 	return atLeader(ctx, s.Server,
 		func(ctx context.Context, epoch uint64) ([]*pb.Member, error) {

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"althing/process"
+	"althing/server/capability"
 	"althing/server/keys"
 	"althing/server/kv"
 )
@@ -18,16 +20,18 @@ import (
 const levelEras = 3
 
 var (
-	errNotOrdered = status.Error(codes.FailedPrecondition, "etcdserver: members of this cluster may lie, so an "+
-		"operator signs for changes of them: start althing proxy with --operator-key, and send the request there")
+	errNotOrdered = status.Error(codes.FailedPrecondition, "etcdserver: in a Byzantine fault-tolerant cluster, an "+
+		"operator signs membership changes: start `althing proxy --operator-key=OPERATOR_KEY "+
+		"--endpoints=ALL_MEMBERS`, and send the request there")
 	errReplicaUsed = status.Error(codes.OutOfRange, "etcdserver: the number of the new replica was used before")
 )
 
 // changeSigned has a change of the members decided that an operator has signed, whatever else the request says.
-func (s *Server) changeSigned(ctx context.Context) ([]*pb.Member, error) {
+// The procedure is that of the request, and matters only if it is not signed.
+func (s *Server) changeSigned(ctx context.Context, p capability.Procedure) ([]*pb.Member, error) {
 	cmd := []byte(headerOf(ctx, keys.HeaderChange))
 	if len(cmd) == 0 {
-		return nil, errNotOrdered
+		return nil, cmp.Or(s.refuse(p), errNotOrdered)
 	}
 	if err := s.Store.Ordered(cmd); errors.Is(err, kv.ErrNoOperator) {
 		return nil, status.Error(codes.PermissionDenied, "etcdserver: this member does not know the operator who "+
@@ -39,6 +43,9 @@ func (s *Server) changeSigned(ctx context.Context) ([]*pb.Member, error) {
 		return nil, err
 	}
 	g, c, _ := kv.DecodeMembers(cmd) // as Ordered did
+	if err := s.refuse(procedureOf(&g)); err != nil {
+		return nil, err
+	}
 	if s.isDone(&g, &c) {
 		return pbMembers(s.members()), nil
 	}

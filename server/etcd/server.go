@@ -18,6 +18,7 @@ import (
 
 	"althing/internal/intake"
 	"althing/process"
+	"althing/server/capability"
 	"althing/server/etcd/feed"
 	"althing/server/etcd/token"
 	"althing/server/kv"
@@ -49,6 +50,9 @@ type Options struct {
 	Admits bool
 
 	Version string // as clients see it; empty: APIVersion
+
+	// Mode returns the cluster's row of the capability matrix. Nil: only the protocol refuses changes.
+	Mode func() capability.Mode
 
 	// BeforeRemoval is asked before a member is removed: an error keeps it. Nil: nobody is.
 	BeforeRemoval func(ctx context.Context, m *kv.Member) error

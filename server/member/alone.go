@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"althing/process"
+	"althing/server/capability"
 	"althing/server/kv"
 )
 
@@ -34,12 +35,8 @@ func (m *Member) force(id *identity) error {
 		}
 		id.Forced = false
 		return id.save(c.Dir)
-	case !process.Survives(c.agreement()):
-		return fmt.Errorf("--force-new-cluster: a member with protocol %s cannot continue alone: "+
-			"restore a backup to a new cluster (althing restore)", c.Protocol.Name)
-	case m.store.Divided() && !id.Forced:
-		return errors.New("--force-new-cluster: a member with ranges cannot continue alone, because it may lack some " +
-			"of them: restore a backup to a new cluster (althing restore)")
+	case !process.Survives(c.agreement()), m.store.Divided() && !id.Forced: // It may lack some of the ranges.
+		return errors.New("--force-new-cluster: " + m.mode().Refusal(capability.ForceNewCluster, capability.Target{}))
 	case m.store.State().Index == 0:
 		return fmt.Errorf("%w: %s has none yet", errNoData, c.Dir)
 	case id.Forced:

@@ -68,17 +68,9 @@ func changesVoters(q process.Request) bool {
 	return err == nil && !slices.Equal(next.Voters, next.Outgoing)
 }
 
-// logWayOut logs the way out after a call that this protocol serves in part, or not at all.
+// logWayOut warns after a snapshot that lacks the consortium's data.
 func (m *Member) logWayOut(method string, code codes.Code) {
-	const founders = "members cannot be added or removed with this protocol: found a new cluster with "
-	change := code == codes.Unimplemented &&
-		(method == pb.Cluster_MemberAdd_FullMethodName || method == pb.Cluster_MemberRemove_FullMethodName)
-	switch {
-	case change && m.consortium != nil:
-		m.log.Warn(founders + "althing tx export and --initial-data")
-	case change && m.c.Protocol.Facts.Seals:
-		m.log.Warn(founders + "etcdctl snapshot save and althing restore")
-	case m.consortium != nil && code == codes.OK && method == pb.Maintenance_Snapshot_FullMethodName:
+	if m.consortium != nil && code == codes.OK && method == pb.Maintenance_Snapshot_FullMethodName {
 		m.log.Warn("a client saved a snapshot, which lacks the consortium's data: save them with althing tx export")
 	}
 }

@@ -46,30 +46,6 @@ func (m *Member) explain(err error) error {
 	return err
 }
 
-// wayOut names the command for a member whose data are lost.
-func (m *Member) wayOut() string {
-	if m.isOnly() {
-		return "no other member has them, so restore a backup: althing restore FILE"
-	}
-	if signs(m.c.Protocol) {
-		return fmt.Sprintf("replace this member, with a new key of althing keys new: althing member replace %s "+
-			"--peer-urls=http://KEY@HOST:PORT --endpoints=PROXY, where PROXY is an althing proxy with --operator-key",
-			m.c.Name)
-	}
-	return fmt.Sprintf("replace this member: althing member replace %s --endpoints=%s; if there is no other member, "+
-		"restore a backup: althing restore FILE", m.c.Name, m.another())
-}
-
-// isOnly reports whether this member knows that it is the only one of its cluster.
-func (m *Member) isOnly() bool {
-	if m.id == nil {
-		return false
-	}
-	m.idMu.Lock()
-	defer m.idMu.Unlock()
-	return len(m.id.Peers) == 1 && m.id.Peers[m.id.Replica] != ""
-}
-
 // A oneLine is an error whose text has no line ends.
 type oneLine struct{ error }
 

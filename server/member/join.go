@@ -2,21 +2,25 @@ package member
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
 	"althing/process"
 	"althing/retry"
+	"althing/server/capability"
 	"althing/server/node/link"
 )
 
@@ -38,6 +42,8 @@ func (m *Member) join(ctx context.Context) (*identity, error) {
 	if len(c.Join) == 0 {
 		ask, through = m.askPeers, c.Others
 	}
+	target := capability.Target{Member: c.Name, PeerURL: strings.Join(c.PeerURLs, ","),
+		Endpoint: strings.Join(c.Join, ",")}
 	for try := 2; ; try++ {
 		id, err := m.joinOnce(ctx, func(ctx context.Context) (*roll, error) { return ask(ctx, through) })
 		if !errors.Is(err, errNotAdded) {
@@ -47,8 +53,8 @@ func (m *Member) join(ctx context.Context) (*identity, error) {
 			return id, err
 		}
 		if try == 2 {
-			m.log.Warn("waiting until this member is added to the cluster", "reason", err, "command",
-				fmt.Sprintf("etcdctl member add %s --peer-urls=%s", c.Name, strings.Join(c.PeerURLs, ",")))
+			m.log.Warn("waiting until this member is added to the cluster", "reason", err, "advice",
+				m.mode().Grow(target))
 		}
 		pause := time.NewTimer(joinPause.Delay(try, rand.Float64()))
 		select {
@@ -102,10 +108,28 @@ func (m *Member) askClients(ctx context.Context, urls []string) (r *roll, err er
 	}
 	defer func() { err = errors.Join(err, client.Close()) }()
 	list, err := client.MemberList(ctx)
+	if errors.Is(err, rpctypes.ErrUserEmpty) || errors.Is(err, rpctypes.ErrPermissionDenied) ||
+		errors.Is(err, rpctypes.ErrUserNotFound) {
+		return m.askWithoutLogin(ctx, urls, config)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return &roll{Cluster: list.Header.GetClusterId(), Members: list.Members}, nil
+}
+
+// askWithoutLogin is askClients for a cluster with authentication. A member is no user, so it only learns a peer URL
+// at the client URLs, and asks for the member list there.
+func (m *Member) askWithoutLogin(ctx context.Context, urls []string, config *tls.Config) (*roll, error) {
+	client := &http.Client{Transport: &http.Transport{TLSClientConfig: config}}
+	defer client.CloseIdleConnections()
+	for _, u := range urls {
+		if w, err := AskWhy(ctx, client, u); err == nil && len(w.PeerURLs) > 0 {
+			return m.askPeers(ctx, w.PeerURLs)
+		}
+	}
+	return nil, errors.New("authentication is enabled, and no member tells its peer URL: replace --join by the " +
+		"--initial-cluster that etcdctl member add prints, and --initial-cluster-state=existing")
 }
 
 // askPeers asks members at their peer URLs, one after another until one answers.

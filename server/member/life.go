@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"time"
 
 	"althing/process"
+	"althing/server/capability"
 	"althing/server/node/link"
 )
 
@@ -112,41 +112,14 @@ func (m *Member) advise(by process.ID, why error) error {
 	what, said := "does not have this member's data", link.ErrLost
 	switch {
 	case errors.Is(why, link.ErrCopied):
-		return fmt.Errorf("another process runs with the same data: stop this one. %s is a copy; to add a member, "+
-			"run \"etcdctl member add\" and start it with an empty data directory. Replica %d: %w",
-			m.c.Dir, by, why)
+		return fmt.Errorf("another process runs with the same data: stop this one. %s is a copy; a further member "+
+			"needs an empty data directory: %s. Replica %d: %w", m.c.Dir,
+			m.mode().Grow(capability.Target{Endpoint: m.another()}), by, why)
 	case errors.Is(why, link.ErrOlder):
 		what, said = "is an older copy of this member's data, or the end of its log is lost", link.ErrOlder
 	}
-	return fmt.Errorf("%s %s: start it with the right data (--data-dir). If they are lost, run "+
-		"\"althing member replace %s --endpoints=%s\", and start the new member with the command that it prints. "+
-		"Replica %d reports that this member %w",
-		m.c.Dir, what, m.c.Name, m.another(), by, said)
-}
-
-// likely is the client URL in messages when no member's URL is known.
-const likely = "http://HOST:2379"
-
-// another returns a client URL of another member, or the likely one.
-func (m *Member) another() string {
-	if m.store != nil {
-		for _, r := range m.store.Members() {
-			if r.ID != m.id.Member && len(r.ClientURLs) > 0 {
-				return r.ClientURLs[0]
-			}
-		}
-	}
-	if m.id == nil {
-		return likely
-	}
-	m.idMu.Lock()
-	defer m.idMu.Unlock()
-	for id, address := range m.id.Peers {
-		if host, _, err := net.SplitHostPort(address); err == nil && id != m.id.Replica {
-			return "http://" + net.JoinHostPort(host, "2379")
-		}
-	}
-	return likely
+	return fmt.Errorf("%s %s: start it with the right data (--data-dir). If they are lost, %s. "+
+		"Replica %d reports that this member %w", m.c.Dir, what, m.wayOut(), by, said)
 }
 
 // first returns the members that a new member must reach before it takes part. If one of

@@ -133,7 +133,7 @@ func (m *Member) openServer(context.Context) error {
 		Self: m.id.Replica, Name: c.Name, ClientURLs: c.ClientURLs, Election: 2 * c.Election, Space: m.space,
 		Admits: c.agreement().Facts.Shrinks, Log: m.log, Observe: m.called, Metrics: m.metrics,
 		Limits: c.Limits, Compaction: c.Compaction, CompareEvery: c.CompareEvery,
-		Signs: signs(c.Protocol), Levels: m.levels, BeforeRemoval: m.beforeRemoval,
+		Signs: signs(c.Protocol), Levels: m.levels, BeforeRemoval: m.beforeRemoval, Mode: m.mode,
 		Tokens: c.Tokens, PasswordCost: c.PasswordCost, NamedByCertificate: c.ClientTLS.ClientAuth,
 	}
 	if o.ClientTLS, err = c.ClientTLS.Client(); err != nil {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"althing/server/capability"
 )
 
 // lonely is the number of election timeouts without a leader after which a member
@@ -86,7 +88,7 @@ func (m *Member) sayWhoIsMissing() {
 			missing = append(missing, p.Addr)
 		}
 	}
-	m.log.Warn("there is no leader, so the cluster accepts no writes: more than half of the voters must run and reach "+
-		"each other. If half of them or more are lost for good, start one remaining member with --force-new-cluster",
+	m.log.Warn("there is no leader, so the cluster accepts no writes: a quorum of the voters must run and reach "+
+		"each other. If too many are lost for good, "+m.mode().LostQuorum(capability.Target{Endpoint: m.c.ClientURLs[0]}),
 		"connected", connected, "not connected", missing)
 }

@@ -3,8 +3,11 @@ package member
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
@@ -27,6 +30,8 @@ type Waiting struct {
 	Leader   string `json:"leader"`
 	Applied  uint64 `json:"applied"` // index of an entry
 
+	PeerURLs []string `json:"peerURLs,omitempty"` // of this member
+
 	Time    time.Time `json:"time"`    // by its clock
 	Members []Contact `json:"members"` // all of the cluster
 }
@@ -35,6 +40,41 @@ type Waiting struct {
 type Contact struct {
 	Member     string   `json:"member"`
 	ClientURLs []string `json:"clientURLs"`
+}
+
+// maxWhy bounds an answer at WhyPath, in bytes.
+const maxWhy = 1 << 20
+
+// AskWhy asks the member at a client or metrics URL what it waits for.
+func AskWhy(ctx context.Context, client *http.Client, at string) (*Waiting, error) {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(at, "/")+WhyPath, nil)
+	if err != nil {
+		return nil, err
+	}
+	answer, err := client.Do(r)
+	var failed *url.Error
+	if errors.As(err, &failed) {
+		switch {
+		case failed.Timeout():
+			return nil, fmt.Errorf("nothing came within %v", client.Timeout)
+		case errors.Is(failed.Err, io.EOF):
+			return nil, errors.New("the connection was closed: a member with TLS needs an URL with https://")
+		}
+		return nil, failed.Err // without the URL
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer answer.Body.Close()
+	b, err := io.ReadAll(io.LimitReader(answer.Body, maxWhy))
+	if err != nil {
+		return nil, err
+	}
+	w := new(Waiting)
+	if json.Unmarshal(b, w) != nil || w.Member == "" {
+		return nil, fmt.Errorf("%s: that is no member of Althing, or one of an earlier release", answer.Status)
+	}
+	return w, nil
 }
 
 func (m *Member) serveWhy(w http.ResponseWriter, r *http.Request) {
@@ -48,6 +88,7 @@ func (m *Member) waiting(ctx context.Context) *Waiting {
 	titles := m.titles()
 	st, _ := m.group.Status()
 	w := &Waiting{Member: m.c.Name, Protocol: m.c.Protocol.Name, Leader: titles[st.Leader], Applied: m.group.Applied()}
+	w.PeerURLs = m.c.PeerURLs
 	for _, r := range m.store.Members() {
 		w.Members = append(w.Members, Contact{titles[process.ID(r.Replica)], r.ClientURLs})
 	}

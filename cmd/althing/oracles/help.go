@@ -44,10 +44,6 @@ var Help = terminal.Help{
 		"endpoints": "Members of the cluster, or an althing proxy.",
 		"prefix":    "Beginning of each key; the name of the feed follows it.",
 		"once":      "Copy the latest reports, and end.",
-		"user":      "User of the cluster who may read and write these keys.",
-		"cacert":    "Certificate of the authority that signed those of the cluster.",
-		"cert":      "Certificate of this client.",
-		"key":       "Private key of that certificate.",
 	},
 	"sim oracle": {
 		"seed":          "First seed.",

@@ -15,7 +15,6 @@ import (
 	"althing/internal/connect"
 	"althing/internal/terminal"
 	"althing/oracle"
-	"althing/server/member"
 	"althing/server/operator/client"
 	"althing/server/telemetry"
 )
@@ -27,10 +26,7 @@ type storeCommand struct {
 	Prefix    string   `default:"oracle/"`
 	Once      bool
 
-	User   string `env:"ALTHING_USER" placeholder:"NAME:PASSWORD"`
-	CACert string `name:"cacert" placeholder:"FILE"`
-	Cert   string `placeholder:"FILE"`
-	Key    string `placeholder:"FILE"`
+	connect.Flags
 }
 
 const (
@@ -55,13 +51,13 @@ func (s *storeCommand) Run(to *terminal.Output) error {
 	if err != nil {
 		return err
 	}
-	kv, err := connect.To("endpoints", "user", s.Endpoints, s.User, member.TLS{CA: s.CACert, Cert: s.Cert, Key: s.Key})
+	ctx, stop := terminal.Interrupted()
+	defer stop()
+	kv, err := s.Keys(ctx, s.Endpoints)
 	if err != nil {
 		return err
 	}
 	defer kv.Close()
-	ctx, stop := terminal.Interrupted()
-	defer stop()
 	r := relay{s, c.Network, reader, kv, map[string]uint64{}}
 	log, said := logger("store", telemetry.Text, slog.LevelInfo, to), ""
 	for poll, recheck := time.Tick(min(c.Period/2, 5*time.Second)), time.Tick(recheckTime); ; {

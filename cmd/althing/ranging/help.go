@@ -6,10 +6,6 @@ import "althing/internal/terminal"
 var Help = terminal.Help{
 	"ranges": {
 		"endpoints": "Client URLs of members.",
-		"user":      "A user with the role root, if the cluster has users.",
-		"cacert":    "CA that signs the servers' certificates; turns TLS on.",
-		"cert":      "Certificate of this client.",
-		"key":       "Private key of --cert.",
 		"wait":      "Wait until no split or move is under way, and every range has its leader.",
 		"timeout":   "Time limit, with --wait.",
 		"output":    "text or json.",

@@ -18,7 +18,6 @@ import (
 
 	"althing/internal/connect"
 	"althing/internal/terminal"
-	"althing/server/member"
 	"althing/server/ranges"
 	"althing/server/ranges/live/admin"
 )
@@ -40,13 +39,10 @@ type Commands struct {
 // clientFlags are the flags that all commands have.
 type clientFlags struct {
 	Endpoints []string `default:"http://localhost:2379" placeholder:"URL"`
-	User      string   `env:"ALTHING_USER" placeholder:"NAME:PASSWORD"`
-	CACert    string   `name:"cacert" placeholder:"FILE"`
-	Cert      string   `placeholder:"FILE"`
-	KeyFile   string   `name:"key" placeholder:"FILE"`
-	Wait      bool
-	Timeout   time.Duration `default:"10m"`
-	Output    string        `short:"o" enum:"text,json" default:"text"`
+	connect.Flags
+	Wait    bool
+	Timeout time.Duration `default:"10m"`
+	Output  string        `short:"o" enum:"text,json" default:"text"`
 }
 
 type listCommand struct{}
@@ -159,16 +155,15 @@ func (c *clientFlags) do(to *terminal.Output, q *admin.Request) error {
 	if c.Timeout <= 0 {
 		return terminal.Wrong("timeout", c.Timeout, "expected more than 0")
 	}
-	client, err := connect.Member("endpoints", "user", c.Endpoints, c.User,
-		member.TLS{CA: c.CACert, Cert: c.Cert, Key: c.KeyFile})
-	if err != nil {
-		return err
-	}
-	defer client.Close()
 	ctx, stop := terminal.Interrupted()
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
+	client, err := c.Members(ctx, c.Endpoints)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
 	l, err := admin.Ask(ctx, client.ActiveConnection(), q)
 	if c.Wait && q.Verb == admin.List && status.Code(err) == codes.Unavailable {
 		l, err = new(admin.Listing), nil

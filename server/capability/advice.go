@@ -1,0 +1,104 @@
+package capability
+
+import (
+	"cmp"
+	"fmt"
+)
+
+// Advice is a sentence without its capital and its period. Each command in it stands between backquotes, and the
+// capitalized words in a command are placeholders. The end-to-end test runs these commands as they are printed.
+
+// A Target is what advice is about. Placeholders stand for the fields that are empty.
+type Target struct {
+	Member   string // name of the member concerned
+	PeerURL  string // where the others reach it
+	Endpoint string // client URL of a running member
+}
+
+func (t Target) name() string     { return cmp.Or(t.Member, "NAME") }
+func (t Target) endpoint() string { return cmp.Or(t.Endpoint, "URL") }
+
+// throughProxy precedes the commands that need an operator's signature.
+const throughProxy = "start `althing proxy --operator-key=OPERATOR_KEY --endpoints=ALL_MEMBERS`, and run "
+
+// newKey precedes the commands that add a member to a Byzantine cluster.
+const newKey = "create the new member's signing key with `althing keys new DIR/signing.key`, which prints KEY, "
+
+// Grow says how a cluster gets another member.
+func (m Mode) Grow(t Target) string {
+	switch m.Cells[Add] {
+	case No:
+		return m.Refusal(Add, t)
+	case Signed:
+		return newKey + throughProxy + fmt.Sprintf("`etcdctl member add %s --peer-urls=SCHEME://KEY@HOST:PORT "+
+			"--endpoints=http://PROXY`", t.name())
+	}
+	return fmt.Sprintf("run `etcdctl member add %s --peer-urls=%s --endpoints=%s`", t.name(),
+		cmp.Or(t.PeerURL, "PEER_URL"), t.endpoint())
+}
+
+// LostData says what to do about a member whose data are lost, while the others have a quorum.
+func (m Mode) LostData(t Target) string {
+	const start = ", then start the new member with the command that it prints"
+	switch m.Cells[Replace] {
+	case No:
+		return m.Refusal(Replace, t)
+	case Signed:
+		return "replace the member: " + newKey + throughProxy + fmt.Sprintf("`althing member replace %s "+
+			"--peer-urls=SCHEME://KEY@HOST:PORT --endpoints=http://PROXY`", t.name()) + start
+	}
+	return fmt.Sprintf("replace the member: run `althing member replace %s --endpoints=%s`", t.name(), t.endpoint()) +
+		start
+}
+
+// LostQuorum says what to do when too many members are lost permanently.
+func (m Mode) LostQuorum(t Target) string {
+	switch {
+	case m.Cells[ForceNewCluster] == Partial:
+		return "restart one remaining member with --force-new-cluster, which keeps only the keys that it has a " +
+			"replica of"
+	case m.Supports(ForceNewCluster):
+		return "restart one remaining member with --force-new-cluster"
+	case m.Cells[Backup] == Export:
+		return m.newCluster(t)
+	}
+	return m.LostAll()
+}
+
+// LostAll says what to do when no member has the data any more.
+func (m Mode) LostAll() string {
+	const restore = "restore the latest backup to a new cluster: " + restoreEach
+	switch m.Cells[Restore] {
+	case NoData:
+		return "the store's data are in no backup; for users and bucket properties alone, " + restore
+	case Export:
+		return restore + ", and start it with --initial-data=BACKUP.tx.jsonl"
+	}
+	return restore
+}
+
+const restoreEach = "for each member run `althing restore BACKUP --name=NAME --data-dir=DIR " +
+	"--initial-cluster=NEW_MEMBERS`"
+
+// newCluster says how the data of a running cluster get into a new one.
+func (m Mode) newCluster(t Target) string {
+	if m.Cells[Backup] == Export {
+		return fmt.Sprintf("create a new cluster: stop the clients, run `althing tx export --url=%s > EXPORT`, and "+
+			"start all new members with --initial-data=EXPORT", t.endpoint())
+	}
+	return fmt.Sprintf("create a new cluster: stop the clients, run `etcdctl snapshot save BACKUP --endpoints=%s`, "+
+		"and %s", t.endpoint(), restoreEach)
+}
+
+// Refusal says that a procedure does not work in this mode, and what does. It is empty if the procedure works.
+func (m Mode) Refusal(p Procedure, t Target) string {
+	switch {
+	case m.Supports(p):
+		return ""
+	case p == ForceNewCluster:
+		return fmt.Sprintf("with %s, one member cannot continue alone; %s", m.Name, m.LostQuorum(t))
+	case p == Move:
+		return fmt.Sprintf("with %s, the members' addresses are fixed; %s", m.Name, m.newCluster(t))
+	}
+	return fmt.Sprintf("with %s, the members are fixed; %s", m.Name, m.newCluster(t))
+}

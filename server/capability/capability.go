@@ -1,0 +1,100 @@
+// Package capability is the capability matrix: which operational procedure works in which deployment mode.
+//
+// Members, the doctor and the commands take their refusals and their advice from it, so that they recommend only
+// what works in the current mode. docs/capabilities.md is generated from it, and TestMatrix in internal/e2e walks it
+// with real clusters.
+package capability
+
+// A Procedure is something that an operator does to a cluster.
+type Procedure int
+
+// The procedures, in the order of the matrix's columns.
+const (
+	Add Procedure = iota
+	Remove
+	Replace
+	Move
+	RollingRestart
+	Backup
+	Restore
+	ForceNewCluster
+	FullDisk
+	Procedures // the number of procedures
+)
+
+var procedureNames = [Procedures]string{"add", "remove", "replace", "move", "rolling restart", "backup", "restore",
+	"force-new-cluster", "full disk"}
+
+// String returns the name of the procedure.
+func (p Procedure) String() string { return procedureNames[p] }
+
+// Support is a cell of the matrix.
+type Support int
+
+const (
+	No      Support = iota // refused, with a message that names the alternative
+	Yes                    // works as docs/operations.md describes
+	Signed                 // works through a proxy that has an operator's key
+	Export                 // covers the etcd API's data; the store's data need althing tx export
+	NoData                 // covers the etcd API's data, and none of the store's
+	Partial                // keeps only the store's keys that the remaining member holds
+	Blocks                 // writes are refused while any member's disk is full, and resume afterwards
+)
+
+// A Mode is a deployment mode, and a row of the matrix.
+type Mode struct {
+	Name     string
+	Protocol string   // the value of --protocol
+	Flags    []string // further flags of althing serve that select the mode
+	Cells    [Procedures]Support
+}
+
+// Modes is the matrix. It has a row for each protocol that can be served.
+var Modes = []Mode{
+	// add, remove, replace, move, rolling restart, backup, restore, force-new-cluster, full disk
+	row("raft", Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes),
+	sharded("ranges", "--ranges=4"),
+	sharded("ranges-clock", "--ranges=4", "--range-order=clock"),
+	row("multipaxos", Yes, Yes, Yes, Yes, Yes, Yes, Yes, No, Yes),
+	row("vr", Yes, Yes, Yes, Yes, Yes, Yes, Yes, No, Yes),
+	row("vr-diskless", Yes, Yes, Yes, Yes, Yes, Yes, Yes, No, Yes),
+	row("vsync", Yes, Yes, Yes, Yes, Yes, Yes, Yes, No, Yes),
+	row("chain", No, No, No, No, Yes, Yes, Yes, No, Yes),
+	row("chain-craq", No, No, No, No, Yes, Yes, Yes, No, Yes),
+	row("fastpaxos", No, No, No, No, Yes, Yes, Yes, No, Yes),
+	row("fastpaxos-uncoordinated", No, No, No, No, Yes, Yes, Yes, No, Yes),
+	row("primarybackup", No, No, No, No, Yes, Yes, Yes, No, Yes),
+	row("primarybackup-semisync", No, No, No, No, Yes, Yes, Yes, No, Yes),
+	row("primarybackup-async", No, No, No, No, Yes, Yes, Yes, No, Yes),
+	row("pbft", Signed, Signed, Signed, Signed, Yes, Yes, Yes, No, Yes),
+	row("hotstuff", Signed, Signed, Signed, Signed, Yes, Yes, Yes, No, Yes),
+	row("tendermint", Signed, Signed, Signed, Signed, Yes, Yes, Yes, No, Yes),
+	row("pnyx", No, No, No, Signed, Yes, Export, Export, No, Yes),
+	row("nakamoto", No, No, No, No, Yes, Yes, Yes, No, Yes),
+	row("dynamo", Yes, Yes, Yes, Yes, Yes, NoData, NoData, Partial, Yes),
+	row("multileader", Yes, Yes, Yes, Yes, Yes, NoData, NoData, Yes, Yes),
+	row("multileader-lww", Yes, Yes, Yes, Yes, Yes, NoData, NoData, Yes, Yes),
+}
+
+func row(protocol string, cells ...Support) Mode {
+	return Mode{Name: protocol, Protocol: protocol, Cells: [Procedures]Support(cells)}
+}
+
+func sharded(name string, flags ...string) Mode {
+	m := row("raft", Yes, Yes, Yes, Yes, Yes, Yes, Yes, No, Yes)
+	m.Name, m.Flags = name, flags
+	return m
+}
+
+// Of returns the mode of a cluster. For an unknown protocol, all cells are No.
+func Of(protocol string, sharded bool) Mode {
+	for _, m := range Modes {
+		if m.Protocol == protocol && sharded == (len(m.Flags) > 0) {
+			return m
+		}
+	}
+	return Mode{Name: protocol, Protocol: protocol}
+}
+
+// Supports reports whether a procedure works in this mode, in any form.
+func (m Mode) Supports(p Procedure) bool { return m.Cells[p] != No }
