@@ -176,13 +176,16 @@ func (m *Member) openServer(context.Context) error {
 	}
 	errorLog := slog.NewLogLogger(m.log.Handler(), slog.LevelWarn)
 	m.gateway.Access, m.gateway.Off = c.Access, c.NoJSON
-	m.web = &http.Server{Handler: m.gateway.Handler(m.withObjects(forClients)), ReadHeaderTimeout: headerTimeout,
-		ErrorLog: errorLog}
+	if err := errors.Join(encrypt(c.HTTP, config), encrypt(c.Web, config), encrypt(c.Redis, config)); err != nil {
+		return err
+	}
+	forClients = m.delayUntilListed(m.withObjects(forClients))
+	m.web = &http.Server{Handler: m.gateway.Handler(forClients), ReadHeaderTimeout: headerTimeout, ErrorLog: errorLog}
 	if len(c.Web) == 0 {
 		m.front.HTTP(m.web)
 	}
 	m.http = &http.Server{Handler: forMetrics, ReadHeaderTimeout: headerTimeout, ErrorLog: errorLog}
-	return errors.Join(encrypt(c.HTTP, config), encrypt(c.Web, config), encrypt(c.Redis, config))
+	return nil
 }
 
 // serveVariables serves the variables of package expvar, but for the command line: it may have a password, and
