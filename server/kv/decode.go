@@ -84,6 +84,8 @@ func cutTagged(d *wire.Decoder, tag byte, depth int) Command {
 		return cutOp(d, tag, depth)
 	case tagCompact:
 		return &Compact{Revision: d.Int()}
+	case tagRaise:
+		return &Raise{Revision: d.Int()}
 	case tagLeaseGrant:
 		return &LeaseGrant{ID: d.Int(), TTL: d.Int()}
 	case tagLeaseRevoke:

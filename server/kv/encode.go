@@ -43,6 +43,7 @@ const (
 	tagSetDirectory
 	tagEnlist
 	tagLeaseGone
+	tagRaise
 )
 
 // The flags of commands that have some.

@@ -23,6 +23,10 @@ func (w *writer) permitted(c Command) (Command, error) {
 	switch c := c.(type) {
 	case Op, *LeaseGrant, *LeaseRevoke, *Batch:
 		return nil, access.ErrNoName
+	case *Raise:
+		if w.s.opts.Liars { // A Byzantine member could use up the revisions.
+			return nil, access.ErrDenied
+		}
 	case *ChangeAccess:
 		if c.Verb != access.SetSecret {
 			return nil, access.ErrNoName

@@ -45,7 +45,7 @@ func touch(c Command, add func(string)) {
 		}
 	case *LeasePromote:
 		add("(reign)")
-	case *Compact:
+	case *Compact, *Raise:
 		add("(compaction)")
 	case *SetAlarm:
 		add("(alarm)")

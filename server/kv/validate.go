@@ -17,6 +17,10 @@ func Validate(c Command, maxOps int) error {
 		if c.TTL < 1 || c.TTL > MaxTTL {
 			return ErrLeaseTTL
 		}
+	case *Raise:
+		if c.Revision > MaxRevision {
+			return ErrFutureRev
+		}
 	case *As:
 		return Validate(c.Command, maxOps)
 	case *SetAlarm:
