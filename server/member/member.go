@@ -403,17 +403,6 @@ func (m *Member) Err() error {
 	}
 }
 
-// Ready is closed once the member takes part: one that founds a cluster when it serves, for the
-// others may be started after it, and any other when it has what was decided until it began.
-func (m *Member) Ready() <-chan struct{} {
-	if m.founds {
-		return served
-	}
-	return m.server.CaughtUp()
-}
-
-var served = func() <-chan struct{} { c := make(chan struct{}); close(c); return c }()
-
 // Name returns the name of the member.
 func (m *Member) Name() string { return m.c.Name }
 
