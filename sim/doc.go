@@ -26,7 +26,9 @@
 // Disks are lost only as far as the group can survive: at any time no more than it
 // tolerates, and the next one only when the replacement is a member and no change of the
 // group is pending. Clocks drift within Config.Drift if leases are used. A blank replica
-// with a new ID replaces each lost one, if the protocol can change its members.
+// with a new ID replaces each lost one, if the protocol can change its members. In a
+// store with quorums, removal and addition are separate changes, live members come and go
+// too, and each change leaves some keys unwritten until the next one.
 //
 // In addition, many seeds have a mood, which causes situations that are rare by chance. It
 // uses only the Status that every protocol shows.

@@ -24,6 +24,7 @@ type operator struct {
 	until  time.Duration // it waits no longer than that
 	closed bool          // the protocol cannot change its members
 	rival  process.ID    // the leader that was last asked to grow the group, alone
+	cold   uint64        // one bit for each key that clients do not write; see rebalance
 }
 
 // patience is how long the operator waits for one change: about the time that
@@ -138,20 +139,22 @@ func (s *sim) somebody(d *dice.Dice) process.ID {
 
 // random reports whether members change for no reason. They do not where disks
 // are lost: see loseDisk; nor where no order keeps two changes from emptying the
-// group together.
+// group together. Partitioned stores have changes of their own: see rebalance.
 func (s *sim) random() bool {
 	return s.plan.faults.Has(Members) && !s.plan.faults.Has(LoseDisk|Corrupt) && !s.settling.on && !s.store
 }
 
 // change turns g into the group that is wanted next, if another is.
 func (s *sim) change(g *process.Group) bool {
+	if s.partitioned() {
+		return s.rebalance(g)
+	}
 	for _, id := range g.Members() {
 		if s.w.Gone(id) { // take it out, and a blank one in
 			return (!g.Votes(id) || len(g.Voters) > 1) && remove(g, id) && s.admit(g)
 		}
 	}
 	random, o := s.random(), &s.operator
-
 	if len(g.Learners) > 0 {
 		id := g.Learners[0]
 		if random && o.Chance(200_000) {

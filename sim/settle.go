@@ -52,7 +52,7 @@ func (s *sim) settleDown() {
 	}
 	switch {
 	case s.violation != nil:
-	case quiet && s.w.Converged(s.agreeing()) && s.w.Unsaid() == nil:
+	case quiet && s.converged() && s.w.Unsaid() == nil:
 		if t.over = !s.store || t.last; !t.over {
 			s.lastReads()
 		}

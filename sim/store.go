@@ -49,7 +49,7 @@ func (s *sim) useStore(i int) {
 	}
 	key := c.Below(s.keys())
 	c.guest.Calm = s.settling.on || s.opt.meter != nil
-	read := c.Below(100) < s.plan.reads
+	read := c.Below(100) < s.plan.reads || s.cold(key)
 	if s.settling.last {
 		key, read = c.reread, true
 		c.reread++
@@ -102,6 +102,9 @@ func (s *sim) turnedAway(i int, a *world.Answer) bool {
 	switch {
 	case a.Leader != 0:
 		c.target, c.again = a.Leader, true
+		s.sleep(i, time.Millisecond)
+	case a.Why == process.NotLeader && s.rebalances(): // a crash undid the change that was to add this replica
+		c.target, c.again = process.ID(1+c.Below(s.plan.nodes)), true
 		s.sleep(i, time.Millisecond)
 	case a.Why == process.Behind && s.settling.on && s.plan.faults.Has(LoseDisk|Corrupt):
 		c.guest.Begin() // a lost disk may have been the only one with what the client saw
