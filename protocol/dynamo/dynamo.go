@@ -90,7 +90,7 @@ type Replica struct {
 	hurry   uint64   // so many turns follow each other immediately
 	ticks   uint8    // since peers and calls were looked at
 	bare    []string // deleted keys that still have a record
-	swept   bool     // all places were looked through for such records in this life
+	swept   bool     // all places were searched for such records, and for obsolete hints, under this ring
 
 	counts Counts
 	desk   []process.Record // the records for this Step, as it changes them
@@ -175,6 +175,9 @@ func (r *Replica) start(s *process.State, out *process.Output) {
 		r.since++
 		out.Save(&Ring{r.group.Members, r.group.Removed})
 	}
+	for i := range r.places {
+		r.places[i].joining = nil // the log replays changes of the ring, but not the comparisons that completed them
+	}
 	r.life++
 	r.since++
 	out.Save(&Life{r.life})
@@ -187,9 +190,8 @@ func (r *Replica) regroup(added, removed []process.ID) bool {
 	if !r.group.Change(added, removed) {
 		return false
 	}
-	r.ring = newRing(r.partitions, r.group.Members)
-	old := r.peers
-	r.peers = nil
+	before, old := r.ring, r.peers
+	r.ring, r.peers = newRing(r.partitions, r.group.Members), nil
 	for _, id := range r.group.Members {
 		if id == r.cfg.Self {
 			continue
@@ -200,17 +202,8 @@ func (r *Replica) regroup(added, removed []process.ID) bool {
 		}
 		r.peers = append(r.peers, p)
 	}
-	r.hasten()
+	r.rebalance(before)
 	return true
-}
-
-// hasten has all places compared immediately, one after the other, for some may have new owners. Each node begins with
-// another place, so that several do not send a new owner the same keys.
-func (r *Replica) hasten() {
-	r.hurry = uint64(len(r.places) * len(r.peers))
-	if i := slices.Index(r.group.Members, r.cfg.Self); i > 0 {
-		r.turn = r.hurry * uint64(i) / uint64(len(r.group.Members))
-	}
 }
 
 // actor returns the name under which this node writes: another one after each start. So a write may be sent
@@ -374,7 +367,7 @@ func (r *Replica) AppendState(b []byte) []byte {
 		b = append(b, p.quiet)
 	}
 	for i := range r.places {
-		b = roster.AppendIDs(b, r.places[i].left)
+		b = roster.AppendIDs(roster.AppendIDs(b, r.places[i].left), r.places[i].joining)
 	}
 	b = append(wire.AppendStrings(r.session.append(b), r.bare), wire.Flag(r.swept, 1)|wire.Flag(r.born, 2), r.ticks)
 	for _, f := range r.fills {

@@ -35,6 +35,8 @@ type holding struct {
 	// left has the owners that know all that is here: a replica that no longer owns the place
 	// leaves it when all do. It is forgotten with each change, and in a crash.
 	left []process.ID
+	// joining has the new owners that this owner has not yet compared the place with. It is forgotten in a crash.
+	joining []process.ID
 }
 
 // find returns what is remembered of a place; nil before the first write there.
@@ -106,12 +108,13 @@ func (r *Replica) whole(p place) bool {
 }
 
 // owed returns the owners that are to get a key from here. If one of them is no owner any more,
-// all owners are to get it: who took its place is not known.
+// all owners are to get it: who took its place is not known. A replica that answers for the whole
+// place keeps no hints, because its comparisons carry every key.
 func (r *Replica) owed(p place, owed []process.ID) []process.ID {
-	owners := r.ring.owners(p)
-	if slices.Contains(owners, r.cfg.Self) {
+	if len(owed) == 0 || r.whole(p) {
 		return nil
 	}
+	owners := r.ring.owners(p)
 	for _, id := range owed {
 		if !slices.Contains(owners, id) {
 			return roster.Union(owners, nil)
@@ -237,7 +240,8 @@ func restored(p *Place) holding {
 
 func (h *holding) clone() holding {
 	c := *h
-	c.seen, c.tree, c.left = h.seen.Clone(), slices.Clone(h.tree), slices.Clone(h.left)
+	c.seen, c.tree = h.seen.Clone(), slices.Clone(h.tree)
+	c.left, c.joining = slices.Clone(h.left), slices.Clone(h.joining)
 	return c
 }
 

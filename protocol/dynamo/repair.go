@@ -16,7 +16,7 @@ type session struct {
 	place place
 	with  process.ID
 	hints bool         // it hands over
-	sweep bool         // it looks for records of deleted keys, alone
+	sweep bool         // it looks for records of deleted keys and for obsolete hints, alone
 	seen  crdt.Context // a comparison: what the other had seen when it began
 	todo  []uint64     // leaves that are still to be compared
 	rest  process.Range
@@ -68,7 +68,8 @@ func (r *Replica) tendSession(out *process.Output) {
 	for range turns {
 		r.turn, r.hurry = (r.turn+1)%turns, max(r.hurry, 1)-1
 		h, p := &r.places[r.turn/uint64(len(r.peers))], &r.peers[r.turn%uint64(len(r.peers))]
-		if !r.up(p.id) || r.filler(h.place) != 0 || !slices.Contains(r.ring.owners(h.place), p.id) {
+		if !r.up(p.id) || r.filler(h.place) != 0 || !slices.Contains(r.ring.owners(h.place), p.id) ||
+			slices.Contains(h.left, p.id) {
 			continue
 		}
 		if compares := r.whole(h.place); compares || h.hints > 0 {
@@ -87,13 +88,13 @@ func (r *Replica) tendSession(out *process.Output) {
 }
 
 // sweep begins to look through the next place for records of deleted keys that an earlier life
-// left. It reports whether there is one.
+// left, and for hints from the time before this node owned the place. It reports whether there is one.
 func (r *Replica) sweep(out *process.Output) bool {
 	if r.swept {
 		return false
 	}
 	for i := range r.places {
-		if h := &r.places[i]; h.empty > 0 && h.place > r.session.place && r.whole(h.place) {
+		if h := &r.places[i]; h.empty+h.hints > 0 && h.place > r.session.place && r.whole(h.place) {
 			r.session = session{id: r.id(), place: h.place, sweep: true, rest: h.place.span()}
 			r.scan(out)
 			return true
@@ -187,28 +188,22 @@ func (r *Replica) proceed(out *process.Output) {
 	}
 }
 
-// compared ends a comparison. Who no longer owns the place leaves it as soon as all owners know
-// what is here: then its records and what it has seen go together.
+// compared ends a comparison. An owner has merged every key that differed, so it adopts what the peer had seen. A
+// former owner only sends: it merges nothing and must claim nothing, or its peers would take the missing writes for
+// deleted ones. Its records therefore stay unchanged while clients write to the owners, and one pass completes the
+// handoff.
 func (r *Replica) compared(h *holding, out *process.Output) {
-	s := &r.session
+	s, owner := &r.session, r.owns(h.place)
 	r.counts.Comparisons++
-	if !h.seen.Covers(&s.seen) {
+	if owner && !h.seen.Covers(&s.seen) {
 		h.seen.Join(&s.seen)
 		r.since++
 		out.Save(&Seen{s.place, s.seen})
 	}
-	if r.owns(h.place) || s.stale {
-		return
+	h.joining = roster.Without(h.joining, []process.ID{s.with})
+	if !owner && !s.stale {
+		r.handedOff(h, s.with, out)
 	}
-	h.left = roster.Union(h.left, []process.ID{s.with})
-	for _, id := range r.ring.owners(h.place) {
-		if !slices.Contains(h.left, id) {
-			return
-		}
-	}
-	*h = holding{place: h.place, count: h.count}
-	r.since++
-	out.Erase(&Left{h.place}, h.place.span())
 }
 
 // onScanned goes on with what the records were for.
@@ -222,7 +217,10 @@ func (r *Replica) onScanned(in *process.Input, out *process.Output) {
 	if s.sweep {
 		s.rest = *in.Range
 		for _, x := range in.Records {
-			if e := parseEntry(x.Value); len(e.Versions) == 0 && len(r.bare) < maxBare {
+			switch e := parseEntry(x.Value); {
+			case len(e.owed) > 0:
+				out.Send(r.cfg.Self, &Open{Key: recorded(x.Key), To: r.cfg.Self})
+			case len(e.Versions) == 0 && len(r.bare) < maxBare:
 				r.bare = append(r.bare, recorded(x.Key))
 			}
 		}
@@ -395,7 +393,7 @@ func (r *Replica) onOpen(m *Open, out *process.Output) {
 	}
 }
 
-// onExchanged merges what the other node has of a key. If the key was handed over, and the
+// onExchanged merges what the other node has of a key that this node owns. If the key was handed over, and the
 // owner knows all that is known here, it is owed no more.
 func (r *Replica) onExchanged(from process.ID, m *Done, out *process.Output) {
 	k, err := parseKey(m.Key, r.partitions)
@@ -415,7 +413,7 @@ func (r *Replica) onExchanged(from process.ID, m *Done, out *process.Output) {
 			r.counts.HandedOver++
 			r.store(&k, &was, &entry{Object: was.Object, owed: slices.Concat(was.owed[:i], was.owed[i+1:])}, out)
 		}
-	} else if !m.Brief && r.whole(k.place) {
+	} else if !m.Brief && r.owns(k.place) {
 		k.copied = true
 		r.merge(&k, &was, &m.Object, r.cfg.Self, out)
 	}

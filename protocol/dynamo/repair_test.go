@@ -14,13 +14,9 @@ type busy struct {
 }
 
 func newBusy(t *testing.T) *busy {
-	b := &busy{cluster: &cluster{t: t, w: world.New(Row("one place", 1), world.Config{Replicas: 3, Wire: true})}}
-	for id := range process.ID(3) {
-		b.do(b.w.Restart(id + 1))
-	}
+	b := &busy{cluster: onePlace(t, 3)}
 	draws := 0
 	b.w.Choose = func(n int) int { draws++; return draws % n }
-	b.still()
 	b.want(1, "put k 1", "")
 	b.tick(5) // the comparisons after the start follow each other immediately
 	return b
@@ -30,7 +26,7 @@ func newBusy(t *testing.T) *busy {
 func (b *busy) move(hold func(world.Flight) bool) {
 	for moved := true; moved; {
 		moved = false
-		for id := process.ID(1); id <= 3; id++ {
+		for id := process.ID(1); int(id) <= b.w.Replicas(); id++ {
 			for ; b.w.Fetching(id) > 0; moved = true {
 				b.do(b.w.Fetch(id, 0))
 			}

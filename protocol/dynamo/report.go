@@ -15,6 +15,7 @@ type Report struct {
 	Deleted  int64        // deleted keys that it still remembers one by one
 	Requests int          // under way
 	Down     []process.ID // members that do not answer
+	Sending  int          // places that it owns, and still has to copy to a new owner
 	Counts
 }
 
@@ -37,6 +38,7 @@ func (r *Replica) Report() Report {
 		switch {
 		case r.owns(h.place):
 			s.Places++
+			s.Sending += min(1, len(h.joining))
 		case r.whole(h.place):
 			s.Leaving++
 		}

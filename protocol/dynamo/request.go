@@ -229,6 +229,9 @@ func (r *Replica) onPut(from process.ID, m *Put, out *process.Output) {
 	if err != nil || len(r.group.Members) == 0 {
 		return
 	}
+	if m.Back && !r.owns(k.place) {
+		return // it may have erased the place since the comparison began, and would answer that the key is missing
+	}
 	owner := m.Owner
 	if owners := r.ring.owners(k.place); slices.Contains(owners, r.cfg.Self) {
 		owner = r.cfg.Self

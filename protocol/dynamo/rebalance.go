@@ -1,0 +1,48 @@
+package dynamo
+
+import (
+	"slices"
+
+	"althing/process"
+	"althing/protocol/internal/roster"
+)
+
+// rebalance starts the handoff that follows a change of the ring. before is the previous ring.
+func (r *Replica) rebalance(before ring) {
+	for i := range r.places {
+		h := &r.places[i]
+		owners := r.ring.owners(h.place)
+		known := roster.Without(before.owners(h.place), h.joining)
+		h.left, h.joining = nil, nil
+		if slices.Contains(owners, r.cfg.Self) {
+			h.joining = roster.Without(roster.Without(owners, known), []process.ID{r.cfg.Self})
+		}
+	}
+	// Whether a comparison merges keys, and whether it adopts what the peer has seen, both depend on ownership. The two
+	// must agree, so no session outlives its ring. The sweep clears the hints of places that this node now owns.
+	r.session, r.swept = session{}, false
+	r.hasten()
+}
+
+// hasten has all places compared immediately, one after the other, for some may have new owners. Each node begins with
+// another place, so that several do not send a new owner the same keys.
+func (r *Replica) hasten() {
+	r.hurry = uint64(len(r.places) * len(r.peers))
+	if i := slices.Index(r.group.Members, r.cfg.Self); i > 0 {
+		r.turn = r.hurry * uint64(i) / uint64(len(r.group.Members))
+	}
+}
+
+// handedOff notes that an owner has everything that this former owner holds of a place. Once all owners do, the records
+// and what the place has seen are erased together.
+func (r *Replica) handedOff(h *holding, owner process.ID, out *process.Output) {
+	h.left = roster.Union(h.left, []process.ID{owner})
+	for _, id := range r.ring.owners(h.place) {
+		if !slices.Contains(h.left, id) {
+			return
+		}
+	}
+	*h = holding{place: h.place, count: h.count}
+	r.since++
+	out.Erase(&Left{h.place}, h.place.span())
+}
