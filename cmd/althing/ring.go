@@ -73,9 +73,9 @@ func (c *ringCommand) Run(to *terminal.Output) error {
 	ctx, stop := terminal.Interrupted()
 	defer stop()
 	r, err := c.ask(ctx, client)
-	for said := ""; err == nil && c.Wait && moving(r) > 0; r, err = c.ask(ctx, client) {
-		if text := fmt.Sprintf("%d parts are still to be handed over.", moving(r)); text != said {
-			fmt.Fprintln(to.Err, text)
+	for said := ""; err == nil && c.Wait && pending(r) != ""; r, err = c.ask(ctx, client) {
+		if text := pending(r); text != said {
+			fmt.Fprintln(to.Err, printable(text)+".")
 			said = text
 		}
 		select {
@@ -93,12 +93,16 @@ func (c *ringCommand) Run(to *terminal.Output) error {
 	return c.print(to.Out, r)
 }
 
-// moving returns how many parts are still to be handed over. Under load there are always some hints.
-func moving(r *member.Ring) (n int) {
-	for _, m := range r.Members {
-		n += m.Leaving
+// pending returns why rebalancing is not complete, or "". A member of release 0.2 does not say, so its counts decide.
+func pending(r *member.Ring) string {
+	parts := 0
+	for i := range r.Members {
+		parts += r.Members[i].Leaving
 	}
-	return n
+	if r.Pending != "" || parts == 0 {
+		return r.Pending
+	}
+	return fmt.Sprintf("%d parts are still to be handed over", parts)
 }
 
 func (c *ringCommand) ask(ctx context.Context, client *http.Client) (*member.Ring, error) {

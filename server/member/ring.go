@@ -279,7 +279,8 @@ func (m *Member) beforeRemoval(ctx context.Context, r *kv.Member) error {
 	}
 	if len(now) > 1 && (h.Role != "removed" || h.Leaving > 0 || h.Hints > 0) {
 		return status.Errorf(codes.FailedPrecondition, "member %s is handing over its data: %d parts and %d other "+
-			"keys are left; try again soon. If its data are lost, stop it first", m.nameOf(r), h.Leaving, h.Hints)
+			"keys are left; try again soon. The other members must be up. If its data are lost, stop it first",
+			m.nameOf(r), h.Leaving, h.Hints)
 	}
 	return nil
 }
@@ -293,6 +294,8 @@ type Ring struct {
 	Copies     int          `json:"copies"` // usual
 	Members    []RingMember `json:"members"`
 	Moves      []RingMove   `json:"moves,omitempty"` // of the change that was asked about
+	// Pending says why the data are not yet where the member list puts them. It is empty when rebalancing is complete.
+	Pending string `json:"pending,omitempty"`
 }
 
 // A RingMember is one node of the store.
@@ -301,6 +304,9 @@ type RingMember struct {
 	ID      string `json:"id"`
 	Reached bool   `json:"reached"`
 	objects.Holding
+
+	replica process.ID
+	leaving bool // its removal has begun
 }
 
 // A RingMove is a copy of a partition that another member would hold.
@@ -313,8 +319,41 @@ type RingMove struct {
 // newcomer is the name of a member that is not there yet.
 const newcomer = "(new)"
 
+// pending returns why rebalancing is not complete, or "". holders are the members of the ring, and down those that the
+// failure detector has given up on. Hints do not count, because there are always some under load.
+func pending(members []RingMember, holders, down []process.ID) string {
+	parts, version, listed := 0, uint64(0), 0
+	for i := range members {
+		m := &members[i]
+		holds := slices.Contains(holders, m.replica)
+		if holds {
+			listed++
+		}
+		switch {
+		case !holds && !m.leaving || m.Role == "blank":
+			return fmt.Sprintf("member %s has not joined the ring yet: start it, or remove it", m.Name)
+		case holds && !m.Reached && !slices.Contains(down, m.replica):
+			return fmt.Sprintf("member %s has not answered yet", m.Name)
+		case holds && m.leaving && len(holders) > 1, m.Version != 0 && version != 0 && m.Version != version:
+			return "a change of the ring has not reached all members yet"
+		}
+		parts, version = parts+m.Leaving+m.Sending, max(version, m.Version)
+	}
+	switch {
+	case listed < len(holders):
+		return "a removed member is still in the ring"
+	case parts > 0:
+		return fmt.Sprintf("%d parts are still to be handed over", parts)
+	}
+	return ""
+}
+
 // serveRing answers with a Ring. The parameters without=NAME and with=N ask what a change would move.
 func (m *Member) serveRing(w http.ResponseWriter, r *http.Request) {
+	// A member that was just added or removed must be in the list. Without a majority, the local list has to do.
+	ctx, cancel := context.WithTimeout(r.Context(), m.c.Election)
+	_, _ = m.group.Barrier(ctx)
+	cancel()
 	now, err := m.holders()
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
@@ -332,7 +371,7 @@ func (m *Member) serveRing(w http.ResponseWriter, r *http.Request) {
 		id, name := process.ID(o.Replica), m.nameOf(&o)
 		names[id], next = name, max(next, id)
 		one := &ring.Members[i]
-		one.Name, one.ID = name, hex(o.ID)
+		one.Name, one.ID, one.replica, one.leaving = name, hex(o.ID), id, m.leaving(&o)
 		work.Go(func() {
 			h, err := m.objects.HoldingOf(r.Context(), id)
 			one.Holding, one.Reached = h, err == nil
@@ -343,6 +382,12 @@ func (m *Member) serveRing(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	work.Wait()
+	report, err := m.objects.Report()
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	ring.Pending = pending(ring.Members, now, report.Down)
 	more, err := strconv.Atoi(r.URL.Query().Get("with"))
 	if r.URL.Query().Has("with") && (err != nil || more < 1 || more > process.MaxGroup) || len(left) > 0 {
 		http.Error(w, "expected without=NAME of a member, or with=NUMBER of new members", http.StatusBadRequest)

@@ -256,14 +256,18 @@ type Holding struct {
 	Leaving int       `json:"leaving"` // parts that it no longer owns, and that not all owners have yet
 	Hints   int64     `json:"hints"`   // keys that it keeps for others
 	Clock   time.Time `json:"clock"`
+	Sending int       `json:"sending"` // parts that it owns, and still has to copy to a new owner
+	// Version counts the changes of the ring that it knows. Members of release 0.2 report 0.
+	Version uint64 `json:"version"`
 }
 
 func (l *Local) holding() (h Holding, err error) {
 	err = l.data.Look(func(p process.Process) {
-		h.Role = p.Status().Role
+		st := p.Status()
+		h.Role, h.Version = st.Role, st.Epoch
 		if r, ok := p.(*dynamo.Replica); ok {
 			s := r.Report()
-			h.Parts, h.Leaving, h.Hints = s.Places, s.Leaving, s.Hints
+			h.Parts, h.Leaving, h.Hints, h.Sending = s.Places, s.Leaving, s.Hints, s.Sending
 		}
 	})
 	h.Clock = time.Now()
