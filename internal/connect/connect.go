@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -83,7 +84,29 @@ func (f *Flags) dial(ctx context.Context, endpoints []string) (*clientv3.Client,
 	if deadline, ok := ctx.Deadline(); ok {
 		config.DialTimeout = max(time.Until(deadline), time.Millisecond)
 	}
-	return clientv3.New(config)
+	c, err := clientv3.New(config)
+	if err == nil && config.Username != "" {
+		config.Username, config.Password = "", ""
+		c.Auth = relogin{c.Auth, config}
+	}
+	return c, err
+}
+
+// relogin renews a token over a connection of its own. The etcd client would send its expired token along, which
+// etcd 3.4 rejects, and then try to renew it again, without end.
+type relogin struct {
+	clientv3.Auth
+	anonymous clientv3.Config
+}
+
+// Authenticate implements clientv3.Auth.
+func (r relogin) Authenticate(ctx context.Context, name, password string) (*clientv3.AuthenticateResponse, error) {
+	c, err := clientv3.New(r.anonymous)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	return c.Authenticate(ctx, name, password)
 }
 
 // config returns the configuration of a client that does not log in.
@@ -92,7 +115,8 @@ func (f *Flags) config(endpoints []string) (clientv3.Config, error) {
 	if err == nil && len(endpoints) == 0 {
 		err = terminal.Usage(errors.New("expected the client URL of at least one member"))
 	}
-	return clientv3.Config{Endpoints: endpoints, TLS: secure, DialTimeout: connectTimeout, Logger: zap.NewNop()}, err
+	return clientv3.Config{Endpoints: endpoints, TLS: secure, DialTimeout: connectTimeout, Logger: zap.NewNop(),
+		MaxCallSendMsgSize: math.MaxInt32 - 1}, err // The server has its own limit.
 }
 
 // Explain adds the cause and the remedy to the error of a request to a cluster.
