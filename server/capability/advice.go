@@ -11,7 +11,7 @@ import (
 // A Target is what advice is about. Placeholders stand for the fields that are empty.
 type Target struct {
 	Member   string // name of the member concerned
-	PeerURL  string // where the others reach it
+	PeerURL  string // of a member to add; in a Byzantine cluster, with its public key
 	Endpoint string // client URL of a running member
 }
 
@@ -30,8 +30,12 @@ func (m Mode) Grow(t Target) string {
 	case No:
 		return m.Refusal(Add, t)
 	case Signed:
-		return newKey + throughProxy + fmt.Sprintf("`etcdctl member add %s --peer-urls=SCHEME://KEY@HOST:PORT "+
-			"--endpoints=http://PROXY`", t.name())
+		add := throughProxy + fmt.Sprintf("`etcdctl member add %s --peer-urls=%s --endpoints=http://PROXY`", t.name(),
+			cmp.Or(t.PeerURL, "SCHEME://KEY@HOST:PORT"))
+		if t.PeerURL == "" {
+			return newKey + add
+		}
+		return add
 	}
 	return fmt.Sprintf("run `etcdctl member add %s --peer-urls=%s --endpoints=%s`", t.name(),
 		cmp.Or(t.PeerURL, "PEER_URL"), t.endpoint())
@@ -60,7 +64,8 @@ func (m Mode) LostQuorum(t Target) string {
 	case m.Supports(ForceNewCluster):
 		return "restart one remaining member with --force-new-cluster"
 	case m.Cells[Backup] == Export:
-		return m.newCluster(t)
+		return "create a new cluster from the latest backup and a remaining member's data: run " + export(t) +
+			"then " + restoreEach + withExport
 	}
 	return m.LostAll()
 }
@@ -80,14 +85,18 @@ func (m Mode) LostAll() string {
 const restoreEach = "for each member run `althing restore BACKUP --name=NAME --data-dir=DIR " +
 	"--initial-cluster=NEW_MEMBERS`"
 
+// withExport follows restoreEach for a consortium, whose data are not in the backup.
+const withExport = ", and start it with --initial-data=EXPORT"
+
+func export(t Target) string { return "`althing tx export --url=" + t.endpoint() + " > EXPORT`, " }
+
 // newCluster says how the data of a running cluster get into a new one.
 func (m Mode) newCluster(t Target) string {
+	save := "create a new cluster: stop the clients, run `etcdctl snapshot save BACKUP --endpoints=" + t.endpoint() + "`"
 	if m.Cells[Backup] == Export {
-		return fmt.Sprintf("create a new cluster: stop the clients, run `althing tx export --url=%s > EXPORT`, and "+
-			"start all new members with --initial-data=EXPORT", t.endpoint())
+		return save + " and " + export(t) + "then " + restoreEach + withExport
 	}
-	return fmt.Sprintf("create a new cluster: stop the clients, run `etcdctl snapshot save BACKUP --endpoints=%s`, "+
-		"and %s", t.endpoint(), restoreEach)
+	return save + ", then " + restoreEach
 }
 
 // Refusal says that a procedure does not work in this mode, and what does. It is empty if the procedure works.

@@ -16,7 +16,7 @@ func (m *Member) mode() capability.Mode {
 
 // target describes this member for advice.
 func (m *Member) target() capability.Target {
-	return capability.Target{Member: m.c.Name, PeerURL: m.c.PeerURLs[0], Endpoint: m.another()}
+	return capability.Target{Member: m.c.Name, Endpoint: m.another()}
 }
 
 // wayOut says what to do about this member if its data are lost.

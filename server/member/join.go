@@ -21,6 +21,7 @@ import (
 	"althing/process"
 	"althing/retry"
 	"althing/server/capability"
+	"althing/server/keys"
 	"althing/server/node/link"
 )
 
@@ -44,6 +45,9 @@ func (m *Member) join(ctx context.Context) (*identity, error) {
 	}
 	target := capability.Target{Member: c.Name, PeerURL: strings.Join(c.PeerURLs, ","),
 		Endpoint: strings.Join(c.Join, ",")}
+	if signs(c.Protocol) {
+		target.PeerURL = strings.ReplaceAll(target.PeerURL, "://", "://"+keys.Of(c.Signing.Key).String()+"@")
+	}
 	for try := 2; ; try++ {
 		id, err := m.joinOnce(ctx, func(ctx context.Context) (*roll, error) { return ask(ctx, through) })
 		if !errors.Is(err, errNotAdded) {
