@@ -183,6 +183,9 @@ func (n *Node) SetPeer(id process.ID, address string) { n.transport.Add(id, addr
 // Connected reports whether another member can be sent something.
 func (n *Node) Connected(id process.ID) bool { return n.transport.Connected(id) }
 
+// Level returns the Options.Level of another member, as of the last connection with it; -1 if it is not known.
+func (n *Node) Level(id process.ID) int { return n.transport.Level(id) }
+
 // TellNews tells all members that are connected what Options.News returns now.
 func (n *Node) TellNews() {
 	for _, p := range n.transport.Peers() {
