@@ -45,6 +45,7 @@ type talk struct {
 
 	mu     sync.Mutex
 	untold []told
+	bytes  int64         // of the results in untold
 	wake   chan struct{} // there is something to tell, or the stream ends
 	over   bool
 	err    error // why the stream ends; nil: the proxy has closed it
@@ -57,8 +58,12 @@ type told struct {
 	batches.Answer
 }
 
-// maxUntold bounds what waits for a proxy that does not listen.
-const maxUntold = 4096
+// maxUntold and maxUntoldBytes bound what waits for a proxy that does not listen. The bytes allow for a full batch of
+// gets of the largest values.
+const (
+	maxUntold      = 4096
+	maxUntoldBytes = 512 << 20
+)
 
 var errDeaf = status.Error(codes.ResourceExhausted, "the proxy does not take its answers")
 
@@ -84,7 +89,7 @@ func (s *batched) Talk(to grpc.ServerStream) error {
 		}
 		t.mu.Lock()
 		all, over, err := t.untold, t.over, t.err
-		t.untold = nil
+		t.untold, t.bytes = nil, 0
 		t.mu.Unlock()
 		if over {
 			return err
@@ -100,7 +105,10 @@ func (s *batched) Talk(to grpc.ServerStream) error {
 func (t *talk) tell(x told) {
 	t.mu.Lock()
 	t.untold = append(t.untold, x)
-	deaf := len(t.untold) > maxUntold
+	if x.result != nil {
+		t.bytes += kv.ReplySize(x.result.Reply)
+	}
+	deaf := len(t.untold) > maxUntold || t.bytes > maxUntoldBytes
 	t.mu.Unlock()
 	if deaf {
 		t.end(errDeaf)

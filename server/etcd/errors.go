@@ -50,6 +50,8 @@ var translations = []struct{ ours, theirs error }{
 	{kv.ErrMemberNotFound, rpctypes.ErrGRPCMemberNotFound},
 	{kv.ErrNoSpace, rpctypes.ErrGRPCNoSpace},
 	{kv.ErrCorrupt, rpctypes.ErrGRPCCorrupt},
+	{kv.ErrReplyTooLarge, status.Error(codes.ResourceExhausted, "etcdserver: "+kv.ErrReplyTooLarge.Error())},
+	{kv.ErrReplyDropped, status.Error(codes.ResourceExhausted, "etcdserver: "+kv.ErrReplyDropped.Error())},
 	{access.ErrNoRoot, rpctypes.ErrGRPCRootUserNotExist},
 	{access.ErrRootWithout, rpctypes.ErrGRPCRootRoleNotExist},
 	{access.ErrNoName, rpctypes.ErrGRPCUserEmpty},

@@ -62,13 +62,13 @@ func (s *Store) Apply(es []process.Entry, result func(i int, r any)) {
 		if n := slices.IndexFunc(rest[1:], func(e process.Entry) bool { return divides(&e) != nil }); n >= 0 {
 			rest = rest[:1+n]
 		}
-		s.apply(rest, done, result)
-		done += len(rest)
+		done += s.apply(rest, done, result)
 	}
 }
 
-// apply applies entries in one write. Their results are numbered from first on.
-func (s *Store) apply(es []process.Entry, first int, result func(i int, r any)) {
+// apply applies entries in one write, and returns how many: it stops early to release large replies. Their results
+// are numbered from first on.
+func (s *Store) apply(es []process.Entry, first int, result func(i int, r any)) int {
 	p := s.pub.Load()
 	assert(p != nil, "apply to a closed store")
 	began := time.Now()
@@ -79,7 +79,10 @@ func (s *Store) apply(es []process.Entry, first int, result func(i int, r any)) 
 		if !w.ahead {
 			w.rest = es[i:]
 		}
-		w.entry(&es[i], &slots[i])
+		if w.entry(&es[i], &slots[i]); w.replies.batch >= MaxReplyBytes {
+			slots = slots[:i+1]
+			break
+		}
 	}
 	w.commit()
 	s.ring.add(w.changes)
@@ -99,6 +102,7 @@ func (s *Store) apply(es []process.Entry, first int, result func(i int, r any)) 
 	for i := range slots {
 		result(first+i, &slots[i].Result)
 	}
+	return len(slots)
 }
 
 // A writer applies the entries of one batch.
@@ -121,6 +125,8 @@ type writer struct {
 	index     uint64          // of the entry
 	by        process.ID      // who signed for it
 
+	replies replyBudget
+
 	signer  keys.Public // the client of the command, if it has signed
 	signed  []caller    // of the commands that clients signed
 	results []*Result   // theirs
@@ -140,7 +146,7 @@ func (w *writer) entry(e *process.Entry, r *slot) {
 		w.renew() // a range is read through the batch, unless that is empty: then much faster
 	}
 	m.state.Index, m.state.Epoch, w.index = e.Index, e.Epoch, e.Index
-	w.by = e.By
+	w.by, w.replies.entry = e.By, 0
 	switch e.Req.Kind {
 	case process.Command:
 		if r.Err = w.once(&e.Req); r.Err == nil {
@@ -296,7 +302,8 @@ func (w *writer) do(c Command, r *slot) (Reply, error) {
 	}
 	switch c := c.(type) {
 	case *DeleteRange:
-		return w.onDeleteRange(c), nil
+		w.replies.begin()
+		return w.replies.end(w.onDeleteRange(c), ErrReplyDropped)
 	case *Range:
 		return w.rng(c)
 	case *Txn:
@@ -313,19 +320,32 @@ func (w *writer) rng(c *Range) (Reply, error) {
 	if _, err := w.at(c.Revision); err != nil {
 		return nil, err
 	}
-	return w.read(c), nil
+	if w.replies.begin(); len(c.End) == 0 {
+		w.replies.left = NoLimit // One value is bounded by the size of a request, and a Batch by MaxBatch.
+	}
+	return w.replies.end(w.read(c), ErrReplyTooLarge)
 }
 
 // read does a Range whose revision exists. One key comes from memory if it is there: a transaction of Kubernetes reads
 // the key whose comparison has failed.
 func (w *writer) read(c *Range) *RangeReply {
+	if w.replies.exceeded() {
+		return new(RangeReply)
+	}
 	if c.Latest() {
 		if kv := w.current(c.Key); kv != nil {
-			return c.replyOf(kv, w.rev())
+			reply := c.replyOf(kv, w.rev())
+			w.replies.charge(PairsSize(reply.KVs...))
+			return reply
 		}
 	}
-	reply, err := w.view().rng(c)
+	reply, err := w.view().rng(c, w.replies.left)
+	if errors.Is(err, ErrReplyTooLarge) {
+		w.replies.charge(w.replies.left + 1)
+		return new(RangeReply)
+	}
 	must(err)
+	w.replies.charge(PairsSize(reply.KVs...))
 	return reply
 }
 

@@ -28,6 +28,15 @@ var (
 	ErrCorrupt        = errors.New("corrupt cluster")
 )
 
+// Replies that exceed a limit; see MaxReplyBytes.
+var (
+	// ErrReplyTooLarge says that a request that only reads was not answered.
+	ErrReplyTooLarge = errors.New("the response is too large: read fewer keys in one transaction, or set a limit")
+	// ErrReplyDropped says that a request has taken effect.
+	ErrReplyDropped = errors.New("the request was applied, but its response is too large to return: " +
+		"read fewer keys in one transaction, or leave out prev_kv")
+)
+
 // What became of a request that was not applied, or not now.
 var (
 	ErrDuplicate = errors.New("request was applied before")

@@ -18,7 +18,7 @@ type caller struct {
 type outcomes struct {
 	mu        sync.Mutex
 	recent    [2]map[caller]*Result // the newer half, and the older
-	bytes     int                   // of the newer half, about
+	bytes     int64                 // of the newer half, about
 	waiting   map[caller][]chan *Result
 	listeners map[keys.Public][]*listener
 	last      map[keys.Public]uint64 // the highest number of each client that was applied in this life
@@ -41,7 +41,7 @@ func (o *outcomes) add(c caller, r *Result) {
 		o.recent[0], o.recent[1], o.bytes = make(map[caller]*Result), o.recent[0], 0
 	}
 	o.recent[0][c] = r
-	o.bytes += replySize(r.Reply)
+	o.bytes += ReplySize(r.Reply)
 	if o.last == nil || len(o.last) > maxSigners {
 		o.last = make(map[keys.Public]uint64)
 	}
@@ -53,36 +53,6 @@ func (o *outcomes) add(c caller, r *Result) {
 	for _, f := range o.listeners[c.client] {
 		f.tell(c.number, r)
 	}
-}
-
-// replySize is about how much memory a reply takes.
-func replySize(r Reply) int {
-	const each = 128
-	n := each
-	pairs := func(kvs []KeyValue) {
-		for i := range kvs {
-			n += each + len(kvs[i].Key) + len(kvs[i].Value)
-		}
-	}
-	switch r := r.(type) {
-	case *PutReply:
-		if r.Prev != nil {
-			pairs([]KeyValue{*r.Prev})
-		}
-	case *DeleteReply:
-		pairs(r.Prev)
-	case *RangeReply:
-		pairs(r.KVs)
-	case *TxnReply:
-		for _, one := range r.Replies {
-			n += replySize(one)
-		}
-	case *BatchReply:
-		for _, one := range r.Results {
-			n += replySize(one.Reply)
-		}
-	}
-	return n
 }
 
 // LastOf returns the highest number of a client's commands that was applied here, as far as that is

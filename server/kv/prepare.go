@@ -166,7 +166,7 @@ func (w *writer) onFinish(c *Finish, r *stepSlot) (Reply, error) {
 	if i < 0 {
 		if d, ok := w.decided(c.ID); ok {
 			if was := w.s.lately.find(func(s *stepSlot) bool { return s.txn != nil && *s.txn == c.ID }); was != nil {
-				return was.Reply, nil
+				return was.Reply, was.Err
 			}
 			return &Finished{Decision: d, Lost: d.Revision != 0}, nil
 		}
@@ -190,6 +190,7 @@ func (w *writer) onFinish(c *Finish, r *stepSlot) (Reply, error) {
 	assert(c.Revision > t.Above && c.Revision > m.compacted, "a transaction gets its revision after it is prepared")
 	highest := max(m.rev, c.Revision)
 	m.rev = c.Revision - 1
+	w.replies.begin()
 	for _, o := range t.Ops {
 		if _, chosen := slices.BinarySearch(c.Chosen, o.Position); chosen {
 			reply.Replies = append(reply.Replies, stamped(w.perform(o.Command), c.Revision))
@@ -198,5 +199,8 @@ func (w *writer) onFinish(c *Finish, r *stepSlot) (Reply, error) {
 	w.finish()
 	m.rev = highest
 	w.did.Txns++
+	if w.replies.exceeded() { // The sender needs the decision in any case.
+		return &Finished{Decision: c.Decision, Lost: true}, ErrReplyDropped
+	}
 	return reply, nil
 }

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 
@@ -185,7 +186,7 @@ func (s *Store) Range(r *Range) (reply *RangeReply, err error) {
 		}
 	}
 	err = s.view(func(v *view) error {
-		reply, err = v.rng(r)
+		reply, err = v.rng(r, NoLimit)
 		return err
 	})
 	return reply, err
@@ -226,8 +227,9 @@ func (r *Range) replyOf(kv *KeyValue, rev int64) *RangeReply {
 	return reply
 }
 
-// rng does a Range.
-func (v *view) rng(r *Range) (*RangeReply, error) {
+// rng does a Range. It returns ErrReplyTooLarge if the versions that it has to keep exceed budget. That depends only
+// on the keys at the revision, so all replicas agree.
+func (v *view) rng(r *Range, budget int64) (*RangeReply, error) {
 	if err := r.Check(); err != nil {
 		return nil, err
 	}
@@ -241,9 +243,9 @@ func (v *view) rng(r *Range) (*RangeReply, error) {
 	}
 	reply := &RangeReply{Revision: v.rev}
 	if r.Streams() {
-		err = w.fill(r, reply)
+		err = w.fill(r, reply, budget)
 	} else {
-		err = w.choose(r, reply)
+		err = w.choose(r, reply, budget)
 	}
 	if err = w.close(err); err != nil {
 		return nil, err
@@ -252,7 +254,7 @@ func (v *view) rng(r *Range) (*RangeReply, error) {
 }
 
 // fill takes keys up to the limit and counts the rest.
-func (w *walker) fill(r *Range, reply *RangeReply) error {
+func (w *walker) fill(r *Range, reply *RangeReply, budget int64) error {
 	limit := r.Most()
 	if r.CountOnly {
 		limit = 0
@@ -263,6 +265,9 @@ func (w *walker) fill(r *Range, reply *RangeReply) error {
 			if err != nil {
 				return err
 			}
+			if budget -= PairsSize(kv); budget < 0 {
+				return ErrReplyTooLarge
+			}
 			reply.KVs = append(reply.KVs, kv)
 		}
 		reply.Count++
@@ -271,23 +276,36 @@ func (w *walker) fill(r *Range, reply *RangeReply) error {
 	return nil
 }
 
-// choose takes all keys that pass the filters, sorts them, and only then looks
-// at the limit.
-func (w *walker) choose(r *Range, reply *RangeReply) error {
+// pruneBytes is how much a sorted read gathers beyond twice what it has to keep, before it discards the rest.
+const pruneBytes = 4 << 20
+
+// choose takes the keys that pass the filters, and keeps those that come first in the order asked for.
+func (w *walker) choose(r *Range, reply *RangeReply, budget int64) error {
 	values := !r.KeysOnly || r.Target == SortValue
+	held, pruneAt := int64(0), int64(pruneBytes)
 	for w.next() {
-		kv, err := w.kv(values)
+		kv, err := w.look()
 		if err != nil {
 			return err
 		}
-		reply.Count++
-		if r.Keeps(&kv) {
-			reply.KVs = append(reply.KVs, kv)
+		if reply.Count++; !r.Keeps(&kv) {
+			continue
+		}
+		if !values {
+			kv.Value = nil
+		}
+		kv.Key, kv.Value = bytes.Clone(kv.Key), cloneValue(kv.Value) // Discarded versions share no memory with it.
+		reply.KVs = append(reply.KVs, kv)
+		if held += PairsSize(kv); held >= pruneAt {
+			r.truncate(reply)
+			if held = PairsSize(reply.KVs...); held > budget {
+				return ErrReplyTooLarge
+			}
+			pruneAt = 2*held + pruneBytes
 		}
 	}
-	r.Sort(reply.KVs)
-	if n := r.Most(); int64(len(reply.KVs)) > n {
-		reply.KVs, reply.More = slices.Clone(reply.KVs[:n]), true
+	if r.truncate(reply); PairsSize(reply.KVs...) > budget {
+		return ErrReplyTooLarge
 	}
 	if r.KeysOnly {
 		for i := range reply.KVs {
@@ -295,6 +313,17 @@ func (w *walker) choose(r *Range, reply *RangeReply) error {
 		}
 	}
 	return nil
+}
+
+// cloneValue copies a value. An empty one is nil, as in every reply.
+func cloneValue(v []byte) []byte { return append([]byte(nil), v...) }
+
+// truncate sorts a reply and applies the limit. Later keys may be appended afterwards: the sort is stable.
+func (r *Range) truncate(reply *RangeReply) {
+	r.Sort(reply.KVs)
+	if n := r.Most(); int64(len(reply.KVs)) > n {
+		reply.KVs, reply.More = slices.Clone(reply.KVs[:n]), true
+	}
 }
 
 // holds reports whether c holds of the store.
@@ -360,7 +389,7 @@ func ops(t *Txn, c *choice) []Op {
 }
 
 // read does a transaction that only reads.
-func (v *view) read(t *Txn, c *choice) (*TxnReply, error) {
+func (v *view) read(t *Txn, c *choice, budget *ReadBudget) (*TxnReply, error) {
 	reply := &TxnReply{Revision: v.rev, Succeeded: c.then}
 	deeper := c.in
 	for _, o := range ops(t, c) {
@@ -368,9 +397,13 @@ func (v *view) read(t *Txn, c *choice) (*TxnReply, error) {
 		var err error
 		switch o := o.(type) {
 		case *Range:
-			r, err = v.rng(o)
+			var keys *RangeReply
+			if keys, err = v.rng(o, budget.next()); err == nil {
+				size := PairsSize(keys.KVs...)
+				r, err = keys, budget.Charge(size, size)
+			}
 		case *Txn:
-			r, err = v.read(o, deeper[0])
+			r, err = v.read(o, deeper[0], budget)
 			deeper = deeper[1:]
 		}
 		if err != nil {

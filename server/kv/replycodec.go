@@ -41,7 +41,13 @@ func appendError(b []byte, err error) []byte {
 func cutError(d *wire.Decoder) error {
 	n := int(d.Byte())
 	if n == otherError {
-		return fmt.Errorf("at the leader of the range: %s", d.Bytes())
+		text := string(d.Bytes())
+		for _, err := range [...]error{ErrReplyTooLarge, ErrReplyDropped} { // Release 0.2 knows no number for these.
+			if text == err.Error() {
+				return err
+			}
+		}
+		return fmt.Errorf("at the leader of the range: %s", text)
 	}
 	if d.Know(n < len(numberedErrors)); d.Bad {
 		return nil

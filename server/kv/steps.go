@@ -86,6 +86,7 @@ func (w *writer) onSteps(c *Steps) (Reply, error) {
 		}
 		r.Index, reply.Results[i] = w.index, &r.Result
 	}
+	w.s.lately.trim(w.replies.entry)
 	return reply, nil
 }
 
@@ -169,7 +170,8 @@ func (w *writer) work(c Command, r *slot) (Reply, error) {
 		return w.onTxn(t)
 	}
 	defer w.finish()
-	return w.perform(c), nil
+	w.replies.begin()
+	return w.replies.end(w.perform(c), ErrReplyDropped)
 }
 
 // perform does one operation that cannot fail, in the revision in the making.
@@ -177,7 +179,11 @@ func (w *writer) perform(c Command) Reply {
 	switch c := c.(type) {
 	case *Put:
 		p := new(PutReply)
-		w.put(c, p)
+		if w.put(c, p); p.Prev != nil {
+			if w.replies.charge(PairsSize(*p.Prev)); w.replies.exceeded() {
+				p.Prev = nil
+			}
+		}
 		return p
 	case *DeleteRange:
 		return w.deleteRange(c)
@@ -234,29 +240,54 @@ func (w *writer) onTrim(c *Trim) error {
 	return nil
 }
 
-// latelyEntries is for how many entries results are kept. A leader has fewer in flight.
-const latelyEntries = 16
+const (
+	// latelyEntries is for how many entries results are kept. A leader has fewer in flight.
+	latelyEntries = 16
+	// latelyBytes bounds the keys and values in those of one reign, for each replica keeps them.
+	latelyBytes = 16 << 20
+)
 
 // lately has the results of the last steps, in memory only. A sender whose answer was lost with a leader asks the
 // next one, which has applied the same steps.
 type lately struct {
-	present, former [][]stepSlot // of this reign, and of those before
+	present, former []stepResults // of this reign, and of those before
 }
 
-func (l *lately) add(slots []stepSlot) { l.present = lastOf(append(l.present, slots)) }
+// stepResults are those of one entry.
+type stepResults struct {
+	slots []stepSlot
+	bytes int64
+}
+
+// add begins an entry, and trim ends it.
+func (l *lately) add(slots []stepSlot) { l.present = append(l.present, stepResults{slots: slots}) }
+
+// trim notes the size of the last entry's replies, and drops what exceeds the limits.
+func (l *lately) trim(bytes int64) {
+	last := len(l.present) - 1
+	if l.present[last].bytes = bytes; bytes > latelyBytes {
+		l.present = slices.Delete(l.present, last, last+1)
+	}
+	l.present = lastOf(l.present)
+}
 
 // turn begins a reign, whose entries may be many before a sender has found the new leader.
 func (l *lately) turn() { l.former, l.present = lastOf(append(l.former, l.present...)), nil }
 
-func lastOf(all [][]stepSlot) [][]stepSlot {
-	return slices.Delete(all, 0, max(0, len(all)-latelyEntries))
+func lastOf(all []stepResults) []stepResults {
+	first, bytes := len(all), int64(0)
+	for first > 0 && len(all)-first < latelyEntries && bytes+all[first-1].bytes <= latelyBytes {
+		first--
+		bytes += all[first].bytes
+	}
+	return slices.Delete(all, 0, first)
 }
 
 func (l *lately) find(is func(*stepSlot) bool) *stepSlot {
-	for _, slots := range slices.Concat(l.former, l.present) {
-		for i := range slots {
-			if is(&slots[i]) {
-				return &slots[i]
+	for _, entry := range slices.Concat(l.former, l.present) {
+		for i := range entry.slots {
+			if is(&entry.slots[i]) {
+				return &entry.slots[i]
 			}
 		}
 	}

@@ -2,6 +2,7 @@ package ranges
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -175,33 +176,67 @@ func (n *Node) run(p *program, at int64, until time.Duration, then func(error)) 
 	g.end(nil)
 }
 
+// readWindow bounds the reads of one transaction that are under way. The leaders build all their answers
+// simultaneously, and the gateway can check the size only when they arrive.
+const readWindow = 32
+
 func (n *Node) readChosen(p *program, at int64, until time.Duration, then func(error)) {
-	chosen := p.choose(nil, &p.root)
-	pieces := make([][]piece, len(chosen))
-	g := n.gather(until, func(err error) {
-		for j := 0; err == nil && j < len(chosen); j++ {
-			p.replies[chosen[j]] = joinKeys(p.ops[chosen[j]].(*kv.Range), pieces[j])
-		}
-		then(err)
-	})
-	for j, i := range chosen {
-		r := p.ops[i].(*kv.Range)
-		q := kv.Query{Span: kv.SpanOf(r.Key, r.End), At: at, Limit: kv.NoLimit, KeysOnly: !needsValues(r)}
-		switch {
-		case r.Revision > at:
-			g.end(kv.ErrFutureRev)
-			return
-		case r.Revision > 0:
-			q.At = r.Revision
-		}
-		if r.CountOnly {
-			q.Limit = 0
-		} else if r.Streams() {
-			q.Limit = r.Most()
-		}
-		g.some(q, func(x piece) { pieces[j] = append(pieces[j], x) })
+	waiting := p.choose(nil, &p.root)
+	if slices.ContainsFunc(waiting, func(i int) bool { return p.ops[i].(*kv.Range).Revision > at }) {
+		then(kv.ErrFutureRev)
+		return
 	}
-	g.end(nil)
+	all, budget := n.gather(until, then), new(kv.ReadBudget)
+	var next func()
+	next = func() {
+		if len(waiting) == 0 || all.then == nil {
+			return
+		}
+		i := waiting[0]
+		waiting = waiting[1:]
+		all.open++
+		all.readRange(p.ops[i].(*kv.Range), at, budget, func(reply *kv.RangeReply, err error) {
+			if p.replies[i] = reply; err == nil {
+				next()
+			}
+			all.end(err)
+		})
+	}
+	for range readWindow {
+		next()
+	}
+	all.end(nil)
+}
+
+// readRange does one read of a transaction. It stops when the transaction has failed.
+func (g *gathering) readRange(r *kv.Range, at int64, budget *kv.ReadBudget, done func(*kv.RangeReply, error)) {
+	q := kv.Query{Span: kv.SpanOf(r.Key, r.End), At: at, Limit: kv.NoLimit, KeysOnly: !needsValues(r)}
+	if r.Revision > 0 {
+		q.At = r.Revision
+	}
+	if r.CountOnly {
+		q.Limit = 0
+	} else if r.Streams() {
+		q.Limit = r.Most()
+	}
+	var pieces []piece
+	size := int64(0)
+	one := g.n.gather(g.until, func(err error) {
+		if err != nil {
+			done(nil, err)
+		} else {
+			done(joinKeys(r, pieces), nil)
+		}
+	})
+	one.some(q, func(x piece) {
+		more := kv.PairsSize(x.KVs...)
+		pieces, size = append(pieces, x), size+more
+		if err := budget.Charge(more, size); err != nil || g.then == nil {
+			one.open++
+			one.end(cmp.Or(err, ErrTimeout))
+		}
+	})
+	one.end(nil)
 }
 
 func joinKeys(r *kv.Range, pieces []piece) *kv.RangeReply {

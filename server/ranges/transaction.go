@@ -18,6 +18,9 @@ type transaction struct {
 	id     kv.TxnID
 	parts  []participant // in the order of their keys; the first is the anchor
 	errors []error       // why each operation would fail
+
+	replyBytes int64 // of the parts that have finished
+	tooLarge   bool  // their replies were dropped
 }
 
 type participant struct {
@@ -121,7 +124,7 @@ func (t *transaction) decide(revision, _ int64, err error) {
 		case f.Revision == 0:
 			t.abort(t.parts[1:], kv.ErrAborted)
 		default:
-			t.parts[0].finished = f
+			t.finished(0, r)
 			t.finish(decision, err)
 		}
 	})
@@ -132,7 +135,7 @@ func (t *transaction) finish(decision kv.Decision, failure error) {
 	left := len(t.parts) - 1
 	for i := 1; i < len(t.parts); i++ {
 		t.n.step(t.parts[i].group, &kv.Finish{ID: t.id, Decision: decision}, t.w.until, func(r *kv.Result) {
-			t.parts[i].finished, _ = r.Reply.(*kv.Finished)
+			t.finished(i, r)
 			if left--; left > 0 {
 				return
 			}
@@ -145,10 +148,24 @@ func (t *transaction) finish(decision kv.Decision, failure error) {
 	}
 }
 
+// finished keeps the reply of a part, unless the replies of all parts together are too large.
+func (t *transaction) finished(i int, r *kv.Result) {
+	t.replyBytes += kv.ReplySize(r.Reply)
+	t.tooLarge = t.tooLarge || t.replyBytes > kv.MaxReplyBytes || errors.Is(r.Err, kv.ErrReplyDropped)
+	if f, ok := r.Reply.(*kv.Finished); ok && t.tooLarge {
+		t.parts[i].finished = &kv.Finished{Decision: f.Decision}
+	} else {
+		t.parts[i].finished = f
+	}
+}
+
 var errLost = errors.Join(ErrTimeout, errors.New("the transaction is committed, and its reply is lost"))
 
 // gather puts the replies of all ranges together.
 func (t *transaction) gather(decision kv.Decision) *kv.Result {
+	if t.tooLarge {
+		return &kv.Result{Revision: decision.Revision, Err: kv.ErrReplyDropped}
+	}
 	for _, p := range t.parts {
 		if p.finished == nil || p.finished.Lost {
 			return &kv.Result{Err: errLost}
