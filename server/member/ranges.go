@@ -17,6 +17,8 @@ const (
 	rangesDir = "ranges"
 	// levelRanges is the first level of members that know ranges.
 	levelRanges = 5
+	// levelRelays is the first level of members that relay the packets of ranges.
+	levelRelays = 6
 )
 
 // Ranges has the settings of a member that concern ranges.
@@ -34,6 +36,10 @@ func (m *Member) newRanges() *live.Ranges {
 		Self: m.id.Replica, Dir: filepath.Join(m.c.Dir, rangesDir), Protocol: m.c.Protocol, Roster: m.id.Replicas,
 		Save: m.saveRoster, Election: election, Timeout: 5*time.Second + 2*election,
 		Uncertainty: m.c.Ranges.Uncertainty, MayDivide: m.mayDivide, Coming: m.c.Ranges.Divide, Log: m.log,
+		Full: m.isLow, Relays: func(id process.ID) bool { return m.node.Level(id) >= levelRelays },
+		Resign: func(ctx context.Context) error {
+			return m.handOver(ctx, func(id process.ID) bool { return !m.isLow(id) })
+		},
 	})
 }
 

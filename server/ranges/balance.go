@@ -30,6 +30,7 @@ type Report struct {
 type Survey struct {
 	Members []process.ID // that vote in the home group, ascending
 	Well    []process.ID // those of them that are heard from, and may lead
+	Full    []process.ID // those of them whose disks are nearly full
 	Reports map[uint32]Report
 }
 
@@ -66,6 +67,7 @@ func Balance(d *Directory, s *Survey) *Directory {
 	})
 	b.complete()
 	b.repair()
+	b.relieve()
 	b.split()
 	b.spreadReplicas()
 	b.spreadLeaders()
@@ -164,6 +166,23 @@ func (b *balancer) repair() {
 		slices.SortStableFunc(nodes, func(x, y process.ID) int { return cmp.Compare(b.rank(x), b.rank(y)) })
 		if nodes = append(nodes, b.byLoad(nodes)...); len(nodes) > 0 {
 			_ = r.assign(nodes[:min(want, len(nodes))]) // without a number for the replica the group stays as it is
+		}
+	}
+}
+
+// relieve moves a replica off a full disk if its group cannot commit without such a one. Other replicas stay: moving
+// all of them could fill the remaining disks.
+func (b *balancer) relieve() {
+	for i := range b.Groups {
+		r := &b.Groups[i]
+		if !r.lacksSpace(b.Full) || r.Placed || !b.idle(r) || b.moves() >= maxMoves {
+			continue
+		}
+		nodes := r.Nodes()
+		at := slices.IndexFunc(nodes, func(id process.ID) bool { return slices.Contains(b.Full, id) })
+		if spare := b.byLoad(nodes); at >= 0 && len(spare) > 0 {
+			nodes[at] = spare[0]
+			_ = r.assign(nodes) // Without an ID for the replica, the group stays as it is.
 		}
 	}
 }

@@ -34,6 +34,8 @@ type route struct {
 	group  uint32
 	target process.ID // the likely leader
 	seen   process.ID // the leader that the replica here knows; 0: none
+	// abdicateAt is the earliest time of the next transfer; see Node.abdicate.
+	abdicateAt time.Duration
 	// Writes are numbered by themselves, so that the session of this node has no gaps.
 	writes, others line
 

@@ -70,6 +70,13 @@
 // it and reports, and the directory is completed. Either may fail at any point, for the next one finds the directory.
 // A store knows its own keys, so a gateway with an old directory is refused, and routes again with the next one.
 //
+// # Partial partitions and full disks
+//
+// Members tell each other which of their links work. A packet for a member without a working link goes through a common
+// neighbor. A member hands over the groups that it leads if its disk is nearly full, or if it has no link to the leader
+// of the home group; it keeps serving those that no better member can take. Puts are refused for a range that has no
+// quorum with free space, until Balance has moved a replica.
+//
 // # External time
 //
 // With Settings.Clock a node takes numbers from its own clock instead: the latest time that it may be. An answer waits

@@ -11,10 +11,12 @@ import (
 // keeper has what a node has heard of all groups. The leader of the home group keeps the directory by it.
 type keeper struct {
 	reports map[uint32]heard
-	members map[process.ID]time.Duration // until when each counts as well
+	members map[process.ID]heardMember
+	full    []process.ID // members whose disks are nearly full
 	tellAt  time.Duration
-	unfit   bool // this member must not lead
-	retired bool // because it stops
+
+	handicap handicap // of this member
+	retired  bool     // it stops
 
 	changing bool           // the next directory is proposed
 	ending   map[int64]bool // leases whose keys are being deleted
@@ -25,8 +27,13 @@ type heard struct {
 	until time.Duration
 }
 
+type heardMember struct {
+	handicap handicap
+	until    time.Duration
+}
+
 func (k *keeper) begin() {
-	k.reports, k.members = make(map[uint32]heard), make(map[process.ID]time.Duration)
+	k.reports, k.members = make(map[uint32]heard), make(map[process.ID]heardMember)
 	k.ending = make(map[int64]bool)
 }
 
@@ -39,31 +46,29 @@ func (n *Node) Retire() {
 	n.Look()
 }
 
-// fit reports whether this member may lead.
-func (n *Node) fit() bool {
-	if n.byClock() {
-		if _, _, ok := n.clock(); !ok {
-			return false
+// assess updates what the node knows about links, disks and its own handicap. A change is announced immediately.
+func (n *Node) assess() {
+	k := &n.keeper
+	changed := n.surveyLinks()
+	if h := n.ownHandicap(); changed || h != k.handicap {
+		k.handicap, k.tellAt = h, n.now
+	}
+	k.full = nil
+	for _, id := range n.home.Members {
+		if n.host.Full(id) {
+			k.full = append(k.full, id)
 		}
 	}
-	return !n.keeper.retired
 }
 
-// well reports whether a member is heard from, and may lead.
-func (n *Node) well(node process.ID) bool {
-	if node == n.Self {
-		return !n.keeper.unfit
-	}
-	return n.keeper.members[node] > n.now && n.host.Connected(node)
-}
+// well reports whether a member is heard from, and has no handicap.
+func (n *Node) well(node process.ID) bool { return n.handicapOf(node) == healthy }
 
 // hear takes in what a packet says of its sender and the groups that it leads.
 func (n *Node) hear(from process.ID, p *Packet) {
 	k := &n.keeper
 	until := n.now + 3*n.Patience
-	if k.members[from] = until; p.unfit {
-		delete(k.members, from)
-	}
+	k.members[from] = heardMember{p.handicap, until}
 	for _, r := range p.reports {
 		was := k.reports[r.Group]
 		if route := n.knownRoute(r.Group); route != nil && r.Reign > was.Reign {
@@ -73,14 +78,14 @@ func (n *Node) hear(from process.ID, p *Packet) {
 			k.reports[r.Group] = heard{r, until}
 		}
 	}
-	if len(p.reports) > 0 && n.home.Leads {
+	if len(p.reports) > 0 && n.home.Leader == n.Self {
 		n.lookAt = n.now
 	}
 }
 
 // Survey returns what the node has heard lately.
 func (n *Node) Survey() *Survey {
-	s := &Survey{Members: n.home.Members, Reports: make(map[uint32]Report)}
+	s := &Survey{Members: n.home.Members, Full: n.keeper.full, Reports: make(map[uint32]Report)}
 	s.Well = slices.DeleteFunc(slices.Clone(s.Members), func(id process.ID) bool { return !n.well(id) })
 	for group, r := range n.keeper.reports {
 		if r.until > n.now {
@@ -91,16 +96,16 @@ func (n *Node) Survey() *Survey {
 }
 
 // keep reports to all members, and does the work of the home group's leader.
-func (n *Node) keep(fit bool) {
+func (n *Node) keep() {
 	k := &n.keeper
-	if k.unfit == fit || n.now >= k.tellAt {
-		k.unfit, k.tellAt = !fit, n.now+n.Patience
+	if n.now >= k.tellAt {
+		k.tellAt = n.now + n.Patience
 		n.tell()
 		if !n.byClock() && !n.order.awaiting {
 			n.Await(n.order.known, func() {}) // so that Known is not far behind
 		}
 	}
-	if !n.home.Leads {
+	if n.home.Leader != n.Self {
 		return
 	}
 	if !k.changing {
@@ -123,6 +128,7 @@ func (n *Node) tell() {
 	for _, to := range n.home.Members {
 		p := n.packet(to)
 		if p.reports = reports; to != n.Self {
+			p.beacon = n.beaconFor(to)
 			n.post(to, p) // also without reports: it says that this member is there
 		}
 	}

@@ -58,16 +58,17 @@ func (n *Node) leader(group uint32) *leader {
 }
 
 // lead begins or ends the reign over a group, and does its upkeep.
-func (n *Node) lead(r *Range, rep Replica, elected, fit bool) {
-	l := n.leader(r.Group)
+func (n *Node) lead(r *Range, rep Replica, elected bool) {
+	l, fit := n.leader(r.Group), n.keeper.handicap != unfit
 	if l != nil && (!elected || !fit || l.reign != 0 && l.reign != rep.Reign) {
 		l.resign()
 		l = nil
 	}
-	switch {
-	case !elected:
-	case !fit:
+	if elected && n.keeper.handicap != healthy {
 		n.abdicate(r.Group, rep)
+	}
+	switch {
+	case !elected || !fit:
 	case l == nil:
 		n.reignOver(r.Group)
 	case l.reign != 0:

@@ -48,8 +48,60 @@ type Packet struct {
 	requests []request
 	replies  []reply
 	reports  []Report
-	unfit    bool // the sender must not lead
-	bytes    int  // of commands and answers, about
+	handicap handicap // of the sender
+	bytes    int      // of commands and answers, about
+
+	beacon         *beacon
+	origin, target process.ID // of a packet that goes through a relay; otherwise 0
+}
+
+// The flags of a packet. Release 0.2 knows only the first; see Host.Relays. Each other one announces fields.
+const (
+	flagUnfit byte = 1 << iota
+	flagHandicap
+	flagBeacon
+	flagRelayed
+)
+
+func (p *Packet) appendHeader(b []byte) []byte {
+	lesser := p.handicap != healthy && p.handicap != unfit
+	b = append(b, wire.Flag(p.handicap == unfit, flagUnfit)|wire.Flag(lesser, flagHandicap)|
+		wire.Flag(p.beacon != nil, flagBeacon)|wire.Flag(p.target != 0, flagRelayed))
+	if lesser {
+		b = append(b, byte(p.handicap))
+	}
+	if p.beacon != nil {
+		b = binary.AppendUvarint(append(b, wire.Flag(p.beacon.deaf, 1)), uint64(len(p.beacon.neighbors)))
+		for _, id := range p.beacon.neighbors {
+			b = binary.AppendUvarint(b, uint64(id))
+		}
+	}
+	if p.target != 0 {
+		b = wire.AppendUints(b, uint64(p.origin), uint64(p.target))
+	}
+	return b
+}
+
+func (p *Packet) cutHeader(d *wire.Decoder) {
+	flags := d.Flags(flagUnfit | flagHandicap | flagBeacon | flagRelayed)
+	if flags&flagHandicap != 0 {
+		p.handicap = handicap(d.Byte())
+		d.Require(p.handicap < unfit)
+	}
+	if flags&flagUnfit != 0 {
+		p.handicap = unfit
+	}
+	if flags&flagBeacon != 0 {
+		p.beacon = &beacon{deaf: d.Flags(1) != 0}
+		for range d.Count(1) {
+			p.beacon.neighbors = append(p.beacon.neighbors, kv.CutID(d))
+		}
+	}
+	if flags&flagRelayed != 0 {
+		p.origin, p.target = kv.CutID(d), kv.CutID(d)
+		d.Require(p.origin != 0 && p.target != 0 && p.origin != p.target)
+		p.bytes = len(d.B) // The relay has to know whether it is Large.
+	}
 }
 
 // Large reports whether other traffic should not have to wait behind p.
@@ -60,7 +112,7 @@ func (p *Packet) Items() int { return len(p.requests) + len(p.replies) }
 
 // AppendBinary appends what DecodePacket reads.
 func (p *Packet) AppendBinary(b []byte) ([]byte, error) {
-	b = binary.AppendUvarint(append(b, wire.Flag(p.unfit, 1)), uint64(len(p.requests)))
+	b = binary.AppendUvarint(p.appendHeader(b), uint64(len(p.requests)))
 	for i := range p.requests {
 		r := &p.requests[i]
 		b = wire.AppendUints(append(b, byte(r.kind)), uint64(r.group), r.id)
@@ -95,7 +147,8 @@ var errPacket = errors.New("not a packet of the ranges")
 // DecodePacket reads a packet, which shares the bytes.
 func DecodePacket(b []byte) (*Packet, error) {
 	d := &wire.Decoder{B: b}
-	p := &Packet{unfit: d.Flags(1) != 0}
+	p := new(Packet)
+	p.cutHeader(d)
 	p.requests = make([]request, d.Count(6))
 	for i := range p.requests {
 		r := &p.requests[i]

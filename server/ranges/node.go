@@ -26,6 +26,10 @@ type Host interface {
 	Send(to process.ID, p *Packet)
 	// Connected reports whether a packet could reach another member now.
 	Connected(node process.ID) bool
+	// Relays reports whether another member is known to understand beacons and relayed packets.
+	Relays(node process.ID) bool
+	// Full reports whether the disk of a member, this one included, is known to be nearly full.
+	Full(node process.ID) bool
 
 	// Home returns the home group as this member has applied it.
 	Home() Home
@@ -56,9 +60,9 @@ type Host interface {
 type Home struct {
 	Directory *Directory
 	Compacted int64
-	Leads     bool         // this member is its leader
+	Leader    process.ID   // 0: unknown
 	Members   []process.ID // that vote, ascending
-	Ending    []kv.Tenancy // only if Leads
+	Ending    []kv.Tenancy // only if this member is the leader
 }
 
 // A Replica is the state of a replica.
@@ -106,6 +110,7 @@ type Node struct {
 	leading []*leader // those that are not nil
 	waves   waves
 	keeper  keeper
+	links   links
 }
 
 type timer struct {
@@ -125,6 +130,7 @@ const lookEvery = 100 * time.Millisecond
 func New(c Config, h Host, now time.Duration) *Node {
 	n := &Node{Config: c, host: h, now: now, serial: c.Life >> 1}
 	n.keeper.begin()
+	n.links.homeSeenAt = now
 	n.Look()
 	return n
 }
@@ -162,7 +168,7 @@ func (n *Node) Look() {
 	was := n.home.Directory
 	n.home = n.host.Home()
 	n.learn(n.home.Compacted)
-	fit := n.fit()
+	n.assess()
 	for i := range n.home.Directory.Groups {
 		r := &n.home.Directory.Groups[i]
 		rep, ok := n.host.Replica(r.Group)
@@ -170,7 +176,7 @@ func (n *Node) Look() {
 			route.seen = rep.Leader
 			n.found(route, rep.Leader)
 		}
-		n.lead(r, rep, ok && rep.Leader == n.Self, fit)
+		n.lead(r, rep, ok && rep.Leader == n.Self)
 	}
 	waiting := n.newer
 	n.newer = nil
@@ -181,7 +187,7 @@ func (n *Node) Look() {
 			t.do()
 		}
 	}
-	n.keep(fit)
+	n.keep()
 }
 
 // withNewer does something when the directory is not d any more, or after a while.
@@ -195,6 +201,16 @@ func (n *Node) withNewer(d *Directory, do func()) {
 
 // Receive takes a packet of another member.
 func (n *Node) Receive(from process.ID, p *Packet) {
+	if from != n.Self {
+		n.noteLink(from, p.beacon)
+	}
+	if p.target != 0 {
+		if p.target != n.Self {
+			n.relay(p)
+			return
+		}
+		from = p.origin
+	}
 	for i := range p.requests {
 		j := job{request: p.requests[i], from: from}
 		if l := n.leader(j.group); l != nil {
@@ -254,8 +270,10 @@ func (n *Node) packet(to process.ID) *Packet {
 }
 
 func (n *Node) post(to process.ID, p *Packet) {
-	p.unfit = n.keeper.unfit
-	n.host.Send(to, p)
+	if p.handicap = n.keeper.handicap; p.handicap != healthy && !n.host.Relays(to) {
+		p.handicap = unfit // Release 0.2 knows no other, and would hand the groups back without it.
+	}
+	n.transmit(to, p)
 	clear(p.requests)
 	clear(p.replies)
 	*p = Packet{requests: p.requests[:0], replies: p.replies[:0]}
@@ -276,16 +294,7 @@ func (n *Node) answer(j *job, r *kv.Result) {
 	}
 	p := n.packet(j.from)
 	p.replies = append(p.replies, reply{kind: j.kind, group: j.group, id: j.id, result: *r})
-	if a, ok := r.Reply.(*kv.Answer); ok {
-		for i := range a.KVs {
-			p.bytes += len(a.KVs[i].Key) + len(a.KVs[i].Value)
-		}
-		for _, c := range a.Changes {
-			for i := range c.Events {
-				p.bytes += len(c.Events[i].KV.Key) + len(c.Events[i].KV.Value)
-			}
-		}
-	}
+	p.bytes += int(kv.ReplySize(r.Reply))
 }
 
 // refuse sends a job back, with the member to ask instead.
@@ -299,9 +308,4 @@ func (n *Node) refuse(j *job) {
 	}
 	p := n.packet(j.from)
 	p.replies = append(p.replies, r)
-}
-
-// reaches reports whether a member is this one, or connected.
-func (n *Node) reaches(node process.ID) bool {
-	return node == n.Self || node != 0 && n.host.Connected(node)
 }

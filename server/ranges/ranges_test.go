@@ -208,7 +208,7 @@ func TestNotSettledBeforeTheMiddleIsFound(t *testing.T) {
 }
 
 func FuzzPacket(f *testing.F) {
-	p := &Packet{unfit: true, reports: []Report{{Group: 3, Leader: 2, Indivisible: true, Middle: []byte("m")}},
+	p := &Packet{handicap: unfit, reports: []Report{{Group: 3, Leader: 2, Indivisible: true, Middle: []byte("m")}},
 		requests: []request{{kind: askQuery, group: 3, id: 9, query: &kv.Query{Span: kv.AllKeys, At: 4}}},
 		replies: []reply{{kind: askWrite, group: 3, result: kv.Result{Err: kv.ErrMoved}},
 			{kind: askQuery, group: 3, result: kv.Result{Index: 7}}}}
@@ -217,6 +217,16 @@ func FuzzPacket(f *testing.F) {
 		f.Errorf("%+v: %v", got, err)
 	}
 	f.Add(b)
+	for _, p := range []*Packet{{handicap: diskFull, beacon: &beacon{deaf: true, neighbors: []process.ID{2, 300}}},
+		{handicap: stranded, origin: 1, target: 2}} {
+		b, _ := p.AppendBinary(nil)
+		got, err := DecodePacket(b)
+		if err != nil || got.handicap != p.handicap || !reflect.DeepEqual(got.beacon, p.beacon) ||
+			got.origin != p.origin || got.target != p.target {
+			f.Errorf("%+v, want %+v: %v", got, p, err)
+		}
+		f.Add(b)
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if p, err := DecodePacket(b); err == nil {
 			again, _ := p.AppendBinary(nil)

@@ -154,28 +154,17 @@ func leaver(g *process.Group, rep Replica, well []process.ID) (id process.ID) {
 
 // yield hands the leadership to the member that the directory names, or to any if this replica is to leave.
 func (l *leader) yield(r *Range, rep Replica, well []process.ID) {
-	heirs := l.n.heirs(rep, well)
+	heirs := l.n.heirs(rep, well, unfit)
 	to := replicaOn(heirs, r.Leader)
+	if !l.n.well(r.Leader) {
+		to = 0
+	}
 	if to == 0 && len(heirs) > 0 && len(rep.Members.Learners) == 0 && !slices.Contains(rep.Wanted, rep.ID) {
 		to = heirs[0]
 	}
 	if to != 0 && !l.splitting && l.n.now >= l.handOver {
 		l.handOver = l.n.now + 5*l.n.Patience // a transfer that fails stops the writes for a while
 		l.submit(process.Transfer, binary.AppendUvarint(nil, uint64(to)))
-	}
-}
-
-// heirs returns the other replicas that could lead.
-func (n *Node) heirs(rep Replica, well []process.ID) []process.ID {
-	return slices.DeleteFunc(slices.Clone(well), func(id process.ID) bool {
-		return id == rep.ID || !slices.Contains(rep.Wanted, id) || !rep.Members.Votes(id) || !n.well(NodeOf(id))
-	})
-}
-
-// abdicate hands over the leadership of a member that must not lead.
-func (n *Node) abdicate(group uint32, rep Replica) {
-	if heirs := n.heirs(rep, n.wellReplicas(group, rep)); len(heirs) > 0 {
-		n.host.Propose(group, process.Transfer, binary.AppendUvarint(nil, uint64(heirs[0])), func(*kv.Result, error) {})
 	}
 }
 

@@ -46,6 +46,10 @@ func (n *Node) write(w *write) {
 		w.done(&kv.Result{Err: ErrTimeout})
 		return
 	}
+	if n.refusesForSpace(d, w) {
+		w.done(&kv.Result{Err: kv.ErrNoSpace})
+		return
+	}
 	if key := firstKey(w.op); key != nil {
 		if r := d.Find(key); kv.Within(w.op, r.Span) { // nearly always
 			n.writeTo(d, r, w, key)

@@ -305,13 +305,9 @@ func (c *clients) end() {
 func (c *clients) finish() {
 	w := c.w
 	for range 10 {
-		var last *operation
-		t := &kv.Txn{Then: []kv.Op{&kv.Range{Key: []byte{0}, End: []byte{0}}, &kv.Put{Key: []byte("end"),
-			Value: []byte(c.value())}}}
-		c.do(t, func(o *operation) { last = o })
-		if w.until(10*w.patience(), func() bool { return last != nil }) && last.done() {
-			if !w.until(20*w.patience(), func() bool { return c.watched() >= last.result.Revision }) {
-				w.fail("Liveness: a watcher does not reach revision %d", last.result.Revision)
+		if last := c.await(c.everywhere()); last != nil {
+			if !w.until(20*w.patience(), func() bool { return c.watched() >= last.Revision }) {
+				w.fail("Liveness: a watcher does not reach revision %d", last.Revision)
 			}
 			return
 		}

@@ -68,6 +68,8 @@ type world struct {
 	free    []uint64 // places in events
 	dice    dice.Dice
 	members []*member // by ID-1
+	noRelay bool      // members do not relay packets, like those of release 0.2
+	avoided []*member // clients do not ask these
 	cut     map[[2]process.ID]bool
 	arrival map[[2]process.ID]time.Duration // of the last message on each link
 	serial  uint64                          // of the last request to a group

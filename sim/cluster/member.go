@@ -29,6 +29,10 @@ type member struct {
 	error time.Duration            // of its date
 	ppm   time.Duration            // by which its timers are fast
 
+	full          bool // its disk is nearly full, and all members know that
+	storesStalled bool // they apply nothing
+	walStalled    bool // it makes nothing durable
+
 	up        bool
 	life      uint64
 	replicas  map[uint32]*replica
@@ -137,7 +141,7 @@ func (m *member) sorted() []*replica {
 
 // sync begins to make the records durable.
 func (m *member) sync() {
-	if m.syncing || len(m.unsynced) == 0 {
+	if m.syncing || m.walStalled || len(m.unsynced) == 0 {
 		return
 	}
 	n, took := len(m.unsynced), flushTime/2+m.w.dice.Around(flushTime/2)
@@ -259,10 +263,12 @@ func (m *member) Send(to process.ID, p *ranges.Packet) {
 // Connected knows of a crash, as a connection does, but not of a link that loses everything.
 func (m *member) Connected(node process.ID) bool { return m.w.members[node-1].up }
 
+func (m *member) Relays(process.ID) bool { return !m.w.noRelay }
+
 func (m *member) Home() ranges.Home {
 	r := m.replicas[kv.HomeGroup]
 	s := r.store.PartState()
-	return ranges.Home{Directory: m.directory, Compacted: s.Compacted, Leads: r.leader == m.id,
+	return ranges.Home{Directory: m.directory, Compacted: s.Compacted, Leader: r.leader,
 		Members: s.Members.Voters, Ending: r.store.Ending()}
 }
 

@@ -25,6 +25,8 @@ type replica struct {
 	queue  []process.Request
 	calls  map[uint64]func(*kv.Result, error) // by Seq
 	reads  []read
+
+	backlog []process.Entry // committed while the store was stalled
 }
 
 // A read waits for an index to be applied.
@@ -85,6 +87,7 @@ func (r *replica) carryOut(e *process.Effect) {
 	case process.SendNow:
 		r.send(e)
 	case process.LoadState:
+		r.backlog = nil // The state contains these entries.
 		m.w.must(r.store.Load())
 		m.changed = true
 		r.advance()
@@ -99,7 +102,9 @@ func (r *replica) carryOut(e *process.Effect) {
 	case process.StopTimer:
 		r.timers[e.Timer]++
 	case process.Commit:
-		r.apply(e.Entries)
+		if r.backlog = append(r.backlog, e.Entries...); !m.storesStalled {
+			r.applyBacklog()
+		}
 	case process.Serve:
 		for _, q := range e.Reqs {
 			r.at(process.ID(q.Client), func(r *replica) {
@@ -192,8 +197,9 @@ func (r *replica) finish(seq uint64, result *kv.Result, err error) {
 	}
 }
 
-func (r *replica) apply(es []process.Entry) {
-	m, was := r.m, r.store.PartState()
+func (r *replica) applyBacklog() {
+	m, was, es := r.m, r.store.PartState(), r.backlog
+	r.backlog = nil
 	r.store.Apply(es, func(i int, v any) {
 		result := v.(*kv.Result)
 		if m.spent += m.w.costs.Entry; result.Reply != nil {

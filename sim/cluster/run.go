@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"althing/process"
@@ -50,6 +51,7 @@ func (r *Result) String() string {
 var ErrOptions = errors.New("cannot simulate")
 
 // Run simulates a cluster under faults. Then the faults end, and it must answer again, and finish what it had begun.
+// It must also answer while one link stays cut (fault.Partition), and while one disk stays full (fault.SlowDisk).
 func Run(p process.Protocol, o Options) (result Result, err error) {
 	d := dice.New(o.Seed, 1)
 	o.Nodes, o.Ranges = cmp.Or(o.Nodes, 3+d.Below(3)), cmp.Or(o.Ranges, 1+d.Below(4))
@@ -75,6 +77,8 @@ func Run(p process.Protocol, o Options) (result Result, err error) {
 		n.end()
 		c.end()
 		n.awaitRest()
+		n.lastingFaults(result.Faults)
+		n.awaitRest()
 		c.finish()
 	}
 	if w.err == nil {
@@ -90,7 +94,8 @@ func Run(p process.Protocol, o Options) (result Result, err error) {
 func (w *world) any() *member {
 	first := w.dice.Below(len(w.members))
 	for i := range w.members {
-		if m := w.members[(first+i)%len(w.members)]; m.node != nil && m.id != w.Lost {
+		if m := w.members[(first+i)%len(w.members)]; m.node != nil && m.id != w.Lost &&
+			!slices.Contains(w.avoided, m) {
 			return m
 		}
 	}

@@ -59,11 +59,12 @@ func (w *world) deceive(t *testing.T, group uint32, leader process.ID, others ..
 	if r.leader != leader {
 		t.Fatalf("member %d leads group %d", r.leader, group)
 	}
+	w.noRelay = true // A relay would bring it the reports of the next leader.
 	for i := range r.timers {
 		r.timers[i]++
 	}
 	for _, id := range others {
-		w.cut[[2]process.ID{leader, id}], w.cut[[2]process.ID{id, leader}] = true, true
+		w.cutLink(leader, id)
 	}
 }
 

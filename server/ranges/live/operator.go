@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -224,7 +225,28 @@ func (r *Ranges) Release(ctx context.Context, id process.ID, name string) error 
 				"keep it with \"althing ranges keep %[1]s\"", name, r.Directory().Holds(id)))
 		}
 	}
+	if id == r.Self {
+		return r.resign(ctx)
+	}
 	return nil
+}
+
+// resign leaves the removal of this member, which leads the home group, to its successor. A leader that removes itself
+// leaves the group without one for an election timeout, while the ranges go on answering: clients would be served by a
+// cluster whose status names no leader.
+func (r *Ranges) resign(ctx context.Context) error {
+	short, cancel := context.WithTimeout(ctx, 2*r.Election)
+	defer cancel()
+	_ = r.Resign(short) // If no other member takes over, this one removes itself.
+	if status, _ := r.node.Group(kv.HomeGroup).Status(); status.Leader == r.Self {
+		return nil
+	}
+	// The successor refuses a removal until it has heard from the other members.
+	select {
+	case <-time.After(r.Election / 4):
+	case <-ctx.Done():
+	}
+	return rpctypes.ErrGRPCNotLeader // The caller asks the new leader.
 }
 
 // checkClock returns an error if the settings need a clock that this member does not have.

@@ -1,0 +1,128 @@
+package ranges
+
+import (
+	"slices"
+	"time"
+
+	"althing/process"
+)
+
+// links is what a node knows about the network. Raft keeps a leader that reaches a quorum of its own group, so two
+// leaders may be partitioned from each other indefinitely. Their packets then go through a common neighbor.
+type links struct {
+	peers      []peerLink   // by ID
+	heard      []process.ID // members whose packets arrived directly, as of the last beacons
+	neighbors  []process.ID // members with a link that works in both directions, likewise
+	homeSeenAt time.Duration
+}
+
+// A peerLink is the state of the direct link to another member.
+type peerLink struct {
+	id    process.ID
+	until time.Duration // when it counts as silent
+	// The peer's last beacon. A peer of release 0.2 sends none: it is assumed to hear this member, and relays nothing.
+	beacon
+}
+
+// A beacon tells a member about the links of its sender. It is never relayed.
+type beacon struct {
+	deaf      bool // the sender receives nothing directly from the recipient
+	neighbors []process.ID
+}
+
+// silence is how long a link may carry nothing before it counts as cut. One lost beacon does not exceed it.
+func (n *Node) silence() time.Duration { return 5 * n.Patience / 2 }
+
+func (l *links) find(id process.ID) (int, bool) {
+	return slices.BinarySearchFunc(l.peers, id, func(p peerLink, id process.ID) int { return int(p.id) - int(id) })
+}
+
+// noteLink records that a packet has arrived directly from a member.
+func (n *Node) noteLink(from process.ID, b *beacon) {
+	l := &n.links
+	i, ok := l.find(from)
+	if !ok {
+		l.peers = slices.Insert(l.peers, i, peerLink{id: from})
+	}
+	if l.peers[i].until = n.now + n.silence(); b != nil {
+		l.peers[i].beacon = *b
+	}
+}
+
+// linked reports whether the direct link to a member works in both directions.
+func (n *Node) linked(id process.ID) bool {
+	i, ok := n.links.find(id)
+	return ok && n.links.peers[i].until > n.now && !n.links.peers[i].deaf && n.host.Connected(id)
+}
+
+// nextHop returns the member to which a packet for another is sent; 0 if there is no path. One relay is enough: a
+// member without a link to the home group's leader hands over its groups, so all leaders have that neighbor in common.
+func (n *Node) nextHop(to process.ID) process.ID {
+	if n.linked(to) {
+		return to
+	}
+	for i := range n.links.peers {
+		if p := &n.links.peers[i]; slices.Contains(p.neighbors, to) && n.linked(p.id) && n.host.Relays(p.id) {
+			return p.id
+		}
+	}
+	if n.host.Connected(to) {
+		return to
+	}
+	return 0
+}
+
+// reaches reports whether a member is this one, or there is a path to it.
+func (n *Node) reaches(node process.ID) bool {
+	return node == n.Self || node != 0 && n.nextHop(node) != 0
+}
+
+// transmit sends a packet directly or through a relay.
+func (n *Node) transmit(to process.ID, p *Packet) {
+	hop := n.nextHop(to)
+	if hop == 0 || hop == to {
+		n.host.Send(to, p)
+		return
+	}
+	if p.beacon != nil { // It probes the direct link, which would otherwise stay silent after it has healed.
+		n.host.Send(to, &Packet{handicap: p.handicap, beacon: p.beacon})
+	}
+	p.beacon, p.origin, p.target = nil, n.Self, to
+	n.host.Send(hop, p)
+}
+
+// relay forwards a packet of another member over the direct link, so that it cannot loop.
+func (n *Node) relay(p *Packet) {
+	if n.host.Relays(p.target) {
+		n.host.Send(p.target, p)
+	}
+}
+
+// surveyLinks updates what beacons say, and reports whether it has changed.
+func (n *Node) surveyLinks() (changed bool) {
+	l := &n.links
+	var heard, neighbors []process.ID
+	for i := range l.peers {
+		p := &l.peers[i]
+		if p.until > n.now {
+			heard = append(heard, p.id)
+		}
+		if n.linked(p.id) && n.host.Relays(p.id) {
+			neighbors = append(neighbors, p.id)
+		}
+	}
+	changed = !slices.Equal(heard, l.heard) || !slices.Equal(neighbors, l.neighbors)
+	l.heard, l.neighbors = heard, neighbors
+	if leader := n.home.Leader; leader == n.Self || n.linked(leader) {
+		l.homeSeenAt = n.now
+	}
+	return changed
+}
+
+// beaconFor returns the beacon for a member; nil if that could not decode one.
+func (n *Node) beaconFor(to process.ID) *beacon {
+	if !n.host.Relays(to) {
+		return nil
+	}
+	return &beacon{deaf: !slices.Contains(n.links.heard, to), neighbors: n.links.neighbors}
+}
