@@ -3,7 +3,6 @@ package etcd
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -124,14 +123,18 @@ func ChangeOf(r proto.Message, cost int) (c access.Change, err error) {
 		c.Verb = access.Disable
 	case *pb.AuthUserAddRequest:
 		c = access.Change{Verb: access.AddUser, User: r.GetName(), NoPassword: r.GetOptions().GetNoPassword()}
-		if !c.NoPassword {
+		switch {
+		case c.NoPassword:
+		case r.GetHashedPassword() == "": // As in etcd, a new user may be given the empty password.
 			c.Secret, err = hash(r.GetPassword(), cost)
+		default:
+			c.Secret, err = passwordHash(r.GetPassword(), r.GetHashedPassword(), cost)
 		}
 	case *pb.AuthUserDeleteRequest:
 		c = access.Change{Verb: access.DeleteUser, User: r.GetName()}
 	case *pb.AuthUserChangePasswordRequest:
 		c = access.Change{Verb: access.SetPassword, User: r.GetName()}
-		c.Secret, err = hash(r.GetPassword(), cost)
+		c.Secret, err = passwordHash(r.GetPassword(), r.GetHashedPassword(), cost)
 	case *pb.AuthUserGrantRoleRequest:
 		c = access.Change{Verb: access.GrantRole, User: r.GetUser(), Role: r.GetRole()}
 	case *pb.AuthUserRevokeRoleRequest:
@@ -150,14 +153,6 @@ func ChangeOf(r proto.Message, cost int) (c access.Change, err error) {
 		err = status.Errorf(codes.Internal, "%T changes no users or roles", r)
 	}
 	return c, err
-}
-
-func hash(password string, cost int) ([]byte, error) {
-	h, err := bcrypt.GenerateFromPassword([]byte(password), cost)
-	if errors.Is(err, bcrypt.ErrPasswordTooLong) {
-		return nil, errLongPassword
-	}
-	return h, err
 }
 
 func grantOf(p *authpb.Permission) (g access.Grant, err error) {
