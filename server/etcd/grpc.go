@@ -25,22 +25,23 @@ const (
 
 // Front returns a server of gRPC, with the limits that clients know, that serves
 // s. Of o, only Began, Refused and TLS are taken. It is not stopped by Close: stop
-// it after.
+// it after. Every service of that server gets the checks of Guard, including those that are added later.
 func (s *Server) Front(o front.Options) *front.Server {
 	f := front.New(front.Options{
-		Unary: s.unary, Stream: s.stream, Shortcut: s.shortcut, Began: o.Began, Refused: o.Refused, TLS: o.TLS,
+		Unary: s.frontUnary, Stream: s.stream, Shortcut: s.shortcut, Began: o.Began, Refused: o.Refused, TLS: o.TLS,
 		MaxRequestBytes: s.RequestBytes + overheadBytes, MaxStreams: s.Streams,
 		PingMin: s.PingMin, PingInterval: s.PingInterval, PingTimeout: s.PingTimeout,
 	})
-	s.Register(f)
+	s.register(f, true)
 	return f
 }
 
-// Register adds the services to a gRPC server. One that Front has not made lacks
-// what is common to all calls: the checks of learners and of required leaders.
-func (s *Server) Register(to grpc.ServiceRegistrar) {
+// Register adds the services to any gRPC server, such as a grpc.Server, with the checks of Guard.
+func (s *Server) Register(to grpc.ServiceRegistrar) { s.register(s.Guard(to), false) }
+
+// register adds the services to a registrar that applies the checks. Encodes says that it takes a front.Encoded.
+func (s *Server) register(to grpc.ServiceRegistrar, encodes bool) {
 	pb.RegisterKVServer(to, &keyValues{Server: s})
-	_, encodes := to.(*front.Server)
 	pb.RegisterWatchServer(to, &watches{Server: s, encodes: encodes})
 	pb.RegisterLeaseServer(to, &leases{Server: s})
 	pb.RegisterClusterServer(to, &cluster{Server: s})
@@ -72,10 +73,17 @@ func (s *Server) unary(
 		return nil, rpctypes.ErrGRPCRequestTooManyRequests
 	}
 	defer leave()
+	return s.guarded(ctx, r, handle)
+}
+
+// frontUnary is unary with the encoded and streamed range responses that only package front can send.
+func (s *Server) frontUnary(
+	ctx context.Context, r any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
+) (any, error) {
 	if q, ok := r.(*pb.RangeRequest); ok && len(q.GetRangeEnd()) > 0 && s.scans(q) {
 		handle = func(ctx context.Context, _ any) (any, error) { return (&keyValues{Server: s}).anyRange(ctx, q) }
 	}
-	return s.guarded(ctx, r, handle)
+	return s.unary(ctx, r, info, handle)
 }
 
 // scans reports whether a range is read in the order of the store, and can be sent
