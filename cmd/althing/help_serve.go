@@ -49,7 +49,8 @@ var serveHelp = terminal.Help{
 		"listen-peer-urls":      "URLs to listen on for the other members.",
 		"listen-metrics-urls": "URLs that serve the page of the cluster, /metrics, /health, /readyz, /livez and " +
 			"/version.",
-		"listen-redis-urls":           "With --protocol=dynamo: URLs for clients of Redis, as redis:// or rediss://.",
+		"listen-redis-urls": "With --protocol=dynamo: URLs for clients of Redis, as redis:// or rediss://. The " +
+			"default has no TLS, so it stays closed with --trusted-ca-file.",
 		"initial-advertise-peer-urls": "URLs at which other members reach this one (default: --listen-peer-urls).",
 		"initial-cluster": "Peer URLs of all founding members of a new cluster, or of all members of an existing " +
 			"one (default: this member alone).",

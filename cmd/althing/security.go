@@ -97,6 +97,7 @@ func (s *serveCommand) tls(p *plan) error {
 				strings.Join(texts(open), ", "))
 		}
 	}
+	p.secureRedis()
 	for _, u := range p.metrics {
 		if isSecure(u) && c.ClientTLS.Cert == "" && !c.ClientTLS.SelfSigned {
 			return terminal.Wrong("listen-metrics-urls", u, "client TLS key/cert (--cert-file, --key-file) "+
@@ -104,6 +105,28 @@ func (s *serveCommand) tls(p *plan) error {
 		}
 	}
 	return nil
+}
+
+// secureRedis keeps the default Redis URL, which has no TLS, from bypassing client certificates. Any other plain Redis
+// URL beside TLS gets a warning, as a plain client URL does.
+func (p *plan) secureRedis() {
+	const advice = "for Redis over TLS, set --listen-redis-urls=rediss://HOST:PORT"
+	var plain []string
+	for _, u := range p.redis {
+		if !isSecure(u) {
+			plain = append(plain, "redis://"+u.Host)
+		}
+	}
+	switch t := &p.config.ClientTLS; {
+	case len(plain) == 0 || !t.On():
+	case p.redisByDefault && t.CA != "": // A trusted CA requires certificates even without --client-cert-auth.
+		p.redis = nil
+		p.remarks = append(p.remarks, "the default Redis port is closed, because it has no TLS and clients need a "+
+			"certificate: "+advice)
+	default:
+		p.remarks = append(p.remarks, "these Redis URLs have no TLS, and clients need no certificate there: "+
+			strings.Join(plain, ", ")+"; "+advice)
+	}
 }
 
 // check compares the flags of one side with each other, and with its URLs.
