@@ -29,7 +29,7 @@ func Ask(ctx context.Context, addr string, config *tls.Config) ([]byte, error) {
 	if err != nil && ctx.Err() != nil {
 		err = ctx.Err()
 	}
-	return b, err
+	return b, withHint(err, diagnose(err, false))
 }
 
 func ask(conn net.Conn) ([]byte, error) {

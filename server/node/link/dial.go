@@ -122,7 +122,7 @@ func (p *peer) run() {
 	said := ""
 	for try := 2; ; try++ {
 		conn, err := p.t.dial(p.ctx, p.id, p.addr, forFrames)
-		if err == nil {
+		if err = p.hinted(err); err == nil {
 			log.Info("connected to another member")
 			since := time.Now()
 			p.try(nil)
@@ -202,6 +202,9 @@ func connect(ctx context.Context, dial Dial, addresses string, config *tls.Confi
 	return nil, failed
 }
 
+// errGreeting marks a failure after the connection was established.
+var errGreeting = errors.New("greet")
+
 // dial makes a connection for a purpose. The caller untracks it.
 func (t *Transport) dial(ctx context.Context, to process.ID, addr string, purpose byte) (
 	net.Conn, error) {
@@ -223,7 +226,7 @@ func (t *Transport) dial(ctx context.Context, to process.ID, addr string, purpos
 	}
 	if err != nil {
 		t.untrack(conn)
-		return nil, fmt.Errorf("greet: %w", err)
+		return nil, fmt.Errorf("%w: %w", errGreeting, err)
 	}
 	return conn, nil
 }

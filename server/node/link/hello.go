@@ -59,7 +59,7 @@ var errMagic = errors.New("the other side does not speak this protocol")
 func parseHello(b []byte) (h hello, err error) {
 	le := binary.LittleEndian
 	if le.Uint32(b) != magic {
-		return hello{}, errMagic
+		return hello{}, foreign(b)
 	}
 	if v := le.Uint16(b[4:]); v != version {
 		return hello{}, fmt.Errorf("protocol version %d, want %d", v, version)
@@ -145,7 +145,7 @@ func readWelcome(r io.Reader) (level uint8, err error) {
 		return 0, fmt.Errorf("read the answer: %w", cutOff(err))
 	}
 	if binary.LittleEndian.Uint32(head[:]) != magic {
-		return 0, errMagic
+		return 0, foreign(head[:])
 	}
 	more := make([]byte, head[7])
 	if _, err := io.ReadFull(r, more); err != nil {

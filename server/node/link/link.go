@@ -68,7 +68,8 @@ const (
 	DefaultTimeout = 10 * time.Second
 
 	// maxInbound bounds the connections that others have opened, handshakes
-	// included: several for each of a large group's peers.
+	// included: several for each of a large group's peers. A low limit on
+	// file descriptors lowers it.
 	maxInbound = 1 << 12
 	// maxStreams bounds the streams that are received at a time, for each may
 	// fill a disk.
@@ -219,6 +220,7 @@ type counters struct {
 	connected                          atomic.Bool
 	rtt                                atomic.Int64
 	heard                              atomic.Pointer[time.Time] // see Peer.Heard
+	hint                               atomic.Pointer[error]     // see Peer.Hint
 	level                              atomic.Int32              // one more than Peer.Level
 	sent, sentBytes, dropped, connects atomic.Uint64
 	received, receivedBytes            atomic.Uint64
@@ -321,6 +323,7 @@ type Peer struct {
 	Heard     time.Time     // when it last answered; zero: it never did. It is asked ten times in Config.Timeout
 	Connects  uint64        // connections made to it
 	Level     int           // its Config.Level, as of the last connection either way; -1: not known yet
+	Hint      string        // the likely cause and remedy, if the last dial seems to have reached an HTTP proxy
 
 	Sent, SentBytes         uint64 // frames written, and bytes with what goes around them
 	Dropped                 uint64 // frames that were not written
@@ -339,6 +342,9 @@ func (t *Transport) Peers() []Peer {
 			Connects: c.connects.Load(), Level: int(c.level.Load()) - 1,
 			Sent: c.sent.Load(), SentBytes: c.sentBytes.Load(), Dropped: c.dropped.Load(),
 			Received: c.received.Load(), ReceivedBytes: c.receivedBytes.Load(),
+		}
+		if hint := c.hint.Load(); hint != nil && *hint != nil {
+			p.Hint = (*hint).Error()
 		}
 		if at := c.heard.Load(); at != nil {
 			p.Heard = *at
