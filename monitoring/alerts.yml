@@ -239,9 +239,9 @@ groups:
           description: Replace the file. The member reads it again for each connection, but a trusted CA only at its start.
 
       - alert: AlthingFewFilesLeft
-        expr: process_open_fds{job=~".*althing.*"} > 0.8 * process_max_fds{job=~".*althing.*"}
+        expr: process_open_fds{job=~".*althing.*"} > 0.6 * process_max_fds{job=~".*althing.*"}
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: {{ $labels.instance }} has {{ $value }} files and connections open, nearly all that it may"
+          summary: "{{ $labels.job }}: {{ $labels.instance }} has {{ $value }} files and connections open, and will soon refuse new clients"
           description: Raise the limit (LimitNOFILE of the service), or find out which clients open so many connections.

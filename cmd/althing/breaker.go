@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httputil"
@@ -11,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"althing/internal/fdlimit"
 	"althing/process"
 	"althing/server/page"
 	"althing/server/web"
@@ -98,7 +100,7 @@ func servePage(ctx context.Context, c *cluster, patients map[string]patient) (st
 	mux.Handle("/v3/", web.Guard(names, passOn(b, clients)))
 	mux.Handle("GET /{$}", http.RedirectHandler(page.Path, http.StatusFound))
 	s := &http.Server{Handler: mux, ReadHeaderTimeout: pageTimeout}
-	go func() { _ = s.Serve(l) }() // it ends with the program
+	go func() { _ = s.Serve(fdlimit.Clients(l, slog.Default())) }() // it ends with the program
 	context.AfterFunc(ctx, func() {
 		b.load.stop()
 		p.Close()

@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/etcd/client/pkg/v3/transport"
 	"go.uber.org/zap"
 
+	"althing/internal/fdlimit"
 	"althing/server/front"
 	"althing/server/member"
 	"althing/server/telemetry"
@@ -129,6 +130,17 @@ func (p *plan) byDefault(flag string) bool {
 	return flag == "listen-metrics-urls" && p.metricsByDefault || flag == "listen-redis-urls" && p.redisByDefault
 }
 
+// limited keeps the connections of a flag's listener from exhausting the file descriptors.
+func limited(flag string, l net.Listener, log *slog.Logger) net.Listener {
+	switch flag {
+	case "listen-peer-urls": // Package link limits these, and they must get through when clients are refused.
+		return l
+	case "listen-metrics-urls":
+		return fdlimit.Monitors(l, log)
+	}
+	return fdlimit.Clients(l, log)
+}
+
 // listen opens all listeners of the member; after an error none stays open.
 func (p *plan) listen(c *member.Config, log *slog.Logger) (err error) {
 	var open, peers []net.Listener
@@ -176,7 +188,7 @@ func (p *plan) listen(c *member.Config, log *slog.Logger) (err error) {
 				return err
 			}
 			open = append(open, l)
-			of.add(l, u)
+			of.add(limited(of.flag, l, log), u)
 		}
 	}
 	if c.Peer = several(peers); p.peers != nil {

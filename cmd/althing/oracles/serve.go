@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"althing/internal/fdlimit"
 	"althing/internal/terminal"
 	"althing/oracle/feeds"
 	"althing/oracle/trial"
@@ -82,8 +83,11 @@ func (s *serveCommand) options(c *feeds.Config, to *terminal.Output) (o operator
 		return o, err
 	}
 	o.Log = logger(name, telemetry.Format(s.LogFormat), level, to)
-	o.Peers, o.API, err = s.listen(c.Addresses[name])
-	return o, err
+	if o.Peers, o.API, err = s.listen(c.Addresses[name]); err != nil {
+		return o, err
+	}
+	o.API = fdlimit.Clients(o.API, o.Log)
+	return o, nil
 }
 
 func (s *serveCommand) check(c *feeds.Config) error {

@@ -32,6 +32,11 @@ const (
 	statesName = "state-"
 )
 
+// engineFormat is the Pebble format that release 0.2 writes. It is pinned, because Pebble upgrades a database for good
+// when it opens it: pebble.FormatNewest would let an update of the library prevent downgrades, and make snapshots
+// unreadable for older members.
+const engineFormat = pebble.FormatValueSeparation
+
 // blockBytes is what is read for one key that is not in the cache. With 32 KiB, puts of random keys into a store of
 // several times the cache cost 1.7 times as much; with 4 KiB the indexes fill the cache, and ranges are slower.
 const blockBytes = 8 << 10
@@ -60,6 +65,8 @@ type State struct {
 	db      *pebble.DB
 	backlog backlog
 	pace    *pace // nil: none
+
+	releaseFiles func() // see shareFiles
 
 	fs     vfs.FS
 	fault  *Fault
@@ -106,7 +113,7 @@ func Open(c Config, dir string) (*State, error) {
 		// while one was under way. Their tables are small: large values lie elsewhere.
 		L0StopWritesThreshold: 128,
 		LBaseMaxBytes:         256 << 20,
-		FormatMajorVersion:    pebble.FormatNewest,
+		FormatMajorVersion:    engineFormat,
 		Logger:                logger{c.Log, c.Fault, new(complaints)},
 		EventListener:         c.Fault.listen(),
 	}
@@ -121,7 +128,7 @@ func Open(c Config, dir string) (*State, error) {
 		opts.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
 		opts.Levels[i].BlockSize = blockBytes
 	}
-	err := c.Fault.unless(func() (err error) { s.db, err = pebble.Open(dir, opts); return err })
+	err := c.Fault.unless(func() error { return s.openEngine(opts) })
 	if isDamage(err) && !errors.Is(err, ErrDamaged) {
 		err = fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
@@ -170,7 +177,7 @@ func (s *State) Release() {
 		return
 	}
 	s.end()
-	s.err = s.fault.unless(s.db.Close)
+	s.err = s.fault.unless(s.closeEngine)
 	if s.doomed.Load() {
 		// What is left over is removed by the next Open.
 		s.err = errors.Join(s.err, s.fs.RemoveAll(s.dir))

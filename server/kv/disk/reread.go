@@ -12,6 +12,8 @@ import (
 const (
 	// rereadCache is the memory for what Reread reads: it must come from the files, and not from memory.
 	rereadCache = 4 << 20
+	// rereadFiles is how many files Reread keeps open. It reads in key order, so it needs few.
+	rereadFiles = 16
 	// rereadPiece is how much is read between two pauses.
 	rereadPiece = 256 << 10
 	// checkName is the directory of what Reread reads. A place removes it when it is opened.
@@ -43,7 +45,10 @@ func (s *State) Reread(ctx context.Context, c Config, dir string, f func(context
 func reread(ctx context.Context, c Config, dir string, f func(context.Context, pebble.Reader) error) error {
 	cache := pebble.NewCache(rereadCache)
 	defer cache.Unref()
+	files := pebble.NewFileCache(1, rereadFiles)
+	defer files.Unref()
 	db, err := pebble.Open(dir, &pebble.Options{
+		FormatMajorVersion: engineFormat, FileCache: files,
 		FS: c.FS, Comparer: c.Comparer, Cache: cache, ReadOnly: true, DisableWAL: true, Logger: quiet{},
 		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}}, // also an error
 	})

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"althing/internal/fdlimit"
 	"althing/process"
 )
 
@@ -47,15 +48,16 @@ func (t *Transport) admit(raw net.Conn) {
 	if err := t.track(conn); err != nil {
 		return
 	}
+	most := min(maxInbound, fdlimit.Peers())
 	t.mu.Lock()
-	full := t.accepted >= maxInbound
+	full := t.accepted >= most
 	if !full {
 		t.accepted++
 	}
 	t.mu.Unlock()
 	if full {
 		t.c.Log.Warn("refused a connection to the port for members: too many are open",
-			"remote", raw.RemoteAddr().String(), "most", maxInbound)
+			"remote", raw.RemoteAddr().String(), "most", most)
 		t.untrack(conn)
 		return
 	}
