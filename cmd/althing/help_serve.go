@@ -84,7 +84,8 @@ var serveHelp = terminal.Help{
 			"know them.",
 		"operator-keys": "Public keys of those who may add and remove members, for protocols that survive members " +
 			"that lie, with commas between them; see althing proxy --operator-key.",
-		"backup-dir":      "Write backups to this directory regularly. One member that does so is enough.",
+		"backup-dir": "Write backups to this directory regularly. One member that does so is enough. With dynamo and " +
+			"multileader, backups contain none of the Riak and Redis data.",
 		"backup-interval": "Time between two backups.",
 		"backup-keep":     "Number of this member's backups to keep; 0 keeps all.",
 		"disk-check-time": "Time between two checks of the store's files for damage, which read all of them slowly; " +
