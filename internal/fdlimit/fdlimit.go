@@ -2,12 +2,13 @@
 // cannot take those that a server needs for its files and its peers.
 //
 // The highest descriptors are a reserve. The kernel always assigns the lowest free number, so a connection with a
-// number in the reserve proves that all lower ones are in use, and is closed. This needs no counting, and holds across
-// all listeners and members of one process. The reserve is spent as follows:
+// number in the reserve proves that all lower ones are in use, and is closed. This holds across all listeners and
+// members of one process, with any number of ranges. The reserve is spent as follows:
 //
 //	1/2   open tables of a store (Tables)
 //	1/4   connections that peers open (Peers)
-//	1/16  probes and scrapes, once clients have all other descriptors (Monitors)
+//	1/16  clients, so that some are served even if the server's own files use all other descriptors (Clients)
+//	1/16  probes and scrapes, so that a server remains observable when it refuses clients (Monitors)
 //	rest  the write-ahead log, compactions, snapshots, new ranges and connections to peers
 package fdlimit
 
@@ -51,20 +52,24 @@ func Peers() int {
 	return reserve / 4
 }
 
-// Clients returns a listener that closes each connection that would use the reserve, so that its client tries another
-// member. Connections keep their types. It must wrap the system's listener directly.
-func Clients(l net.Listener, log *slog.Logger) net.Listener { return &listener{Listener: l, log: log} }
+// The open connections in the reserve. Like descriptors, they are counted for the whole process.
+var clients, monitors atomic.Int64
 
-// Monitors is like Clients, but lets a few connections use the reserve, so that a member remains observable.
+// Clients returns a listener that closes each connection beyond the clients' share, so that its client tries another
+// member. Connections outside the reserve keep their types. It must wrap the system's listener directly.
+func Clients(l net.Listener, log *slog.Logger) net.Listener {
+	return &listener{Listener: l, log: log, borrowed: &clients}
+}
+
+// Monitors is like Clients, with a share of the reserve that clients cannot take.
 func Monitors(l net.Listener, log *slog.Logger) net.Listener {
-	return &listener{Listener: l, log: log, borrows: true}
+	return &listener{Listener: l, log: log, borrowed: &monitors}
 }
 
 type listener struct {
 	net.Listener
 	log      *slog.Logger
-	borrows  bool
-	borrowed atomic.Int64 // open connections in the reserve
+	borrowed *atomic.Int64
 	warned   atomic.Pointer[time.Time]
 }
 
@@ -78,10 +83,10 @@ func (l *listener) Accept() (net.Conn, error) {
 		if descriptor(c) < limit-reserve {
 			return c, nil
 		}
-		if l.borrows && l.borrowed.Load() < int64(reserve/16) {
-			l.borrowed.Add(1)
+		if l.borrowed.Add(1) <= int64(reserve/16) {
 			return &borrowedConn{c, sync.OnceFunc(func() { l.borrowed.Add(-1) })}, nil
 		}
+		l.borrowed.Add(-1)
 		l.warn(c.RemoteAddr(), limit, reserve)
 		_ = c.Close() // Nothing was written to it.
 	}

@@ -68,6 +68,9 @@ func TestLeakLeavesTheReserve(t *testing.T) {
 	if _, isTCP := leaked[0].(*net.TCPConn); len(leaked) < 256 || !isTCP {
 		t.Fatalf("clients got %d connections of type %T", len(leaked), leaked[0])
 	}
+	if _, borrowed := leaked[len(leaked)-3].(*borrowedConn); !borrowed {
+		t.Error("no client is served once the lower descriptors are in use")
+	}
 	// The test's own dialling leaves a descriptor or two free.
 	if n := len(first.leak(t)) + len(second.leak(t)); n > 2 {
 		t.Errorf("clients got %d more connections", n)
@@ -80,7 +83,7 @@ func TestLeakLeavesTheReserve(t *testing.T) {
 	if len(metrics.leak(t)) == 0 {
 		t.Error("a probe is refused after another has closed")
 	}
-	for range Tables() + Peers() + minReserve/8 {
+	for range Tables() + Peers() + minReserve/16 {
 		f, err := os.Open(os.DevNull)
 		must(t, err)
 		t.Cleanup(func() { f.Close() })
