@@ -143,13 +143,14 @@ func modelsWith(f string) string {
 // come in order of time, unless they are timed: then in any. An operation that
 // failed did not happen, and is left out; one that ended in Info, or not at
 // all, is open. A response without an answer
-// where one is due, as by a write or an append, is Blind.
+// where one is due, as by a write or an append, is Blind. A completion may omit
+// the key and the argument of its invocation; one that names others is an error.
 type Collector struct {
 	Model Model
 	ops   []Op
-	open  map[int]int // by process: its operation, in ops
-	drop  []bool      // by operation: it did not happen
-	count int         // of events
+	open  map[int]invocation // by process
+	drop  []bool             // by operation: it did not happen
+	count int                // of events
 	timed bool
 	marks []Mark
 }
@@ -167,7 +168,7 @@ func (c *Collector) Add(e *Event) error {
 		return nil
 	}
 	if c.open == nil {
-		c.open, c.timed = map[int]int{}, e.Timed
+		c.open, c.timed = map[int]invocation{}, e.Timed
 	}
 	if e.Timed != c.timed {
 		return fmt.Errorf("line %d: some events have a time and some do not", e.Line)
@@ -175,11 +176,11 @@ func (c *Collector) Add(e *Event) error {
 	if c.count++; !c.timed {
 		e.Time = time.Duration(c.count)
 	}
-	i, pending := c.open[e.Process]
+	called, pending := c.open[e.Process]
 	if e.Type == Invoke {
 		if pending {
 			return fmt.Errorf("line %d: process %d calls %s while it waits for its %v", e.Line, e.Process, e.F,
-				c.ops[i].Kind)
+				c.ops[called.op].Kind)
 		}
 		return c.invoke(e)
 	}
@@ -189,7 +190,11 @@ func (c *Collector) Add(e *Event) error {
 		}
 		return fmt.Errorf("line %d: process %d has a response without a call", e.Line, e.Process)
 	}
-	return c.respond(e, i)
+	delete(c.open, e.Process)
+	if err := c.complete(e, &called); err != nil {
+		return fmt.Errorf("line %d: %w", e.Line, err)
+	}
+	return nil
 }
 
 func (c *Collector) invoke(e *Event) error {
@@ -205,13 +210,16 @@ func (c *Collector) invoke(e *Event) error {
 		if o.Kind == Enqueue && o.Arg == "" {
 			return fmt.Errorf("line %d: nothing is enqueued, which could not be told from an empty queue", e.Line)
 		}
+		if o.Arg == "" && c.Model == Set {
+			return fmt.Errorf("line %d: %s names no element: the invocation must have it as its value", e.Line, e.F)
+		}
 	case CAS:
 		if len(v.List) != 2 {
 			return fmt.Errorf("line %d: the value of a %s is %v, expected [old new]", e.Line, e.F, v)
 		}
 		o.Old, o.Arg = v.List[0].String(), v.List[1].String()
 	}
-	c.open[e.Process] = len(c.ops)
+	c.open[e.Process] = invocation{op: len(c.ops), line: e.Line, value: e.Value, argument: v}
 	c.ops = append(c.ops, o)
 	c.drop = append(c.drop, false)
 	return nil
@@ -224,53 +232,6 @@ func split(k Kind, e *Event) (key string, v Value) {
 		return e.Value.List[0].String(), e.Value.List[1]
 	}
 	return e.Key, e.Value
-}
-
-func (c *Collector) respond(e *Event, i int) error {
-	o := &c.ops[i]
-	delete(c.open, e.Process)
-	if k := c.Model.kindOf(e.F); k != o.Kind {
-		return fmt.Errorf("line %d: process %d called %v, but the response is for %q", e.Line, e.Process, o.Kind, e.F)
-	}
-	if e.Time < o.Call {
-		return fmt.Errorf("line %d: the response is earlier than the call", e.Line)
-	}
-	switch e.Type {
-	case Fail:
-		c.drop[i] = true
-		return nil
-	case Info:
-		return nil
-	}
-	o.Open, o.Return = false, e.Time
-	key, v := split(o.Kind, e)
-	if o.Kind == Get && key != o.Key && key != "" { // many programs name the key in the call alone
-		return fmt.Errorf("line %d: process %d called key %q, but the response is for "+
-			"%q", e.Line, e.Process, o.Key, key)
-	}
-	switch o.Kind {
-	case Get, Dequeue:
-		o.Result = v.String()
-	case Append:
-		o.Blind = true
-	case CAS, Acquire, Release:
-		if o.Result = "1"; v.Text == "false" {
-			o.Result = "0"
-		}
-	case Contains:
-		if o.Result = "0"; v.Text == "true" || v.Text == "1" {
-			o.Result = "1"
-		}
-	case Members:
-		all := make([]string, len(v.List))
-		for j := range v.List {
-			all[j] = v.List[j].String()
-		}
-		if o.Result = Items(all...); v.Some {
-			return fmt.Errorf("line %d: a set is read as %q, expected a list", e.Line, v.Text)
-		}
-	}
-	return nil
 }
 
 // Ops returns the operations, in order of their invocations as they came.

@@ -100,6 +100,8 @@ func (o *Op) String() string {
 		fmt.Fprintf(&b, " from %v on: no answer", o.Call)
 	case o.Blind:
 		fmt.Fprintf(&b, " from %v to %v: done", o.Call, o.Return)
+	case o.Kind == Members:
+		fmt.Fprintf(&b, " from %v to %v: %s", o.Call, o.Return, formatSet(items(o.Result)))
 	default:
 		fmt.Fprintf(&b, " from %v to %v: %q", o.Call, o.Return, o.Result)
 	}

@@ -2,6 +2,7 @@ package history
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -20,6 +21,85 @@ func Items(members ...string) string {
 
 func items(state string) []string {
 	return strings.FieldsFunc(state, func(r rune) bool { return r == 0 })
+}
+
+// maxShown bounds the elements in the description of a set, which may have millions.
+const maxShown = 10
+
+// formatSet describes a set in one short line. Shorter elements come first, so that numbers are in their order.
+func formatSet(elements []string) string {
+	sorted := slices.SortedFunc(slices.Values(elements), func(a, b string) int {
+		return cmp.Or(len(a)-len(b), strings.Compare(a, b))
+	})
+	var shown []string
+	for _, e := range sorted[:min(len(sorted), maxShown)] {
+		shown = append(shown, fmt.Sprintf("%q", e))
+	}
+	if more := len(sorted) - len(shown); more > 0 {
+		shown = append(shown, fmt.Sprintf("and %d more", more))
+	}
+	return "{" + strings.Join(shown, ", ") + "}"
+}
+
+// ExplainSets says, for each read of a whole set in a core, which elements matter: those that it has although no
+// add was invoked before it returned, those that it lacks although an add preceded it, and those of the core's other
+// operations. The description of an Op shows only the first elements of a set, so it cannot tell that.
+func ExplainSets(ops []Op, core []int32) (lines []string) {
+	for _, i := range core {
+		read := &ops[i]
+		if read.Kind != Members || !read.judged() {
+			continue
+		}
+		has, invoked, due := map[string]bool{}, map[string]bool{}, map[string]bool{}
+		for _, e := range items(read.Result) {
+			has[e] = true
+		}
+		for j := range ops {
+			if o := &ops[j]; o.Key == read.Key && o.Kind == Add {
+				invoked[o.Arg] = invoked[o.Arg] || !read.precedes(o)
+				due[o.Arg] = due[o.Arg] || o.precedes(read)
+			}
+		}
+		for j := range ops {
+			if o := &ops[j]; o.Key == read.Key && o.Kind == Remove && !read.precedes(o) {
+				delete(due, o.Arg)
+			}
+		}
+		for _, j := range core { // what the core's other operations name or return is in dispute
+			named := []string{ops[j].Arg}
+			if ops[j].Kind == Members {
+				named = items(ops[j].Result)
+			}
+			for _, e := range named {
+				due[e], invoked[e] = true, invoked[e] && ops[j].Kind == Members
+			}
+		}
+		lines = append(lines, differences(read, has, invoked, due)...)
+	}
+	return lines
+}
+
+// differences describes what a read lacks of the elements that are due, and what it has beyond the expected ones.
+func differences(read *Op, has, expected, due map[string]bool) (lines []string) {
+	var lacks, extra []string
+	for e, is := range due {
+		if is && !has[e] {
+			lacks = append(lacks, e)
+		}
+	}
+	for e := range has {
+		if !expected[e] {
+			extra = append(extra, e)
+		}
+	}
+	which := fmt.Sprintf("the read of client %d from %v", read.Client, read.Call)
+	if len(lacks) > 0 {
+		lines = append(lines, which+" lacks "+formatSet(lacks))
+	}
+	if len(extra) > 0 {
+		lines = append(lines, which+" includes "+formatSet(extra))
+	}
+	return lines
 }
 
 func (o *Op) applySet(state string) (next, result string) {

@@ -63,6 +63,7 @@ func readLog(in *bufio.Reader, take func(*history.Event) error) error {
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, maxLine)
 	r := newReader(bytes.NewReader(nil), false)
+	r.compared = map[int]string{}
 	var first error
 	missed := 0
 	for n := 1; lines.Scan(); n++ {
@@ -133,7 +134,18 @@ func (r *reader) logged(text []byte) (*history.Event, error) {
 	}
 	// A compare-and-set that fails without an error was compared, and the value was another one. Anything else
 	// that fails did not take place.
-	if e.Type == history.Fail && e.F == "cas" && !failed && len(e.Value.List) == 2 {
+	// One with other arguments than its invocation keeps them, so that the collector reports the difference.
+	if e.F != "cas" {
+		return e, nil
+	}
+	arguments := e.Value.String()
+	if e.Type == history.Invoke {
+		r.compared[e.Process] = arguments
+		return e, nil
+	}
+	called, pending := r.compared[e.Process]
+	delete(r.compared, e.Process)
+	if e.Type == history.Fail && !failed && len(e.Value.List) == 2 && (!pending || called == arguments) {
 		e.Type, e.Value = history.Done, history.Value{Text: "false", Some: true}
 	}
 	return e, nil

@@ -42,6 +42,7 @@ type reader struct {
 	numbered  bool           // there are clients with numbers
 	spelled   [at + 1]uint8  // ranks of the names of the members that the event has
 	discarded int            // #_ within each other
+	compared  map[int]string // in a log: the arguments of each process's pending cas
 }
 
 func newReader(in io.Reader, json bool) *reader {

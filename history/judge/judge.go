@@ -143,6 +143,7 @@ func linearizable(ops []history.Op, timeout time.Duration) (v Verdict, order, co
 		}
 		head := fmt.Sprintf("key %q: no order explains %s, whatever the others did:", r.Key, these)
 		v.Reasons = append([]string{head}, indented(told(ops, r.Core))...)
+		v.Reasons = append(v.Reasons, indented(history.ExplainSets(ops, r.Core))...)
 		return v, nil, r.Core
 	}
 	v.Reasons = []string{fmt.Sprintf("key %q: %s", r.Key, r.Reason)}

@@ -63,6 +63,7 @@
 package txn
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -149,10 +150,16 @@ func (t *Txn) String() string {
 type Collector struct {
 	Model Model
 	txns  []Txn
-	open  map[int]int
+	open  map[int]invocation // by process
 	timed bool
 	count int
 	marks []history.Mark
+}
+
+// An invocation is a transaction that waits for its completion.
+type invocation struct {
+	txn, line int
+	f, key    string
 }
 
 // Timed reports whether the events have times of their own; otherwise the times of transactions are numbers of events.
@@ -165,7 +172,7 @@ func (c *Collector) Add(e *history.Event) error {
 		return nil
 	}
 	if c.open == nil {
-		c.open, c.timed = map[int]int{}, e.Timed
+		c.open, c.timed = map[int]invocation{}, e.Timed
 	}
 	if e.Timed != c.timed {
 		return fmt.Errorf("line %d: some events have a time and some do not", e.Line)
@@ -173,7 +180,7 @@ func (c *Collector) Add(e *history.Event) error {
 	if c.count++; !c.timed {
 		e.Time = time.Duration(c.count)
 	}
-	i, pending := c.open[e.Process]
+	called, pending := c.open[e.Process]
 	switch {
 	case e.Type == history.Invoke && pending:
 		return fmt.Errorf("line %d: process %d calls while it waits", e.Line, e.Process)
@@ -182,7 +189,7 @@ func (c *Collector) Add(e *history.Event) error {
 		if err != nil {
 			return fmt.Errorf("line %d: %w", e.Line, err)
 		}
-		c.open[e.Process] = len(c.txns)
+		c.open[e.Process] = invocation{len(c.txns), e.Line, e.F, e.Key}
 		c.txns = append(c.txns, Txn{Process: e.Process, Actions: actions, Call: e.Time})
 		return nil
 	case !pending && e.Type == history.Info:
@@ -191,29 +198,47 @@ func (c *Collector) Add(e *history.Event) error {
 		return fmt.Errorf("line %d: process %d has a response without a call", e.Line, e.Process)
 	}
 	delete(c.open, e.Process)
-	t := &c.txns[i]
+	if err := c.complete(e, called); err != nil {
+		return fmt.Errorf("line %d: %w", e.Line, err)
+	}
+	return nil
+}
+
+// complete records the outcome of a transaction. A completion that disagrees with its invocation is an error.
+func (c *Collector) complete(e *history.Event, in invocation) error {
+	t := &c.txns[in.txn]
 	if t.Return = e.Time; t.Return < t.Call {
-		return fmt.Errorf("line %d: the response is earlier than the call", e.Line)
+		return errors.New("the response is earlier than the call")
+	}
+	actions, err := c.actions(e)
+	if err != nil && e.Type == history.Done {
+		return err
+	}
+	// A fail or an info may have an error message, or nothing, in the place of the actions.
+	repeats := e.Type == history.Done || len(actions) > 0
+	if e.F != in.f || e.Key != "" && e.Key != in.key || repeats && !slices.EqualFunc(actions, t.Actions, sameRequest) {
+		return fmt.Errorf("the response of process %d is for another transaction than its call in line %d", e.Process,
+			in.line)
 	}
 	switch e.Type {
 	case history.Fail:
 		t.State = Aborted
 	case history.Done:
-		actions, err := c.actions(e)
-		if err == nil && !slices.EqualFunc(actions, t.Actions, func(a, b Action) bool {
-			return a.Write == b.Write && a.Key == b.Key && (!a.Write || a.Value == b.Value)
-		}) {
-			err = fmt.Errorf("the response of process %d is for another transaction than its call", e.Process)
-		}
-		if err != nil {
-			return fmt.Errorf("line %d: %w", e.Line, err)
-		}
 		t.State, t.Actions = Committed, actions
 	}
 	return nil
 }
 
+// sameRequest compares actions without what they read.
+func sameRequest(a, b Action) bool {
+	return a.Write == b.Write && a.Key == b.Key && (!a.Write || a.Value == b.Value)
+}
+
 func (c *Collector) actions(e *history.Event) ([]Action, error) {
+	if e.Value.Some {
+		return nil, fmt.Errorf("the value of a transaction is %q: expected a list of actions, each [f key value]; "+
+			"single reads and writes have the model register or kv", e.Value.Text)
+	}
 	actions := make([]Action, 0, len(e.Value.List))
 	for _, v := range e.Value.List {
 		asked := len(v.List) == 2 && e.Type != history.Done && (v.List[0].Text == "r" || v.List[0].Text == "read")
