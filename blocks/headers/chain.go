@@ -32,6 +32,9 @@ type Chain struct {
 	Hash   blocks.Hash   // of the last one
 	Work   blocks.Number // of all together
 	Strict int           // the height from which on each target follows from the headers before it
+	// Anchored says that the chain has or continues a known block of the network. If it is false, the headers keep
+	// the network's rules, but may be of another chain.
+	Anchored bool
 
 	network *Network
 	now     uint32
@@ -64,6 +67,11 @@ func (c *Chain) Add(h *blocks.Header) error {
 		}
 		return &Violation{Height: c.Next, Hash: hash, Rule: rule, Text: text}
 	}
+	if _, known := c.network.hashAt(c.Next); c.Next == 0 || known {
+		c.Anchored = true
+	} else if c.Next == c.Begin {
+		_, c.Anchored = c.network.hashAt(c.Next - 1)
+	}
 	if i := c.Next - c.Begin; i < len(c.first) {
 		c.first[i] = *h
 	}
@@ -86,9 +94,12 @@ func (c *Chain) Add(h *blocks.Header) error {
 
 // broken returns the first rule that a header breaks, in the order in which Bitcoin Core looks.
 func (c *Chain) broken(h *blocks.Header, hash blocks.Hash) (rule, text string) {
-	first := c.Next == c.Begin
-	if !first && h.Previous != c.Hash {
-		return "prev-blk-not-found", fmt.Sprintf("it names %v as the block before it, which is %v", h.Previous, c.Hash)
+	parent, known := c.Hash, true
+	if c.Next == c.Begin {
+		parent, known = c.network.hashAt(c.Next - 1)
+	}
+	if known && h.Previous != parent {
+		return "prev-blk-not-found", fmt.Sprintf("it names %v as the block before it, which is %v", h.Previous, parent)
 	}
 	if c.Next == 0 && c.network.First != (blocks.Hash{}) && hash != c.network.First {
 		return "genesis", fmt.Sprintf("%s begins with %v", c.network.Name, c.network.First)
@@ -105,6 +116,9 @@ func (c *Chain) broken(h *blocks.Header, hash blocks.Hash) (rule, text string) {
 	}
 	if text = c.wrongTarget(h); text != "" {
 		return "bad-diffbits", text
+	}
+	if want, known := c.network.hashAt(c.Next); known && hash != want {
+		return "checkpoint mismatch", fmt.Sprintf("%s has %v at this height", c.network.Name, want)
 	}
 	return c.wrongTime(h)
 }

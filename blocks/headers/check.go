@@ -1,6 +1,7 @@
 package headers
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -13,7 +14,7 @@ const Unknown = -1
 
 // Options are what a file does not say of itself.
 type Options struct {
-	Network *Network // nil: the one that begins with the file's first header, or main
+	Network *Network // nil: the one that the file's first header is known to belong to, or main
 	Height  int      // of the first header; Unknown: as in the file, or 0 for a network's first block
 	Now     uint32   // seconds since 1970; 0: no header is too new
 
@@ -118,11 +119,9 @@ func (c *checker) begin(rec *Record, place int) (height int, err error) {
 		known = c.o.Known(&rec.Header)
 	}
 	if c.report.Network == nil {
-		if c.report.Network = known; known == nil {
-			c.report.Network = &Networks[0]
-		}
+		located, _ := locate(&rec.Header)
+		c.report.Network = cmp.Or(located, known, &Networks[0])
 	}
-	first := c.report.Network.First
 	switch {
 	case c.o.Height != Unknown:
 		height = c.o.Height + place
@@ -134,9 +133,5 @@ func (c *checker) begin(rec *Record, place int) (height int, err error) {
 	default:
 		return 0, ErrHeight
 	}
-	if height == 0 && known != nil && first != (blocks.Hash{}) && known.First != first {
-		return 0, fmt.Errorf("this is the chain of %s, not of %s: add --network %s", known.Name, c.report.Network.Name,
-			known.Name)
-	}
-	return height, nil
+	return height, c.report.Network.foreign(&rec.Header, height)
 }

@@ -29,6 +29,9 @@ type Network struct {
 	First blocks.Hash   // the block at height 0; zero: any
 	Limit blocks.Number // the easiest target
 
+	Since       uint32       // the time of the first block
+	Checkpoints []Checkpoint // by ascending height
+
 	Fixed   bool // the target never changes
 	Lenient bool // 20 minutes after its parent, a block may have the easiest target
 	BIP94   bool // no jumps back in time between windows, and a window's target is that of its first block
@@ -60,14 +63,19 @@ func limit(bits blocks.Bits) blocks.Number {
 // Networks are Bitcoin's.
 var Networks = []Network{
 	{Name: "main", First: hash("000000000019d6689c085ae165831e934ff763ae46a2a6c172b3f1b60a8ce26f"),
+		Since: 1231006505, Checkpoints: mainCheckpoints,
 		Limit: limit(0x1d00ffff), Versions: [newVersions]int{227931, 363725, 388381}},
 	{Name: "testnet3", First: hash("000000000933ea01ad0ee984209779baaec3ced90fa3f408719526f8d77f4943"),
+		Since: 1296688602, Checkpoints: testnet3Checkpoints,
 		Limit: limit(0x1d00ffff), Lenient: true, Versions: [newVersions]int{21111, 330776, 581885}},
 	{Name: "testnet4", First: hash("00000000da84f2bafbbc53dee25a72ae507ff4914b867c565be350b0da8bf043"),
+		Since: 1714777860,
 		Limit: limit(0x1d00ffff), Lenient: true, BIP94: true, Versions: [newVersions]int{1, 1, 1}},
 	{Name: "signet", First: hash("00000008819873e925422c1ff0f99f7cc9bbb232af63a077a480a3633bee1ef6"),
+		Since: 1598918400,
 		Limit: limit(0x1e0377ae), Versions: [newVersions]int{1, 1, 1}},
 	{Name: "regtest", First: hash("0f9188f13cb7b2c71f2a335e3a4fc328bf5beb436012afca590b1a11466e2206"),
+		Since: 1296688602,
 		Limit: limit(0x207fffff), Fixed: true, Versions: [newVersions]int{1, 1, 1}},
 }
 

@@ -36,9 +36,11 @@ breaks a rule is named, and the rule as Bitcoin Core's log calls it.
   althing check headers --height 840000 late.bin
   althing check headers --network testnet4 -o json headers.json
 
-If the file begins later than the first block, its first header is taken as given. Transactions are not checked.
+If the file begins later than the first block, its first header must fit the network's checkpoints, and is
+otherwise taken as given. Transactions are not checked.
 
-It exits with 0 if all headers keep the rules, 1 if one breaks a rule, and 2 if the file cannot be understood.`
+It exits with 0 if all headers keep the rules, 1 if one breaks a rule, and 2 if the file cannot be understood or
+is of another network.`
 }
 
 // A finding is what the command says of a file.
@@ -61,6 +63,8 @@ type chain struct {
 	Time    time.Time `json:"lastTime"`
 	Work    string    `json:"work"`        // of these headers, in hexadecimal
 	Targets int       `json:"targetsFrom"` // the height from which each target follows from the headers before it
+	// Anchored says that the headers include or continue a known block of the network.
+	Anchored bool `json:"anchored"`
 }
 
 type broken struct {
@@ -128,7 +132,8 @@ func (c *Headers) finding(r *headers.Report, err error) *finding {
 	for _, one := range r.Chains {
 		if one.Next > one.Begin {
 			a.Chains = append(a.Chains, chain{First: one.Begin, Last: one.Next - 1, Hash: one.Hash.String(),
-				Time: time.Unix(int64(one.Last.Time), 0).UTC(), Work: one.Work.String(), Targets: one.Strict})
+				Time: time.Unix(int64(one.Last.Time), 0).UTC(), Work: one.Work.String(), Targets: one.Strict,
+				Anchored: one.Anchored})
 		}
 	}
 	var v *headers.Violation
@@ -174,6 +179,10 @@ func (a *finding) print(to *terminal.Output, took time.Duration) {
 		if c.Targets > c.First {
 			fmt.Fprintf(to.Out, "  given     the target of block %d; from block %d on, each follows from the headers "+
 				"before it\n", c.First, c.Targets)
+		}
+		if !c.Anchored {
+			fmt.Fprintf(to.Out, "  assumed   that these are blocks of %s, as none of them is a checkpoint: compare the "+
+				"last hash with a node\n", a.Network)
 		}
 	}
 	if a.Missing > 0 {

@@ -22,7 +22,7 @@ var Help = terminal.Help{
 	},
 	"check headers": {
 		"file":    "Headers, the oldest first; - is standard input.",
-		"network": "Network whose rules hold (default: that of the file's first block, or main).",
+		"network": "Network whose rules hold (default: that of the file's first header, if it is known, or main).",
 		"height":  "Height of the first header, if the file does not say it.",
 		"output":  "text or json.",
 	},
