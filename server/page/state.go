@@ -54,6 +54,8 @@ type Answer struct {
 	Name  string `json:"name"`
 	URL   string `json:"url"`
 	Error string `json:"error,omitempty"`
+	// Partitioned says that the member answers the page, but reaches no majority of the members.
+	Partitioned bool `json:"partitioned,omitempty"`
 	*Report
 }
 
@@ -62,6 +64,7 @@ type State struct {
 	Time     time.Time        `json:"time"`
 	Level    string           `json:"level"` // good, warn or bad
 	Summary  string           `json:"summary"`
+	Leader   string           `json:"leader"` // whom the most voters follow; "": nobody
 	Members  []Answer         `json:"members"`
 	Findings []doctor.Finding `json:"findings"` // null: not yet known
 	Notes    []telemetry.Note `json:"notes"`    // of all members, the newest first
@@ -127,6 +130,10 @@ func (p *Page) askOne(ctx context.Context, at string, past bool) (*Report, error
 func (p *Page) state(all []Answer) *State {
 	s := &State{Time: time.Now(), Members: all, Notes: notesOf(p.noted(all))}
 	s.Level, s.Summary = p.summary(all)
+	s.Leader, _ = leaderOf(all)
+	for i := range all {
+		all[i].Partitioned = partitioned(all, &all[i])
+	}
 	if p.o.Control != nil {
 		c := p.o.Control.Condition()
 		s.Control = &c
@@ -146,100 +153,6 @@ func (p *Page) noted(all []Answer) (reports []*Report) {
 		}
 	}
 	return reports
-}
-
-// summary says in a sentence how the cluster is.
-func (p *Page) summary(all []Answer) (level, text string) {
-	var gone, here []string
-	leaders := make(map[string]int)
-	voters, silent, protocol := 0, 0, ""
-	for i := range all {
-		m := &all[i]
-		if m.Report == nil {
-			gone = append(gone, m.Name)
-			voters++ // one that does not answer is taken for a voter
-			silent++
-			continue
-		}
-		here = append(here, m.Name)
-		if protocol = m.Protocol; !m.Learner {
-			voters++
-			leaders[m.Leader]++
-		}
-	}
-	needed := voters - p.o.Survives(protocol, voters)
-	leader, follow := "", 0
-	for name, n := range leaders {
-		if name != "" && n > follow {
-			leader, follow = name, n
-		}
-	}
-	habits := doctor.HabitsOf(protocol)
-	if habits.Rotates { // members that are well may each name another leader
-		follow = reaching(all, needed)
-	}
-	switch {
-	case len(here) == 0:
-		return "bad", "No member answers."
-	case habits.Mines:
-		return summaryOfMiners(gone, voters-silent-leaders[""], voters)
-	case p.o.Stores && len(gone) > 0:
-		return "warn", fmt.Sprintf("%s: no answer. %s, and each of them takes reads and writes.", list(gone),
-			verb(here, "answers", "answer"))
-	case p.o.Stores:
-		return "good", fmt.Sprintf("All %d members answer, and each of them takes reads and writes.", len(all))
-	case voters-silent < needed:
-		return "bad", fmt.Sprintf("%s: no answer. Only %s left of %d members, and writes need %d: nothing can be "+
-			"written until another one is back.", list(gone), verb(here, "is", "are"), voters, needed)
-	case follow < needed:
-		return "bad", fmt.Sprintf("No leader has %d of %d members behind it: writes wait.", needed, voters)
-	case len(gone) > 0:
-		return "warn", fmt.Sprintf("%s: no answer. %s, and %s leads: reads and writes go on, for they need %d of %d.",
-			list(gone), verb(here, "answers", "answer"), leader, needed, voters)
-	case len(all) == 1:
-		return "good", fmt.Sprintf("%s runs alone: if it stops, so do reads and writes.", leader)
-	}
-	return "good", fmt.Sprintf("All %d members answer, and %s leads. Reads and writes need %d of them.", len(all),
-		leader, needed)
-}
-
-// reaching returns how many members know a leader, and are connected to enough members, themselves included.
-func reaching(all []Answer, enough int) (n int) {
-	for _, m := range all {
-		if m.Report != nil && m.Leader != "" && len(all)-m.Unreached >= enough {
-			n++
-		}
-	}
-	return n
-}
-
-// summaryOfMiners is that of a chain with proof of work, of whose members some confirm blocks.
-func summaryOfMiners(gone []string, confirm, members int) (level, text string) {
-	if len(gone) > 0 {
-		text = list(gone) + ": no answer. "
-	}
-	switch confirm {
-	case 0:
-		return "bad", text + "No member confirms blocks, which takes two that reach each other: writes wait."
-	case members:
-		return "good", "All members answer and seal blocks. Nobody leads."
-	}
-	return "warn", text + fmt.Sprintf("%d of %d members confirm blocks: writes go on, more slowly at first.", confirm,
-		members)
-}
-
-func verb(names []string, one, more string) string {
-	if len(names) == 1 {
-		return names[0] + " " + one
-	}
-	return list(names) + " " + more
-}
-
-func list(names []string) string {
-	if n := len(names); n > 1 {
-		return strings.Join(names[:n-1], ", ") + " and " + names[n-1]
-	}
-	return strings.Join(names, "")
 }
 
 const (

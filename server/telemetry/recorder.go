@@ -29,6 +29,7 @@ type Recorder struct {
 type group struct {
 	leader  process.ID
 	epoch   uint64 // that leader was seen in
+	since   uint64 // the applied index when this node became the leader
 	applied timeline
 	match   map[process.ID]uint64
 }
@@ -97,6 +98,7 @@ func (r *Recorder) Status(id uint32, was, is process.Status) {
 		r.metrics.Past.Note("election", "%s stands for election in term %d", r.name(r.self), is.Epoch)
 	}
 	if leads && !led {
+		g.since = g.applied.last.index
 		r.metrics.elections.WithLabelValues("success").Inc()
 	}
 	if is.Leader != 0 && (is.Leader != g.leader || is.Epoch > g.epoch) {
@@ -218,7 +220,13 @@ func (r *Recorder) Progress(id uint32, of []process.Progress) {
 	lags := make(map[string]Lag, len(of))
 	for _, p := range of {
 		here[p.ID] = true
-		entries, age := g.applied.behind(p.Match, now)
+		match := p.Match
+		if match == 0 && p.Heard == 0 {
+			// A leader knows nothing of a follower that has not answered it yet, except that it lacks this
+			// leader's own entries.
+			match = g.since
+		}
+		entries, age := g.applied.behind(match, now)
 		r.metrics.lag.WithLabelValues(r.name(p.ID)).Set(age.Seconds())
 		r.metrics.lagEntries.WithLabelValues(r.name(p.ID)).Set(float64(entries))
 		lags[r.name(p.ID)] = Lag{entries, age.Seconds()}

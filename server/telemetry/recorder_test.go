@@ -352,3 +352,16 @@ func TestRoundTrips(t *testing.T) {
 		t.Error("a member that left still has a series")
 	}
 }
+
+// TestLagOfUnheardFollower has a new leader whose predecessor is partitioned: that one does not lack the whole log.
+func TestLagOfUnheardFollower(t *testing.T) {
+	b := newBench()
+	b.Applied(0, 5000, 5000, time.Millisecond)
+	b.now = time.Hour
+	b.Status(0, statusIn("candidate", 2, 0), statusIn("leader", 2, 1))
+	b.Applied(0, 3, 5003, time.Millisecond)
+	b.now += 2 * time.Second
+	b.Progress(0, []process.Progress{{ID: 2, Heard: time.Hour}, {ID: 3}})
+	b.expect(t, `replication_lag_entries{follower_id="n3"} 3`, `replication_lag_seconds{follower_id="n3"} 2`,
+		`replication_lag_entries{follower_id="n2"} 5003`)
+}

@@ -36,6 +36,11 @@ func TestBreak(t *testing.T) {
 	p := open(t, c.page)
 	works := `/: [1-9]\d* succeeded, 0 failed/.test(document.querySelector('#load-text').innerText)`
 	fails := `/: 0 succeeded, [1-9]/.test(document.querySelector('#load-text').innerText)`
+	p.push("Cut off: n1")
+	p.says("n1 is partitioned from the majority.")
+	p.until(`document.title.startsWith('Warning')`)
+	p.until(`/partitioned\s+\d+ entr\w+ behind/.test(document.querySelector('#members').innerText)`)
+	p.shoot("one-partitioned")
 	p.push("Stop: n1")
 	p.says("n1 is stopped.")
 	p.says("n1: no answer. n2 and n3 answer, and ")

@@ -29,21 +29,29 @@ function follows(m, leader) {
 	if (m.protocol === 'nakamoto') {
 		return `at entry ${m.applied}`
 	}
-	if (!leader || m === leader) {
-		return m === leader ? 'leads' : 'knows no leader'
+	if (m === leader) {
+		return 'leads'
 	}
+	if (!leader) {
+		return m.leader ? `at entry ${m.applied}` : 'knows no leader'
+	}
+	// A member's own index counts: a new leader does not know that of a member which it has never reached.
+	const entries = Math.max(0, (leader.applied ?? 0) - (m.applied ?? 0))
 	const lag = leader.behind?.[m.name]
-	const entries = lag ? lag.entries : Math.max(0, (leader.applied ?? 0) - (m.applied ?? 0))
-	if (entries === 0 || (lag && lag.seconds < 1)) {
+	if (entries === 0 || (lag && lag.seconds < 1 && !m.partitioned)) {
 		return 'up to date'
 	}
-	return `${count.format(entries)} entries behind` + (lag ? `, ${Math.round(lag.seconds)} s` : '')
+	return `${count.format(entries)} ${entries === 1 ? 'entry' : 'entries'} behind` +
+		(lag ? `, ${Math.round(lag.seconds)} s` : '')
 }
 
 /** @param {Member} m @param {Member | undefined} leader */
 function role(m, leader) {
 	if (m.error) {
 		return h('span', { class: 'tag bad' }, 'no answer')
+	}
+	if (m.partitioned) {
+		return h('span', { class: 'tag warn' }, 'partitioned')
 	}
 	if (m.protocol === 'nakamoto') {
 		return h('span', { class: m.leader ? 'tag good' : 'tag warn' }, 'miner')
@@ -56,7 +64,7 @@ function role(m, leader) {
 
 /** @param {State} state */
 function showMembers(state) {
-	const led = state.members.find((m) => !m.error && m.leader === m.name)
+	const led = state.members.find((m) => !m.error && m.name === state.leader)
 	const head = ['Member', 'Role', 'Follows', 'Disk free', 'Data', 'Leases', 'Watches', 'Notice']
 	const numbers = ['Disk free', 'Data', 'Leases', 'Watches']
 	fill(find('members'),

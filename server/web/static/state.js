@@ -12,6 +12,7 @@
  * @property {string} name
  * @property {string} url
  * @property {string} [error] why it does not answer; then the rest is missing
+ * @property {boolean} [partitioned]
  * @property {string} [id]
  * @property {string} [version]
  * @property {string} [protocol]
@@ -38,6 +39,7 @@
  * @property {string} time
  * @property {string} level
  * @property {string} summary
+ * @property {string} leader
  * @property {Member[]} members
  * @property {Finding[] | null} findings
  * @property {Note[]} notes
