@@ -30,6 +30,7 @@ type oracleNet struct {
 	config    string // the flag
 	port      int
 	changed   atomic.Bool // one source has another format now
+	undecided atomic.Bool // the only source of the feed final is down
 	operators [5]*program
 }
 
@@ -37,6 +38,8 @@ func (n *oracleNet) source(w http.ResponseWriter, r *http.Request) {
 	switch name := r.URL.Path[1:]; {
 	case name == "slow":
 		<-r.Context().Done()
+	case name == "result" && n.undecided.Load():
+		w.WriteHeader(http.StatusServiceUnavailable)
 	case name == "lying":
 		io.WriteString(w, `{"price": 250}`)
 	case name == "limited":
@@ -61,7 +64,7 @@ func newOracleNet(t *testing.T) *oracleNet {
 		text += fmt.Sprintf("- {name: o%d, key: %q, api: '127.0.0.1:%d', peer: '127.0.0.1:%d'}\n", i,
 			strings.TrimSpace(key), n.port+i, n.port+5+i)
 	}
-	text += fmt.Sprintf("feeds:\n- {name: final, aggregate: majority, sources: [{url: '%s/1', path: winner}]}\n"+
+	text += fmt.Sprintf("feeds:\n- {name: final, aggregate: majority, sources: [{url: '%s/result', path: winner}]}\n"+
 		"- name: A/B\n  decimals: 2\n  heartbeat: 1s\n  filters: {spread: 5%%}\n  sources:\n", sources.URL)
 	for name := range strings.FieldsSeq("slow lying limited changing 1 2 3 4 5") {
 		text += fmt.Sprintf("  - {name: %s, url: '%s/%[1]s', path: price}\n", name, sources.URL)
@@ -144,7 +147,13 @@ func TestOracleWithLiars(t *testing.T) {
 	} {
 		n.operators[1].await(t, said, 1)
 	}
+	n.undecided.Store(true)
 	all := n.progress(4)
+	eventually(t, "status to fail for a feed whose source is down", func() bool {
+		code, _, err := command("oracle", "status", n.config)
+		return code == exitBad && strings.Contains(err, "1 of 2 feeds are dead, such as final")
+	})
+	n.undecided.Store(false)
 	n.await(2, "/v1/deviations", `"operator":"o4","kind":"far-value","lie":false,"feed":"A/B"`)
 	n.await(2, "/metrics", `althing_oracle_deviations_total{kind="far-value",operator="o4"}`)
 	for _, honest := range n.operators[1:4] {

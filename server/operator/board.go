@@ -2,6 +2,7 @@ package operator
 
 import (
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,10 +16,11 @@ type board struct {
 	latest    map[string]*oracle.Report // for each feed of the configuration; nil: none yet
 	round     uint64                    // the last on which the operators agreed
 	settledAt time.Time                 // when this operator learned of that
+	missed    map[string]int            // by feed: rounds in a row in which this operator had no value
 }
 
 func newBoard(c *feeds.Config) *board {
-	b := &board{latest: map[string]*oracle.Report{}}
+	b := &board{latest: map[string]*oracle.Report{}, missed: map[string]int{}}
 	for i := range c.Feeds {
 		b.latest[c.Feeds[i].Name] = nil
 	}
@@ -51,4 +53,30 @@ func (b *board) settled() (round uint64, at time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.round, b.settledAt
+}
+
+// maxMissed is the number of rounds in a row without a value after which a feed's sources count as dead. Fewer are a
+// timeout now and then.
+const maxMissed = 3
+
+// observed notes whether the sources of a feed gave a value in this round.
+func (b *board) observed(feed string, ok bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.missed[feed]++; ok {
+		delete(b.missed, feed)
+	}
+}
+
+// unobserved returns the feeds whose sources are dead.
+func (b *board) unobserved() (feeds []string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for feed, rounds := range b.missed {
+		if rounds >= maxMissed {
+			feeds = append(feeds, feed)
+		}
+	}
+	slices.Sort(feeds)
+	return feeds
 }

@@ -63,7 +63,7 @@ func (o *operator) evaluate(responses []fetch.Response, log *quietLog) []ocr.Rea
 					"value", a.Value.String(), "why", a.Rejected)
 			}
 		}
-		if r.Err != nil {
+		if o.board.observed(f.Name, r.Err == nil); r.Err != nil {
 			log.warn("feed", "this operator has no value for a feed; althing oracle test shows all answers",
 				"feed", f.Name, "why", r.Err)
 			continue

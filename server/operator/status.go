@@ -11,11 +11,7 @@ import (
 	"althing/server/operator/client"
 )
 
-// patience returns how long a healthy network can go without agreement: each liar may spoil a round, one more is
-// under way, and a lost connection takes up to two seconds to return.
-func (o *operator) patience() time.Duration {
-	return time.Duration(o.network.Faults()+2)*o.Config.Period + 2*time.Second
-}
+func (o *operator) patience() time.Duration { return client.Patience(o.Config) }
 
 // unreached returns the names of the operators to which there is no connection.
 func (o *operator) unreached() (names []string) {
@@ -51,6 +47,15 @@ func (o *operator) trouble() string {
 
 func (o *operator) status() client.Status {
 	round, _ := o.board.settled()
-	return client.Status{Operator: o.name(o.self), Network: o.network.ID(), Period: o.Config.Period.String(),
-		Clock: time.Now().UTC(), Round: round, Unreached: o.unreached(), Trouble: o.trouble()}
+	s := client.Status{Operator: o.name(o.self), Network: o.network.ID(), Period: o.Config.Period.String(),
+		Clock: time.Now().UTC(), Round: round, Unreached: o.unreached(), Trouble: o.trouble(),
+		Unobserved: o.board.unobserved()}
+	latest := o.board.all()
+	for i := range o.Config.Feeds {
+		f := &o.Config.Feeds[i]
+		if r := latest[f.Name]; r == nil || client.Overdue(o.Config, f, time.Since(oracle.Time(r.Round))) {
+			s.Overdue = append(s.Overdue, f.Name)
+		}
+	}
+	return s
 }

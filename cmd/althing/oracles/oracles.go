@@ -24,7 +24,7 @@ type Commands struct {
 	Test   testCommand   `cmd:"" help:"Fetch the sources once, and show how the value of each feed comes about."`
 	Get    getCommand    `cmd:"" help:"Print the latest values, or the history of a feed, after checking the signatures."`
 	Verify verifyCommand `cmd:"" help:"Check a report, or the proof of a lie, offline."`
-	Status statusCommand `cmd:"" help:"Show which operators take part, and who deviated."`
+	Status statusCommand `cmd:"" help:"Show which operators take part, which feeds are dead, and who deviated."`
 	Store  storeCommand  `cmd:"" help:"Keep feeds with their signatures in a cluster with the etcd API."`
 }
 

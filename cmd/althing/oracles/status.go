@@ -3,6 +3,7 @@ package oracles
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,6 +23,7 @@ type statusCommand struct {
 // An overview is what the operators say, as JSON has it.
 type overview struct {
 	Operators  []standing  `json:"operators"`
+	Feeds      []feedState `json:"feeds"`
 	Deviations []complaint `json:"deviations"`
 }
 
@@ -42,7 +44,7 @@ type complaint struct {
 	SaidBy   string   `json:"said_by"` // whose word Round and How are
 }
 
-// Run fails unless all operators take part.
+// Run fails unless all operators take part and all feeds are alive.
 func (s *statusCommand) Run(to *terminal.Output) error {
 	c, reader, err := s.connect()
 	if err != nil {
@@ -50,7 +52,10 @@ func (s *statusCommand) Run(to *terminal.Output) error {
 	}
 	ctx, troubled := context.Background(), 0
 	o := overview{Deviations: complaints(c, client.Ask[[]client.Deviation](ctx, reader, "/v1/deviations"))}
-	for _, a := range client.Ask[client.Status](ctx, reader, "/v1/status") {
+	statuses := client.Ask[client.Status](ctx, reader, "/v1/status")
+	latest, _ := reader.Latest(ctx) // without any answer, the feeds have no reports, and the operators show why
+	o.Feeds = feedStates(c, statuses, latest, time.Now())
+	for _, a := range statuses {
 		st := standingOf(c, &a)
 		if o.Operators = append(o.Operators, st); st.Trouble != "" {
 			troubled++
@@ -62,9 +67,9 @@ func (s *statusCommand) Run(to *terminal.Output) error {
 		err = o.print(c.Network, to)
 	}
 	if troubled > 0 {
-		return fmt.Errorf("trouble at %d of %d operators", troubled, len(o.Operators))
+		err = errors.Join(err, fmt.Errorf("trouble at %d of %d operators", troubled, len(o.Operators)))
 	}
-	return err
+	return errors.Join(err, deadFeeds(o.Feeds))
 }
 
 func standingOf(c *feeds.Config, a *client.Answer[client.Status]) standing {
@@ -129,6 +134,12 @@ func (o *overview) print(n *oracle.Network, to *terminal.Output) error {
 			clock = (time.Duration(*s.ClockMs) * time.Millisecond).String()
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", s.Name, ago(s.Round), clock, cmp.Or(s.Trouble, "takes part"))
+	}
+	if len(o.Feeds) > 0 {
+		fmt.Fprintln(w, "\nfeed\tlast report\tstate")
+	}
+	for _, f := range o.Feeds {
+		fmt.Fprintf(w, "%s\t%s\t%s\n", f.Name, ago(f.Round), cmp.Or(f.Trouble, "alive"))
 	}
 	if len(o.Deviations) > 0 {
 		fmt.Fprintln(w, "\ndeviated\thow\tseen by\tlast case")

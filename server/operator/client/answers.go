@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"althing/oracle"
+	"althing/oracle/feeds"
 )
 
 // MaxPage bounds the reports in one answer about the history.
@@ -23,6 +24,21 @@ type Status struct {
 	Round     uint64      `json:"round"` // the last with a valid proposal; 0: none since the start
 	Unreached []string    `json:"unreached,omitempty"`
 	Trouble   string      `json:"trouble,omitempty"`
+	// Unobserved are the feeds for which its sources gave no value in the last rounds, and Overdue those without a
+	// report within their heartbeat.
+	Unobserved []string `json:"unobserved,omitempty"`
+	Overdue    []string `json:"overdue,omitempty"`
+}
+
+// Patience returns how long a healthy network can go without agreement: each Byzantine operator may spoil a round, one
+// more is under way, and a lost connection takes up to two seconds to return.
+func Patience(c *feeds.Config) time.Duration {
+	return time.Duration(c.Network.Faults()+2)*c.Period + 2*time.Second
+}
+
+// Overdue reports whether a healthy network would have replaced a feed's report of that age.
+func Overdue(c *feeds.Config, f *feeds.Feed, age time.Duration) bool {
+	return age-Patience(c) > f.Heartbeat
 }
 
 // A Deviation is one way in which an operator has deviated, as another one has seen it since its start. Without Proof
