@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,7 +11,9 @@ import (
 
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
+	yamltoken "github.com/goccy/go-yaml/token"
 
+	"althing/internal/textfile"
 	"althing/process"
 )
 
@@ -24,7 +27,12 @@ var verbs = []string{"set", "append", "add", "multiply", "insert", "remove"}
 type word struct {
 	text         string
 	line, column int
+	quoted       bool
 }
+
+// errNoBreak is for a pattern that would fit none of the keys that its author meant, and so leave them unprotected.
+var errNoBreak = errors.New("the pattern has a no-break space (U+00A0): remove it, or put the pattern in quotes if " +
+	"keys have one")
 
 // UnmarshalYAML implements yaml.NodeUnmarshaler.
 func (w *word) UnmarshalYAML(n ast.Node) error {
@@ -32,7 +40,7 @@ func (w *word) UnmarshalYAML(n ast.Node) error {
 	w.line, w.column = at.Line, at.Column
 	switch n := n.(type) {
 	case *ast.StringNode:
-		w.text = n.Value
+		w.text, w.quoted = n.Value, n.Token.Type != yamltoken.StringType
 	case *ast.LiteralNode:
 		w.text = n.Value.Value
 	case *ast.IntegerNode, *ast.FloatNode:
@@ -63,11 +71,25 @@ type file struct {
 	} `yaml:"policies"`
 }
 
-// Parse reads policies. An error names the line and the column.
+// Parse reads policies, in any encoding of package textfile; no-break spaces may stand for spaces. An error
+// names the line and the column.
 func Parse(text []byte) (*Policies, error) {
 	if len(text) > maxText {
 		return nil, fmt.Errorf("policy: the file is longer than %d bytes", maxText)
 	}
+	// A file that is valid as it stands keeps its exact meaning: all members must derive the same policies from it.
+	p, err := parse(text)
+	if err == nil || errors.Is(err, errNoBreak) {
+		return p, err
+	}
+	plain, err := textfile.ReadAll(bytes.NewReader(text), maxText)
+	if err != nil {
+		return nil, fmt.Errorf("policy: %w", err)
+	}
+	return parse(textfile.YAML(plain))
+}
+
+func parse(text []byte) (*Policies, error) {
 	var f file
 	if err := yaml.UnmarshalWithOptions(text, &f, yaml.Strict()); err != nil {
 		var e yaml.Error
@@ -137,6 +159,9 @@ func (p *Policies) policy(f *file, i int, names map[string][]process.ID) (x poli
 	g := &f.Policies[i]
 	if x = (policy{keys: g.Keys.text, owner: g.Owner, maxBytes: g.MaxBytes}); x.keys == "" {
 		return x, fmt.Errorf("policy: the %d. policy has no keys: expected, for example, keys: asset/*", i+1)
+	}
+	if at := slices.Index([]rune(x.keys), '\u00a0'); at >= 0 && !g.Keys.quoted {
+		return x, g.Keys.wrong(at, "%w", errNoBreak)
 	}
 	if g.Endorse.text != "" {
 		who := func(name string) []process.ID { return names[name] }

@@ -161,3 +161,22 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+// TestPastedText has policies as browsers and Windows write them. None may leave a key without its policy.
+func TestPastedText(t *testing.T) {
+	const text = "members: {a: 1, b: 2}\npolicies:\n  - keys: asset/*\n    endorse: a and b\n"
+	for _, variant := range []string{"\ufeff" + text, strings.ReplaceAll(text, " ", "\u00a0"),
+		strings.Replace(text, "keys: ", "keys:\u00a0 ", 1), strings.Replace(text, "a and", "a\u00a0and", 1)} {
+		p := parsed(t, variant)
+		if p.Enough(ops("set asset/x v"), []process.ID{1}) || !p.Enough(ops("set asset/x v"), []process.ID{1, 2}) {
+			t.Errorf("%q is misread", variant)
+		}
+	}
+	for _, pattern := range []string{"\u00a0asset/*", "asset/*\u00a0", "asset/*\u00a0# of all"} {
+		if _, err := Parse([]byte(strings.Replace(text, "asset/*", pattern, 1))); err == nil ||
+			!strings.Contains(err.Error(), "line 3") || !strings.Contains(err.Error(), "no-break space") {
+			t.Errorf("%q: %v", pattern, err)
+		}
+	}
+	parsed(t, strings.Replace(text, "asset/*", "'my\u00a0asset/*'", 1))
+}
