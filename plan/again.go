@@ -6,13 +6,14 @@ import (
 	"slices"
 	"strings"
 
+	"althing/internal/units"
 	"althing/region"
 )
 
 // flags are those of "althing plan" that say what the request says.
 func (r *Request) flags() string {
 	var b strings.Builder
-	add := func(name string, value any) { fmt.Fprintf(&b, " --%s %v", name, value) }
+	add := func(name string, value any) { b.WriteString(units.Sprintf(" --%s %v", name, value)) }
 	say := func(name string, said bool) {
 		if said {
 			fmt.Fprintf(&b, " --%s", name)
@@ -76,7 +77,7 @@ func (r *Request) flags() string {
 
 // quoted is an argument as a shell reads it.
 func quoted(text string) string {
-	if strings.Contains(text, " ") {
+	if strings.ContainsAny(text, " ()&;|<>$*?") {
 		return "'" + text + "'"
 	}
 	return text

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math"
 	"time"
+
+	"althing/internal/units"
 )
 
 // A Capacity compares the workload with what a group of replicas carries.
@@ -61,6 +63,9 @@ const (
 	// roomier is how much more than the machine of the measurement a large machine for each
 	// member may carry, by its cores and disks; beyond it no machine helps.
 	roomier = 10
+	// headroom is the share of the measured throughput up to which a load counts as carried: runs differ by a
+	// quarter, and a group that is saturated cannot catch up after a failure.
+	headroom = 0.75
 )
 
 // transfer is how long a disk writes a request, in steps that matter.
@@ -121,40 +126,45 @@ func (p *Plan) capacity() {
 		room = max(1, r.Cluster.Nodes/v)
 		c.DiskMB = sane(c.DiskMB * float64(v) / float64(r.Cluster.Nodes))
 	}
-	c.Enough = c.Groups <= room
-	switch {
-	case r.Workload.Rate == 0:
-		c.Verdict = fmt.Sprintf("no rate was given; one group carried %.3g writes a second of this size", c.OneGroup)
-		if c.OneGroup >= 1000 {
-			c.Verdict = fmt.Sprintf("no rate was given; one group carried %.0f writes a second of this size",
-				c.OneGroup)
-		}
-	case c.SendsMB*1e6 > linkBytes:
-		c.Verdict = "NOT ENOUGH: no network link carries what the busiest node would have to send. Ask for a smaller " +
-			"failure_tolerance, so that there are fewer copies, or split the keys among groups (problem_type: " +
-			"partitioning)"
-	case p.system.Kind == lying:
-		c.Verdict = fmt.Sprintf("not measured among liars: a group without them carried %.0f writes a second. Each "+
-			"round of votes costs a node %v for signatures, so commands must share rounds", c.OneGroup,
-			checks(p.Configuration.Quorum))
-	case c.Enough && room > 1:
-		c.Verdict = fmt.Sprintf("enough: it is the load of %s, and the nodes have room for %d", groups(c.Groups), room)
-	case c.Enough:
-		c.Verdict = fmt.Sprintf("enough: %.2g%% of what one group carried when it was measured", max(0.1, 100*load))
-	case load <= roomier*float64(room):
-		c.Verdict = fmt.Sprintf("uncertain: %.2g times what was measured, with three members on two cores and one "+
-			`disk. Measure on your own machines, with "althing bench put"`, load/float64(room))
-	case room > 1 || r.parted():
-		c.Verdict = fmt.Sprintf("NOT ENOUGH: this is the load of %s, so it needs about %d nodes, or fewer and "+
-			"larger ones",
-			groups(c.Groups), c.Groups*v)
-	default:
-		c.Verdict = fmt.Sprintf("NOT ENOUGH: this is the load of %s. Split the keys among groups (problem_type: "+
-			"partitioning), or keep large values elsewhere and only their names here", groups(c.Groups))
-	}
+	c.Enough, c.Verdict = p.verdict(c, load, room, v)
 	p.Capacity = c
 	p.because("Writes a second of this size that one group carried", "", "measured: docs/performance.md, with three "+
 		"members and their clients on two cores and one disk", fmt.Sprintf("%.0f", c.OneGroup), "")
+}
+
+// verdict says whether nodes with room for so many groups of so many copies carry a load, in units of what one group
+// carried. Only one crash-tolerant group was measured, so "enough" is never said far from that measurement.
+func (p *Plan) verdict(c *Capacity, load float64, room, copies int) (enough bool, text string) {
+	r, each := p.request, load/float64(room)
+	const measure = `Measure on your own machines, with "althing bench put"`
+	switch {
+	case r.Workload.Rate == 0:
+		return c.Groups <= room, units.Sprintf("no rate was given; one group carried %.3g writes a second of this size",
+			c.OneGroup)
+	case c.SendsMB*1e6 > linkBytes:
+		return false, "NOT ENOUGH: no network link carries what the busiest node would have to send. Ask for a " +
+			"smaller failure_tolerance, so that there are fewer copies, or split the keys among groups " +
+			"(problem_type: partitioning)"
+	case each > roomier && (room > 1 || r.parted()):
+		return false, fmt.Sprintf("NOT ENOUGH: this is the load of %s, so it needs about %d nodes, or fewer and "+
+			"larger ones", groups(c.Groups), c.Groups*copies)
+	case each > roomier:
+		return false, fmt.Sprintf("NOT ENOUGH: this is the load of %s. Split the keys among groups (problem_type: "+
+			"partitioning), or keep large values elsewhere and only their names here", groups(c.Groups))
+	case p.system.Kind == lying:
+		return false, fmt.Sprintf("uncertain: not measured with Byzantine fault tolerance; a group without it carried "+
+			"%.0f writes a second. Each round of votes costs a node %v for signatures, so commands must share rounds",
+			c.OneGroup, checks(p.Configuration.Quorum))
+	case room > 1 && each <= headroom && load <= roomier:
+		return true, fmt.Sprintf("enough: it is the load of %s, and the nodes have room for %d", groups(c.Groups), room)
+	case room > 1:
+		return false, fmt.Sprintf("uncertain: it is the load of %s, and the nodes have room for %d. That is "+
+			"extrapolated from one group, and assumes that the load spreads evenly. %s", groups(c.Groups), room, measure)
+	case load <= headroom:
+		return true, units.Sprintf("enough: %.2g%% of what one group carried when it was measured", max(0.1, 100*load))
+	}
+	return false, units.Sprintf("uncertain: %.2g times what was measured, with three members on two cores and one "+
+		"disk. %s", load, measure)
 }
 
 func groups(n int) string {

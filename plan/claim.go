@@ -60,12 +60,17 @@ func (p *Plan) answers(scenario string) Answers {
 		return alone[scenario]
 	case p.NRW != nil && (p.FaultTolerance.Crashes == 0 || scenario == MajorityPartition && p.NRW.W > (c.Voters-1)/2):
 		return Either // reads go on, and writes are refused
+	case p.NRW != nil && scenario == RegionLoss && len(p.FaultTolerance.Critical) > 0:
+		return Either // reads go on
 	case p.system.Kind == partial:
 		return GoOn
 	case scenario == RegionLoss && !p.FaultTolerance.AnyRegion && c.Election > 0 && p.system.Kind == ledMajority:
 		return Either // a leader that is left may have the quorum of a command
 	case scenario == MajorityPartition && p.system.Kind == ledMajority && 2*c.Quorum <= c.Voters:
 		return Either // a part without a majority may have the quorum of a command
+	case p.system.Key == endorsed && (scenario == MajorityPartition ||
+		scenario == RegionLoss && !p.FaultTolerance.AnyRegion):
+		return Either // reads are local, so they go on
 	case scenario == MajorityPartition, scenario == RegionLoss && !p.FaultTolerance.AnyRegion:
 		return Stop
 	case scenario == RegionLoss:

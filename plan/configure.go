@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"althing/internal/units"
 	"althing/quorum"
 	"althing/timing"
 )
@@ -127,7 +128,8 @@ func (p *Plan) tolerances() {
 	if p.system.Kind == partial {
 		t.Asked = or(r.Cluster.Tolerance, min(1, n-1))
 	}
-	t.AnyRegion = r.inhabited() > 1 && r.survivesRegion(n)
+	t.Critical = p.criticalRegions()
+	t.AnyRegion = r.inhabited() > 1 && len(t.Critical) == 0
 	t.Crashes = (n - 1) / 2
 	t.Durable = t.Crashes
 	switch p.system.Kind {
@@ -141,11 +143,9 @@ func (p *Plan) tolerances() {
 			t.Crashes, t.Durable = n-max(c.Election, c.Quorum), c.Quorum-1
 			t.Condition = fmt.Sprintf("with a leader, commands need %d nodes; electing a new leader needs %d",
 				c.Quorum, c.Election)
-			t.AnyRegion = r.inhabited() > 1 && n-r.spread(n)[0] >= max(c.Election, c.Quorum)
 		}
 	case partial:
 		t.Crashes, t.Durable = n-1, 0
-		t.AnyRegion = r.inhabited() > 1
 		if p.NRW != nil {
 			t.Crashes, t.Durable = p.NRW.N-max(p.NRW.R, p.NRW.W), p.NRW.W-1
 			t.Condition = "among the replicas of any one key; other nodes stand in for them"
@@ -170,14 +170,7 @@ func (p *Plan) tolerances() {
 		}
 	}
 	if t.AnyRegion && p.system.Kind != partial {
-		need := quorum.Majority(n)
-		switch {
-		case p.system.Kind == lying:
-			need = c.Quorum
-		case c.Election > 0:
-			need = c.Election
-		}
-		then := n - r.spread(n)[0] - need
+		then := n - r.spread(n)[0] - p.needed()
 		t.Then = &then
 	}
 	p.tolerated()
@@ -249,7 +242,7 @@ func (p *Plan) timeouts() {
 	// A request outlives a change of leaders, or its client would try again in the middle of each.
 	c.RequestMS = 2*c.TimeoutMS + 2*whole(net.RoundTrip)
 	p.without = t.Election
-	if p.system.Kind == lying {
+	if p.system.Kind == lying && p.led() {
 		p.viewChange(net)
 	} else if n := c.Voters; n > 2 && p.led() {
 		votes := min(max(c.Election, quorum.Majority(n)), n-1)
@@ -258,7 +251,7 @@ func (p *Plan) timeouts() {
 			p.without = o.Commit
 			p.because("Time from a leader's crash until another answers, on average",
 				"shortest of n-1 timeouts - half a heartbeat + a round of votes + a command; repeated for split votes",
-				"Ongaro, Ousterhout 2014, §9.3", fmt.Sprintf("%.4g ms", inMS(o.Commit)),
+				"Ongaro, Ousterhout 2014, §9.3", units.Sprintf("%.4g ms", inMS(o.Commit)),
 				given+fmt.Sprintf(" --nodes %d --votes %d", n, votes))
 		}
 	}
@@ -268,7 +261,7 @@ func (p *Plan) timeouts() {
 // steps are how many messages follow each other from a timeout to the next answer:
 // PBFT's VIEW-CHANGE, NEW-VIEW and three of a request; HotStuff's Timeout, two proposals, each
 // with its votes, and the last certificate; the three of Tendermint's next round.
-var steps = map[string]int{"pbft": 5, "hotstuff": 6, "tendermint": 3, "pnyxdb": 3}
+var steps = map[string]int{"pbft": 5, "hotstuff": 6, "tendermint": 3}
 
 // viewChange computes for how long an inactive primary delays requests.
 func (p *Plan) viewChange(net timing.Network) {
@@ -276,13 +269,16 @@ func (p *Plan) viewChange(net timing.Network) {
 	timeout := time.Duration(p.Configuration.TimeoutMS) * time.Millisecond
 	p.without = timeout + time.Duration(k)*(net.RoundTrip/2+net.Flush)
 	p.because("Time from a request that the primary ignores until another primary has ordered it", fmt.Sprintf(
-		"timeout + %d·(one way + flush)", k), p.system.Source, fmt.Sprintf("%.4g ms", inMS(p.without)), "")
+		"timeout + %d·(one way + flush)", k), p.system.Source, units.Sprintf("%.4g ms", inMS(p.without)), "")
 }
 
 // Silence describes the purpose of the timeout, which depends on the system.
 func (p *Plan) Silence() string {
 	switch p.system.Kind {
 	case lying:
+		if !p.led() {
+			return "Timeout after which the nodes decide whether to keep or drop an open transaction"
+		}
 		return "Timeout after which an inactive primary is replaced; doubled for the next one"
 	case partial:
 		return "Timeout after which a silent node is considered down"

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"althing/internal/units"
 	"althing/quorum"
 	"althing/quorum/forecast"
 	"althing/quorum/staleness"
@@ -56,15 +57,15 @@ func (p *Plan) availability() error {
 	if p.Availability.Write == most {
 		p.because("The most that this plan promises, however many nodes there are: what hits all nodes simultaneously "+
 			"decides (power, network, operators)", "", "Google's service level agreement for Spanner, in one region "+
-			"and in several", fmt.Sprintf("%.5g%%", 100*most), "")
+			"and in several", units.Sprintf("%.5g%%", 100*most), "")
 	}
 	if p.Availability.Write == most && w.Unavailable < negligible {
 		return nil // the ceiling says it all
 	}
 	p.because("Probability that a write is answered at a given moment", formula, "nodes down independently, each "+
 		"with p = "+
-		fmt.Sprint(down), rest(w.Unavailable),
-		fmt.Sprintf("althing calc availability --nodes %d --quorum %d --down %v", n, writes, down))
+		units.Sprintf("%v", down), rest(w.Unavailable),
+		units.Sprintf("althing calc availability --nodes %d --quorum %d --down %v", n, writes, down))
 	return nil
 }
 
@@ -127,13 +128,13 @@ func (p *Plan) staleness() error {
 		p.Staleness = &Staleness{Bound: "others see a half done saga until its last step or last compensation"}
 		return nil
 	case p.system.Kind == firstBackup:
-		p.Staleness = &Staleness{Bound: fmt.Sprintf("none at the primary; a backup lags by the delay of messages, "+
+		p.Staleness = &Staleness{Bound: units.Sprintf("none at the primary; a backup lags by the delay of messages, "+
 			"%.4g ms "+
 			"between the farthest nodes, and during a partition by everything since its "+
 			"start", inMS(p.request.farthest()/2))}
 		return nil
 	case p.NRW == nil:
-		p.Staleness = &Staleness{Bound: fmt.Sprintf("the delay of messages: %.4g ms between the farthest nodes, "+
+		p.Staleness = &Staleness{Bound: units.Sprintf("the delay of messages: %.4g ms between the farthest nodes, "+
 			"or the length of a partition, until anti-entropy has repaired the "+
 			"difference", inMS(p.request.farthest()/2))}
 		return nil
@@ -160,10 +161,10 @@ func (p *Plan) staleness() error {
 	given := c.command() + fmt.Sprintf(" --write-delay %[1]s --ack-delay %[1]s --read-delay %[1]s "+
 		"--response-delay %[1]s --trials %[2]d --seed %[3]d", delay, drawn, racesSeed)
 	p.because("Probability that a read of random replicas misses the last write", "C(N-W,R)/C(N,R)",
-		"Bailis et al. 2012, §3.1", fmt.Sprintf("%.4g%%", 100*p.Staleness.Missed), c.command())
+		"Bailis et al. 2012, §3.1", units.Sprintf("%.4g%%", 100*p.Staleness.Missed), c.command())
 	p.because("Time after an acknowledgement from which 999 of 1,000 reads see the write",
 		fmt.Sprintf("simulated messages with exponential delays of %v on average", way.Mean),
-		"Bailis et al. 2012, §3.3", fmt.Sprintf("%.4g ms", inMS(r.Visible(0.999))), given)
+		"Bailis et al. 2012, §3.3", units.Sprintf("%.4g ms", inMS(r.Visible(0.999))), given)
 	p.Evidence[len(p.Evidence)-1].Seed = racesSeed
 	return nil
 }
@@ -186,7 +187,7 @@ func (p *Plan) retries() {
 		Multiplier: policy.Multiplier, Jitter: policy.Jitter, HorizonS: inMS(horizon) / 1000,
 		DedupWindowS: int(remember / time.Second)}
 	p.because(fmt.Sprintf("Results are kept for %.0f s, longer than a client retries", remember.Seconds()),
-		"tries·request timeout + Σ pauses, with jitter", "Ongaro 2014, §6.3", fmt.Sprintf("%.4g s", p.Retry.HorizonS),
+		"tries·request timeout + Σ pauses, with jitter", "Ongaro 2014, §6.3", units.Sprintf("%.4g s", p.Retry.HorizonS),
 		fmt.Sprintf("althing calc timeouts --request %dms", p.Configuration.RequestMS))
 }
 
@@ -210,9 +211,9 @@ func (p *Plan) scheme() {
 			Why:       "keys are read one by one, and every node can compute the owner of a key",
 			Imbalance: sane(math.Sqrt((n - 1) / (n*points + 1))), MovedByOne: sane(1 / (n + 1))}
 		p.because("Relative deviation of a node's share of keys", "√((n-1)/(n·points+1))",
-			"a share of a ring is Beta(v, (n-1)·v)", fmt.Sprintf("%.4g%%", 100*p.Partitioning.Imbalance),
+			"a share of a ring is Beta(v, (n-1)·v)", units.Sprintf("%.4g%%", 100*p.Partitioning.Imbalance),
 			fmt.Sprintf("althing calc ring --nodes %v --points %d", n, points))
-	case p.request.Problem != Partitioning && p.request.Problem != Transaction:
+	case !p.request.parted():
 		return
 	case p.request.Workload.Pinning:
 		p.Partitioning = &Scheme{Name: "directory", Why: "clients choose the place of a key", StaleRequest: stale}

@@ -59,7 +59,10 @@ var fields = []field{
 	{environment, "flush_ms", "flush", span},
 }
 
-var sections = []string{top, cluster, network, workload, environment}
+// wrapper is around the whole request in the schema that planners of this kind share.
+const wrapper = "parameters"
+
+var sections = []string{wrapper, top, cluster, network, workload, environment}
 
 // A sheet is a document as the schema has it, while it is put together.
 type sheet struct {
@@ -90,7 +93,7 @@ func (s *sheet) take(entries map[string]any, section string) {
 		i := slices.IndexFunc(fields, func(f field) bool { return key == f.name || key == f.short })
 		if i < 0 {
 			path := written
-			if section != "" && section != top {
+			if section != "" && section != top && section != wrapper {
 				path = section + "." + written
 			}
 			s.wrong(path, value, "schema: additionalProperties", fmt.Sprintf("there is no %q%s", written,
@@ -152,7 +155,7 @@ func keys() (all []string) {
 			all = append(all, f.short)
 		}
 	}
-	return append(all, sections[1:]...)
+	return append(all, sections[2:]...)
 }
 
 // word reads one of several words, in any case.

@@ -15,7 +15,16 @@ const (
 )
 
 // parted reports whether the keys are split, so that each part has a group of its own.
-func (r *Request) parted() bool { return r.Problem == Partitioning || r.Problem == Transaction }
+func (r *Request) parted() bool {
+	return r.Problem == Partitioning || r.Problem == Transaction && !r.consortium()
+}
+
+// consortium reports whether a few parties that distrust each other share transactions, which need no total order.
+// Each of them keeps all data.
+func (r *Request) consortium() bool {
+	return r.Network.Byzantine && r.Problem == Transaction && !r.Consistency.atLeast(Sequential) &&
+		r.Cluster.Nodes <= maxSigners
+}
 
 // voters returns how many nodes take part in each decision: all of a few; of many, as many
 // as the failures need.

@@ -2,11 +2,11 @@ package plan
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 	"time"
 
+	"althing/internal/units"
 	"althing/region"
 )
 
@@ -105,6 +105,9 @@ func (p *Plan) write(d *delays, c, l int) time.Duration {
 	case lying:
 		if p.system.Key == "hotstuff" {
 			return d.certified(c, l, q, (n-1)/3)
+		}
+		if p.system.Key == endorsed { // the client's own node proposes
+			l = c
 		}
 		return d.votes(c, l, q, (n-1)/3)
 	}
@@ -206,7 +209,8 @@ func (p *Plan) read(d *delays, c, l int) time.Duration {
 	switch {
 	case p.system.Kind == partial && p.NRW != nil:
 		return d.around(c, c) + unflushed.get(c, p.NRW.R, p.NRW.N)
-	case p.system.Kind == partial, p.system.Key == "raft-followers", p.system.Key == "primarybackup-async":
+	case p.system.Kind == partial, p.system.Key == "raft-followers", p.system.Key == "primarybackup-async",
+		p.system.Key == endorsed:
 		return d.nearest(c)
 	case p.system.Kind == chained: // the tail asks a majority whether it still is the tail
 		return d.around(c, d.tail()) + unflushed.gather(d.tail(), p.Configuration.Election)
@@ -230,7 +234,7 @@ func (p *Plan) led() bool {
 	case openMajority, partial, chained:
 		return false
 	}
-	return true
+	return p.system.Key != endorsed
 }
 
 // latencies says what the clients of each region wait, with the leader where they
@@ -267,7 +271,7 @@ func (p *Plan) latencies() {
 			p.because("Region of the leader with the lowest mean latency for clients of all regions",
 				"argmin over leaders of Σ over clients of RTT(client, leader) + commit(leader)",
 				"Ailijiang et al. 2019, §3; round trips of rtt_ms, or Bailis 2013",
-				fmt.Sprintf("%s, %.4g ms on average", p.Placement.Leader, inMS(fewest)/float64(len(d.places))),
+				units.Sprintf("%s, %.4g ms on average", p.Placement.Leader, inMS(fewest)/float64(len(d.places))),
 				p.waiting())
 		}
 	}
@@ -277,7 +281,7 @@ func (p *Plan) latencies() {
 			where = " in " + l.Region
 		}
 		p.because("Latency of a write for a client"+where, formulas[p.system.Kind],
-			p.system.Source, fmt.Sprintf("%.4g ms", l.WriteMS), p.waiting())
+			p.system.Source, units.Sprintf("%.4g ms", l.WriteMS), p.waiting())
 	}
 }
 
@@ -287,7 +291,7 @@ var formulas = map[kind]string{
 	firstBackup:  "RTT(client, primary) + flush, and if synchronous + greatest RTT(primary, backup) + flush",
 	chained:      "RTT(client, head) + the way through all nodes and back, with a flush at each",
 	viewed:       "RTT(client, sequencer) + greatest RTT(sequencer, member) + flush",
-	lying: "client to primary, its proposal, two rounds of votes (HotStuff: two round trips " +
+	lying: "client to primary (pnyx: to its own node), its proposal, two rounds of votes (HotStuff: two round trips " +
 		"of its leaders), f+1 answers; a flush before each vote, and 50 µs for each signature that is verified",
 	partial: "RTT(client, its node) + W-th least of RTT(that node, replica) + flush, on average over all keys; a " +
 		"node without a replica passes a write on to one. Without the second where one node answers alone. A saga: " +

@@ -58,15 +58,27 @@ func decide(r Request) (*Plan, error) {
 			"is causal, ask for eventual consistency: that plan's store holds more than memory, and forgets " +
 			"deleted keys.")
 	}
+	p.unmet()
 	p.noteRanges()
+	p.noteConsortium()
 	if p.system.Kind == lying && r.Problem == Partitioning {
 		p.note("Each part of the keys has its own group: to tolerate f liars, it needs at least 3f+1 nodes.")
 	}
-	if p.system.Kind == lying && r.Problem == Transaction {
+	if p.system.Kind == lying && r.Problem == Transaction && r.parted() {
 		p.note("A transaction within one group is a single command, without a commit protocol; across groups, each " +
 			"group is one participant.")
 	}
 	return p, p.availability()
+}
+
+// noteConsortium points to pnyx where nodes may be Byzantine, as the requirements do not say who runs them.
+func (p *Plan) noteConsortium() {
+	if r := p.request; r.Network.Byzantine && p.system.Key != endorsed {
+		p.note(fmt.Sprintf("If the nodes belong to a consortium whose members must each approve transactions, consider "+
+			"pnyx: it has endorsement policies and no leader, and orders only transactions that conflict. Its plan: "+
+			"althing plan --problem transaction --consistency causal --nodes %d --byzantine.",
+			min(r.Cluster.Nodes, maxSigners)))
+	}
 }
 
 // assumed notes which consistency is assumed where none was asked for, if it matters.

@@ -68,3 +68,12 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+// TestUnderParameters reads a request as the shared schema nests it.
+func TestUnderParameters(t *testing.T) {
+	r, err := Parse([]byte("parameters:\n  distributed_context:\n    problem_type: consensus\n" +
+		"    cluster_config: {nodes: 5}\n"))
+	if err != nil || r.Problem != Consensus || r.Cluster.Nodes != 5 {
+		t.Errorf("%+v, %v", r, err)
+	}
+}

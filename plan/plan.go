@@ -87,6 +87,8 @@ type FaultTolerance struct {
 	Then      *int   `json:"then,omitempty"`      // further nodes that may fail after the worst region is gone
 	Durable   int    `json:"durable"`             // disks that may be lost, and no acknowledged write with them
 	Condition string `json:"condition,omitempty"` // on which this holds
+	// Critical are the regions whose loss stops writes.
+	Critical []string `json:"critical_regions,omitempty"`
 }
 
 // A NRW says how many of a key's N replicas a read and a write wait for.

@@ -1,9 +1,16 @@
 package plan
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // maxRanges is the most ranges that a cluster of "althing serve" has.
 const maxRanges = 256
+
+// MaxMembers bounds the cluster for which commands and manifests are emitted: each member is told of all, so the text
+// grows with their square.
+const MaxMembers = 100
 
 // A Division says how a cluster of "althing serve" is divided into ranges for a plan.
 type Division struct {
@@ -31,8 +38,12 @@ func (p *Plan) noteRanges() {
 	if d == nil {
 		return
 	}
-	text := "To start this cluster: althing plan " + p.request.flags() + " --emit serve. Its ranges keep the keys in " +
-		"order, and it is strictly serializable."
+	text := "To start this cluster: althing plan " + p.request.flags() + " --emit serve."
+	if d.Members > MaxMembers {
+		text = fmt.Sprintf("No commands can be emitted for a cluster of more than %d members: plan several smaller "+
+			"clusters, and divide the keys among them.", MaxMembers)
+	}
+	text += " Its ranges keep the keys in order, and it is strictly serializable."
 	if !d.Clock {
 		text += " Revisions come from a sequencer, which adds a round trip and a quorum's answer to each request."
 	}

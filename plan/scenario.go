@@ -42,10 +42,14 @@ func (p *Plan) scenarios() {
 		if p.Alone() {
 			c = courses[single][name]
 		}
-		if name == RegionLoss && !p.Alone() && p.request.inhabited() < 2 && p.system.Kind != partial {
+		if name == RegionLoss && !p.Alone() && p.request.inhabited() < 2 {
 			c = course{"All nodes are in one region: if it fails, everything stops; if its disks are lost, so are " +
 				"all data.",
 				"Restore from a backup elsewhere; writes since that backup are lost."}
+		}
+		if name == RegionLoss && p.request.inhabited() > 1 && p.NRW != nil && !p.FaultTolerance.AnyRegion {
+			c.Behavior = "Not every key survives it: " + p.RegionLoss() + ". Writes that the lost region had not " +
+				"sent yet are lost with it."
 		}
 		if missing[name] && !p.Alone() && p.FaultTolerance.Crashes == 0 && p.system.Kind != partial {
 			c = course{"Every node is needed: nothing is answered until this one is back. If its disk is lost, so " +
@@ -69,14 +73,7 @@ func (p *Plan) words() *strings.Replacer {
 	if c.Election > 0 {
 		election = c.Election
 	}
-	region, back := "The other regions continue: they have a quorum.", "The nodes of the lost region catch up when "+
-		"they are back."
-	if !p.FaultTolerance.AnyRegion {
-		region = "Without the region with the most nodes there is no quorum: everything stops. Other regions can be " +
-			"lost."
-		back = "Bring the region back, or restore from a backup; a minority that is forced to continue may lack " +
-			"acknowledged writes."
-	}
+	region := p.regionCourse()
 	loss := "No acknowledged write is lost."
 	if p.system.Key == "primarybackup-async" {
 		loss = "The last writes, which no majority had yet, are rolled back, and reported by key."
@@ -95,7 +92,7 @@ func (p *Plan) words() *strings.Replacer {
 		"{n}", fmt.Sprint(n), "{quorum}", fmt.Sprint(c.Quorum), "{election}", fmt.Sprint(election),
 		"{f}", fmt.Sprint(p.FaultTolerance.Liars), "{fplus}", fmt.Sprint(p.FaultTolerance.Liars+1),
 		"{timeout}", ms(c.TimeoutMS), "{timeout2}", ms(2*c.TimeoutMS), "{heartbeat}", ms(c.HeartbeatMS),
-		"{outage}", "about "+ms(whole(p.without)), "{region}", region, "{regionback}", back,
+		"{outage}", "about "+ms(whole(p.without)), "{region}", region.Behavior, "{regionback}", region.Recovery,
 		"{lossbehavior}", loss, "{nrwside}", side, "{skew}", skew,
 	)
 }

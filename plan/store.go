@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"althing/internal/units"
 	"althing/partition"
 )
 
@@ -37,7 +38,7 @@ func (p *Plan) apart() {
 	for _, nodes := range r.spread(r.Cluster.Nodes) {
 		together += ways(nodes, n) / ways(r.Cluster.Nodes, n)
 	}
-	p.note(fmt.Sprintf("The ring does not know regions: about %.2g%% of the keys have all %d replicas in one region. "+
+	p.note(units.Sprintf("The ring does not know regions: about %.2g%% of the keys have all %d replicas in one region. "+
 		"While it is lost, they can be written, but their old values cannot be read.", 100*together, n))
 }
 
@@ -76,7 +77,7 @@ func (p *Plan) ringed() {
 		MovedByOne: sane(1 / (n + 1))}
 	p.because("Relative deviation of a node's share of keys", fmt.Sprintf("√((n-N)/(%d·N) + (n-1)/(n·points+1))",
 		partitions), "a node has each part with chance N/n, and a share of a ring is Beta(v, (n-1)·v)",
-		fmt.Sprintf("%.4g%%", 100*p.Partitioning.Imbalance), "")
+		units.Sprintf("%.4g%%", 100*p.Partitioning.Imbalance), "")
 	if most := partitions * copies; n > most {
 		p.note(fmt.Sprintf("At most %v nodes have data: the store has %d parts, with %v copies of each.", most,
 			partitions, copies))

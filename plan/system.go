@@ -30,6 +30,9 @@ const (
 	single kind = "one node" // of a system of any kind
 )
 
+// endorsed is the key of the system for a consortium, which has no leader.
+const endorsed = "pnyxdb"
+
 // A system is one that can be recommended.
 type system struct {
 	Key       string

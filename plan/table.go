@@ -23,6 +23,7 @@ type row struct {
 var conditions = map[string]func(*Request) bool{
 	"":                       func(*Request) bool { return true },
 	"voters ≤ 16":            func(r *Request) bool { return r.voters() <= maxSigners },
+	"nodes ≤ 16":             func(r *Request) bool { return r.Cluster.Nodes <= maxSigners },
 	"more nodes than voters": func(r *Request) bool { return r.voters() < r.Cluster.Nodes },
 	"nodes in three regions or more": func(r *Request) bool {
 		return r.inhabited() >= 3

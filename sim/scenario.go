@@ -78,9 +78,14 @@ func (s *sim) leader() process.ID {
 // follower returns the replica after the leader.
 func (s *sim) follower() process.ID { return s.leader()%process.ID(s.plan.nodes) + 1 }
 
-// minority is the largest set of fewer than half that begins at a replica.
+// minority is the largest set that begins at a replica, and whose loss the protocol tolerates: fewer than half, or
+// fewer than a third where quorums are Byzantine.
 func (s *sim) minority(from process.ID) (side uint64) {
-	for i := range (s.plan.nodes - 1) / 2 {
+	size := (s.plan.nodes - 1) / 2
+	if s.lying && !s.mines {
+		size = max(1, (s.plan.nodes-1)/3)
+	}
+	for i := range size {
 		side |= 1 << (1 + (int(from)-1+i)%s.plan.nodes)
 	}
 	return side

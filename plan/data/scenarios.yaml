@@ -231,7 +231,7 @@ quorums among liars:
     behavior: 'Up to {f} of {n} nodes may be silent or lie, and the other {quorum} still answer.'
     recovery: 'The node receives a checkpoint that {fplus} nodes have certified.'
   minority partition:
-    behavior: 'The side with {quorum} of {n} nodes continues; the other side answers nothing.'
+    behavior: 'With up to {f} of {n} nodes cut off, the others continue; the smaller side answers nothing. If neither side has {quorum} nodes, both stop.'
     recovery: 'The other side catches up from checkpoints.'
   majority partition:
     behavior: 'No part has {quorum} of {n} nodes: nothing is decided, and replicas do not diverge.'
@@ -266,6 +266,50 @@ quorums among liars:
   configuration change in flight:
     behavior: 'A change is a command like any other: the old members order it, and it takes effect after a checkpoint.'
     recovery: 'The next view continues the change.'
+
+pnyxdb:
+  leader crash:
+    behavior: 'There is no leader. Transactions that the crashed node left open delay those that conflict with them.'
+    recovery: 'After {timeout} the others decide whether to keep or drop each of them.'
+  follower crash:
+    behavior: 'Transactions continue while {quorum} of {n} nodes endorse them, unless a policy needs the failed node.'
+    recovery: 'The node receives the transactions that it missed.'
+  minority partition:
+    behavior: 'With up to {f} of {n} nodes cut off, the others continue. The smaller side completes no transaction, and its reads are stale.'
+    recovery: 'The smaller side catches up.'
+  majority partition:
+    behavior: 'No part has {quorum} of {n} nodes: no transaction completes, and reads may be stale. Replicas do not diverge.'
+    recovery: 'Transactions continue as soon as {quorum} nodes reach each other.'
+  asymmetric partition:
+    behavior: 'A node that receives nothing cannot complete its transactions; the others continue without it.'
+    recovery: 'The node catches up.'
+  slow node:
+    behavior: 'The others do not wait for it, unless a policy needs its endorsement. Its own clients do.'
+    recovery: 'The node catches up.'
+  slow disk:
+    behavior: 'Same as a slow node: endorsements and locks wait for disks.'
+    recovery: 'No action is needed.'
+  clock skew:
+    behavior: 'No effect: safety does not depend on clocks.'
+    recovery: 'No action is needed.'
+  duplicated messages:
+    behavior: 'No effect: an endorsement counts once.'
+    recovery: 'No action is needed.'
+  reordered messages:
+    behavior: 'Conflicting transactions that arrive in different orders take longer.'
+    recovery: 'No action is needed.'
+  lost messages:
+    behavior: 'Lost messages are sent again.'
+    recovery: 'No action is needed.'
+  restart with lost disk:
+    behavior: 'A node that forgot its endorsements counts as one of the {f} of {n} nodes that may be Byzantine.'
+    recovery: 'Found a new cluster from an export (althing tx export): members cannot be replaced.'
+  region loss:
+    behavior: '{region}'
+    recovery: '{regionback}'
+  configuration change in flight:
+    behavior: 'Not supported: members and policies are fixed.'
+    recovery: 'Found a new cluster from an export (althing tx export).'
 
 replicas that answer alone:
   leader crash:

@@ -176,12 +176,13 @@
 
 - key: pnyxdb
   row: pnyx
-  name: 'PnyxDB'
+  serves: true
+  name: 'PnyxDB (pnyx)'
   kind: 'quorums among liars'
   gives: causal
   cap: CP
   pacelc: PC/EL
-  what: 'Nodes endorse and lock transactions; those that do not conflict are applied in any order. This is a repaired version: the published one is not safe against liars.'
+  what: 'Nodes endorse and lock transactions; those that do not conflict are applied in any order. This is a repaired version: the published one is not safe against liars. Every node keeps all data in memory, up to 256 MiB.'
   guarantee: 'Conflicting transactions have the same order everywhere, whatever messages up to f of 3f+1 nodes send.'
   source: 'Bonniot, Neumann, Taïani 2019'
 

@@ -2,12 +2,20 @@
 # recommendation; later rows with other systems are alternatives, and against says
 # why they come second. A row without problems, levels or when applies to all.
 
+- pick: pnyxdb
+  problems: [transaction]
+  levels: [causal, eventual]
+  byzantine: true
+  when: nodes ≤ 16
+  why: 'in a consortium no member should be the leader: with pnyx each endorses transactions by shared policies, and only those that conflict are ordered'
+  source: 'Bonniot et al. 2019'
+
 - pick: pbft
   problems: [consensus, replication, partitioning, transaction]
   byzantine: true
   when: voters ≤ 16
   why: 'two rounds of votes between all nodes have the lowest delay, and the quadratic number of messages is acceptable for so few nodes'
-  against: 'with more than 16 nodes the quadratic number of messages costs more than an additional round'
+  against: 'one member orders all transactions, also those that do not conflict, and there are no endorsement policies'
   source: 'Castro, Liskov 1999'
 
 - pick: hotstuff
@@ -25,11 +33,12 @@
   source: 'Buchman, Kwon, Milosevic 2018'
 
 - pick: pnyxdb
-  problems: [replication]
+  problems: [consensus, replication]
   levels: [causal, eventual]
   byzantine: true
-  why: 'transactions that do not conflict need no order'
-  against: 'it is young, and only its authors have measured it'
+  when: nodes ≤ 16
+  why: 'for a consortium, pnyx has endorsement policies and no leader, and transactions that do not conflict need no order'
+  against: 'it has no total order, keeps its data in memory, and cannot change its members'
   source: 'Bonniot et al. 2019'
 
 - pick: pbft

@@ -42,10 +42,6 @@ const DefaultImage = "althing:latest"
 // metrics.
 const clientPort = 2379
 
-// maxMembers bounds a cluster: each member is told of all, so what is written grows
-// with their square; and no log is worth so many copies.
-const maxMembers = 100
-
 //go:embed template
 var templates embed.FS
 
@@ -77,6 +73,9 @@ type cluster struct {
 
 // Published is the port of the machine by which clients reach node i of a Compose file.
 func (c *cluster) Published(i int) int { return clientPort + 10*i }
+
+// Local reports whether the image is the one that the Dockerfile builds, which is in no registry.
+func (c *cluster) Local() bool { return c.Image == DefaultImage }
 
 // ReadySeconds is what a probe of readiness may take: it asks a quorum.
 func (c *cluster) ReadySeconds() int { return max(5, (c.Plan.Configuration.RequestMS+999)/1000) }
@@ -123,8 +122,8 @@ func clusterOf(p *plan.Plan, form string, o Options) (*cluster, error) {
 		c.Image = DefaultImage
 	}
 	switch {
-	case n > maxMembers:
-		return nil, fmt.Errorf("emit: %d nodes: no more than %d can be emitted", n, maxMembers)
+	case n > plan.MaxMembers:
+		return nil, fmt.Errorf("emit: %d nodes: no more than %d can be emitted", n, plan.MaxMembers)
 	case !images.MatchString(c.Image):
 		return nil, fmt.Errorf("emit: %q is not a valid image name", c.Image)
 	case len(o.Hosts) > 0 && form != "serve":

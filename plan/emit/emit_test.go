@@ -95,6 +95,9 @@ func TestCompose(t *testing.T) {
 		if len(c.Services) != p.Configuration.Voters || len(c.Volumes) != p.Configuration.Voters {
 			t.Errorf("%d services, %d volumes for %d nodes", len(c.Services), len(c.Volumes), p.Configuration.Voters)
 		}
+		if local := written(t, p, "compose", emit.Options{}); strings.Count(local, "pull_policy: never") != len(c.Services) {
+			t.Errorf("the local image would be pulled:\n%s", local)
+		}
 		ports := map[string]bool{}
 		for name, s := range c.Services {
 			if _, ok := c.Volumes[name]; !ok || !slices.Equal(s.Volumes, []string{name + ":/data"}) {
@@ -151,6 +154,7 @@ type manifest struct {
 				} `yaml:"topologySpreadConstraints"`
 				Containers []struct {
 					Image     string
+					Pull      string `yaml:"imagePullPolicy"`
 					Args      []string
 					Liveness  probe `yaml:"livenessProbe"`
 					Readiness probe `yaml:"readinessProbe"`
@@ -218,7 +222,7 @@ func TestKubernetes(t *testing.T) {
 		}
 		c := pod.Containers[0]
 		if c.Liveness.HTTPGet.Path != "/livez" || c.Readiness.HTTPGet.Path != "/readyz" ||
-			c.Startup.HTTPGet.Path != "/livez" || c.Image != emit.DefaultImage {
+			c.Startup.HTTPGet.Path != "/livez" || c.Image != emit.DefaultImage || c.Pull != "IfNotPresent" {
 			t.Errorf("%+v", c)
 		}
 		founders := "--initial-cluster="

@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"althing/internal/units"
 	"althing/plan"
 	"althing/sim"
 )
@@ -75,10 +76,10 @@ func (r *run) contradicts() string {
 			"reads",
 			m.Stale)
 	case most > 0 && m.Outage > most:
-		return fmt.Sprintf("no answer for %.4g ms; the plan's claim allows at most %.4g ms", inMS(m.Outage),
+		return units.Sprintf("no answer for %.4g ms; the plan's claim allows at most %.4g ms", inMS(m.Outage),
 			inMS(most))
 	case claim.Answers == plan.Stop && m.Outage < t.Duration/3-2*replacement(t):
-		return fmt.Sprintf("the longest outage was %.4g ms, but the plan claims that answers stop until the failure "+
+		return units.Sprintf("the longest outage was %.4g ms, but the plan claims that answers stop until the failure "+
 			"is over",
 			inMS(m.Outage))
 	}
@@ -98,7 +99,7 @@ func (r *run) unlike() string {
 		least, most = min(least, l.ReadMS, l.WriteMS), max(most, l.ReadMS, l.WriteMS)
 	}
 	if p50 := inMS(before.P50); before.Answers > 0 && (p50 < least/2 || p50 > factor*most+inMS(inbox)) {
-		return fmt.Sprintf("half of the answers took up to %.4g ms before the failure; the plan claims from %.4g to "+
+		return units.Sprintf("half of the answers took up to %.4g ms before the failure; the plan claims from %.4g to "+
 			"%.4g ms", p50, least, most)
 	}
 	return ""
@@ -134,7 +135,7 @@ func (r *run) evidence(wrong string) plan.Evidence {
 		return e
 	}
 	before, while := &m.Phases[0], &m.Phases[1]
-	e.Value = fmt.Sprintf("p50 %.4g ms, p99 %.4g ms before; %.4g, %.4g during; outage %.4g ms; %.3g messages per "+
+	e.Value = units.Sprintf("p50 %.4g ms, p99 %.4g ms before; %.4g, %.4g during; outage %.4g ms; %.3g messages per "+
 		"answer; %d acknowledged writes lost; %d stale reads", inMS(before.P50), inMS(before.P99), inMS(while.P50),
 		inMS(while.P99), inMS(m.Outage), m.Messages, len(m.Lost), m.Stale)
 	if while.Answers == 0 {
@@ -172,6 +173,6 @@ func expected(runs []run) plan.Evidence {
 	return plan.Evidence{Claim: "Mean outage of a run",
 		Formula: "p·mean over partitions + (1-p)·mean over other scenarios, p = partition_probability",
 		Seed:    runs[0].trial.Seed, Source: "the runs of this plan", Verdict: plan.Found,
-		Value: fmt.Sprintf("%.4g ms with p = %v: %.4g ms with a partition, %.4g ms without",
+		Value: units.Sprintf("%.4g ms with p = %v: %.4g ms with a partition, %.4g ms without",
 			chance*mean(1)+(1-chance)*mean(0), chance, mean(1), mean(0))}
 }

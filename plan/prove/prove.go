@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"althing/internal/units"
 	"althing/plan"
 	"althing/process"
 	"althing/protocol"
@@ -216,7 +217,7 @@ func (s *sum) add(r *run, wrong string) {
 
 // String summarizes the runs in a few sentences.
 func (s *sum) String() string {
-	text := fmt.Sprintf("In the same scenarios: the longest outage %.4g ms (%s), %d acknowledged writes lost, "+
+	text := units.Sprintf("In the same scenarios: the longest outage %.4g ms (%s), %d acknowledged writes lost, "+
 		"%d stale reads.", s.outage, s.at, s.lost, s.stale)
 	if len(s.unable) > 0 {
 		text += " Not run: " + strings.Join(s.unable, ", ") + "."

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
+	"althing/internal/units"
 	"althing/plan"
 )
 
@@ -162,7 +162,7 @@ func sections(p *plan.Plan) []section {
 
 func configure(p *plan.Plan) (lines []line) {
 	add := func(name, format string, args ...any) {
-		lines = append(lines, line{name, fmt.Sprintf(format, args...)})
+		lines = append(lines, line{name, units.Sprintf(format, args...)})
 	}
 	c := &p.Configuration
 	if p.NRW != nil {
@@ -219,10 +219,10 @@ func place(p *plan.Plan) (lines []line) {
 	if s := p.Partitioning; s != nil {
 		text := s.Name + ": " + s.Why
 		if s.Points > 0 {
-			text += fmt.Sprintf("; %d points per node, shares deviate by %.2g%%", s.Points, 100*s.Imbalance)
+			text += units.Sprintf("; %d points per node, shares deviate by %.2g%%", s.Points, 100*s.Imbalance)
 		}
 		if s.MovedByOne > 0 {
-			text += fmt.Sprintf("; an additional node takes over %.2g%% of all keys", 100*s.MovedByOne)
+			text += units.Sprintf("; an additional node takes over %.2g%% of all keys", 100*s.MovedByOne)
 		}
 		if s.SplitBytes > 0 {
 			text += fmt.Sprintf("; a range splits at %d MiB or %v requests per second", s.SplitBytes>>20, s.SplitRate)
@@ -269,15 +269,9 @@ func tolerates(p *plan.Plan) []line {
 	}
 	lines := []line{{"failures", text}, {"lost disks", disks}}
 	if p.Placement != nil {
-		region := "not the one with the most nodes"
-		if p.NRW != nil {
-			region = "some keys cannot be read until it is back"
-		}
-		if t.AnyRegion {
-			region = "any one region"
-			if t.Then != nil {
-				region += ", and " + count(*t.Then, "node") + " besides"
-			}
+		region := p.RegionLoss()
+		if t.Then != nil {
+			region += ", and " + count(*t.Then, "node") + " besides"
 		}
 		lines = append(lines, line{"loss of a region", region})
 	}
@@ -367,23 +361,18 @@ func count(n int, what string) string {
 }
 
 // percent shows no more digits than a forecast has.
-func percent(x float64) string { return strconv.FormatFloat(100*x, 'g', 5, 64) }
+func percent(x float64) string { return units.Sprintf("%.5g", 100*x) }
 
 // minutes is a time in a year, in the unit that people would use.
 func minutes(m float64) string {
 	switch {
 	case m >= 2*24*60:
-		return fmt.Sprintf("%.2g days", m/24/60)
+		return units.Sprintf("%.2g days", m/24/60)
 	case m >= 2*60:
-		return fmt.Sprintf("%.2g hours", m/60)
+		return units.Sprintf("%.2g hours", m/60)
 	}
-	return fmt.Sprintf("%.2g minutes", m)
+	return units.Sprintf("%.2g minutes", m)
 }
 
 // digits are four of a number, or all before its point.
-func digits(x float64) string {
-	if x >= 1000 {
-		return strconv.FormatFloat(x, 'f', 0, 64)
-	}
-	return strconv.FormatFloat(x, 'g', 4, 64)
-}
+func digits(x float64) string { return units.Sprintf("%.4g", x) }

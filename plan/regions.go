@@ -1,0 +1,80 @@
+package plan
+
+import (
+	"strings"
+
+	"althing/quorum"
+)
+
+// needed returns how many voters must be up for writes to continue, after a failover if need be.
+func (p *Plan) needed() int {
+	c := &p.Configuration
+	switch p.system.Kind {
+	case lying, partial:
+		return c.Quorum
+	case ledMajority:
+		return max(c.Quorum, c.Election)
+	}
+	return quorum.Majority(c.Voters)
+}
+
+// criticalRegions returns the regions without which too few voters are left for writes.
+func (p *Plan) criticalRegions() (names []string) {
+	r, n := p.request, p.Configuration.Voters
+	for i, voters := range r.spread(n) {
+		if n-voters < p.needed() {
+			names = append(names, string(r.Cluster.Regions[i]))
+		}
+	}
+	return names
+}
+
+// RegionLoss says in a few words which regions may be lost.
+func (p *Plan) RegionLoss() string {
+	t, regions := &p.FaultTolerance, p.request.inhabited()
+	critical := strings.Join(t.Critical, " or ")
+	switch {
+	case t.AnyRegion:
+		return "any one region"
+	case regions < 2:
+		return "none: all nodes are in one region"
+	case len(t.Critical) == 0:
+		return "some keys cannot be read until it is back"
+	case len(t.Critical) == 2 && regions == 2:
+		return "neither region may be lost: writes stop without " + critical
+	case len(t.Critical) == regions:
+		return "no region may be lost: writes stop without any one of them"
+	}
+	return "not " + critical + ": writes stop without it; any one other region may be lost"
+}
+
+// regionCourse returns the behaviour and the recovery for the loss of a region, where a quorum decides.
+func (p *Plan) regionCourse() course {
+	t := &p.FaultTolerance
+	if t.AnyRegion {
+		return course{"The other regions continue: they have a quorum.",
+			"The nodes of the lost region catch up when they are back."}
+	}
+	c := course{"Without " + strings.Join(t.Critical, " or ") + " there is no quorum: writes stop.",
+		"Bring the region back, or restore from a backup; a minority that is forced to continue may lack " +
+			"acknowledged writes."}
+	if len(t.Critical) < p.request.inhabited() {
+		c.Behavior += " Any one other region can be lost."
+	} else {
+		c.Behavior += " No region can be lost."
+	}
+	return c
+}
+
+// unmet notes the requirements that no rule refuses, and that this plan does not meet.
+func (p *Plan) unmet() {
+	r := p.request
+	if r.Cluster.SurviveRegion && !p.FaultTolerance.AnyRegion {
+		p.note("survive_region is NOT met (loss of a region: " + p.RegionLoss() + "). Spread the nodes over more " +
+			"regions.")
+	}
+	if r.Network.AvailableInPartition && p.CAP == "CP" {
+		p.note("available_in_partition is NOT met: this plan needs a quorum, so a minority stops. Replicas that " +
+			"merge concurrent writes continue on all sides (problem_type: conflict_resolution).")
+	}
+}
