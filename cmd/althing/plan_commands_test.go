@@ -33,7 +33,7 @@ func randomRequirements(r *rand.Rand) []string {
 
 var (
 	exponent    = regexp.MustCompile(`.*\de[-+]\d.*`)
-	recommended = regexp.MustCompile(`althing (plan .*?)\.(?: |$)`)
+	planCommand = regexp.MustCompile(`althing (plan .*?)\.(?: |$)`)
 )
 
 // TestRandomPlans: no plan contradicts itself, and the commands in its notes work.
@@ -63,7 +63,7 @@ func TestRandomPlans(t *testing.T) {
 		if wrong := wrongRegions(&p, strings.Join(strings.Fields(text), " "), args); wrong != "" {
 			t.Errorf("%s: %s", args, wrong)
 		}
-		for _, m := range recommended.FindAllStringSubmatch(strings.Join(p.Notes, " "), -1) {
+		for _, m := range planCommand.FindAllStringSubmatch(strings.Join(p.Notes, " "), -1) {
 			if !commands[m[1]] {
 				commands[m[1]] = true
 				tryRecommended(t, words(m[1]))

@@ -15,6 +15,7 @@ import (
 	"althing/cmd/althing/usable"
 	"althing/internal/terminal"
 	"althing/process"
+	"althing/server/capability"
 	"althing/server/etcd"
 	"althing/server/member"
 	"althing/server/telemetry"
@@ -64,11 +65,10 @@ func (s *serveCommand) plan() (*plan, error) {
 			return nil, err
 		}
 	}
-	alone := process.Survives(c.Protocol) || // beside a store, Raft agrees on the members
-		c.Protocol.Facts.Stores && c.Protocol.Facts.Faults != process.Byzantine
-	if c.ForceNewCluster = s.ForceNewCluster; s.ForceNewCluster && !alone {
-		return nil, terminal.Wrong("force-new-cluster", true, "works only with --protocol=raft: a member with "+
-			"%s cannot continue alone; restore a backup to a new cluster (althing restore)", c.Protocol.Name)
+	mode := capability.Of(c.Protocol.Name, false)
+	if c.ForceNewCluster = s.ForceNewCluster; s.ForceNewCluster && !mode.Supports(capability.ForceNewCluster) {
+		return nil, terminal.Wrong("force-new-cluster", true, "%s",
+			mode.Refusal(capability.ForceNewCluster, capability.Target{}))
 	}
 	c.Protocol, err = s.Quorums.of(c.Protocol, len(c.Founders))
 	return p, err
