@@ -22,6 +22,8 @@ type Ranges interface {
 	Read(op kv.Op, done func(*kv.Result))
 	// Present returns a revision that has passed, and is at least that of every write that was answered.
 	Present(context.Context) (int64, error)
+	// Raise skips all revisions up to the given one.
+	Raise(ctx context.Context, revision int64) error
 	LeaseKeys(context.Context, kv.Tenancy) ([][]byte, error)
 	// Keys calls f with each key as of a revision.
 	Keys(ctx context.Context, revision int64, f func(*kv.KeyValue) error) error

@@ -270,7 +270,7 @@ func opOf(c Command) (op telemetry.Op, ok bool) {
 // do does a command that is valid and allowed.
 func (w *writer) do(c Command, r *slot) (Reply, error) {
 	switch c.(type) {
-	case Op, *Compact, *Batch:
+	case Op, *Compact, *Raise, *Batch:
 		if w.s.meta.part != nil {
 			return nil, ErrDivided
 		}
@@ -310,6 +310,9 @@ func (w *writer) do(c Command, r *slot) (Reply, error) {
 		return w.onTxn(c)
 	case *Compact:
 		return nil, w.onCompact(c)
+	case *Raise:
+		c.apply(&w.s.meta)
+		return nil, nil
 	}
 	return w.lease(c)
 }

@@ -32,6 +32,9 @@ type Settings struct {
 	SplitRate  float64 `json:"splitRate"`  // and one with more requests a second
 	// Clock takes revisions from the members' clocks. It cannot be changed later.
 	Clock bool `json:"clock,omitempty"`
+	// ClockOffset is how many microseconds all members add to their clocks. It is set once, when a store whose
+	// revision is ahead of the clock is divided.
+	ClockOffset int64 `json:"clockOffset,omitempty"`
 }
 
 // DefaultSettings returns the settings for so many ranges.

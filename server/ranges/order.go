@@ -115,10 +115,11 @@ func (n *Node) fetchAgain(wants []want) {
 // clock returns the highest number that has passed by the clock, and the lowest that may not have.
 func (n *Node) clock() (passed, ahead int64, ok bool) {
 	earliest, latest, ok := n.host.Time()
+	offset := n.home.Directory.ClockOffset
 	if ok {
-		n.learn(earliest.Microseconds()*clockStep - 1)
+		n.learn((earliest.Microseconds()+offset)*clockStep - 1)
 	}
-	return n.order.known, (latest.Microseconds() + 1) * clockStep, ok
+	return n.order.known, (latest.Microseconds() + offset + 1) * clockStep, ok
 }
 
 // readClock serves wants with numbers that are above the true time.

@@ -80,6 +80,15 @@ func (r *Ranges) Divide(ctx context.Context, s ranges.Settings) error {
 	if err := r.checkClock(&s); err != nil {
 		return err
 	}
+	if s.Clock {
+		s.ClockOffset = r.clockOffset()
+	}
+	for _, m := range r.home.Members() { // Release 0.2, which does not relay, would ignore the offset.
+		if id := process.ID(m.Replica); s.ClockOffset > 0 && id != r.Self && !r.Relays(id) {
+			return refused(fmt.Errorf("the revision is ahead of the clock, which member %s does not support: "+
+				"upgrade it first", r.names([]process.ID{id})[0]))
+		}
+	}
 	c, err := ranges.Divide(s, r.home.State().Group.Voters, r.home.InUse() == 0)
 	if err != nil {
 		return refused(err)

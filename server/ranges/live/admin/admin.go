@@ -52,7 +52,7 @@ type Settings struct {
 func (s Settings) Over(old ranges.Settings) ranges.Settings {
 	return ranges.Settings{Ranges: cmp.Or(s.Ranges, old.Ranges), Copies: cmp.Or(s.Copies, old.Copies),
 		SplitBytes: cmp.Or(s.SplitBytes, old.SplitBytes), SplitRate: cmp.Or(s.SplitRate, old.SplitRate),
-		Clock: (s.Clock || old.Clock) && !s.Sequencer}
+		Clock: (s.Clock || old.Clock) && !s.Sequencer, ClockOffset: old.ClockOffset}
 }
 
 // A Listing is the answer to each request: the ranges after it.
