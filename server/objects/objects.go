@@ -4,8 +4,10 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"strconv"
 
 	"althing/protocol/dynamo"
 )
@@ -52,6 +54,22 @@ type Properties struct {
 	// Quorums of requests that choose none: words as for a request, "2" or "quorum"; empty: quorum, and for DW the
 	// same as W.
 	R, W, PR, PW, DW string
+}
+
+// RedisBucket has the properties of all keys of the Redis API. It is the bucket "redis" of the HTTP API.
+const RedisBucket = "default/redis"
+
+// Strict returns p with the defaults of the Redis API: unless PR and PW say otherwise, a read or write that waits for a
+// majority of the copies waits for a majority of the owners. Only then do reads and writes overlap during a partition.
+func (p Properties) Strict() Properties {
+	owners := func(q string) string {
+		if n, err := strconv.Atoi(q); q == "one" || err == nil && 2*n <= cmp.Or(p.Copies, dynamo.Copies) {
+			return ""
+		}
+		return "quorum"
+	}
+	p.PR, p.PW = cmp.Or(p.PR, owners(p.R)), cmp.Or(p.PW, owners(p.W))
+	return p
 }
 
 // Buckets are the properties of all buckets. They are the same at all members.

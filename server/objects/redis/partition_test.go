@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -156,6 +157,58 @@ func TestErased(t *testing.T) {
 			a, err := s.store.Do(t.Context(), &dynamo.Command{Verb: "get", Key: p.name([]byte(key)), Quorums: "r=all"})
 			if err != nil || a.Found {
 				t.Errorf("something is left of %s: %+v, %v", key, a, err)
+			}
+		}
+	}
+}
+
+// TestAcknowledgedChangesSurviveAPartition: with more members than copies, each side of a partition has fallbacks for
+// the owners that it cannot reach. A command is refused there, or it knows everything that was acknowledged before it.
+func TestAcknowledgedChangesSurviveAPartition(t *testing.T) {
+	const keys = 12
+	for _, x := range []struct{ write, again, undo, ask, before, after string }{
+		{"SET # old", "SET # old", "DEL #", "GET #", "old", "nil"},
+		{"INCRBY # 10", "INCRBY # 0", "SET # 0", "GET #", "10", "0"},
+		{"SADD # x", "SADD # x", "SREM # x", "SMEMBERS #", "[x]", "[]"},
+		{"HSET # f v", "HSET # f v", "HDEL # f", "HGETALL #", "[f v]", "[]"},
+	} {
+		c := objectstest.New(5)
+		small, large := open(t, c, 1), open(t, c, 4)
+		ask := func(at *tester, command string, key int) (answer string, ok bool) {
+			answer = at.ask(strings.ReplaceAll(command, "#", fmt.Sprint("k", key)))
+			return answer, !strings.HasPrefix(answer, "-")
+		}
+		for k := range keys {
+			ask(small, x.write, k)
+		}
+		for a := 1; a <= 2; a++ {
+			for b := 3; b <= 5; b++ {
+				c.Cut(a, b)
+			}
+		}
+		c.Pass(time.Second)
+		want, undone := make([]string, keys), 0
+		for k := range keys {
+			for _, side := range []*tester{small, large} {
+				if got, ok := ask(side, x.ask, k); ok && got != x.before {
+					t.Errorf("%s of k%d during the partition: %s", x.ask, k, got)
+				}
+			}
+			ask(large, x.again, k)
+			want[k] = x.before
+			if _, ok := ask(small, x.undo, k); ok {
+				want[k] = x.after
+				undone++
+			}
+		}
+		if undone == 0 || undone == keys {
+			t.Errorf("%s: the small side took %d of %d", x.undo, undone, keys)
+		}
+		c.Heal()
+		c.Pass(5 * time.Second)
+		for k := range keys {
+			if got, _ := ask(large, x.ask, k); got != want[k] {
+				t.Errorf("%s of k%d after %s: %s, want %s", x.ask, k, x.undo, got, want[k])
 			}
 		}
 	}

@@ -11,9 +11,8 @@ import (
 	"althing/server/objects"
 )
 
-// bucket is where operators set the number of copies and the quorums of all keys of this API: it is the bucket "redis"
-// of the HTTP API.
-const bucket = "default/redis"
+// bucket is where operators set the number of copies and the quorums of all keys of this API.
+const bucket = objects.RedisBucket
 
 // prefix begins the names of the keys in the store. The HTTP API has the bucket before the first slash, and no bucket
 // is empty: so neither API reaches the keys of the other, and roles of one say nothing about the other.
@@ -35,9 +34,11 @@ func (s *Server) plan() *plan {
 	p := s.latest.Load()
 	if p == nil || p.of != x {
 		p = &plan{of: x, kind: dynamo.Bucket{Content: dynamo.Any, Copies: cmp.Or(x.Copies, dynamo.Copies)}}
+		x = x.Strict()
 		p.read = quorums("r", x.R, "pr", x.PR)
 		p.write = quorums("w", x.W, "pw", x.PW, "dw", x.DW)
-		p.remove = quorums("r", cmp.Or(x.R, "quorum"), "w", x.W, "pw", x.PW, "dw", x.DW)
+		// The read before a change takes its number of owners from pw.
+		p.remove = quorums("r", cmp.Or(x.R, "quorum"), "w", x.W, "pw", cmp.Or(x.PW, x.PR), "dw", x.DW)
 		s.latest.Store(p)
 	}
 	return p

@@ -264,3 +264,21 @@ func TestReplicas(t *testing.T) {
 		}
 	}
 }
+
+// TestRedisProps: the bucket of the Redis API shows the pr and pw that are in force, and they can be turned off.
+func TestRedisProps(t *testing.T) {
+	for _, x := range []struct{ props, pr, pw string }{
+		{`{}`, `"quorum"`, `"quorum"`},
+		{`{"r":"one","w":1}`, `0`, `0`},
+		{`{"r":"all","w":2}`, `"quorum"`, `"quorum"`},
+		{`{"pw":0}`, `"quorum"`, `0`},
+		{`{"r":"one","pr":"quorum"}`, `"quorum"`, `"quorum"`},
+	} {
+		s := one(t)
+		s.want(204, "", "PUT", "/buckets/redis/props", `{"props":`+x.props+`}`, "Content-Type: application/json")
+		got := s.do("GET", "/buckets/redis/props", "").text
+		if !strings.Contains(got, `"pr":`+x.pr) || !strings.Contains(got, `"pw":`+x.pw) {
+			t.Errorf("%s: %s", x.props, got)
+		}
+	}
+}

@@ -47,7 +47,10 @@ func (q *request) props() {
 
 // described returns the properties as Riak has them. Those after datatype are always the same.
 func (q *request) described() map[string]any {
-	p := &q.bucket
+	p := q.bucket
+	if q.id == objects.RedisBucket {
+		p = p.Strict()
+	}
 	quorum := func(name string) any {
 		n := 0
 		if _, err := fmt.Sscan(name, &n); err == nil {
@@ -130,7 +133,8 @@ func (q *request) changedProps() (objects.Properties, error) {
 	for _, name := range slices.Sorted(maps.Keys(sent.Props)) {
 		value := sent.Props[name]
 		is, known := shown[name]
-		if slices.Contains(ignored, name) || known && same(value, is) {
+		derived := q.id == objects.RedisBucket && (name == "pr" || name == "pw") // it would change with r or w
+		if slices.Contains(ignored, name) || known && same(value, is) && !derived {
 			continue
 		}
 		if !known && name != "datatype" {
