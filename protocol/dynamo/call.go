@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"althing/clock"
 	"althing/internal/wire"
@@ -18,10 +17,9 @@ type call struct {
 	id      Question
 	req     process.Request
 	write   bool
-	who     bool          // the client wants to know which copy has what
-	first   bool          // a read whose request is a change, which follows it
-	now     time.Duration // when that came
-	any     int           // the quorums; see needs
+	who     bool // the client wants to know which copy has what
+	first   bool // a read whose request is a change, which follows it
+	any     int  // the quorums; see needs
 	primary int
 	durable int
 	misses  int    // so many nodes without a value end a read; 0: they count like others
@@ -168,7 +166,7 @@ func (r *Replica) onGot(from process.ID, m *Got, out *process.Output) {
 		x.dots = m.dots()
 	}
 	c.object = merge(&c.object, &m.Object)
-	r.last = max(r.last, c.object.latest())
+	r.witness(&c.object)
 	r.conclude(c, out)
 }
 
@@ -181,6 +179,7 @@ func (r *Replica) conclude(c *call, out *process.Output) {
 		out.Reply(c.req, c.copies())
 	}
 	met := n.any >= c.any && n.primary >= c.primary && n.durable >= c.durable || n.missed > 0 && n.missed >= c.misses
+	met = met && !c.doubtful()
 	if !c.told && !c.who && met && (c.write || !c.token.behind(&c.object)) {
 		c.told = true
 		if !c.write && !c.first {
@@ -191,7 +190,7 @@ func (r *Replica) conclude(c *call, out *process.Output) {
 		}
 		if c.first {
 			// Now: it says nothing of what is stored here.
-			out.SendNow(r.cfg.Self, &Resume{c.now, c.key.name, c.req, c.object})
+			out.SendNow(r.cfg.Self, &Resume{r.now, c.key.name, c.req, c.object})
 		} else {
 			out.Reply(c.req, c.answer)
 		}
@@ -199,6 +198,13 @@ func (r *Replica) conclude(c *call, out *process.Output) {
 	if n.open == 0 && (c.told || !slices.ContainsFunc(c.replies, func(x reply) bool { return x.state == silent })) {
 		r.end(c, out)
 	}
+}
+
+// doubtful reports whether a read that asks for several owners has found nothing, while another owner may still answer.
+// After several changes of the ring, those that have answered may all be new owners that lack the key.
+func (c *call) doubtful() bool {
+	return !c.write && c.primary > 1 && len(c.object.Versions) == 0 &&
+		slices.ContainsFunc(c.replies, func(x reply) bool { return x.state == waiting && x.node == x.owner })
 }
 
 // read returns what a client is shown of an object.
@@ -336,7 +342,7 @@ func (c *call) clone() *call {
 }
 
 func (c *call) append(b []byte) []byte {
-	b = wire.AppendUints(b, uint64(c.id), uint64(c.req.Kind), c.req.Client, c.req.Seq, uint64(c.age), uint64(c.now))
+	b = wire.AppendUints(b, uint64(c.id), uint64(c.req.Kind), c.req.Client, c.req.Seq, uint64(c.age))
 	b = append(wire.AppendBytes(wire.AppendBytes(b, c.req.Cmd), c.answer), wire.Flag(c.told, 1)|wire.Flag(c.first, 2))
 	b = appendObject(b, &c.object)
 	for i := range c.replies {

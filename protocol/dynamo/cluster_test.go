@@ -23,8 +23,10 @@ func newCluster(t *testing.T, nodes int) *cluster {
 	return clusterOf(t, world.Config{Replicas: nodes, Wire: true})
 }
 
-func clusterOf(t *testing.T, config world.Config) *cluster {
-	c := &cluster{t: t, w: world.New(Protocol, config)}
+func clusterOf(t *testing.T, config world.Config) *cluster { return clusterWith(t, Protocol, config) }
+
+func clusterWith(t *testing.T, p process.Protocol, config world.Config) *cluster {
+	c := &cluster{t: t, w: world.New(p, config)}
 	for id := 1; id <= config.Replicas; id++ {
 		c.do(c.w.Restart(process.ID(id)))
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"althing/crdt"
+	"althing/protocol/internal/hlc"
 )
 
 // A data type is one that package crdt has: a counter, a set, or a map. Its key has a version for each node that
@@ -52,7 +53,7 @@ func (o *Object) shown(c Content) (values []Shown, fields []Field) {
 	default:
 		for i := range o.Versions {
 			v := &o.Versions[i]
-			values = append(values, Shown{v.Value, v.Dot, v.At})
+			values = append(values, Shown{v.Value, v.Dot, hlc.Time(v.At)})
 		}
 	}
 	return values, fields

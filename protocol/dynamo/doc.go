@@ -33,7 +33,7 @@
 //	place      the keys of one partition of the ring that have the same number of copies, N
 //	owner      one of the N nodes that are to hold a place: the first on the ring from there on
 //	fallback   a node that holds a key for an owner that is down
-//	dot        the name of a write: the node that took it, with its start, and its number there
+//	dot        the name of a write: the node that took it, with its incarnation, and its number there
 //	version    a value that no known write replaces; several of a key are siblings
 //	past       all writes of a key that are known, replaced or not
 //	token      what a client was shown of a key, and the past then
@@ -70,11 +70,13 @@
 // number, or one, quorum or all. Usual are r=quorum and w=quorum, and dw is w. A request that
 // cannot be met is refused with the reason. A write that was begun and then lacks answers is
 // Unsure: it may show later. A change of a data type may have an r, too: then its node reads first. So
-// a remove takes all that was acknowledged, also if its node was down meanwhile.
+// a remove takes all that was acknowledged, also if its node was down meanwhile. That read waits for as
+// many owners as pw says, so with pw=quorum this also holds during a partition.
 //
 // Nodes without a value count for r and pr, too, unless a get says notfound_ok=false. Then the client
 // is told what is known as soon as too many have none for its quorums; with basic_quorum=true also
-// when a majority has none.
+// when a majority has none. With pr above 1, a key counts as missing only when every owner has answered
+// or timed out.
 //
 // # Messages
 //
@@ -118,7 +120,8 @@
 //     owner's disk has it. It tries for ever.
 //  8. Members are two sets that only grow, so changes commute. A new owner gets its keys by
 //     comparisons. A former owner compares until all owners know what it has, and then erases the
-//     place and what it had seen, together.
+//     place and what it had seen, together. It only sends: it neither merges nor claims anything. A
+//     change of the members ends the comparison under way, and a new owner drops its hints for the place.
 //
 // # Why nothing comes back or vanishes
 //
@@ -126,8 +129,10 @@
 // repetition and loss of messages do not matter. What must never happen is that a node claims to
 // have seen a write and lacks its version by accident. A fallback therefore claims nothing for a
 // place: its hints have their own pasts. An owner claims a write only in the save that stores its
-// version, or after a comparison of the whole place. A node that lost its disk comes back under
-// a new ID, so no dot is used twice.
+// version, or after a comparison of the whole place that both nodes owned throughout. A node that lost
+// its disk comes back under a new ID, so no dot is used twice. Tokens come from clients, and may name dots
+// that were never issued: a node that finds its own next dot in one, or in the past of a key, starts a
+// new incarnation. See also Salted.
 //
 // # What differs from the papers
 //
@@ -139,7 +144,8 @@
 //
 // A node works on one comparison or handover at a time, and on maxCalls requests. Each place costs
 // 2 KB of memory, and what it has seen. Times are those of the nodes' clocks: a host that wants the
-// last writer to be the last by the clock has them begin at the same moment. While owners change, a
+// last writer to be the last by the clock has them begin at the same moment. A timestamp more than
+// MaxClockOffset ahead starts a new epoch of the clock instead of stopping it. While owners change, a
 // new owner may miss writes that it has not got yet, so that R+W > N promises less; tokens do not. A
 // counter or set that is deleted while a node changes it keeps that node's share; so may a counter in
 // a map. Each change of a data type costs work and bytes for all that is in it. A data type from which

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"althing/clock"
 	"althing/internal/wire"
 	"althing/process"
+	"althing/protocol/internal/hlc"
 	"althing/protocol/internal/roster"
 	"althing/protocol/internal/settings"
 )
@@ -68,9 +68,11 @@ const (
 type Replica struct {
 	cfg        process.Config
 	partitions int
+	salt       uint16 // see Salted
 
 	// What the records of the log say.
-	life   uint64 // number of this start
+	life   uint64 // number of this incarnation
+	epoch  uint8  // of the clock
 	group  roster.Roster
 	ring   ring // of the members
 	places []holding
@@ -78,9 +80,9 @@ type Replica struct {
 	since  uint64   // records after the last State
 
 	// What is forgotten in a crash.
-	last    clock.Hybrid // the latest time that was seen
-	born    bool         // the disk has the number of this life, so questions may overtake it
-	asked   uint64       // number of the last question in this life
+	clock   hlc.Clock
+	born    bool   // the disk has the number of this life, so questions may overtake it
+	asked   uint64 // number of the last question in this life
 	calls   map[Question]*call
 	peers   []peer // the other members, by ID
 	session session
@@ -93,6 +95,8 @@ type Replica struct {
 	swept   bool     // all places were searched for such records, and for obsolete hints, under this ring
 
 	counts Counts
+	future sighting         // for the Report
+	now    time.Duration    // of this Step
 	desk   []process.Record // the records for this Step, as it changes them
 }
 
@@ -116,7 +120,7 @@ func newReplica(c process.Config, partitions int) *Replica {
 }
 
 func (r *Replica) Step(in process.Input, out *process.Output) {
-	r.desk = append(r.desk[:0], in.Records...)
+	r.desk, r.now = append(r.desk[:0], in.Records...), in.Now
 	switch in.Kind {
 	case process.Recover:
 		r.recover(in.Msg)
@@ -124,7 +128,7 @@ func (r *Replica) Step(in process.Input, out *process.Output) {
 		r.start(in.State, out)
 	case process.Submit:
 		for _, q := range in.Reqs {
-			r.onSubmit(q, in.Now, out)
+			r.onSubmit(q, out)
 		}
 	case process.Receive:
 		r.onReceive(in.From, in.Msg, out)
@@ -134,6 +138,9 @@ func (r *Replica) Step(in process.Input, out *process.Output) {
 		r.onTick(out)
 	case process.Compact: // the log is large
 		r.since = r.cfg.Trailing
+	}
+	if r.clock.Epoch() > r.epoch {
+		r.saveLife(out)
 	}
 	if in.Kind != process.Recover && r.since >= r.cfg.Trailing {
 		out.Checkpoint(r.state())
@@ -148,7 +155,7 @@ func (r *Replica) recover(m process.Msg) {
 	r.since++
 	switch m := m.(type) {
 	case *Life:
-		r.life = m.Number
+		r.restoreLife(m.Number)
 	case *Ring:
 		r.regroup(m.Members, m.Removed)
 	case *Taken:
@@ -159,7 +166,8 @@ func (r *Replica) recover(m process.Msg) {
 	case *Left:
 		*r.holding(m.Place) = holding{place: m.Place}
 	case *State:
-		r.life, r.lost, r.since = m.Life, slices.Clone(m.Lost), 0
+		r.restoreLife(m.Life)
+		r.lost, r.since = slices.Clone(m.Lost), 0
 		r.group, r.places = roster.Roster{}, nil
 		r.regroup(m.Ring.Members, m.Ring.Removed)
 		for i := range m.Places {
@@ -178,10 +186,7 @@ func (r *Replica) start(s *process.State, out *process.Output) {
 	for i := range r.places {
 		r.places[i].joining = nil // the log replays changes of the ring, but not the comparisons that completed them
 	}
-	r.life++
-	r.since++
-	out.Save(&Life{r.life})
-	out.Send(r.cfg.Self, &Pong{})
+	r.reincarnate(out)
 	r.arm(out)
 }
 
@@ -205,13 +210,6 @@ func (r *Replica) regroup(added, removed []process.ID) bool {
 	r.rebalance(before)
 	return true
 }
-
-// actor returns the name under which this node writes: another one after each start. So a write may be sent
-// before it is durable here, and no later write gets its name if a crash takes it back.
-func (r *Replica) actor() uint64 { return (r.life-1)<<16 | uint64(r.cfg.Self) }
-
-// nodeOf returns the node that wrote under a name.
-func nodeOf(actor uint64) process.ID { return process.ID(actor & 0xffff) }
 
 func comparePeer(p peer, id process.ID) int { return cmp.Compare(p.id, id) }
 
@@ -359,7 +357,8 @@ func (r *Replica) Clone() process.Process {
 
 func (r *Replica) AppendState(b []byte) []byte {
 	b, _ = r.state().AppendBinary(b) // never fails
-	b = wire.AppendUints(b, uint64(r.cfg.Self), r.since, uint64(r.last), r.asked, r.turn, r.hurry, uint64(len(r.calls)))
+	b = wire.AppendUints(b, uint64(r.cfg.Self), r.since, uint64(r.clock.Last), uint64(r.clock.Entered))
+	b = wire.AppendUints(b, r.asked, r.turn, r.hurry, uint64(len(r.calls)))
 	for _, id := range slices.Sorted(maps.Keys(r.calls)) {
 		b = r.calls[id].append(b)
 	}

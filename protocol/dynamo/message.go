@@ -114,7 +114,7 @@ type Open struct {
 
 // Resume is what a replica tells itself, to get the record of a key that a request has read and now changes.
 type Resume struct {
-	Now time.Duration // when the request came
+	Now time.Duration // when the read ended
 	Key string
 	Req process.Request
 	Object
@@ -140,7 +140,7 @@ type Seen struct {
 // Left is the record of a place that this node has left: all its records are erased.
 type Left struct{ Place place }
 
-// Life is the record of a start.
+// Life is the record of a start, or of a new epoch of the clock. The epoch is the highest byte of Number.
 type Life struct{ Number uint64 }
 
 // State stands for all records before it.

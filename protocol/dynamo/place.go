@@ -247,7 +247,7 @@ func (h *holding) clone() holding {
 
 // state returns all that the records of this replica's log come to.
 func (r *Replica) state() *State {
-	s := &State{Life: r.life, Ring: Ring(r.group.Clone()), Lost: slices.Clone(r.lost)}
+	s := &State{Life: r.savedLife(), Ring: Ring(r.group.Clone()), Lost: slices.Clone(r.lost)}
 	for i := range r.places {
 		s.Places = append(s.Places, r.places[i].saved())
 	}

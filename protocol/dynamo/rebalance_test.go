@@ -137,12 +137,7 @@ func TestSendingUntilFilled(t *testing.T) {
 
 // onePlace returns a cluster whose keys are all in one partition.
 func onePlace(t *testing.T, nodes int) *cluster {
-	c := &cluster{t: t, w: world.New(Row("one place", 1), world.Config{Replicas: nodes, Wire: true})}
-	for id := range process.ID(nodes) {
-		c.do(c.w.Restart(id + 1))
-	}
-	c.still()
-	return c
+	return clusterWith(t, Row("one place", 1), world.Config{Replicas: nodes, Wire: true})
 }
 
 // TestOwnershipChangesDuringAComparison: a former owner skips a key in a comparison, and owns the place again before
@@ -175,4 +170,17 @@ func TestOwnershipChangesDuringAComparison(t *testing.T) {
 	b.tick(10)
 	b.want(1, "get,r=all a", `"two"`)
 	b.want(1, "get,r=all b", `"two"`)
+}
+
+// TestNewOwnersAreNoQuorum: two members join at once. Until they have a key, they must not say that it is missing.
+func TestNewOwnersAreNoQuorum(t *testing.T) {
+	b := &busy{cluster: onePlace(t, 1)}
+	b.put("k", "x")
+	b.members(1, 2, 3)
+	b.still()
+	b.begin(2, "get,pr=quorum k")
+	b.move(func(f world.Flight) bool { return f.From == 1 })
+	if _, got := b.answer(); got != `"x"` {
+		t.Errorf("got %q", got)
+	}
 }

@@ -2,6 +2,7 @@ package dynamo
 
 import (
 	"slices"
+	"time"
 
 	"althing/process"
 	"althing/protocol/internal/roster"
@@ -16,6 +17,8 @@ type Report struct {
 	Requests int          // under way
 	Down     []process.ID // members that do not answer
 	Sending  int          // places that it owns, and still has to copy to a new owner
+	// Ahead is how far in the future a recently seen timestamp is, if that is more than MaxClockOffset.
+	Ahead time.Duration
 	Counts
 }
 
@@ -30,7 +33,7 @@ type Counts struct {
 
 // Report returns a summary of the node.
 func (r *Replica) Report() Report {
-	s := Report{Requests: len(r.calls), Counts: r.counts}
+	s := Report{Requests: len(r.calls), Ahead: r.ahead(), Counts: r.counts}
 	for i := range r.places {
 		h := &r.places[i]
 		s.Hints += h.hints

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"althing/clock"
 	"althing/crdt"
@@ -13,7 +12,7 @@ import (
 )
 
 // onSubmit begins to do what a client asks.
-func (r *Replica) onSubmit(q process.Request, now time.Duration, out *process.Output) {
+func (r *Replica) onSubmit(q process.Request, out *process.Output) {
 	refuse := func(why process.Reason, text string) { out.RefuseOne(q, why, 0, text) }
 	switch {
 	case q.Kind == process.Members:
@@ -70,19 +69,22 @@ func (r *Replica) onSubmit(q process.Request, now time.Duration, out *process.Ou
 		return
 	}
 	if c.needs.before == none {
-		r.put(x, slots, slots[i].owner, now, out)
+		r.put(x, slots, slots[i].owner, out)
 		return
 	}
-	x.write, x.first, x.now, x.id = false, true, now, r.id()
-	x.any, x.primary, x.durable = max(1, c.needs.before.of(copies)), 0, 0
+	x.write, x.first, x.id = false, true, r.id()
+	x.any, x.durable = max(1, c.needs.before.of(copies)), 0
+	x.primary = min(x.primary, x.any) // a fallback may lack what the change is to undo, so pw holds for the read, too
 	r.begin(x, slots, out)
 }
 
 // put makes a write, and has the other nodes store it.
-func (r *Replica) put(x call, slots []slot, owner process.ID, now time.Duration, out *process.Output) {
-	err := r.write(&x, owner, now, out)
+func (r *Replica) put(x call, slots []slot, owner process.ID, out *process.Output) {
+	err := r.write(&x, owner, out)
 	switch {
-	case err == errBehind:
+	case err == errStarting:
+		out.RefuseOne(x.req, process.Busy, 0, err.Error())
+	case err == errBehind || err == errFuture:
 		out.RefuseOne(x.req, process.Behind, 0, err.Error())
 	case err != nil:
 		out.RefuseOne(x.req, process.Invalid, 0, err.Error())
@@ -110,24 +112,29 @@ func (r *Replica) onResume(m *Resume, out *process.Output) {
 	r.merge(&c.key, &was, &m.Object, slots[i].owner, out)
 	x := call{command: c, req: m.Req, write: true}
 	x.any, x.primary, x.durable = c.needs.counts(min(c.key.Copies, len(r.group.Members)))
-	r.put(x, slots, slots[i].owner, m.Now, out)
+	r.put(x, slots, slots[i].owner, out)
 }
 
 // prefer returns where the copies of a place are now.
 func (r *Replica) prefer(p place) []slot { return prefer(r.ring[p.partition()], p.copies(), r.up) }
 
-var errBehind = errors.New("this node does not have yet what the token stands for")
+var (
+	errBehind   = errors.New("this node does not have yet what the token stands for")
+	errStarting = errors.New("this node is starting: try again")
+)
 
 // write stores a write of a client here. It fills in what the other nodes are to merge, and the answer.
-func (r *Replica) write(c *call, owner process.ID, now time.Duration, out *process.Output) error {
+func (r *Replica) write(c *call, owner process.ID, out *process.Output) error {
 	was := r.load(&c.key)
-	count := uint64(0)
-	if h := r.find(c.key.place); h != nil {
-		count = h.count
+	at, err := r.timestamp(&c.command, &was.Object)
+	if err != nil {
+		return err
 	}
-	v := Version{Dot: clock.Dot{Actor: r.actor(), Seq: count + 1}, Value: c.value}
-	v.At = max(r.last, was.latest(), c.token.at) + 1
-	v.At = max(v.At, clock.NewHybrid(uint64(max(0, now.Milliseconds())), 0))
+	dot, err := r.nextDot(c.key.place, &was.Past, &c.token.past, out)
+	if err != nil {
+		return err
+	}
+	v := Version{Dot: dot, At: at, Value: c.value}
 	past := was.Past
 	if c.bound {
 		past = c.token.past
@@ -160,7 +167,6 @@ func (r *Replica) write(c *call, owner process.ID, now time.Duration, out *proce
 			return err
 		}
 	}
-	r.last = v.At
 	after := r.merge(&c.key, &was, &put, owner, out)
 	a := Answer{Token: c.shown(&put)}
 	if c.back {
@@ -218,7 +224,7 @@ func (r *Replica) merge(k *key, was *entry, o *Object, owner process.ID, out *pr
 	if owner != r.cfg.Self && !r.whole(k.place) && !slices.Contains(e.owed, owner) {
 		e.owed = roster.Union(e.owed, []process.ID{owner})
 	}
-	r.last = max(r.last, e.latest())
+	r.witness(&e.Object)
 	r.store(k, was, &e, out)
 	return e
 }

@@ -41,7 +41,8 @@
 // protocol with any other rule: crdt.MergeWith, crdt.Joined. Times come from a hybrid
 // clock: later than everything that the replica has seen, and otherwise its own clock's.
 // So a write never loses to one that it replaces; but of two concurrent writes, the one
-// from a fast clock wins. The dot breaks ties.
+// from a fast clock wins. The dot breaks ties. A time that is more than 30 s ahead does not
+// stop the clock: the replica starts a new epoch above it, and goes by its own clock again.
 //
 // # Messages
 //

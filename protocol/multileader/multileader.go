@@ -9,6 +9,7 @@ import (
 	"althing/crdt"
 	"althing/internal/wire"
 	"althing/process"
+	"althing/protocol/internal/hlc"
 	"althing/protocol/internal/settings"
 )
 
@@ -66,8 +67,9 @@ const (
 
 // A Replica is one of the leaders.
 type Replica struct {
-	cfg  process.Config
-	rule rule
+	cfg   process.Config
+	rule  rule
+	clock hlc.Clock // data.last restores it after a crash
 
 	// What the records say.
 	data
@@ -279,7 +281,7 @@ func (r *Replica) Clone() process.Process {
 }
 
 func (r *Replica) AppendState(b []byte) []byte {
-	b = wire.AppendUints(b, uint64(r.cfg.Self), r.since, uint64(r.last))
+	b = wire.AppendUints(b, uint64(r.cfg.Self), r.since, uint64(r.last), uint64(r.clock.Entered))
 	s := r.state()
 	s.Lost = r.names
 	b, _ = s.AppendBinary(b)

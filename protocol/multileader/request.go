@@ -115,7 +115,7 @@ func (r *Replica) issue(q process.Request, w *Write, now time.Duration, out *pro
 	self := uint64(r.cfg.Self)
 	w.Dot = clock.Dot{Actor: self, Seq: r.seen.At(self) + 1}
 	w.After = r.seen
-	w.At = max(r.last+1, clock.NewHybrid(uint64(max(0, now.Milliseconds())), 0))
+	w.At = r.clock.Next(r.last, now)
 	to := roster.Union(r.group.Members, w.Added) // who is taken out hears of it too
 	r.take(w, out)
 	for _, id := range to {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -77,6 +78,7 @@ func (m *Member) storeOptions() (map[uint32]node.StoreOptions, error) {
 	}
 	if c.Protocol.Name == dynamo.Protocol.Name {
 		o.Config.Trailing, o.Config.BatchBytes = ringLog, ringScanBytes
+		o.Protocol.New = dynamo.Salted(1 + rand.N[uint16](dynamo.MaxSalt)).New
 	}
 	if c.DataCache != 0 {
 		o.CacheBytes = c.DataCache
@@ -153,7 +155,7 @@ func (m *Member) withObjects(other http.Handler) http.Handler {
 	}
 	buckets, guard := objects.NewAgreed(m.group, m.store), objects.NewUsers(m.store)
 	m.redis = redis.New(m.objects, buckets, guard)
-	api := riak.New(riak.Options{Store: m.objects, Buckets: buckets, Guard: guard, Node: m.c.Name})
+	api := riak.New(riak.Options{Store: m.objects, Buckets: buckets, Guard: guard, Node: m.c.Name, Now: m.objects.Now})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		first, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 		if slices.Contains(ofObjects, first) {
@@ -191,7 +193,7 @@ func (m *Member) watchRing(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if n%clocksEvery == 0 {
+		if n%clocksEvery == 0 || m.objects.ClockInDoubt() {
 			m.objects.CompareClocks(ctx, m.idOf)
 		}
 		if st, _ := m.group.Status(); st.Leader != m.id.Replica {
@@ -331,7 +333,7 @@ func pending(members []RingMember, holders, down []process.ID) string {
 		}
 		switch {
 		case !holds && !m.leaving || m.Role == "blank":
-			return fmt.Sprintf("member %s has not joined the ring yet: start it, or remove it", m.Name)
+			return fmt.Sprintf("member %s has not joined the ring yet; if it is not running, start or remove it", m.Name)
 		case holds && !m.Reached && !slices.Contains(down, m.replica):
 			return fmt.Sprintf("member %s has not answered yet", m.Name)
 		case holds && m.leaving && len(holders) > 1, m.Version != 0 && version != 0 && m.Version != version:

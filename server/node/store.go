@@ -102,6 +102,8 @@ type Store struct {
 	pending   atomic.Int64
 	inquiries inquiries
 	app       atomic.Pointer[Answerer] // of the application
+
+	dateSource atomic.Pointer[func() time.Duration] // see SetDate
 }
 
 // storeInbox is what came since the loop looked last.
@@ -226,6 +228,10 @@ const forApp = 0xff
 
 // Answer has f answer the questions of other members from now on.
 func (s *Store) Answer(f Answerer) { s.app.Store(&f) }
+
+// SetDate has the process take the time since 1970 from f instead of the system clock. f may run back when a wrong
+// clock is corrected, so this is only for processes that use the time for timestamps and not to measure timeouts.
+func (s *Store) SetDate(f func() time.Duration) { s.dateSource.Store(&f) }
 
 // Ask has the application of another member answer a question.
 func (s *Store) Ask(ctx context.Context, to process.ID, text []byte) ([]byte, error) {

@@ -22,6 +22,7 @@ type Local struct {
 	self    process.ID
 	members func() []process.ID
 	metrics *metrics
+	clock   *clusterClock
 	text    bool // the store understands text alone
 
 	// Full says why this node has no room for writes; empty: it has. Nil: it always has. Deletes need none.
@@ -30,8 +31,9 @@ type Local struct {
 
 // NewLocal returns the store of a node. members returns those of the cluster.
 func NewLocal(data *node.Store, self process.ID, members func() []process.ID) *Local {
-	l := &Local{data: data, self: self, members: members}
-	l.metrics = newMetrics(l.Report, data.Unapplied)
+	l := &Local{data: data, self: self, members: members, clock: newClusterClock(systemClocks())}
+	l.metrics = newMetrics(l.Report, data.Unapplied, l.clock)
+	data.SetDate(func() time.Duration { t, _ := l.clock.now(); return t })
 	l.text = !data.Keeps()
 	data.Answer(l.answer)
 	return l

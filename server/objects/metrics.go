@@ -1,9 +1,7 @@
 package objects
 
 import (
-	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -54,12 +52,13 @@ type metrics struct {
 
 	reads, writes successes
 
-	requests  *prometheus.CounterVec // kind, outcome
-	took      *prometheus.HistogramVec
-	offset    *prometheus.GaugeVec
-	numbers   []number
-	report    func() (dynamo.Report, error)
-	unapplied prometheus.GaugeFunc
+	requests   *prometheus.CounterVec // kind, outcome
+	took       *prometheus.HistogramVec
+	offset     *prometheus.GaugeVec
+	numbers    []number
+	report     func() (dynamo.Report, error)
+	unapplied  prometheus.GaugeFunc
+	correction prometheus.GaugeFunc
 }
 
 // successes are the metrics of requests of one kind that were done: to find them by their labels takes long.
@@ -75,12 +74,15 @@ type number struct {
 	of   func(*dynamo.Report) float64
 }
 
-func newMetrics(report func() (dynamo.Report, error), unapplied func() int64) *metrics {
+func newMetrics(report func() (dynamo.Report, error), unapplied func() int64, clock *clusterClock) *metrics {
 	m := &metrics{
 		report: report,
 		unapplied: prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "althing_objects_unapplied_bytes",
 			Help: "Data that are in the log and not yet in the database. If they grow, the disk is too slow."},
 			func() float64 { return float64(unapplied()) }),
+		correction: prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "althing_clock_correction_seconds",
+			Help: "What this member adds to its system clock to timestamp writes. It is 0 unless that clock is wrong."},
+			func() float64 { _, d := clock.now(); return d.Seconds() }),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "althing_objects_requests_total",
 			Help: "Requests to the store of this member, by what became of them."}, []string{"kind", "outcome"}),
 		took: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "althing_objects_request_duration_seconds",
@@ -108,6 +110,8 @@ func newMetrics(report func() (dynamo.Report, error), unapplied func() int64) *m
 		func(r *dynamo.Report) float64 { return float64(r.Hints) })
 	add(level, "althing_objects_members_down", "Members that do not answer this one.",
 		func(r *dynamo.Report) float64 { return float64(len(r.Down)) })
+	add(level, "althing_objects_timestamp_ahead_seconds", "How far in the future a recently seen timestamp is, if "+
+		"that is more than the store accepts.", func(r *dynamo.Report) float64 { return r.Ahead.Seconds() })
 	add(count, "althing_objects_siblings_total", "Reads that showed several values.",
 		func(r *dynamo.Report) float64 { return float64(r.Siblings) })
 	add(count, "althing_objects_read_repairs_total", "Copies that a read brought up to date.",
@@ -146,6 +150,7 @@ func (m *metrics) Describe(c chan<- *prometheus.Desc) {
 	m.took.Describe(c)
 	m.offset.Describe(c)
 	m.unapplied.Describe(c)
+	m.correction.Describe(c)
 	for i := range m.numbers {
 		c <- m.numbers[i].desc
 	}
@@ -157,6 +162,7 @@ func (m *metrics) Collect(c chan<- prometheus.Metric) {
 	m.took.Collect(c)
 	m.offset.Collect(c)
 	m.unapplied.Collect(c)
+	m.correction.Collect(c)
 	r, err := m.report()
 	if err != nil {
 		return // the node stops
@@ -169,24 +175,3 @@ func (m *metrics) Collect(c chan<- prometheus.Metric) {
 
 // Collector returns the metrics of the store.
 func (l *Local) Collector() prometheus.Collector { return l.metrics }
-
-// CompareClocks asks the other members what time it is. name returns how clients know a member.
-func (l *Local) CompareClocks(ctx context.Context, name func(process.ID) string) {
-	var work sync.WaitGroup
-	defer work.Wait()
-	for _, id := range l.members() {
-		if id == l.self || name(id) == "" {
-			continue
-		}
-		work.Go(func() {
-			asked := time.Now()
-			h, err := l.HoldingOf(ctx, id)
-			if err != nil {
-				l.metrics.offset.DeleteLabelValues(name(id))
-				return
-			}
-			half := time.Since(asked) / 2
-			l.metrics.offset.WithLabelValues(name(id)).Set(h.Clock.Sub(asked.Add(half)).Seconds())
-		})
-	}
-}

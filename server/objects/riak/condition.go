@@ -62,6 +62,16 @@ func modified(values []dynamo.Shown) time.Time {
 	return at.Time().UTC()
 }
 
+// lastModified returns the header Last-Modified, which must not be in the future (RFC 9110, section 8.8.2.1). A client
+// that kept a future date would be told that nothing has changed until then.
+func (q *request) lastModified(values []dynamo.Shown) string {
+	at := modified(values)
+	if now := q.Now(); at.After(now) {
+		at = now.UTC()
+	}
+	return at.Format(http.TimeFormat)
+}
+
 // judge returns the status with which a conditional request ends, or 0 if it goes on. The order of the conditions is
 // that of RFC 9110, section 13.2.2.
 func (q *request) judge(a *dynamo.Answer) int {
@@ -86,7 +96,7 @@ func (q *request) judge(a *dynamo.Answer) int {
 		} else if matches(none, tag) {
 			return http.StatusPreconditionFailed
 		}
-	} else if at, ok := since("If-Modified-Since"); ok && q.reading() &&
+	} else if at, ok := since("If-Modified-Since"); ok && q.reading() && !at.After(q.Now()) &&
 		!modified(a.Values).Truncate(time.Second).After(at) {
 		return http.StatusNotModified
 	}

@@ -59,7 +59,7 @@ func (q *request) notice(a *dynamo.Answer) {
 	h[vclockHeader] = []string{encodeToken(a.Token)}
 	if len(a.Values) > 0 {
 		h["Etag"] = []string{etag(a.Values)}
-		h["Last-Modified"] = []string{modified(a.Values).Format(http.TimeFormat)}
+		h["Last-Modified"] = []string{q.lastModified(a.Values)}
 	}
 }
 

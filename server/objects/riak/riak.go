@@ -26,8 +26,9 @@ import (
 type Options struct {
 	Store   objects.Store
 	Buckets objects.Buckets
-	Guard   objects.Guard // nil: no request needs a user
-	Node    string        // the name of this node, for people
+	Guard   objects.Guard    // nil: no request needs a user
+	Node    string           // the name of this node, for people
+	Now     func() time.Time // the clock by which the store timestamps writes; nil: the system clock
 }
 
 // A server answers requests.
@@ -36,7 +37,12 @@ type server struct{ Options }
 // New returns the API as a handler. It wants the path as the client sent it: in front of it belongs no
 // http.ServeMux, which would change the names of keys. Who serves it also keeps the pages of other sites away, as
 // package gateway does.
-func New(o Options) http.Handler { return &server{o} }
+func New(o Options) http.Handler {
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	return &server{o}
+}
 
 // A request is under way.
 type request struct {

@@ -27,7 +27,7 @@ func (q *request) siblings(a *dynamo.Answer) {
 	heads, bodies, size := make([]bytes.Buffer, len(a.Values)), make([][]byte, len(a.Values)), 0
 	for i := range a.Values {
 		one := a.Values[i : i+1]
-		head := http.Header{"Etag": {etag(one)}, "Last-Modified": {modified(one).Format(http.TimeFormat)}}
+		head := http.Header{"Etag": {etag(one)}, "Last-Modified": {q.lastModified(one)}}
 		body, err := openValue(one[0].Value, head)
 		if err != nil {
 			q.fail(http.StatusInternalServerError, err.Error())
