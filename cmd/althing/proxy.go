@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"althing/internal/connect"
+	"althing/internal/fdlimit"
 	"althing/internal/terminal"
 	"althing/server/front"
 	"althing/server/keys"
@@ -68,7 +69,7 @@ func (c *proxyCommand) Run(to *terminal.Output) error {
 	context.AfterFunc(ctx, s.Stop)
 	fmt.Fprintf(to.Out, "Serving the etcd API at %s. What %d of %d members answer alike is passed on.\n",
 		l.Addr(), p.Enough(), len(c.Endpoints))
-	return errors.Join(s.Serve(l), p.Close())
+	return errors.Join(s.Serve(fdlimit.Clients(l, o.Log)), p.Close())
 }
 
 // checkEndpoints uses --user to check that --endpoints are all members, which the proxy cannot do by itself when

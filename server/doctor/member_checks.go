@@ -139,7 +139,8 @@ func checkLoad(_ *Cluster, m *Member) (all []Finding) {
 			"It has too little CPU time. If it gets worse, the others elect another leader.",
 			"%s sent %.0f heartbeats late since it was started %v ago", m.Name, late, m.Uptime.Round(time.Second)))
 	}
-	if open, most := m.value("os_fd_used"), m.value("os_fd_limit"); most > 0 && open > 0.8*most {
+	// A member refuses new clients at 75 % of its limit, and earlier if the limit is low.
+	if open, most := m.value("os_fd_used"), m.value("os_fd_limit"); most > 0 && open > 0.6*most {
 		all = append(all, m.finds(Warning, "files",
 			"Raise the limit (LimitNOFILE of the service), or find out which clients open so many connections.",
 			"%s has %.0f files and connections open, and may have %.0f", m.Name, open, most))

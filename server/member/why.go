@@ -105,6 +105,7 @@ func (m *Member) waiting(ctx context.Context) *Waiting {
 	if why == "" {
 		w.Text += m.silent(titles)
 	}
+	w.Text += m.peerHints(titles)
 	w.Time = time.Now()
 	return w
 }
