@@ -261,7 +261,9 @@ func TestHelp(t *testing.T) {
 			if v.Help == "" {
 				t.Errorf("%s: nothing is said of %s", n.Name, v.Name)
 			}
-			said++
+			if v.Tag.Help == "" { // Shared flags carry their help in a tag.
+				said++
+			}
 		}
 	}
 	for _, texts := range allHelp {

@@ -88,7 +88,8 @@ func (m *Member) sayWhoIsMissing() {
 			missing = append(missing, p.Addr)
 		}
 	}
+	advice := m.mode().LostQuorum(capability.Target{Endpoint: m.c.ClientURLs[0]})
 	m.log.Warn("there is no leader, so the cluster accepts no writes: a quorum of the voters must run and reach "+
-		"each other. If too many are lost for good, "+m.mode().LostQuorum(capability.Target{Endpoint: m.c.ClientURLs[0]}),
+		"each other. If too many are lost for good, "+advice,
 		"connected", connected, "not connected", missing)
 }
