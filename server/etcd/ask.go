@@ -27,6 +27,9 @@ type linkConn struct {
 	to    process.ID
 }
 
+// errUnanswered is what a linkConn returns if the connection ended before the answer.
+var errUnanswered = status.Error(codes.Unavailable, node.ErrUnanswered.Error())
+
 // Invoke implements grpc.ClientConnInterface. It returns an error that wraps
 // node.ErrEarlier if the member cannot be called so.
 func (l *linkConn) Invoke(ctx context.Context, method string, args, reply any, _ ...grpc.CallOption) error {
@@ -44,7 +47,7 @@ func (l *linkConn) Invoke(ctx context.Context, method string, args, reply any, _
 	case errors.Is(err, node.ErrNotAsked):
 		return rpctypes.ErrGRPCNoLeader // nothing was done
 	case errors.Is(err, node.ErrUnanswered):
-		return status.Error(codes.Unavailable, err.Error())
+		return errUnanswered
 	case errors.Is(err, node.ErrEarlier):
 		return err
 	case err != nil:

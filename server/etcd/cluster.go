@@ -116,7 +116,7 @@ func (s *cluster) MemberRemove(
 		return kv.MemberChange{Remove: m.ID}, nil
 	}, func(ctx context.Context, c pb.ClusterClient) ([]*pb.Member, error) {
 		response, err := c.MemberRemove(ctx, r)
-		return response.GetMembers(), err
+		return s.orApplied(ctx, response.GetMembers(), err, func(ro *roster) bool { return ro.find(r.GetID()) == nil })
 	})
 	if err != nil {
 		return nil, err
@@ -143,7 +143,10 @@ func (s *cluster) MemberUpdate(
 		return kv.MemberChange{Upsert: m}, nil
 	}, func(ctx context.Context, c pb.ClusterClient) ([]*pb.Member, error) {
 		response, err := c.MemberUpdate(ctx, r)
-		return response.GetMembers(), err
+		return s.orApplied(ctx, response.GetMembers(), err, func(ro *roster) bool {
+			m := ro.find(r.GetID())
+			return m != nil && slices.Equal(m.PeerURLs, urls)
+		})
 	})
 	if err != nil {
 		return nil, err
@@ -181,6 +184,17 @@ func (s *cluster) MemberPromote(
 		return nil, err
 	}
 	return &pb.MemberPromoteResponse{Header: s.headerNow(), Members: members}, nil
+}
+
+// orApplied returns the leader's answer to a change. Moving or removing the leader closes the connection to it,
+// often before its answer. The change has succeeded all the same if the member list shows it.
+func (s *cluster) orApplied(
+	ctx context.Context, members []*pb.Member, err error, applied func(*roster) bool,
+) ([]*pb.Member, error) {
+	if errors.Is(err, errUnanswered) && (applied(s.roster()) || s.barrier(ctx) == nil && applied(s.roster())) {
+		return pbMembers(s.members()), nil
+	}
+	return members, err
 }
 
 // changeMembers changes the group, here or at the leader, and returns the
@@ -241,10 +255,10 @@ func (s *cluster) change(
 // roster returns the members and the group as of now.
 func (s *Server) roster() *roster {
 	state := s.Store.State()
-	status, _ := s.Group.Status()
+	st, _ := s.Group.Status()
 	ro := &roster{
 		members: s.Store.Members(), group: state.Group.Clone(), last: s.Store.LastReplica(),
-		progress: s.Group.Progress(), healthy: s.Election, commit: status.Commit,
+		progress: s.Group.Progress(), healthy: s.Election, commit: st.Commit,
 	}
 	voters := len(ro.group.Voters)
 	ro.calm = s.CalmBeforeChange == 0 || voters == 1 ||
