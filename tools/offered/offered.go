@@ -8,9 +8,13 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"go/ast"
+	"go/parser"
 	"go/token"
 	"go/types"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 
 	"golang.org/x/exp/apidiff"
@@ -40,6 +44,10 @@ func Load(dir string) ([]*types.Package, *token.FileSet, error) {
 		Dir:  dir,
 		Mode: packages.NeedName | packages.NeedTypes | packages.NeedImports | packages.NeedDeps | packages.NeedSyntax,
 		Fset: token.NewFileSet(),
+		// The record has the positions of declarations, and must not depend on where the module is.
+		ParseFile: func(fset *token.FileSet, name string, source []byte) (*ast.File, error) {
+			return parser.ParseFile(fset, filepath.Base(name), source, parser.SkipObjectResolution)
+		},
 	}
 	loaded, err := packages.Load(c, patterns...)
 	if err != nil {
@@ -47,6 +55,9 @@ func Load(dir string) ([]*types.Package, *token.FileSet, error) {
 	}
 	var all []*types.Package
 	for _, p := range loaded {
+		if slices.Contains(strings.Split(p.PkgPath, "/"), "internal") { // No other module can import it.
+			continue
+		}
 		for i := range p.Errors {
 			err = errors.Join(err, p.Errors[i])
 		}

@@ -38,13 +38,7 @@ func TestOffered(t *testing.T) {
 }
 
 // harmless are changes that break no program. Empty it when you record a release.
-var harmless = []string{
-	// It was an alias of a type with the same fields, in a package that was not offered.
-	"althing/sim: Measured.Phases: changed from [3]Phase to [3]Phase",
-	"althing/sim: Phase: changed from althing/sim/waits.Phase to Phase",
-	// A limit: what was possible still is.
-	"althing/world: MaxReplicas: value changed from 64 to 4096",
-}
+var harmless []string
 
 // TestBreaks: what breaks a program is noticed, and what adds to a package is none.
 func TestBreaks(t *testing.T) {
