@@ -92,7 +92,8 @@ func export(t Target) string { return "`althing tx export --url=" + t.endpoint()
 
 // newCluster says how the data of a running cluster get into a new one.
 func (m Mode) newCluster(t Target) string {
-	save := "create a new cluster: stop the clients, run `etcdctl snapshot save BACKUP --endpoints=" + t.endpoint() + "`"
+	save := "create a new cluster: stop the clients, run `etcdctl snapshot save BACKUP --endpoints=" +
+		t.endpoint() + "`"
 	if m.Cells[Backup] == Export {
 		return save + " and " + export(t) + "then " + restoreEach + withExport
 	}

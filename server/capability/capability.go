@@ -38,7 +38,6 @@ const (
 	Export                 // covers the etcd API's data; the store's data need althing tx export
 	NoData                 // covers the etcd API's data, and none of the store's
 	Partial                // keeps only the store's keys that the remaining member holds
-	Blocks                 // writes are refused while any member's disk is full, and resume afterwards
 )
 
 // A Mode is a deployment mode, and a row of the matrix.

@@ -1,0 +1,139 @@
+package capability_test
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"althing/process"
+	"althing/protocol"
+	"althing/server/capability"
+)
+
+var update = flag.Bool("update", false, "write docs/capabilities.md")
+
+const pageFile = "../../docs/capabilities.md"
+
+const pageHead = `# Capabilities
+
+Which procedure works in which deployment mode. [Operations](operations.md) describes the procedures.
+` + "The members, `althing doctor` and `althing member` take their refusals and their advice from this table.\n\n" +
+	"<!-- Generated from server/capability: go test ./server/capability -update -->\n\n"
+
+const pageFoot = `
+## How it is tested
+
+For each mode, an end-to-end test starts five members with TLS, client certificates and authentication. It runs
+every procedure under a writer that uses all APIs of the mode, and then reads back every acknowledged write. It takes
+the commands from what the members and the doctor print. A cell with "no" must be refused, and the commands in the
+refusal must work.
+
+    make matrix                  # all modes
+    make matrix MODES=main       # raft, ranges, pbft, dynamo, pnyx and nakamoto, as in CI
+
+The full disk is a small tmpfs, so that cell needs root. With a protocol that may lose acknowledged writes when a
+member fails, such as asynchronous primary-backup, the writer pauses while a member stops.
+`
+
+var cells = []struct {
+	support     capability.Support
+	word, means string
+}{
+	{capability.Yes, "yes", "works"},
+	{capability.Signed, "signed", "works through [a proxy with an operator's key]" +
+		"(operations.md#change-members-that-may-lie)"},
+	{capability.Export, "+ export", "covers users and the etcd API's keys; the consortium's data need " +
+		"[`althing tx export`](consortium.md#back-up-and-change-members-or-policies)"},
+	{capability.NoData, "no data", "covers users, bucket properties and the etcd API's keys, and **none of the " +
+		"store's data**"},
+	{capability.Partial, "partial", "keeps only the store's keys of which the remaining member has a replica"},
+	{capability.No, "no", "refused. Instead of a membership change, create a new cluster from a fresh backup; " +
+		"after the loss of the quorum, from the latest one"},
+}
+
+func page() string {
+	var b strings.Builder
+	b.WriteString(pageHead + "| mode |")
+	for p := range capability.Procedures {
+		fmt.Fprintf(&b, " %s |", p)
+	}
+	b.WriteString("\n|---|" + strings.Repeat("---|", int(capability.Procedures)) + "\n")
+	words := make(map[capability.Support]string)
+	for _, c := range cells {
+		words[c.support] = c.word
+	}
+	for _, m := range capability.Modes {
+		fmt.Fprintf(&b, "| `%s` |", m.Name)
+		for _, cell := range m.Cells {
+			fmt.Fprintf(&b, " %s |", words[cell])
+		}
+		b.WriteString("\n")
+	}
+	b.WriteString("\nA mode is a value of `--protocol`, except for `ranges` (`raft` with `--ranges`) and `ranges-clock`\n" +
+		"(the same with `--range-order=clock`).\n\n| cell | meaning |\n|---|---|\n")
+	for _, c := range cells {
+		fmt.Fprintf(&b, "| %s | %s |\n", c.word, c.means)
+	}
+	return b.String() + pageFoot
+}
+
+// TestPage checks that the page in the docs is the one that the matrix gives.
+func TestPage(t *testing.T) {
+	if *update {
+		if err := os.WriteFile(pageFile, []byte(page()), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, err := os.ReadFile(pageFile); err != nil || string(got) != page() {
+		t.Errorf("%s is outdated (%v): run go test ./server/capability -update", pageFile, err)
+	}
+}
+
+// TestRows checks the matrix against the catalog of protocols.
+func TestRows(t *testing.T) {
+	for _, p := range protocol.All {
+		served := p.Facts.Stores || p.Facts.Serves() && p.Facts.Replicas(1) > 0
+		listed := slices.ContainsFunc(capability.Modes, func(m capability.Mode) bool { return m.Protocol == p.Name })
+		if served != listed {
+			t.Errorf("%s: served %v, but in the matrix %v", p.Name, served, listed)
+		}
+		if !served {
+			continue
+		}
+		m := capability.Of(p.Name, false)
+		for procedure, cell := range m.Cells[:capability.RollingRestart] {
+			if cell != capability.No && (cell == capability.Signed) != (p.Facts.Faults == process.Byzantine) {
+				t.Errorf("%s: %s must be signed exactly if the protocol is Byzantine", p.Name,
+					capability.Procedure(procedure))
+			}
+		}
+		if (m.Cells[capability.Backup] != capability.Yes) != p.Facts.Stores {
+			t.Errorf("%s: a backup has all data exactly if they are in the log", p.Name)
+		}
+	}
+}
+
+// TestAdvice checks that no advice names a procedure that its mode refuses, and that every refusal names a command.
+func TestAdvice(t *testing.T) {
+	commands := map[capability.Procedure]string{capability.Add: "member add", capability.Replace: "member replace",
+		capability.ForceNewCluster: "--force-new-cluster"}
+	var target capability.Target
+	for _, m := range capability.Modes {
+		all := []string{m.Grow(target), m.LostData(target), m.LostQuorum(target), m.LostAll()}
+		for p := range capability.Procedures {
+			refusal := m.Refusal(p, target)
+			if m.Supports(p) == strings.Contains(refusal, "`althing restore ") {
+				t.Errorf("%s, %s: the refusal is %q", m.Name, p, refusal)
+			}
+			all = append(all, refusal)
+		}
+		for p, command := range commands {
+			if m.Supports(p) != strings.Contains(strings.Join(all, "\n"), command) {
+				t.Errorf("%s: supports %s: %v, but the advice is %q", m.Name, p, m.Supports(p), all)
+			}
+		}
+	}
+}
