@@ -129,7 +129,7 @@
 // repetition and loss of messages do not matter. What must never happen is that a node claims to
 // have seen a write and lacks its version by accident. A fallback therefore claims nothing for a
 // place: its hints have their own pasts. An owner claims a write only in the save that stores its
-// version, or after a comparison of the whole place that both nodes owned throughout. A node that lost
+// version, or after a comparison of the whole place during which it was an owner. A node that lost
 // its disk comes back under a new ID, so no dot is used twice. Tokens come from clients, and may name dots
 // that were never issued: a node that finds its own next dot in one, or in the past of a key, starts a
 // new incarnation. See also Salted.

@@ -3,7 +3,6 @@ package dynamo
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"althing/process"
@@ -157,16 +156,21 @@ func TestOwnershipChangesDuringAComparison(t *testing.T) {
 	b.put("a", "two")
 	b.put("b", "two")
 	b.do(b.w.Timeout(former[0], tick))
-	aboutB := func(f world.Flight) bool {
+	skipped := ""
+	second := func(f world.Flight) bool {
 		m, ok := f.Msg.(*Done)
-		return ok && strings.HasPrefix(m.Key, "b")
+		if ok && skipped == "" {
+			skipped = m.Key
+		}
+		return ok && m.Key != "" && m.Key != skipped
 	}
-	b.move(aboutB)
-	if !slices.ContainsFunc(b.w.Flights(), aboutB) {
+	b.move(second)
+	if !slices.ContainsFunc(b.w.Flights(), second) {
 		t.Fatal("no comparison is under way")
 	}
 	b.members(1, 2, 3)
-	b.move(aboutB)
+	b.move(second)
+	b.still()
 	b.tick(10)
 	b.want(1, "get,r=all a", `"two"`)
 	b.want(1, "get,r=all b", `"two"`)
