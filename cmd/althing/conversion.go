@@ -5,20 +5,30 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"althing/server/member"
 )
 
-// conversion returns the command that makes etcd's data in the directory of a member ours.
+// foundersOrData reads the founding members like founders. But etcd ignores these flags once it has data, so they may
+// have gone stale by then, and must not keep the member from starting.
+func (s *serveCommand) foundersOrData(p *plan) error {
+	err := s.founders(p)
+	if err == nil || !member.HasData(p.dir) {
+		return err
+	}
+	p.config.Founders = nil
+	p.remarks = append(p.remarks, "ignored because the data directory lists the members: "+err.Error())
+	return nil
+}
+
+// conversion returns the command that converts etcd's data in the directory of a member. It names no other member:
+// those are in etcd's database.
 func (s *serveCommand) conversion(p *plan) string {
 	program, err := os.Executable()
 	if err != nil {
 		program = "althing"
 	}
 	words := []string{program, "restore", p.dir, "--data-dir=" + p.dir, "--name=" + s.Name}
-	if len(s.InitialCluster) > 0 {
-		words = append(words, "--initial-cluster="+strings.Join(s.InitialCluster, ","))
-	}
-	words = append(words, "--initial-cluster-token="+s.InitialClusterToken,
-		"--initial-advertise-peer-urls="+strings.Join(p.config.PeerURLs, ","))
 	for i, w := range words {
 		words[i] = quoted(w)
 	}

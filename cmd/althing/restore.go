@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"strings"
+	"time"
 
 	"althing/internal/terminal"
 	"althing/server/etcd/backup"
@@ -18,14 +20,15 @@ import (
 type restoreCommand struct {
 	File string `arg:""`
 
-	Name                     string   `default:"default"`
+	Name                     string   `placeholder:"NAME"`
 	DataDir                  string   `placeholder:"DIR"`
 	InitialCluster           []string `placeholder:"NAME=URL"`
 	InitialClusterToken      string   `default:"althing-cluster"`
 	InitialAdvertisePeerURLs []string `name:"initial-advertise-peer-urls"`
 
 	SkipHashCheck bool
-	BumpRevision  uint64 `default:"1000000000" placeholder:"N"`
+	BumpRevision  *uint64 `placeholder:"N"`
+	MinRevision   uint64  `placeholder:"N"`
 	MarkCompacted bool
 	WithoutUsers  bool
 	Output        string `short:"o" enum:"text,json" default:"text"`
@@ -44,40 +47,69 @@ func (r *restoreCommand) Run(to *terminal.Output) error {
 	case err != nil:
 		return badFile(err)
 	}
-	if done.Corrupt {
-		fmt.Fprintf(to.Err, "Warning: the old cluster had raised the alarm CORRUPT: check the restored data.\n")
+	if now := backup.ClockRevision(done.Was, time.Now().Add(24*time.Hour)); c.Bump == nil && done.Revision < now {
+		done.Warnings = append(done.Warnings, fmt.Sprintf("the old cluster took its revisions from clocks, which are "+
+			"ahead of the restored revision: restore all members again with --min-revision=%d", now))
+	}
+	for _, warning := range done.Warnings {
+		fmt.Fprintf(to.Err, "Warning: %s.\n", warning)
 	}
 	if r.Output == "json" {
 		return to.JSON(struct {
-			DataDir      string `json:"dataDir"`
-			ClusterID    uint64 `json:"clusterID"`
-			MemberID     uint64 `json:"memberID"`
-			Revision     int64  `json:"revision"`
-			FileRevision int64  `json:"fileRevision"`
-			Leases       int    `json:"leases"`
-		}{c.Dir, done.Cluster, done.Member, done.Revision, done.Was, done.Leases})
+			DataDir      string   `json:"dataDir"`
+			ClusterID    uint64   `json:"clusterID"`
+			MemberID     uint64   `json:"memberID"`
+			Revision     int64    `json:"revision"`
+			FileRevision int64    `json:"fileRevision"`
+			Leases       int      `json:"leases"`
+			Founders     []string `json:"founders"`
+			Omits        string   `json:"omits,omitempty"`
+		}{c.Dir, done.Cluster, done.Member, done.Revision, done.Was, done.Leases, done.Founders, done.Omits})
+	}
+	what := r.File
+	if done.Omits != "" {
+		what = "only the users and the etcd keys of " + what
 	}
 	_, err = fmt.Fprintf(to.Out, "Restored %s to %s: member %s (%x) of a new cluster (%x).\n"+
 		"Revisions of the new cluster begin at %d; the backup ended at %d.\n%s",
-		r.File, c.Dir, c.Name, done.Member, done.Cluster, done.Revision, done.Was, r.next(c))
+		what, c.Dir, done.Name, done.Member, done.Cluster, done.Revision, done.Was, afterRestore(c, done))
 	return err
 }
 
-// next returns the instructions that follow a restore.
-func (r *restoreCommand) next(c *member.Restoration) string {
-	others := ""
-	if len(c.Founders) > 1 {
-		others = "Restore the other members from the same file with the same flags except --name. "
+// afterRestore returns the instructions that follow a restore.
+func afterRestore(c *member.Restoration, done *member.Restored) string {
+	switch {
+	case done.Converted && len(done.Founders) > 1:
+		return fmt.Sprintf("The members are etcd's: %s. Convert each one's own directory before you start any. All "+
+			"print the same cluster ID, except one that was behind: replace that one when the others run.\n",
+			strings.Join(done.Founders, ", "))
+	case done.Converted:
+		return "Start the member with etcd's flags.\n"
 	}
-	return others + "Then start althing serve with the same --name, --data-dir and --initial-cluster.\n"
+	text := ""
+	if c.MinRevision == 0 {
+		text = "If a cluster was restored from this file or an earlier one before, and served clients, its revisions " +
+			"would be used again: then restore with --min-revision well above the last one that it reached.\n"
+	}
+	switch {
+	case c.DefaultFounders:
+		return text + "Start althing serve with this --data-dir. Its --name and --initial-cluster decide the members " +
+			"and their IDs; restore any others that it lists from the same file.\n"
+	case len(done.Founders) > 1:
+		text += "Restore the other members from the same file with the same flags except --name. "
+	}
+	return text + "Then start althing serve with the same --name, --data-dir and --initial-cluster.\n"
 }
 
 // plan checks the flags.
 func (r *restoreCommand) plan() (*member.Restoration, error) {
-	if r.MarkCompacted && r.BumpRevision == 0 {
+	if r.MarkCompacted && r.BumpRevision != nil && *r.BumpRevision == 0 && r.MinRevision == 0 {
 		return nil, terminal.Wrong("mark-compacted", true, "expected with --bump-revision above 0")
 	}
-	s := serveCommand{Name: r.Name, InitialCluster: r.InitialCluster, InitialClusterState: "new"}
+	if r.MinRevision > kv.MaxRevision {
+		return nil, terminal.Wrong("min-revision", r.MinRevision, "expected at most %d", int64(kv.MaxRevision))
+	}
+	s := serveCommand{Name: cmp.Or(r.Name, "default"), InitialCluster: r.InitialCluster, InitialClusterState: "new"}
 	if err := s.named(); err != nil {
 		return nil, err
 	}
@@ -89,7 +121,7 @@ func (r *restoreCommand) plan() (*member.Restoration, error) {
 			if err != nil {
 				return nil, err
 			}
-			peers = members[r.Name]
+			peers = members[s.Name]
 		}
 	}
 	urls, err := parseURLs("initial-advertise-peer-urls", peers)
@@ -103,17 +135,18 @@ func (r *restoreCommand) plan() (*member.Restoration, error) {
 	}
 	dir := r.DataDir
 	if dir == "" {
-		dir = r.Name + ".althing"
+		dir = s.Name + ".althing"
 	}
-	return &member.Restoration{File: r.File, SkipDigest: r.SkipHashCheck, Dir: dir, Name: r.Name,
+	return &member.Restoration{File: r.File, SkipDigest: r.SkipHashCheck, Dir: dir, Name: s.Name,
 		Token: r.InitialClusterToken, Founders: p.config.Founders, Bump: r.BumpRevision,
-		WithoutUsers: r.WithoutUsers}, nil
+		MinRevision: int64(r.MinRevision), WithoutUsers: r.WithoutUsers, DefaultName: r.Name == "",
+		DefaultFounders: len(r.InitialCluster)+len(r.InitialAdvertisePeerURLs) == 0}, nil
 }
 
 // badFile marks errors of the backup file as bad input.
 func badFile(err error) error {
 	if errors.Is(err, backup.ErrFile) || errors.Is(err, kv.ErrBackup) || errors.Is(err, fs.ErrNotExist) ||
-		errors.Is(err, fs.ErrPermission) {
+		errors.Is(err, fs.ErrPermission) || errors.Is(err, member.ErrMembership) {
 		return terminal.Ending(err, terminal.ExitUsage)
 	}
 	return err
@@ -142,6 +175,8 @@ type contents struct {
 	Members   []string `json:"members"`
 	Alarms    []string `json:"alarms"`
 	Users     bool     `json:"authEnabled"`
+	Protocol  string   `json:"protocol,omitempty"`
+	Warning   string   `json:"warning,omitempty"`
 }
 
 // Run prints it.
@@ -167,6 +202,12 @@ func (s *snapshotStatus) Run(to *terminal.Output) error {
 	if c.Users {
 		text += "users       authentication was enabled\n"
 	}
+	if c.Protocol != "" {
+		text += fmt.Sprintf("protocol    %s\n", c.Protocol)
+	}
+	if c.Warning != "" {
+		text += fmt.Sprintf("warning     %s\n", c.Warning)
+	}
 	_, err = fmt.Fprint(to.Out, text)
 	return err
 }
@@ -183,7 +224,7 @@ func (s *snapshotStatus) read() (c *contents, err error) {
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	c = &contents{Revision: f.Revision, TotalSize: f.Size, Version: f.Version, Compacted: f.Compacted,
-		Leases: len(f.Leases), Users: f.Access.On, Members: []string{}, Alarms: []string{}}
+		Leases: len(f.Leases), Users: f.Access.On, Members: []string{}, Alarms: []string{}, Protocol: f.Protocol}
 	for _, m := range f.Members {
 		c.Members = append(c.Members, fmt.Sprintf("%s (%x)", m.Name, m.ID))
 	}
@@ -193,6 +234,13 @@ func (s *snapshotStatus) read() (c *contents, err error) {
 	}
 	if c.TotalKey, err = f.Keys(); err != nil {
 		return nil, fmt.Errorf("%s: %w", s.File, err)
+	}
+	what, _, err := f.Omits()
+	if err != nil {
+		return nil, err
+	}
+	if what != "" {
+		c.Warning = "the backup contains " + what
 	}
 	c.Hash, err = f.Hash()
 	return c, err

@@ -36,6 +36,9 @@ func (s *maintenance) Snapshot(_ *pb.SnapshotRequest, to pb.Maintenance_Snapshot
 		return err
 	}
 	s.Log.Info("sending a snapshot", "revision", revision, "bytes", info.Size())
+	if what := backup.Omits(s.protocol()); what != "" {
+		s.Log.Warn("a client saves a snapshot, which contains " + what)
+	}
 	for left := info.Size(); left > 0; {
 		blob := make([]byte, min(left, blobBytes))
 		if _, err := io.ReadFull(f, blob); err != nil {
@@ -49,6 +52,14 @@ func (s *maintenance) Snapshot(_ *pb.SnapshotRequest, to pb.Maintenance_Snapshot
 		}
 	}
 	return nil
+}
+
+// protocol returns the name of the protocol that the cluster serves, or "" if the options do not say it.
+func (s *Server) protocol() string {
+	if s.Mode == nil {
+		return ""
+	}
+	return s.Mode().Protocol
 }
 
 // snapshotFile writes a backup to a temporary file, which is the caller's to remove.
@@ -88,7 +99,7 @@ func (s *Server) Backup(ctx context.Context, name string) (revision int64, err e
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, b.Close()) }()
-	return b.Revision, backup.Write(ctx, name, b)
+	return b.Revision, backup.Write(ctx, name, s.protocol(), b)
 }
 
 // known returns an error if the store may lack what was acknowledged before this member was

@@ -6,6 +6,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"althing/server/etcd/backup"
 	"althing/server/kv"
 )
 
@@ -62,32 +63,13 @@ func txnOf(r *pb.TxnRequest, depth int) (*kv.Txn, error) {
 	}
 	t := &kv.Txn{Compare: make([]kv.Compare, len(r.GetCompare()))}
 	for i, c := range r.GetCompare() {
-		compareOf(c, &t.Compare[i])
+		backup.CompareOf(c, &t.Compare[i])
 	}
 	var err error
 	if t.Then, err = opsOf(r.GetSuccess(), depth); err == nil {
 		t.Else, err = opsOf(r.GetFailure(), depth)
 	}
 	return t, err
-}
-
-func compareOf(from *pb.Compare, c *kv.Compare) {
-	c.Key, c.End = from.GetKey(), from.GetRangeEnd()
-	c.Target = kv.CompareTarget(enum(int32(from.GetTarget())))
-	c.Result = kv.CompareResult(enum(int32(from.GetResult())))
-	// The number of another target than the one named does not count.
-	switch c.Target {
-	case kv.CompareVersion:
-		c.Number = from.GetVersion()
-	case kv.CompareCreate:
-		c.Number = from.GetCreateRevision()
-	case kv.CompareMod:
-		c.Number = from.GetModRevision()
-	case kv.CompareLease:
-		c.Number = from.GetLease()
-	case kv.CompareValue:
-		c.Value = from.GetValue()
-	}
 }
 
 func opsOf(from []*pb.RequestOp, depth int) (ops []kv.Op, err error) {

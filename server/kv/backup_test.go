@@ -206,3 +206,25 @@ func TestHostileBackups(t *testing.T) {
 		}
 	}
 }
+
+// TestDigestDuringCompaction: databases of etcd that are at different points of one compaction give the same digest.
+func TestDigestDuringCompaction(t *testing.T) {
+	digest := func(first int64, value string) string {
+		w, err := Build(Options{Dir: "store", FS: vfs.NewMem(), MemTableBytes: 1 << 20, CacheBytes: 1 << 20}, 10, 8)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for rev := first; rev <= 10; rev++ {
+			k := KeyValue{Key: []byte("k"), Value: []byte(value), Create: 2, Mod: rev, Version: rev - 1}
+			err = errors.Join(err, w.Add(&Change{Revision: rev, Events: []Event{{KV: k}}}))
+		}
+		sum, err2 := w.Digest()
+		if err := errors.Join(err, err2, w.Close()); err != nil {
+			t.Fatal(err)
+		}
+		return string(sum)
+	}
+	if swept := digest(8, "v"); swept != digest(2, "v") || swept == digest(8, "w") {
+		t.Error("the digest depends on compacted versions, or not on the others")
+	}
+}

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -31,7 +30,6 @@ type Builder struct {
 	b       *pebble.Batch
 	it      *pebble.Iterator // over what is written; nil until needed
 	newest  map[string]prior // of the keys that b changes
-	digest  hash.Hash
 	meta    meta
 	last    int64 // revision of the last change
 	scratch []byte
@@ -59,7 +57,7 @@ func Build(o Options, revision, compacted int64) (*Builder, error) {
 		return nil, errors.Join(fmt.Errorf("%s already contains a store", o.Dir), p.Close())
 	}
 	w := &Builder{place: p, cache: pebble.NewCache(o.CacheBytes), newest: make(map[string]prior),
-		digest: sha256.New(), meta: meta{rev: revision, compacted: compacted, access: access.New()}}
+		meta: meta{rev: revision, compacted: compacted, access: access.New()}}
 	w.e, err = disk.Open(disk.Config{FS: o.FS, Comparer: comparer, Cache: w.cache,
 		MemTableBytes: o.MemTableBytes, Log: o.Log, Fault: disk.NewFault()}, p.Path(1))
 	if err != nil {
@@ -135,19 +133,11 @@ func (w *Builder) event(e *Event, rev int64) (logged, error) {
 	if !e.Delete {
 		w.scratch = appendData(w.scratch, kv)
 	}
-	w.sum(k, w.scratch)
 	if e.Delete && compacted {
 		return l, err
 	}
 	w.meta.written += versionSize(kv.Key, kv.Value)
 	return l, errors.Join(err, w.b.Set(k, w.scratch, nil))
-}
-
-// sum adds to the digest.
-func (w *Builder) sum(parts ...[]byte) {
-	for _, p := range parts {
-		w.digest.Write(wire.AppendBytes(nil, p))
-	}
 }
 
 // lookup returns the newest version of a key so far.
@@ -208,9 +198,7 @@ func (w *Builder) Leases(ls []Lease) error {
 			return fmt.Errorf("lease %x of %d s: %w", uint64(l.ID), l.TTL, ErrBackup)
 		}
 		alive[l.ID] = true
-		k := id64(tableLease, uint64(l.ID))
-		w.sum(k, record)
-		if err := w.b.Set(k, record, nil); err != nil {
+		if err := w.b.Set(id64(tableLease, uint64(l.ID)), record, nil); err != nil {
 			return err
 		}
 	}
@@ -229,12 +217,9 @@ func (w *Builder) Leases(ls []Lease) error {
 // Access adds users and roles. Tokens that the old cluster gave out are worth nothing in the new one.
 func (w *Builder) Access(t *access.Table) error {
 	w.meta.access = t.WithoutSecret()
-	err := writeAccess(t, access.Diff{Users: t.Users(), Roles: t.Roles()}, func(k, record []byte) error {
-		w.sum(k, record)
+	return writeAccess(t, access.Diff{Users: t.Users(), Roles: t.Roles()}, func(k, record []byte) error {
 		return w.b.Set(k, record, nil)
 	})
-	w.sum(w.meta.append(nil))
-	return err
 }
 
 // letGo takes the lease from the newest version of the key that k attaches to it.
@@ -248,10 +233,20 @@ func (w *Builder) letGo(k []byte) error {
 	return errors.Join(w.b.Delete(k, nil), w.b.Set(appendDataKey(nil, kv.Key, kv.Mod, false), appendData(nil, kv), nil))
 }
 
-// Digest names all that was added, and the revisions.
-func (w *Builder) Digest() []byte {
-	w.sum(eventKey(w.meta.rev), eventKey(w.meta.compacted))
-	return w.digest.Sum(nil)
+// Digest identifies the keys, their history, the leases, the roles and the revisions. It reads the finished state,
+// and not the changes that were added, so that versions which the compaction gave up do not count.
+func (w *Builder) Digest() ([]byte, error) {
+	sum := sha256.New()
+	add := func(k, v []byte) error {
+		sum.Write(wire.AppendBytes(nil, k))
+		sum.Write(wire.AppendBytes(nil, v))
+		return nil
+	}
+	err := errors.Join(w.write(), add(eventKey(w.meta.rev), eventKey(w.meta.compacted)))
+	for _, table := range []byte{tableData, tableEvent, tableLease, tableRole} {
+		err = errors.Join(err, eachOf(w.e.DB(), table, add))
+	}
+	return sum.Sum(nil), err
 }
 
 // Finish adds who founds the cluster, and makes the state durable.
@@ -259,16 +254,9 @@ func (w *Builder) Finish(g process.Group, members []Member) error {
 	if last := max(w.last, w.meta.compacted, 1); last != w.meta.rev {
 		return fmt.Errorf("revision %d, and the last change made %d: %w", w.meta.rev, last, ErrBackup)
 	}
-	w.meta.regroup(g)
-	// As in a store that is founded: the state counts as the first entry.
-	w.meta.state.Index, w.meta.state.Epoch = 1, 1
-	err := w.b.Set(keyMeta, w.meta.append(nil), nil)
+	err := writeFounders(w.b, w.meta, g, members)
 	if w.meta.compacted > 0 {
 		err = errors.Join(err, w.b.Set(keySwept, swept{rev: w.meta.compacted}.append(nil), nil))
-	}
-	for i := range members {
-		m := &members[i]
-		err = errors.Join(err, w.b.Set(id64(tableMember, m.ID), AppendMember(nil, m), nil))
 	}
 	if err = errors.Join(err, w.write(), w.e.DB().Flush()); err != nil {
 		return fmt.Errorf("finish a state: %w", err)

@@ -37,6 +37,9 @@ func (m *Member) backUp(ctx context.Context) {
 	if m.c.Backups.Dir == "" {
 		return
 	}
+	if what := backup.Omits(m.c.Protocol.Name); what != "" && m.consortium == nil { // See exportBeside.
+		m.log.Warn("the backups in --backup-dir contain " + what)
+	}
 	select {
 	case <-m.server.CaughtUp():
 	case <-ctx.Done():

@@ -4,19 +4,17 @@ import (
 	"bytes"
 	"slices"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/grpc/codes"
-
 	"althing/process"
 	"althing/protocol/pnyx"
+	"althing/server/etcd/backup"
 	"althing/server/objects/transactions"
 )
 
 // exportEnd follows the name of a backup in that of the consortium's data: a file of etcd has no place for them.
-const exportEnd = ".tx.jsonl"
+const exportEnd = backup.ExportSuffix
 
 // exportBeside writes the data of the consortium, if there is one, beside a backup.
-func (m *Member) exportBeside(backup string) error {
+func (m *Member) exportBeside(name string) error {
 	if m.consortium == nil {
 		return nil
 	}
@@ -28,7 +26,7 @@ func (m *Member) exportBeside(backup string) error {
 	if err := transactions.WriteExport(&b, items); err != nil {
 		return err
 	}
-	return WriteFile(backup+exportEnd, b.Bytes())
+	return WriteFile(name+exportEnd, b.Bytes())
 }
 
 // A fixedGroup refuses to add and remove members. In a consortium the group beside the store could, but the store
@@ -66,11 +64,4 @@ func changesVoters(q process.Request) bool {
 	}
 	next, _, err := process.CutGroup(q.Cmd)
 	return err == nil && !slices.Equal(next.Voters, next.Outgoing)
-}
-
-// logWayOut warns after a snapshot that lacks the consortium's data.
-func (m *Member) logWayOut(method string, code codes.Code) {
-	if m.consortium != nil && code == codes.OK && method == pb.Maintenance_Snapshot_FullMethodName {
-		m.log.Warn("a client saved a snapshot, which lacks the consortium's data: save them with althing tx export")
-	}
 }

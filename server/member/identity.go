@@ -68,6 +68,8 @@ type identity struct {
 	Replicas live.Roster `json:"replicas,omitzero"`
 	// Restored says that the store was there before the first start: see Restoration.
 	Restored bool `json:"restored,omitempty"`
+	// Origin says what the store was restored from; nil if release 0.2 or earlier restored it.
+	Origin *origin `json:"origin,omitempty"`
 	// Started says that log and store have been there.
 	Started bool `json:"started"`
 }
@@ -77,12 +79,13 @@ func loadIdentity(dir string) (*identity, error) {
 	name := filepath.Join(dir, identityFile)
 	b, err := os.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		for _, d := range []string{logDir, storeDir} {
-			if _, err := os.Stat(filepath.Join(dir, d)); err == nil {
+		etcd := backup.IsDirectory(dir) // Its --wal-dir may have the name of our log.
+		for _, d := range []string{storeDir, logDir} {
+			if _, err := os.Stat(filepath.Join(dir, d)); err == nil && !(etcd && d == logDir) {
 				return nil, fmt.Errorf("%s has %s but no %s: %w", dir, d, identityFile, ErrLost)
 			}
 		}
-		if backup.IsDirectory(dir) {
+		if etcd {
 			return nil, ErrEtcd
 		}
 		return nil, nil
@@ -101,7 +104,7 @@ func loadIdentity(dir string) (*identity, error) {
 	if id.Cluster == 0 || id.Replica == 0 || replicaOf(id.Member) != id.Replica {
 		return nil, fmt.Errorf("read %s: %w: the IDs in it are invalid", name, errUnreadable)
 	}
-	return id, id.whole(dir)
+	return id, cmp.Or(id.whole(dir), id.superseded(dir))
 }
 
 // whole returns an error if the log or the store of a member that has run is missing.

@@ -232,6 +232,7 @@ func Start(ctx context.Context, c Config) (*Member, error) {
 	m.work.Go(func() { m.watchRing(background) })
 	m.work.Go(func() { m.keepPast(background) })
 	m.work.Go(func() { m.divide(background) })
+	m.work.Go(func() { m.watchFounders(background) })
 	for _, l := range m.c.Clients {
 		m.work.Go(func() { m.serve("clients", l, m.front.Serve(l)) })
 		m.log.Info("serving clients", "address", l.Addr().String())
@@ -268,12 +269,8 @@ func (m *Member) begin(ctx context.Context) error {
 		if id, err = m.beginNew(ctx, id, &o); err != nil {
 			return err
 		}
-	} else if err := c.fits(id); err != nil {
+	} else if err := m.beginExisting(id, o); err != nil {
 		return err
-	} else if signs(c.Protocol) && len(id.Keys) == 0 { // its store is from a backup
-		if err := c.Signing.takeKeys(id, c.Founders); err != nil {
-			return err
-		}
 	}
 	id.Protocol, id.Variant = c.Protocol.Name, c.Protocol.Variant
 	if id.Life == 0 {

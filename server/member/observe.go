@@ -86,7 +86,6 @@ func (m *Member) called(method string, took time.Duration, err error) {
 		s = status.FromContextError(err) // as gRPC tells the client
 	}
 	m.metrics.Handled(method, s.Code().String(), took)
-	m.logWayOut(method, s.Code())
 	m.slow.ended(m.log, method, took, time.Now())
 }
 

@@ -1,20 +1,25 @@
 package member
 
 import (
+	"cmp"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"althing/server/etcd/backup"
+	"althing/server/evidence"
 	"althing/server/kv"
+	"althing/server/kv/access"
 )
 
 // A Restoration says how a new cluster begins with a backup. Each of its founders is restored
-// from the same file, with the same Token, Founders and Bump, and then started as usual.
+// from the same file, with the same Token, Founders, Bump and MinRevision, and then started as usual.
+// Or each converts its own data directory of etcd: see convert.
 type Restoration struct {
 	File       string // or the data directory of a member of etcd, which may be Dir
 	SkipDigest bool   // see backup.Options
@@ -23,12 +28,17 @@ type Restoration struct {
 	Name     string
 	Token    string
 	Founders map[string][]string
+	// DefaultName and DefaultFounders say that the operator did not choose Name and Founders. A directory of etcd then
+	// supplies them; after a restore from a file, the member's first start does.
+	DefaultName, DefaultFounders bool
 
 	// Bump is how far the revisions begin above those of the backup, so that none is given
 	// out again that clients of the old cluster have seen after it was taken. All revisions
 	// below count as compacted, so that watchers learn that they missed something. 0: the
-	// revisions go on, and so does the history.
-	Bump uint64
+	// revisions go on, and so does the history. Nil: backup.DefaultBump.
+	Bump *uint64
+	// MinRevision is the lowest revision at which the new cluster may begin.
+	MinRevision int64
 	// WithoutUsers leaves out users and roles: the new cluster accepts every client.
 	WithoutUsers bool
 }
@@ -36,106 +46,209 @@ type Restoration struct {
 // A Restored is what came of a Restoration.
 type Restored struct {
 	Cluster, Member uint64
-	Revision        int64 // where the cluster begins
-	Was             int64 // revision of the backup
+	Name            string
+	Founders        []string // their names
+	Converted       bool     // the founders are the members of an etcd cluster
+	Revision        int64    // where the cluster begins
+	Was             int64    // revision of the backup
 	Leases          int
-	Corrupt         bool // the old cluster had found data of a member to be damaged
+	Omits           string // see backup.Omits; set only if it is certain
+	Warnings        []string
 }
 
 // ErrNotEmpty says that a directory holds something that would be lost.
-var ErrNotEmpty = errors.New("the directory already contains data: choose an empty or a new one")
+var ErrNotEmpty = errors.New("the directory already contains data")
+
+// KeyFile is the default name of a member's private signing key, in its directory.
+const KeyFile = "signing.key"
+
+// ownFiles are all that a member creates in its directory.
+var ownFiles = []string{identityFile, storeDir, logDir, scratchDir, dataDir, rangesDir, evidence.Dir}
 
 // Run makes the directory of one founder. If it fails, it leaves nothing behind.
 func (r *Restoration) Run() (done *Restored, err error) {
-	inside, err := os.ReadDir(r.Dir)
+	_, err = os.Stat(r.Dir)
 	fresh := errors.Is(err, fs.ErrNotExist)
-	switch {
-	case len(inside) > 0 && !r.inPlace(inside):
-		return nil, ErrNotEmpty
-	case fresh:
-		err = os.MkdirAll(r.Dir, 0o700)
+	if err := os.MkdirAll(r.Dir, 0o700); err != nil {
+		return nil, err
 	}
-	if err != nil {
+	name, o := r.File, backup.Options{SkipDigest: r.SkipDigest}
+	if r.SkipDigest && sameFile(r.File, backup.Database(r.Dir)) {
+		name, o.IgnoreWAL = r.Dir, true
+	}
+	if err := r.makeRoom(sameFile(name, r.Dir) || sameFile(name, backup.Database(r.Dir))); err != nil {
 		return nil, err
 	}
 	defer func() {
-		if err == nil {
-			return
+		if err != nil {
+			err = errors.Join(err, removeRestored(r.Dir))
 		}
-		for _, part := range []string{storeDir, scratchDir, identityFile} {
-			err = errors.Join(err, os.RemoveAll(filepath.Join(r.Dir, part)))
-		}
-		if fresh {
+		if err != nil && fresh {
 			err = errors.Join(err, os.Remove(r.Dir))
 		}
 	}()
-	scratch, err := emptyScratch(r.Dir)
+	if o.Scratch, err = emptyScratch(r.Dir); err != nil {
+		return nil, err
+	}
+	f, err := backup.Open(name, o)
 	if err != nil {
 		return nil, err
 	}
-	f, err := backup.Open(r.File, backup.Options{SkipDigest: r.SkipDigest, Scratch: scratch})
-	if err != nil {
-		return nil, err
-	}
-	done, err = r.build(f, scratch)
-	return done, errors.Join(err, f.Close(), os.RemoveAll(scratch))
+	done, err = r.build(f, sameFile(name, r.Dir), o.Scratch)
+	return done, errors.Join(err, f.Close(), os.RemoveAll(o.Scratch))
 }
 
-// inPlace reports whether the directory has nothing but the data of etcd that are to be restored. They stay: etcd
-// can go on with them.
-func (r *Restoration) inPlace(inside []os.DirEntry) bool {
-	same, err := os.Stat(r.File)
-	dir, err2 := os.Stat(r.Dir)
-	return err == nil && err2 == nil && os.SameFile(same, dir) &&
-		!slices.ContainsFunc(inside, func(e os.DirEntry) bool { return e.Name() != "member" && e.Name() != "fixtures" })
+func sameFile(a, b string) bool {
+	first, err := os.Stat(a)
+	second, err2 := os.Stat(b)
+	return err == nil && err2 == nil && os.SameFile(first, second)
+}
+
+// removeRestored removes what a restore writes. The identity goes first, so that an interruption leaves no member.
+func removeRestored(dir string) (err error) {
+	for _, part := range []string{identityFile, storeDir, scratchDir} {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, part)))
+	}
+	return err
+}
+
+// makeRoom returns ErrNotEmpty if the directory has something that a restore would overwrite or hide. In place, the
+// files of etcd stay, and an earlier conversion that never started is replaced.
+func (r *Restoration) makeRoom(inPlace bool) error {
+	inside, err := os.ReadDir(r.Dir)
+	if err != nil {
+		return err
+	}
+	var found []string
+	for _, e := range inside {
+		if name := e.Name(); slices.Contains(ownFiles, name) || !inPlace && name != "lost+found" && name != KeyFile {
+			found = append(found, name)
+		}
+	}
+	if len(found) == 0 {
+		return nil
+	}
+	if !inPlace {
+		return fmt.Errorf("%w (%s): choose an empty or a new one", ErrNotEmpty, found[0])
+	}
+	if !slices.Contains(found, identityFile) {
+		return fmt.Errorf("%w under names that Althing needs: move %s elsewhere, and adapt --wal-dir if it is "+
+			"etcd's log", ErrNotEmpty, ownPaths(r.Dir))
+	}
+	id, _ := loadIdentity(r.Dir) // Only an identity that can be read proves that nothing would be lost.
+	if id != nil && id.converted() && !id.Started && !slices.Contains(found, logDir) {
+		return removeRestored(r.Dir)
+	}
+	return fmt.Errorf("%w of Althing: to give them up and convert etcd's data again, stop the member and remove %s",
+		ErrNotEmpty, ownPaths(r.Dir))
+}
+
+// ownPaths lists what a member has created in its directory, and the target of a link to its log.
+func ownPaths(dir string) string {
+	var paths []string
+	for _, name := range ownFiles {
+		path := filepath.Join(dir, name)
+		if _, err := os.Lstat(path); err == nil {
+			paths = append(paths, path)
+		}
+		if target, err := os.Readlink(path); err == nil {
+			paths = append(paths, target)
+		}
+	}
+	return strings.Join(paths, " ")
+}
+
+// revisions returns the revision at which the new cluster begins, and that of its last compaction.
+func (r *Restoration) revisions(f *backup.File) (revision, compacted int64, err error) {
+	bump := uint64(backup.DefaultBump(f.Revision))
+	if r.Bump != nil {
+		bump = *r.Bump
+	}
+	if f.Revision > kv.MaxRevision || bump > uint64(kv.MaxRevision-f.Revision) || r.MinRevision > kv.MaxRevision {
+		return 0, 0, fmt.Errorf("%s is at revision %d: it cannot be raised beyond %d: choose a lower --bump-revision "+
+			"or --min-revision", r.File, f.Revision, int64(kv.MaxRevision))
+	}
+	if revision = max(f.Revision+int64(bump), r.MinRevision); revision == f.Revision {
+		return revision, f.Compacted, nil
+	}
+	return revision, revision, nil
 }
 
 // build writes the store, and then who the member is: a directory without that is refused.
-func (r *Restoration) build(f *backup.File, scratch string) (_ *Restored, err error) {
-	if r.Bump > math.MaxInt64/2 || f.Revision > math.MaxInt64/2 {
-		return nil, fmt.Errorf("%s is at revision %d: it cannot be raised by %d", r.File, f.Revision, r.Bump)
+func (r *Restoration) build(f *backup.File, inPlace bool, scratch string) (_ *Restored, err error) {
+	done := &Restored{Name: r.Name, Was: f.Revision, Leases: len(f.Leases)}
+	from, founder := &origin{Token: r.Token, Unbound: r.DefaultFounders}, r.Name
+	founders := r.Founders
+	if f.Directory != nil && (inPlace || r.DefaultFounders) {
+		if founder, founders, err = r.convert(f, from, done); err != nil {
+			return nil, err
+		}
 	}
-	if err := backup.Room(scratch, 2*uint64(f.Size)); err != nil {
+	revision, compacted, err := r.revisions(f)
+	if err = cmp.Or(err, backup.Room(scratch, 2*uint64(f.Size)), done.warnOf(f)); err != nil {
 		return nil, err
-	}
-	revision, compacted := f.Revision+int64(r.Bump), f.Compacted
-	if r.Bump > 0 {
-		compacted = revision
 	}
 	w, err := kv.Build(kv.Options{Dir: filepath.Join(r.Dir, storeDir)}, revision, compacted)
 	if err != nil {
 		return nil, err
 	}
-	id, err := r.fill(w, f)
+	var id *identity
+	if from.Digest, err = r.fill(w, f, done.Converted); err == nil {
+		id, err = from.found(founder, founders, w.Finish)
+	}
 	if err = errors.Join(err, w.Close()); err != nil {
 		return nil, fmt.Errorf("restore %s: %w", r.File, err)
 	}
-	if err := id.save(r.Dir); err != nil {
-		return nil, err
-	}
-	return &Restored{Cluster: id.Cluster, Member: id.Member, Revision: revision, Was: f.Revision,
-		Leases: len(f.Leases), Corrupt: f.Raised(kv.Corrupt)}, nil
+	id.Name = done.Name
+	done.Cluster, done.Member, done.Founders, done.Revision = id.Cluster, id.Member, from.Founders, revision
+	return done, id.save(r.Dir)
 }
 
-func (r *Restoration) fill(w *kv.Builder, f *backup.File) (*identity, error) {
+// warnOf adds what the operator has to know about a file.
+func (done *Restored) warnOf(f *backup.File) error {
+	if f.Raised(kv.Corrupt) {
+		done.Warnings = append(done.Warnings, "the old cluster had raised the alarm CORRUPT: check the restored data")
+	}
+	if d := f.Directory; d != nil && d.Skipped != nil {
+		done.Warnings = append(done.Warnings, "acknowledged writes may be lost: "+d.Skipped.Error())
+	}
+	if f.Directory != nil && !done.Converted && len(f.Members) > 1 {
+		done.Warnings = append(done.Warnings, fmt.Sprintf("etcd's cluster has %d members, and --initial-cluster "+
+			"replaces them: it must be the same for every member, or they form separate clusters", len(f.Members)))
+	}
+	what, certain, err := f.Omits()
+	if certain {
+		done.Omits = what
+	}
+	if what != "" {
+		done.Warnings = append(done.Warnings, "the backup contains "+what)
+	}
+	return err
+}
+
+// fill adds the contents of a file, and returns their digest.
+func (r *Restoration) fill(w *kv.Builder, f *backup.File, converted bool) (string, error) {
 	if err := f.Changes(w.Add); err != nil {
-		return nil, err
+		return "", err
 	}
 	if err := w.Leases(f.Leases); err != nil {
-		return nil, err
+		return "", err
 	}
+	users := access.New()
 	if f.Access.Used() && !r.WithoutUsers {
-		if err := w.Access(f.Access); err != nil {
-			return nil, err
+		users = f.Access
+		if err := w.Access(users); err != nil {
+			return "", err
 		}
 	}
-	// The data are a part of the cluster's name: members that were restored from other
-	// files, or not at all, are strangers to this one.
-	token := r.Token + fmt.Sprintf("\nrestored %x", w.Digest())
-	id, group, members, err := found(r.Name, token, r.Founders)
-	if err != nil {
-		return nil, err
+	state, err := w.Digest()
+	state = fmt.Appendf(state, "%t %d", users.On, users.Revision)
+	for _, name := range users.Users() {
+		u := users.User(name)
+		state = fmt.Appendf(state, "%q %q %t", name, u.Roles, u.NoPassword)
+		if !converted { // Each member of etcd 3.4 salts a password differently.
+			state = append(state, u.Hash...)
+		}
 	}
-	id.table, id.Restored = tableOf(0, members), true
-	return id, w.Finish(group, members)
+	return fmt.Sprintf("%x", sha256.Sum256(state)), err
 }

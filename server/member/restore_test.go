@@ -7,11 +7,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"althing/server/etcd/backup"
 	"althing/server/kv"
+	"althing/server/ranges"
 )
 
 // save writes a backup of a cluster of one that holds k=v, with a lease.
@@ -57,7 +60,7 @@ func TestRestore(t *testing.T) {
 		founders[n] = seats[n].peerURLs()
 	}
 	restoration := func(n string) *Restoration {
-		return &Restoration{File: file, Dir: seats[n].dir, Name: n, Token: "t", Founders: founders, Bump: 1000}
+		return &Restoration{File: file, Dir: seats[n].dir, Name: n, Token: "t", Founders: founders, Bump: new(uint64(1000))}
 	}
 	images, clusters := make(map[string]bool), make(map[uint64]bool)
 	for n, s := range seats {
@@ -112,7 +115,7 @@ func TestRestoredStranger(t *testing.T) {
 	clusters[id.Cluster] = true
 	for _, bump := range []uint64{0, 5} {
 		r := Restoration{File: file, Dir: filepath.Join(t.TempDir(), "a"), Name: "a", Token: "t", Founders: founders,
-			Bump: bump}
+			Bump: &bump}
 		done, err := r.Run()
 		must(t, err)
 		clusters[done.Cluster] = true
@@ -135,7 +138,7 @@ func TestRestoreFails(t *testing.T) {
 		"truncated":        {File: broken, Founders: self},
 		"no such file":     {File: broken + "0", Founders: self},
 		"not among the":    {File: file, Founders: map[string][]string{"b": {"http://b:1"}}},
-		"cannot be raised": {File: file, Founders: self, Bump: 1 << 63},
+		"cannot be raised": {File: file, Founders: self, Bump: new(uint64(1 << 63))},
 	} {
 		r.Dir, r.Name = dir, "a"
 		if _, err := r.Run(); err == nil || !strings.Contains(err.Error(), want) {
@@ -151,5 +154,61 @@ func TestRestoreFails(t *testing.T) {
 	must(t, os.RemoveAll(filepath.Join(dir, storeDir)))
 	if _, err := loadIdentity(dir); !errors.Is(err, ErrLost) {
 		t.Errorf("restored, and the store was lost: %v", err)
+	}
+}
+
+// TestRestoreUnbound: members that were restored with only a file and a directory, here the top of a new volume, take
+// their names and founders from their first start.
+func TestRestoreUnbound(t *testing.T) {
+	file, _ := save(t)
+	seats, founders := []*seat{newSeat(t, "a"), newSeat(t, "b")}, make(map[string][]string)
+	for _, s := range seats {
+		founders[s.name] = s.peerURLs()
+		must(t, os.Mkdir(filepath.Join(s.dir, "lost+found"), 0o700))
+		r := Restoration{File: file, Dir: s.dir, Name: "default", DefaultName: true, DefaultFounders: true,
+			Founders: map[string][]string{"default": {"http://localhost:2380"}}}
+		_, err := r.Run()
+		must(t, err)
+	}
+	_, err := seats[0].start(t, func(c *Config) { c.Others = seats[1].peerURLs() })
+	if err == nil || !strings.Contains(err.Error(), "with --name=a") {
+		t.Fatalf("with the flags of a member that joined: %v", err)
+	}
+	for _, s := range seats {
+		_, err := s.start(t, func(c *Config) { c.Founders = founders })
+		must(t, err)
+	}
+	_, err = seats[0].dial(t, nil).Put(t.Context(), "new", "x")
+	must(t, err)
+	client := seats[1].dial(t, nil)
+	r, err := client.Get(t.Context(), "", clientv3.WithPrefix())
+	must(t, err)
+	list, err := client.MemberList(t.Context())
+	if must(t, err); r.Count != 3 || len(list.Members) != 2 {
+		t.Errorf("%d keys, members %v", r.Count, list.Members)
+	}
+}
+
+// TestRestoredRevisions: the default bump suits the source of revisions, and explicit numbers are taken as they are.
+func TestRestoredRevisions(t *testing.T) {
+	day := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	clock := func(at time.Time) int64 { return at.UnixMicro() * ranges.RevisionsPerMicrosecond }
+	for _, c := range []struct {
+		file                int64
+		r                   Restoration
+		revision, compacted int64
+	}{
+		{50, Restoration{}, 1_000_000_050, 1_000_000_050},
+		{50, Restoration{MinRevision: 3e9}, 3e9, 3e9},
+		{50, Restoration{Bump: new(uint64(0))}, 50, 7},
+		{50, Restoration{Bump: new(uint64(0)), MinRevision: 60}, 60, 60},
+		{50, Restoration{Bump: new(uint64(20)), MinRevision: 60}, 70, 70},
+		{clock(day), Restoration{}, clock(day.AddDate(1, 0, 0)), clock(day.AddDate(1, 0, 0))},
+		{clock(day), Restoration{Bump: new(uint64(1e9))}, clock(day) + 1e9, clock(day) + 1e9},
+	} {
+		revision, compacted, err := c.r.revisions(&backup.File{Revision: c.file, Compacted: 7})
+		if err != nil || revision != c.revision || compacted != c.compacted {
+			t.Errorf("%+v: revision %d, compacted at %d, %v", c, revision, compacted, err)
+		}
 	}
 }

@@ -166,7 +166,7 @@ func TestWrites(t *testing.T) {
 	b := fill(t, cs...)
 	dir := t.TempDir()
 	path := filepath.Join(dir, "x.db")
-	if err := backup.Write(t.Context(), path, b); err != nil {
+	if err := backup.Write(t.Context(), path, "raft", b); err != nil {
 		t.Fatal(err)
 	}
 	if all, err := os.ReadDir(dir); err != nil || len(all) != 1 {
@@ -203,7 +203,7 @@ func TestWriteStops(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	dir := t.TempDir()
-	err := backup.Write(ctx, filepath.Join(dir, "x.db"), fill(t, &kv.Put{Key: []byte("k")}))
+	err := backup.Write(ctx, filepath.Join(dir, "x.db"), "raft", fill(t, &kv.Put{Key: []byte("k")}))
 	left, err2 := os.ReadDir(dir)
 	if !errors.Is(err, context.Canceled) || err2 != nil || len(left) > 0 {
 		t.Errorf("%v; %v, %v", err, left, err2)
@@ -215,7 +215,7 @@ func TestNoRoom(t *testing.T) {
 	b := fill(t, &kv.Put{Key: []byte("k")})
 	b.Bytes = 1 << 60
 	dir := t.TempDir()
-	err := backup.Write(t.Context(), filepath.Join(dir, "x.db"), b)
+	err := backup.Write(t.Context(), filepath.Join(dir, "x.db"), "raft", b)
 	left, err2 := os.ReadDir(dir)
 	if !errors.Is(err, backup.ErrNoRoom) || !strings.Contains(err.Error(), dir) || err2 != nil || len(left) > 0 {
 		t.Errorf("%v; %v, %v", err, left, err2)

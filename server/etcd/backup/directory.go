@@ -1,212 +1,45 @@
 package backup
 
 import (
-	"bufio"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
-
-	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// databaseFile and logFiles are where etcd has its database and its log, in its data directory.
+// Where etcd has its database, its Raft snapshots and its write-ahead log (WAL), in its data directory.
 var (
-	databaseFile = filepath.Join("member", "snap", "db")
-	logFiles     = filepath.Join("member", "wal", "*.wal")
+	snapDir      = filepath.Join("member", "snap")
+	databaseFile = filepath.Join(snapDir, "db")
+	walDir       = filepath.Join("member", "wal")
 )
 
 // ErrRunning says that a member of etcd still writes to the directory.
 var ErrRunning = errors.New("etcd is still running on this directory: stop it first")
 
+// A Directory is what the data directory of an etcd member says beyond its database.
+type Directory struct {
+	// Self is the ID of the member that wrote the directory; 0 if Options.IgnoreWAL skipped an unreadable WAL.
+	Self uint64
+	// Skipped says why the database may lack acknowledged writes. It is nil without Options.IgnoreWAL.
+	Skipped error
+}
+
 // IsDirectory reports whether etcd has its data in a directory.
 func IsDirectory(dir string) bool {
-	info, err := os.Stat(filepath.Join(dir, databaseFile))
+	info, err := os.Stat(Database(dir))
 	return err == nil && info.Mode().IsRegular()
 }
 
-// A behindError says that a database lacks what is in the log beside it: etcd writes it a little later, and
-// was killed in between.
-type behindError struct {
-	entries int
-	dir     string
-}
-
-func (b *behindError) Error() string {
-	return fmt.Sprintf("etcd was not stopped in order, and %d of its last changes may be only in its log: start etcd "+
-		"on this directory once more, stop it with SIGTERM, and try again. If the answer is the same then, nothing is "+
-		"missing: restore the file %s with --skip-hash-check", b.entries, filepath.Join(b.dir, databaseFile))
-}
-
-// checkLog returns an error if the log of a data directory has changes of keys that were decided after index, the
-// last in the database. Before etcd 3.5 only changes of keys moved that index, so a transaction that changed
-// nothing may look like one that is missing.
-func checkLog(dir string, index uint64) error {
-	names, err := filepath.Glob(filepath.Join(dir, logFiles))
-	if err != nil {
-		return err
-	}
-	if len(names) == 0 {
-		return fmt.Errorf("%w: %s is missing: to restore a copy of the database alone, name the file %s and add "+
-			"--skip-hash-check", ErrFile, filepath.Join(dir, filepath.Dir(logFiles)), filepath.Join(dir, databaseFile))
-	}
-	l := &etcdLog{from: index, later: make(map[uint64]bool)}
-	for _, name := range names { // by name, which is by age
-		if err := l.read(name); err != nil {
-			return fmt.Errorf("%w: %s: %w", ErrFile, name, err)
-		}
-	}
-	missing := 0
-	for i, asked := range l.later {
-		if asked && i <= l.decided {
-			missing++
-		}
-	}
-	if missing > 0 {
-		return fmt.Errorf("%w: %w", ErrFile, &behindError{missing, dir})
-	}
-	return nil
-}
-
-// An etcdLog is what a log has after an index: server/storage/wal of etcd.
-type etcdLog struct {
-	from    uint64
-	decided uint64
-	later   map[uint64]bool // whether an entry after from has a request
-}
-
-// Types of records, and of the fields that matter.
-const (
-	recordEntry = 2
-	recordState = 3
-
-	fieldType       = 1 // of a record, and of an entry
-	fieldRecordData = 3
-	fieldEntryIndex = 3
-	fieldEntryData  = 4
-	fieldCommit     = 3
-
-	// mostRecord bounds a record: a request, and what etcd adds.
-	mostRecord = 1 << 30
-)
-
-// read reads a file of the log. One that ends in the middle of a record ends before it, as after a crash.
-func (l *etcdLog) read(name string) error {
-	f, err := os.Open(name)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	in := bufio.NewReaderSize(f, 1<<16)
-	for {
-		var head [8]byte
-		if _, err := io.ReadFull(in, head[:]); err != nil {
-			return torn(err)
-		}
-		// The first byte of eight says how many bytes follow to fill up a word.
-		size := int64(binary.LittleEndian.Uint64(head[:]) & (1<<56 - 1))
-		if size == 0 {
-			return nil // the rest of the file is not used yet
-		}
-		if size > mostRecord {
-			return fmt.Errorf("record of %d bytes: %w", size, errRecord)
-		}
-		if head[7]&0x80 != 0 {
-			size += int64(head[7] & 7)
-		}
-		b := make([]byte, size)
-		if _, err := io.ReadFull(in, b); err != nil {
-			return torn(err)
-		}
-		if head[7]&0x80 != 0 {
-			b = b[:size-int64(head[7]&7)]
-		}
-		if err := l.record(b); err != nil {
-			return err
-		}
-	}
-}
-
-// changesKeys reports whether an entry is a Put, a DeleteRange or a Txn: fields of
-// etcdserverpb.InternalRaftRequest. A compaction that is missing leaves more history, and a lease that was revoked
-// runs out.
-func changesKeys(entry []byte) bool {
-	request, err := fields(entry)
-	for _, n := range []protowire.Number{4, 5, 6} {
-		if _, ok := request[n]; ok {
-			return err == nil
-		}
-	}
-	return false
-}
-
-func torn(err error) error {
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return nil
-	}
-	return err
-}
-
-func (l *etcdLog) record(b []byte) error {
-	record, err := fields(b)
-	if err != nil {
-		return err
-	}
-	inner, err := fields(record[fieldRecordData].bytes)
-	if err != nil {
-		return err
-	}
-	switch record[fieldType].number {
-	case recordEntry:
-		if i := inner[fieldEntryIndex].number; i > l.from {
-			l.later[i] = inner[fieldType].number == 0 && changesKeys(inner[fieldEntryData].bytes)
-		}
-	case recordState:
-		l.decided = inner[fieldCommit].number
-	}
-	return nil
-}
-
-// A field is one of a message that etcd's server has for itself.
-type field struct {
-	number uint64
-	bytes  []byte
-}
-
-func fields(b []byte) (map[protowire.Number]field, error) {
-	all := make(map[protowire.Number]field)
-	for len(b) > 0 {
-		n, kind, size := protowire.ConsumeTag(b)
-		if size < 0 {
-			return nil, errRecord
-		}
-		b = b[size:]
-		var f field
-		switch kind {
-		case protowire.VarintType:
-			f.number, size = protowire.ConsumeVarint(b)
-		case protowire.BytesType:
-			f.bytes, size = protowire.ConsumeBytes(b)
-		default:
-			size = protowire.ConsumeFieldValue(n, kind, b)
-		}
-		if size < 0 {
-			return nil, errRecord
-		}
-		b, all[n] = b[size:], f
-	}
-	return all, nil
-}
+// Database returns the name of etcd's database in its data directory.
+func Database(dir string) string { return filepath.Join(dir, databaseFile) }
 
 // openDirectory opens the database of a directory that etcd wrote.
 func openDirectory(dir string, o Options) (f *File, err error) {
 	if !IsDirectory(dir) {
 		return nil, fmt.Errorf("%s: %w: the directory has no %s of etcd", dir, ErrFile, databaseFile)
 	}
-	lock, err := os.Open(filepath.Join(dir, databaseFile))
+	lock, err := os.Open(Database(dir))
 	if err != nil {
 		return nil, err
 	}
@@ -214,17 +47,59 @@ func openDirectory(dir string, o Options) (f *File, err error) {
 		return nil, errors.Join(fmt.Errorf("%s: %w", dir, err), lock.Close())
 	}
 	o.SkipDigest = true
-	if f, err = Open(filepath.Join(dir, databaseFile), o); err != nil {
+	if f, err = Open(Database(dir), o); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
-	f.lock = lock
-	if err := checkLog(dir, f.index); err != nil {
-		return nil, errors.Join(fmt.Errorf("%s: %w", dir, err), f.Close())
+	f.lock, f.Directory = lock, new(Directory)
+	if err := f.checkWAL(dir); o.IgnoreWAL {
+		f.Directory.Skipped = err
+	} else if err != nil {
+		return nil, errors.Join(&walError{dir, err}, f.Close())
 	}
 	return f, nil
 }
 
+// checkWAL returns an error unless the database has the effect of every entry in the WAL.
+//
+// Entries above the WAL's commit index count too: etcd acknowledges a write before that index reaches the disk. An
+// acknowledged write is in the WALs of a majority, so any majority of members that pass this check includes one whose
+// database has it.
+func (f *File) checkWAL(dir string) error {
+	w, err := readWAL(filepath.Join(dir, walDir), f.Index)
+	if err != nil {
+		return err
+	}
+	f.Directory.Self = w.self
+	if err := f.checkMembers(dir, w); err != nil {
+		return err
+	}
+	if w.snapshot > f.Index {
+		return fmt.Errorf("the WAL continues from entry %d, but the database ends at entry %d", w.snapshot, f.Index)
+	}
+	return f.checkApplied(w.entries)
+}
+
+// A walError says why the database of a data directory cannot stand for the whole directory.
+type walError struct {
+	dir   string
+	cause error
+}
+
+func (e *walError) Error() string {
+	remedy := "Start etcd again on all members, wait until they are healthy, stop all clients, stop the members with " +
+		"SIGTERM, and convert all of them again. If this message then remains, write any key before the stop."
+	if errors.Is(e.cause, errNoWAL) {
+		remedy = fmt.Sprintf("If etcd ran with --wal-dir, make %s a symbolic link to that directory.",
+			filepath.Join(e.dir, walDir))
+	}
+	return fmt.Sprintf("%s: %v, so acknowledged writes could be lost. %s If etcd cannot be started, accept the loss: "+
+		"restore the file %s instead of the directory, with --skip-hash-check", e.dir, e.cause, remedy, Database(e.dir))
+}
+
+// Unwrap marks the directory as bad input.
+func (e *walError) Unwrap() []error { return []error{ErrFile, e.cause} }
+
 func isDir(name string) bool {
 	info, err := os.Stat(name)
-	return !errors.Is(err, fs.ErrNotExist) && err == nil && info.IsDir()
+	return err == nil && info.IsDir()
 }

@@ -10,6 +10,7 @@
 //	key             revision _ number, t: deleted     mvccpb.KeyValue
 //	meta            consistent_index, term            of the last entry applied
 //	                scheduled-, finishedCompactRev    the last compaction
+//	                althingProtocol                   the protocol of the cluster
 //	lease           ID                                leasepb.Lease
 //	members         ID                                JSON
 //	alarm           etcdserverpb.AlarmMember
@@ -20,6 +21,7 @@
 //
 // Files written here, those of etcd 3.4 to 3.7, copies of etcd's member/snap/db, which have
 // no digest, and those of the first release of this program, which had a format of its own.
+// The data directory of a stopped etcd is read too, if its write-ahead log adds nothing to its database.
 // A file comes from outside: whatever its bytes are, reading it ends, and with an error if
 // they make no sense. That is why pages are read here, and not mapped into memory by bbolt,
 // which trusts them.

@@ -15,7 +15,6 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"althing/server/kv"
@@ -38,19 +37,25 @@ type File struct {
 	Access    *access.Table // its users and roles
 	Version   string        // of etcd's storage, if the file says it
 	Size      int64         // without a digest
+	Index     uint64        // of the last log entry in it
+	Protocol  string        // of the cluster; empty in files of etcd, and of releases 0.1 and 0.2
+	Directory *Directory    // nil for a file
 
-	file   *os.File
-	lock   *os.File // keeps etcd from its data directory; nil for a file
-	index  uint64   // of the last entry of etcd's log in it
-	tree   *tree    // nil: see earlier
-	keys   *bucket
-	before *earlier
+	file    *os.File
+	lock    *os.File // keeps etcd from its data directory; nil for a file
+	removed []uint64 // IDs of former members
+	ofEtcd  bool     // etcd wrote it: only etcd records a cluster version
+	tree    *tree    // nil: see earlier
+	keys    *bucket
+	before  *earlier
 }
 
 // Options say how a File is opened.
 type Options struct {
 	// SkipDigest opens files without a digest too: copies of etcd's own database.
 	SkipDigest bool
+	// IgnoreWAL opens a data directory of etcd even if its database lacks writes: see Directory.Skipped.
+	IgnoreWAL bool
 	// Scratch is a directory for temporary files, which Close removes.
 	Scratch string
 }
@@ -141,7 +146,8 @@ func (f *File) read() error {
 	err := f.tree.buckets(func(name string, b *bucket) error {
 		take := map[string]func(k, v []byte) error{
 			bucketMeta: f.meta, bucketLease: f.lease, bucketMembers: f.member, bucketAlarm: f.alarm,
-			bucketAuth: a.auth, bucketUsers: a.user, bucketRoles: a.role,
+			bucketAuth: a.auth, bucketUsers: a.user, bucketRoles: a.role, bucketRemoved: f.removedMember,
+			bucketCluster: func(_, _ []byte) error { f.ofEtcd = true; return nil },
 		}[name]
 		switch {
 		case name == bucketKey:
@@ -181,10 +187,12 @@ func (f *File) meta(k, v []byte) error {
 		return err
 	case keyIndex:
 		if len(v) == 8 {
-			f.index = binary.BigEndian.Uint64(v)
+			f.Index = binary.BigEndian.Uint64(v)
 		}
 	case keyVersion:
 		f.Version = string(v)
+	case keyProtocol:
+		f.Protocol = string(v)
 	}
 	return nil
 }
@@ -209,6 +217,12 @@ func (f *File) member(k, v []byte) error {
 	return nil
 }
 
+func (f *File) removedMember(k, _ []byte) error {
+	id, err := strconv.ParseUint(string(k), 16, 64)
+	f.removed = append(f.removed, id)
+	return err
+}
+
 func (f *File) alarm(k, _ []byte) error {
 	var a pb.AlarmMember
 	err := proto.Unmarshal(k, &a)
@@ -231,35 +245,10 @@ func cutRevision(b []byte) (rev int64, deleted bool, err error) {
 	return rev, deleted, nil
 }
 
-func cutLease(b []byte) (l kv.Lease, err error) {
-	for len(b) > 0 {
-		number, kind, n := protowire.ConsumeTag(b)
-		if n < 0 {
-			return l, errRecord
-		}
-		b = b[n:]
-		if kind != protowire.VarintType {
-			if n = protowire.ConsumeFieldValue(number, kind, b); n < 0 {
-				return l, errRecord
-			}
-			b = b[n:]
-			continue
-		}
-		v, n := protowire.ConsumeVarint(b)
-		if n < 0 {
-			return l, errRecord
-		}
-		b = b[n:]
-		switch number {
-		case leaseID:
-			l.ID = int64(v)
-		case leaseTTL:
-			l.TTL = int64(v)
-		case leaseRemaining:
-			l.Remaining = int64(v)
-		}
-	}
-	return l, nil
+func cutLease(b []byte) (kv.Lease, error) {
+	m, err := parse(b)
+	return kv.Lease{ID: int64(m.number(leaseID)), TTL: int64(m.number(leaseTTL)),
+		Remaining: int64(m.number(leaseRemaining))}, err
 }
 
 // Changes calls f with what the file has of keys, in the order in which it was made.
@@ -331,12 +320,11 @@ func (f *File) Hash() (uint32, error) {
 	if f.tree == nil {
 		return 0, nil
 	}
-	table := crc32.MakeTable(crc32.Castagnoli)
 	sum := uint32(0)
 	err := f.tree.buckets(func(name string, b *bucket) error {
-		sum = crc32.Update(sum, table, []byte(name))
+		sum = crc32.Update(sum, castagnoli, []byte(name))
 		return b.each(func(k, v []byte) error {
-			sum = crc32.Update(crc32.Update(sum, table, k), table, v)
+			sum = crc32.Update(crc32.Update(sum, castagnoli, k), castagnoli, v)
 			return nil
 		})
 	})

@@ -27,6 +27,8 @@ const (
 	bucketMeta    = "meta"
 	bucketLease   = "lease"
 	bucketMembers = "members"
+	bucketRemoved = "members_removed"
+	bucketCluster = "cluster"
 	bucketAlarm   = "alarm"
 	bucketAuth    = "auth"
 
@@ -37,7 +39,7 @@ const (
 	keyVersion   = "storageVersion"
 )
 
-var buckets = []string{bucketKey, bucketMeta, bucketLease, bucketAlarm, "cluster", bucketMembers, "members_removed",
+var buckets = []string{bucketKey, bucketMeta, bucketLease, bucketAlarm, bucketCluster, bucketMembers, bucketRemoved,
 	bucketAuth, bucketUsers, bucketRoles}
 
 const (
@@ -54,8 +56,8 @@ var ErrNoRoom = errors.New("no room for a backup")
 
 // Write writes a backup to a new file. What it needs in memory does not depend on the size of
 // the store; sorting may take a temporary file beside the new one. If it fails, nothing is
-// left behind.
-func Write(ctx context.Context, name string, b *kv.Backup) (err error) {
+// left behind. The file records the protocol of the cluster: see Omits.
+func Write(ctx context.Context, name, protocol string, b *kv.Backup) (err error) {
 	dir := filepath.Dir(name)
 	// The file itself, and as much for sorting.
 	if err := Room(dir, 2*uint64(b.Bytes)+spareBytes); err != nil {
@@ -66,7 +68,7 @@ func Write(ctx context.Context, name string, b *kv.Backup) (err error) {
 	if err != nil {
 		return fmt.Errorf("create a backup file: %w", noRoom(dir, err))
 	}
-	w := &writer{ctx: ctx, dir: dir, db: db}
+	w := &writer{ctx: ctx, dir: dir, db: db, protocol: protocol}
 	err = w.write(b)
 	err = errors.Join(err, w.end(), db.Close())
 	if err == nil {
@@ -117,13 +119,14 @@ func seal(name string, size int64) (err error) {
 
 // A writer fills the database of a backup.
 type writer struct {
-	ctx   context.Context
-	dir   string
-	db    *bbolt.DB
-	tx    *bbolt.Tx // nil: none is under way
-	keys  *bbolt.Bucket
-	bytes int   // in tx
-	size  int64 // of the database
+	ctx      context.Context
+	dir      string
+	protocol string
+	db       *bbolt.DB
+	tx       *bbolt.Tx // nil: none is under way
+	keys     *bbolt.Bucket
+	bytes    int   // in tx
+	size     int64 // of the database
 }
 
 func (w *writer) write(b *kv.Backup) error {
@@ -234,7 +237,8 @@ func (w *writer) rest(b *kv.Backup) error {
 		return w.tx.Bucket([]byte(bucket)).Put([]byte(key), value)
 	}
 	err := errors.Join(set(bucketMeta, keyIndex, binary.BigEndian.AppendUint64(nil, b.Index)),
-		set(bucketMeta, keyTerm, binary.BigEndian.AppendUint64(nil, b.Epoch)))
+		set(bucketMeta, keyTerm, binary.BigEndian.AppendUint64(nil, b.Epoch)),
+		set(bucketMeta, keyProtocol, []byte(w.protocol)))
 	if b.Compacted > 0 {
 		at := revisionKey(b.Compacted, 0, false)
 		err = errors.Join(err, set(bucketMeta, keyScheduled, at), set(bucketMeta, keyFinished, at))

@@ -1,0 +1,63 @@
+package backup
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"strings"
+
+	"althing/server/kv"
+)
+
+const (
+	// keyProtocol, in the bucket meta, names the protocol of the cluster. Releases 0.1 and 0.2 do not write it.
+	keyProtocol = "althingProtocol"
+	// ExportSuffix follows the name of a backup in that of the file with a consortium's data.
+	ExportSuffix = ".tx.jsonl"
+	// bucketProperties is the prefix of the only keys that a leaderless store itself writes through the etcd API.
+	bucketProperties = "/althing/buckets/"
+)
+
+// Omits returns what the etcd API does not reach in a cluster with a protocol, and so is in no backup and no copy, with
+// the way to save it. It returns "" if the etcd API reaches all data.
+func Omits(protocol string) string {
+	switch {
+	case protocol == "pnyx":
+		return "none of the consortium's data (protocol pnyx): althing tx export saves them, and --initial-data " +
+			"loads them"
+	case protocol == "dynamo", strings.HasPrefix(protocol, "multileader"):
+		return "none of the data written through the Riak and Redis APIs (protocol " + protocol + "): only reading " +
+			"them through these APIs saves them"
+	}
+	return ""
+}
+
+// Omits returns what the file lacks of its cluster's data, as the function Omits does. For a file that does not name
+// its protocol it goes by what the file has and by the file beside it; certain is false if that leaves doubt.
+func (f *File) Omits() (what string, certain bool, err error) {
+	if f.Protocol != "" || f.ofEtcd {
+		return Omits(f.Protocol), true, nil
+	}
+	if _, err := os.Stat(f.file.Name() + ExportSuffix); err == nil {
+		return Omits("pnyx"), true, nil
+	}
+	properties, others := false, false
+	err = f.Changes(func(c *kv.Change) error {
+		for i := range c.Events {
+			if properties = bytes.HasPrefix(c.Events[i].KV.Key, []byte(bucketProperties)); properties {
+				return errFound
+			}
+			others = true
+		}
+		return nil
+	})
+	switch {
+	case properties:
+		return Omits("dynamo"), true, nil
+	case err != nil || others:
+		return "", false, err
+	}
+	return "no keys. If its cluster ran dynamo, multileader or pnyx, it has none of that store's data", false, nil
+}
+
+var errFound = errors.New("found")

@@ -1,0 +1,139 @@
+package member
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"althing/server/etcd/backup"
+	"althing/server/kv"
+)
+
+// ErrMembership says that a data directory of etcd cannot become the member that was asked for.
+var ErrMembership = errors.New("cannot convert this member")
+
+// An etcdState is the data directory of etcd at the time of its conversion.
+type etcdState struct {
+	Revision int64  `json:"revision"`
+	Index    uint64 `json:"index"`
+	// Passwords says that the founders may have different hashes of the same passwords.
+	Passwords bool `json:"passwords,omitempty"`
+}
+
+// convert returns the founders of the cluster that continues an etcd cluster, and which of them this member is.
+//
+// They are etcd's voters, as its database lists them. Its flags are not evidence: etcd ignores --initial-cluster and
+// --initial-cluster-token after its first start, so they may differ on every host. With the same voters, a quorum of
+// the new cluster is a quorum of the old one, and so has every acknowledged write: see backup.Open.
+func (r *Restoration) convert(f *backup.File, o *origin, done *Restored) (string, map[string][]string, error) {
+	self, err := r.etcdSelf(f)
+	if err != nil {
+		return "", nil, fmt.Errorf("%w: %w", ErrMembership, err)
+	}
+	founders, founder := make(map[string][]string), ""
+	o.Token = "etcd"
+	for _, m := range f.Members { // in the order of the database, which is the same on all members
+		name := m.Name
+		if name == "" || slices.ContainsFunc(f.Members, func(x kv.Member) bool { return x.Name == name && x.ID != m.ID }) {
+			name = hex(m.ID)
+		}
+		if m.Learner {
+			done.Warnings = append(done.Warnings, fmt.Sprintf("the learner %s is left out: %s", name, addLearner(&m)))
+			continue
+		}
+		founders[name], o.Token = m.PeerURLs, o.Token+" "+hex(m.ID)
+		if m.ID == self.ID {
+			founder = name
+		}
+	}
+	if r.DefaultName {
+		done.Name = cmp.Or(self.Name, founder)
+	}
+	switch {
+	case r.DefaultFounders:
+	case len(founders) == 1 && len(r.Founders) == 1: // A single member may move, for it cannot split.
+		founder, founders = r.Name, r.Founders
+	case !slices.Equal(peerURLs(founders), peerURLs(r.Founders)):
+		return "", nil, fmt.Errorf("%w: etcd's members are at %s, but the flags say %s, which would split the cluster: "+
+			"leave out --initial-cluster and --initial-advertise-peer-urls", ErrMembership,
+			strings.Join(peerURLs(founders), ","), strings.Join(peerURLs(r.Founders), ","))
+	}
+	// These may differ between healthy members of etcd, and no client can rely on them after a restart.
+	f.Access.Revision = 1
+	for i := range f.Leases {
+		f.Leases[i].Remaining = 0
+	}
+	done.Converted, o.Unbound = true, false
+	o.Etcd = &etcdState{Revision: f.Revision, Index: f.Index,
+		Passwords: len(founders) > 1 && len(f.Access.Users()) > 0 && !r.WithoutUsers}
+	return founder, founders, nil
+}
+
+// etcdSelf returns the voter that wrote a data directory.
+func (r *Restoration) etcdSelf(f *backup.File) (*kv.Member, error) {
+	id := f.Directory.Self
+	i := slices.IndexFunc(f.Members, func(m kv.Member) bool {
+		return m.ID == id || id == 0 && (m.Name == r.Name || len(f.Members) == 1)
+	})
+	other := slices.IndexFunc(f.Members, func(m kv.Member) bool { return m.Name == r.Name })
+	switch {
+	case i < 0 && id == 0:
+		return nil, fmt.Errorf("etcd has no member %s: add --name with this member's name", r.Name)
+	case i < 0:
+		return nil, fmt.Errorf("etcd's member %x was removed from its cluster, or never finished joining it: convert "+
+			"the other members, and add this one with an empty data directory", id)
+	case f.Members[i].Learner:
+		return nil, fmt.Errorf("it is a learner: convert the voters first; %s", addLearner(&f.Members[i]))
+	case !r.DefaultName && other >= 0 && f.Members[i].Name != r.Name:
+		return nil, fmt.Errorf("the directory belongs to etcd's member %s, and not to %s: each member converts its "+
+			"own directory", f.Members[i].Name, r.Name)
+	}
+	return &f.Members[i], nil
+}
+
+func addLearner(m *kv.Member) string {
+	return fmt.Sprintf("when the new cluster runs, add it with \"etcdctl member add %s --learner --peer-urls=%s\", "+
+		"and start it with an empty data directory", cmp.Or(m.Name, "NAME"), strings.Join(m.PeerURLs, ","))
+}
+
+// peerURLs returns the URLs of all founders, sorted.
+func peerURLs(founders map[string][]string) []string {
+	return slices.Sorted(slices.Values(slices.Concat(slices.Collect(maps.Values(founders))...)))
+}
+
+// converted reports whether the member's store was converted from a data directory of etcd.
+func (id *identity) converted() bool { return id.Origin != nil && id.Origin.Etcd != nil }
+
+// superseded returns an error if etcd has run on the directory since the conversion, and taken writes that the
+// member's store lacks.
+func (id *identity) superseded(dir string) error {
+	if !id.converted() || !backup.IsDirectory(dir) {
+		return nil
+	}
+	f, err := backup.Open(backup.Database(dir), backup.Options{SkipDigest: true})
+	if err != nil {
+		return nil // The member does not depend on these files, so damage to them must not stop it.
+	}
+	defer f.Close()
+	switch was := id.Origin.Etcd; {
+	case !id.Started && (f.Revision != was.Revision || f.Index != was.Index):
+		return ErrEtcd
+	case f.Revision != was.Revision:
+		return fmt.Errorf("etcd has run on %s since the conversion, and went from revision %d to %d, so the directory "+
+			"has two histories. To keep etcd's, remove %s, and start again. To keep Althing's, move %s elsewhere",
+			dir, was.Revision, f.Revision, ownPaths(dir), filepath.Join(dir, "member"))
+	}
+	return nil
+}
+
+// HasData reports whether a directory belongs to a member of Althing or etcd, whose flags for founding a cluster then
+// have no effect.
+func HasData(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, identityFile))
+	return err == nil || backup.IsDirectory(dir)
+}
