@@ -4,10 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 )
@@ -15,7 +21,8 @@ import (
 // TestMigrate copies a cluster while it is written to, with an interruption. Locks pass on in the copy in the
 // order in which they were asked for.
 func TestMigrate(t *testing.T) {
-	from, to := newCluster(t, 1), newCluster(t, 1)
+	const large = "--max-request-bytes=4000000"
+	from, to := newCluster(t, 1, large), newCluster(t, 1, large)
 	a, b := from.client(), to.client()
 	from.leader(a)
 	to.leader(b)
@@ -64,8 +71,16 @@ func TestMigrate(t *testing.T) {
 	second := start(t, args...)
 	second.await("press Ctrl-C")
 	put("last", "1")
+	keyless := sure(a.Grant(ctx, 600)).ID
+	// The generated client has no limit on the size of requests.
+	seen := sure(pb.NewKVClient(a.ActiveConnection()).Put(ctx,
+		&pb.PutRequest{Key: []byte("large"), Value: make([]byte, 3<<20)})).Header.Revision
 	if code := second.stop(); code != 0 || !strings.Contains(second.out.text(), "complete and equal") {
 		t.Errorf("exit %d: %s", code, second.out.text())
+	}
+	continuesAbove(t, ctx, b, seen)
+	if ttl := sure(b.TimeToLive(ctx, keyless)).GrantedTTL; ttl != 600 {
+		t.Errorf("the lease without keys has %d s", ttl)
 	}
 	r, err := b.Get(ctx, "lock/", clientv3.WithPrefix(),
 		clientv3.WithSort(clientv3.SortByCreateRevision, clientv3.SortAscend))
@@ -86,20 +101,78 @@ func TestMigrate(t *testing.T) {
 	}
 }
 
-// TestMigrateFromRanges switches when the last revision of the source is a gap.
+// continuesAbove checks that a client which has seen a revision of the old cluster is not misled by the new one.
+func continuesAbove(t *testing.T, ctx context.Context, c *clientv3.Client, seen int64) {
+	t.Helper()
+	if now := sure(c.Put(ctx, "after", "1")).Header.Revision; now <= seen {
+		t.Fatalf("revision %d follows %d", now, seen)
+	}
+	if w := <-c.Watch(ctx, "after", clientv3.WithRev(seen+1)); !errors.Is(w.Err(), rpctypes.ErrCompacted) {
+		t.Errorf("a watch that resumes after revision %d: %+v", seen, w)
+	}
+}
+
+// TestMigrateFromRanges switches when the last revision of the source is a gap. The target is sharded too, and its
+// sequencer has to skip to revisions from clocks.
 func TestMigrateFromRanges(t *testing.T) {
-	from, to := newCluster(t, 1, "--ranges=3"), newCluster(t, 1)
+	from := newCluster(t, 1, "--ranges=3", "--range-order=clock", "--clock-uncertainty=1ms")
+	to := newCluster(t, 1, "--ranges=2")
 	ctx, a, b := minutes(t), from.client(), to.client()
 	from.ranges("--wait")
-	to.leader(b)
+	to.ranges("--wait")
 	sure(a.Put(ctx, "before", "1"))
 	m := start(t, "migrate", "--from", from.clients[0], "--to", to.clients[0])
 	m.await("press Ctrl-C")
 	sure(a.Put(ctx, "while it follows", "1"))
-	sure(a.Delete(ctx, "nothing"))
+	seen := sure(a.Delete(ctx, "nothing")).Header.Revision
 	if code := m.stop(); code != 0 || !strings.Contains(m.out.text(), "complete and equal") {
 		t.Errorf("exit %d: %s", code, m.out.text())
 	}
+	continuesAbove(t, ctx, b, seen)
+}
+
+// TestRestoreClockRevisions: a restored store is ahead of the clock, and still takes writes in that mode.
+func TestRestoreClockRevisions(t *testing.T) {
+	flags := []string{"--ranges=2", "--range-order=clock", "--clock-uncertainty=1ms"}
+	old, ctx := newCluster(t, 1, flags...), minutes(t)
+	old.ranges("--wait")
+	file := saveSnapshot(t, ctx, old.client())
+	seen := sure(old.client().Put(ctx, "lost", "1")).Header.Revision
+	c := planCluster(t, 1, flags...)
+	printed(t, sure(binary()), "restore", file, "--data-dir="+c.dir(0))
+	c.start(0)
+	c.ranges("--wait")
+	continuesAbove(t, ctx, c.client(), seen)
+}
+
+// TestCopiesOfDynamo: every tool says that it has none of the store's data.
+func TestCopiesOfDynamo(t *testing.T) {
+	from, to, ctx := newCluster(t, 1, "--protocol=dynamo"), newCluster(t, 1), minutes(t)
+	sure(from.client().Put(ctx, "k", "v"))
+	to.leader(to.client())
+	file := saveSnapshot(t, ctx, from.client())
+	for _, args := range [][]string{
+		{"snapshot", "status", file},
+		{"restore", file, "--data-dir=" + t.TempDir()},
+		{"migrate", "--once", "--from", from.clients[0], "--to", to.clients[0]},
+	} {
+		out, err := exec.Command(sure(binary()), args...).CombinedOutput()
+		if said := string(out); !strings.Contains(said, "none of the data") || strings.Contains(said, "and equal") ||
+			(err != nil) != (args[0] == "migrate") {
+			t.Errorf("%s: %s, %v", args[0], out, err)
+		}
+	}
+}
+
+// saveSnapshot returns the name of a new backup of a cluster.
+func saveSnapshot(t *testing.T, ctx context.Context, c *clientv3.Client) string {
+	t.Helper()
+	file, snapshot := filepath.Join(t.TempDir(), "backup.db"), sure(c.Snapshot(ctx))
+	defer snapshot.Close()
+	if err := os.WriteFile(file, sure(io.ReadAll(snapshot)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return file
 }
 
 // until waits for a key.

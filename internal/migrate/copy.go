@@ -3,7 +3,6 @@ package migrate
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -19,28 +18,23 @@ type birth struct {
 	key      string
 }
 
-// copy copies what the source has now, and returns how many users it has.
-func (o *Options) copy(ctx context.Context, t *target) (users int, err error) {
-	name, err := o.snapshot(ctx)
-	if err != nil {
-		return 0, err
+// copy copies the keys and leases in a backup of the source.
+func (o *Options) copy(ctx context.Context, t *target, f *backup.File) error {
+	// Whether this succeeds is judged at the end. Raising first also puts every key above its revision in the source.
+	if _, err := t.raise(ctx, f.Revision+backup.DefaultBump(f.Revision)); err != nil {
+		return err
 	}
-	f, err := backup.Open(name, backup.Options{Scratch: o.Scratch})
-	if err != nil {
-		return 0, err
-	}
-	defer func() { err = errors.Join(err, f.Close()) }()
 	last, births, err := survey(f)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	for _, l := range f.Leases {
 		if err := t.grant(ctx, l.ID, l.TTL); err != nil {
-			return 0, err
+			return err
 		}
 	}
 	if err := t.begin(ctx); err != nil {
-		return 0, err
+		return err
 	}
 	err = f.Changes(func(c *kv.Change) error {
 		for len(births) > 0 && births[0].revision < c.Revision {
@@ -67,9 +61,9 @@ func (o *Options) copy(ctx context.Context, t *target) (users int, err error) {
 		return t.write(ctx, ops)
 	})
 	if err != nil {
-		return 0, fmt.Errorf("copy: %w", err)
+		return fmt.Errorf("copy: %w", err)
 	}
-	return len(f.Access.Users()), t.copied(ctx, f.Revision)
+	return t.copied(ctx, f.Revision)
 }
 
 func puts(births []birth) []clientv3.Op {

@@ -1,7 +1,7 @@
 package migrate
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,48 +11,99 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// pageKeys is how many keys are compared at a time.
-const pageKeys = 1000
+const (
+	// progressEvery is how often the source is asked, after the switch, whether the watch has all.
+	progressEvery = 250 * time.Millisecond
+	// readTimeout bounds one read, so that a cluster that is gone ends the migration.
+	readTimeout = time.Minute
+	// maxRewatches is how often in a row a watch may fail: long enough for an election.
+	maxRewatches = 100
+)
 
-// progressEvery is how often the source is asked, after the switch, whether the watch has all.
-const progressEvery = time.Second
+// A watch has the changes of all keys of the source.
+type watch struct {
+	from     *clientv3.Client
+	watcher  clientv3.Watcher
+	changes  clientv3.WatchChan
+	failures int
+}
 
-// follow copies each revision of the source as it comes, until the switch, and then all that is left.
-func (o *Options) follow(ctx context.Context, t *target, changes clientv3.WatchChan) error {
+// open starts the watch at a revision. It takes a new stream each time, because a stream keeps the token that it was
+// opened with.
+func (w *watch) open(ctx context.Context, revision int64) {
+	w.close()
+	w.watcher = clientv3.NewWatcher(w.from)
+	w.changes = w.watcher.Watch(clientv3.WithRequireLeader(ctx), "\x00", clientv3.WithFromKey(),
+		clientv3.WithRev(revision), clientv3.WithFragment())
+}
+
+func (w *watch) close() {
+	if w.watcher != nil {
+		_ = w.watcher.Close() // It only repeats why the watch ended.
+	}
+}
+
+// reopen continues a watch that has ended, for example with an expired token or a lost leader.
+func (w *watch) reopen(ctx context.Context, revision int64, cause error) error {
+	if w.failures++; w.failures > maxRewatches || !sleep(ctx) {
+		return fmt.Errorf("follow the cluster to copy from: %w: run the same command again to continue",
+			cmp.Or(ctx.Err(), cause, errors.New("it has ended the watch")))
+	}
+	w.open(ctx, revision)
+	return nil
+}
+
+// follow copies each revision of the source as it comes, until the switch.
+func (o *Options) follow(ctx context.Context, t *target, w *watch) error {
 	o.Told(Progress{Following: true, Revision: t.at, Newest: t.at})
-	over, end := o.Switch, int64(-1)
-	var ask <-chan time.Time
-	for end < 0 || t.at < end {
+	for {
 		select {
-		case <-ask: // in a cluster of ranges the last revision may have no event
-			if err := o.From.RequestProgress(clientv3.WithRequireLeader(ctx)); err != nil {
-				return fmt.Errorf("ask the cluster to copy from how far the watch is: %w", err)
-			}
-		case <-over:
-			now, err := o.From.Get(ctx, markerKey)
-			if err != nil {
-				return fmt.Errorf("ask the cluster to copy from for its last revision: %w", err)
-			}
-			over, end, ask = nil, now.Header.Revision, time.Tick(progressEvery)
-		case r, ok := <-changes:
-			if !ok {
-				return errors.Join(errors.New("the cluster to copy from has ended the watch"), ctx.Err())
-			}
-			if err := r.Err(); err != nil {
-				if r.CompactRevision != 0 {
-					return ErrCompacted
-				}
-				return fmt.Errorf("follow the cluster to copy from: %w", err)
-			}
-			if r.IsProgressNotify() && end >= 0 && r.Header.Revision >= end {
-				return nil
-			}
-			if err := o.take(ctx, t, r.Events); err != nil {
+		case <-o.Switch:
+			return nil
+		case r, open := <-w.changes:
+			if err := o.receive(ctx, t, w, &r, open); err != nil {
 				return err
 			}
-			o.Told(Progress{Following: true, Revision: t.at, Newest: max(r.Header.Revision, t.at)})
 		}
 	}
+}
+
+// catchUp copies all that the source has now, and returns its revision.
+func (o *Options) catchUp(ctx context.Context, t *target, w *watch) (int64, error) {
+	now, err := o.header(ctx)
+	if err != nil {
+		return 0, err
+	}
+	end := now.Revision
+	for ask := time.Tick(progressEvery); t.at < end; {
+		select {
+		case <-ask: // In a sharded cluster the last revision may have no event.
+			_ = w.watcher.RequestProgress(clientv3.WithRequireLeader(ctx)) // A broken watch reports its own error.
+		case r, open := <-w.changes:
+			if open && r.IsProgressNotify() && r.Header.Revision >= end {
+				return end, nil
+			}
+			if err := o.receive(ctx, t, w, &r, open); err != nil {
+				return 0, err
+			}
+		}
+	}
+	return end, nil
+}
+
+// receive handles one response of the watch.
+func (o *Options) receive(ctx context.Context, t *target, w *watch, r *clientv3.WatchResponse, open bool) error {
+	switch {
+	case r.CompactRevision != 0:
+		return ErrCompacted
+	case !open || r.Err() != nil:
+		return w.reopen(ctx, t.at+1, r.Err())
+	}
+	w.failures = 0
+	if err := o.take(ctx, t, r.Events); err != nil {
+		return err
+	}
+	o.Told(Progress{Following: true, Revision: t.at, Newest: max(r.Header.Revision, t.at)})
 	return nil
 }
 
@@ -83,128 +134,4 @@ func (o *Options) take(ctx context.Context, t *target, events []*clientv3.Event)
 		}
 	}
 	return nil
-}
-
-// know makes sure that the target has a lease, if the source still has it.
-func (o *Options) know(ctx context.Context, t *target, lease int64) error {
-	if lease == 0 || t.leases[lease] {
-		return nil
-	}
-	l, err := o.From.TimeToLive(ctx, clientv3.LeaseID(lease))
-	if err != nil {
-		return fmt.Errorf("read lease %x: %w", uint64(lease), err)
-	}
-	return t.grant(ctx, lease, l.GrantedTTL)
-}
-
-// resume keeps the leases alive that the target has from an earlier run. One that ran out since then has taken
-// its keys with it.
-func (o *Options) resume(ctx context.Context, t *target) error {
-	from, err := o.From.Leases(ctx)
-	to, err2 := o.To.Leases(ctx)
-	if err := errors.Join(err, err2); err != nil {
-		return fmt.Errorf("read the leases: %w", err)
-	}
-	there := make(map[clientv3.LeaseID]bool)
-	for _, l := range to.Leases {
-		there[l.ID] = true
-	}
-	for _, l := range from.Leases {
-		if there[l.ID] {
-			if err := o.know(ctx, t, int64(l.ID)); err != nil {
-				return err
-			}
-			continue
-		}
-		held, err := o.From.TimeToLive(ctx, l.ID, clientv3.WithAttachedKeys())
-		if err != nil {
-			return fmt.Errorf("read lease %x: %w", uint64(l.ID), err)
-		}
-		for _, k := range held.Keys {
-			r, err := o.From.Get(ctx, string(k))
-			if err != nil {
-				return fmt.Errorf("read the keys of lease %x: %w", uint64(l.ID), err)
-			}
-			if len(r.Kvs) > 0 && r.Kvs[0].ModRevision <= t.at {
-				return ErrExpired
-			}
-		}
-	}
-	return nil
-}
-
-// dropLeases ends the leases that the source has no more. Their keys are gone already.
-func (o *Options) dropLeases(ctx context.Context, t *target) error {
-	alive, err := o.From.Leases(ctx)
-	if err != nil {
-		return fmt.Errorf("read the leases: %w", err)
-	}
-	there := make(map[int64]bool)
-	for _, l := range alive.Leases {
-		there[int64(l.ID)] = true
-	}
-	for id := range t.leases {
-		if there[id] {
-			continue
-		}
-		if _, err := o.To.Revoke(ctx, clientv3.LeaseID(id)); err != nil {
-			return fmt.Errorf("revoke lease %x: %w", uint64(id), err)
-		}
-	}
-	return nil
-}
-
-// compare reads both sides, and returns how many keys they have.
-func (o *Options) compare(ctx context.Context, t *target) (keys int, err error) {
-	from, to := &pages{c: o.From, revision: t.at}, &pages{c: o.To}
-	for {
-		a, err := from.next(ctx)
-		b, err2 := to.next(ctx)
-		switch err := errors.Join(err, err2); {
-		case err != nil:
-			return keys, fmt.Errorf("compare the copy: %w", err)
-		case a == nil && b == nil:
-			return keys, nil
-		case a == nil:
-			return keys, fmt.Errorf("%w: it has the key %q, which the source does not have", ErrDiffers, b.Key)
-		case b == nil || !bytes.Equal(a.Key, b.Key) || !bytes.Equal(a.Value, b.Value):
-			return keys, fmt.Errorf("%w at the key %q", ErrDiffers, a.Key)
-		}
-		keys++
-	}
-}
-
-// pages reads all keys of a cluster as of one revision.
-type pages struct {
-	c        *clientv3.Client
-	revision int64 // 0: that of the first page
-	page     []*mvccpb.KeyValue
-	last     []byte
-	done     bool
-}
-
-// next returns the next key, nil at the end.
-func (p *pages) next(ctx context.Context) (*mvccpb.KeyValue, error) {
-	for len(p.page) == 0 && !p.done {
-		r, err := p.c.Get(ctx, string(p.last)+"\x00", clientv3.WithFromKey(), clientv3.WithLimit(pageKeys),
-			clientv3.WithRev(p.revision))
-		if err != nil {
-			return nil, err
-		}
-		if p.revision == 0 {
-			p.revision = r.Header.Revision
-		}
-		if p.page, p.done = r.Kvs, !r.More; len(p.page) > 0 {
-			p.last = p.page[len(p.page)-1].Key
-		}
-		if len(p.page) > 0 && string(p.page[0].Key) == markerKey {
-			p.page = p.page[1:]
-		}
-	}
-	if len(p.page) == 0 {
-		return nil, nil
-	}
-	k := p.page[0]
-	p.page = p.page[1:]
-	return k, nil
 }

@@ -6,41 +6,57 @@
 // changed since its creation is written twice, at its place among those that were created and among those that
 // were changed.
 //
+// The target's revision is raised above the source's, and compacted there, so that a client which resumes a watch
+// from a revision of the source is told to read everything again. A target that cannot do that is reported.
+//
 // A key of the target says how far it is (markerKey). Whoever is interrupted while it follows goes on there.
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"althing/server/etcd/backup"
 )
+
+// startOver is the way out when a copy cannot be continued.
+const startOver = "remove the keys of the copy (etcdctl del --from-key '') and start again"
+
+// maxRounds is how often the copy is compared while the source still changes. Leases expire also without clients.
+const maxRounds = 5
 
 var (
 	// ErrNotEmpty says that the target has keys that are not of this migration.
 	ErrNotEmpty = errors.New("the cluster to copy to already contains keys")
 	// ErrInterrupted says that an earlier copy did not come to its end.
-	ErrInterrupted = errors.New("an earlier copy to this cluster was interrupted before it was complete: remove its " +
-		"keys (etcdctl del --from-key '') and start again")
+	ErrInterrupted = errors.New("an earlier copy to this cluster was interrupted before it was complete: " + startOver)
 	// ErrOther says that the target is a copy of another cluster, or that another migration writes to it.
 	ErrOther = errors.New("another migration has written to the cluster to copy to")
 	// ErrCompacted says that the source has forgotten changes that were not copied yet.
-	ErrCompacted = errors.New("the cluster to copy from has compacted changes that were not copied yet: remove " +
-		"the keys of the copy (etcdctl del --from-key '') and start again")
+	ErrCompacted = errors.New("the cluster to copy from has compacted changes that were not copied yet: " + startOver)
 	// ErrExpired says that the copy has lost keys because nobody kept their leases.
-	ErrExpired = errors.New("leases of the copy ran out while it was interrupted, and their keys are gone: remove " +
-		"the keys of the copy (etcdctl del --from-key '') and start again")
+	ErrExpired = errors.New("leases of the copy ran out while it was interrupted, and their keys are gone: " + startOver)
 	// ErrDiffers says that the copy is not equal to the source.
 	ErrDiffers = errors.New("the copy differs")
+	// ErrWritten says that the source changed during every comparison.
+	ErrWritten = errors.New("the cluster to copy from is still written to: stop its clients, and run the same " +
+		"command again to continue")
 )
 
 // Options say what to copy, and for how long.
 type Options struct {
 	From, To *clientv3.Client
 	Scratch  string // directory for a temporary backup of From
+
+	// Protocol is that of From, if it is known. Backups of release 0.2 do not name it.
+	Protocol string
 
 	// Switch is closed when nobody writes to From any more. The rest is copied then, and compared.
 	Switch <-chan struct{}
@@ -55,11 +71,14 @@ type Progress struct {
 	Newest    int64 // of the source, as far as it is known
 }
 
-// A Result is a complete copy.
+// A Result is a copy whose keys and leases were compared.
 type Result struct {
-	Keys     int
-	Revision int64 // of the source
-	Users    int   // users of the source, which were not copied
+	Keys, Leases int
+	Revision     int64  // of the source
+	Users        int    // users of the source, which were not copied
+	Omits        string // what else was not copied: see backup.Omits
+	// Lower says that the target's revision could not be raised above the source's.
+	Lower bool
 }
 
 // Run copies until the switch.
@@ -67,44 +86,94 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	if o.Told == nil {
 		o.Told = func(Progress) {}
 	}
-	r := &Result{}
-	now, err := o.From.Get(ctx, markerKey)
+	ctx, cancel := context.WithCancel(ctx) // It ends the renewal of leases.
+	defer cancel()
+	now, err := o.header(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("read the cluster to copy from: %w", err)
+		return nil, err
 	}
-	t := &target{c: o.To, source: now.Header.ClusterId, leases: make(map[int64]bool)}
+	t := &target{c: o.To, source: now.ClusterId, at: now.Revision, leases: make(map[int64]bool)}
 	found, err := t.find(ctx)
 	if err != nil {
 		return nil, err
 	}
-	next := now.Header.Revision + 1
-	if found {
-		next = t.at + 1
+	// The watch begins before the first copy, during which the source may compact what comes after.
+	w, next := &watch{from: o.From}, t.at+1
+	w.open(ctx, next)
+	defer w.close()
+	r := &Result{}
+	if err := o.begin(ctx, t, r, found); err != nil {
+		return nil, err
 	}
-	watching, cancel := context.WithCancel(clientv3.WithRequireLeader(ctx))
-	defer cancel()
-	// It begins before the first copy, during which the source may compact what comes after.
-	changes := o.From.Watch(watching, "\x00", clientv3.WithFromKey(), clientv3.WithRev(next), clientv3.WithFragment())
-	if found {
-		err = o.resume(ctx, t)
-	} else {
-		r.Users, err = o.copy(ctx, t)
+	if t.at+1 < next { // The backup came from a member that was behind.
+		w.open(ctx, t.at+1)
 	}
+	if err := o.follow(ctx, t, w); err != nil {
+		return nil, err
+	}
+	if err := o.finish(ctx, t, w, r); err != nil {
+		return nil, err
+	}
+	// A client that has seen the last revision resumes its watch at the next, which must be compacted, too.
+	above, err := t.raise(ctx, r.Revision+2)
 	if err != nil {
 		return nil, err
 	}
-	if err := o.follow(ctx, t, changes); err != nil {
-		return nil, err
+	r.Lower = !above
+	return r, t.write(ctx, []clientv3.Op{clientv3.OpDelete(markerKey)})
+}
+
+// header returns the cluster ID and the current revision of the source.
+func (o *Options) header(ctx context.Context) (*pb.ResponseHeader, error) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	now, err := o.From.Get(ctx, markerKey)
+	if err != nil {
+		return nil, fmt.Errorf("read the cluster to copy from: %w", err)
 	}
-	r.Revision = t.at
-	if err := o.dropLeases(ctx, t); err != nil {
-		return nil, err
+	return now.Header, nil
+}
+
+// begin makes the first copy, or resumes after one, and notes in r what the source has that is not copied.
+func (o *Options) begin(ctx context.Context, t *target, r *Result, resume bool) (err error) {
+	if resume { // First of all, because nobody renews the leases of the copy meanwhile.
+		if err := o.resume(ctx, t); err != nil {
+			return err
+		}
 	}
-	if r.Keys, err = o.compare(ctx, t); err != nil {
-		return nil, err
+	name, err := o.snapshot(ctx)
+	if err != nil {
+		return err
 	}
-	_, err = o.To.Delete(ctx, markerKey)
-	return r, err
+	f, err := backup.Open(name, backup.Options{Scratch: o.Scratch})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.Close(), os.Remove(name)) }()
+	f.Protocol = cmp.Or(f.Protocol, o.Protocol)
+	r.Users = len(f.Access.Users())
+	if r.Omits, _, err = f.Omits(); err != nil || resume {
+		return err
+	}
+	return o.copy(ctx, t, f)
+}
+
+// finish copies the rest and compares. The comparison counts only if the source did not change during it.
+func (o *Options) finish(ctx context.Context, t *target, w *watch, r *Result) (err error) {
+	if _, err := o.catchUp(ctx, t, w); err != nil {
+		return err
+	}
+	for range maxRounds {
+		var verdict error
+		compared := t.at
+		if r.Leases, verdict = o.matchLeases(ctx, t); verdict == nil {
+			r.Keys, verdict = o.compare(ctx)
+		}
+		if r.Revision, err = o.catchUp(ctx, t, w); err != nil || t.at == compared {
+			return cmp.Or(err, verdict)
+		}
+	}
+	return ErrWritten
 }
 
 // snapshot saves a backup of the source in a file.

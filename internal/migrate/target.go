@@ -10,7 +10,10 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"althing/server/etcd"
 )
 
 const (
@@ -115,21 +118,57 @@ func (t *target) write(ctx context.Context, ops []clientv3.Op) error {
 	for len(ops) > 0 {
 		n := fit(ops)
 		if err := t.again(ctx, func() error {
-			_, err := t.c.Txn(ctx).Then(ops[:n]...).Commit()
+			op := clientv3.OpTxn(nil, ops[:n], nil)
+			if n == 1 { // A value may be as large as a request may be, with no room for a transaction around it.
+				op = ops[0]
+			}
+			_, err := t.c.Do(ctx, op)
 			return err
 		}); err != nil {
-			return err
+			return refused(ops[:n], err)
 		}
 		ops = ops[n:]
 	}
 	return nil
 }
 
+// refused adds the way out to the error of a write that is too large.
+func refused(ops []clientv3.Op, err error) error {
+	if !errors.Is(err, rpctypes.ErrRequestTooLarge) && status.Code(err) != codes.ResourceExhausted {
+		return err
+	}
+	return fmt.Errorf("write %d bytes at the key %q: %w: start the cluster to copy to with the --max-request-bytes of "+
+		"the other one", sizeOf(ops), ops[0].KeyBytes(), err)
+}
+
+func sizeOf(ops []clientv3.Op) (size int) {
+	for i := range ops {
+		size += len(ops[i].KeyBytes()) + len(ops[i].ValueBytes())
+	}
+	return size
+}
+
+// raise compacts the target at a revision, and asks it to move there if it is below. It reports whether the target is
+// compacted there or later, which etcd and release 0.2 refuse for a revision that they have not reached.
+func (t *target) raise(ctx context.Context, revision int64) (bool, error) {
+	err := t.again(ctx, func() error {
+		_, err := t.c.Compact(metadata.AppendToOutgoingContext(ctx, etcd.HeaderRaise, "true"), revision)
+		return err
+	})
+	switch code := codeOf(err); {
+	case err == nil, errors.Is(err, rpctypes.ErrCompacted):
+		return true, nil
+	case code == codes.OutOfRange, code == codes.FailedPrecondition, code == codes.PermissionDenied:
+		return false, nil
+	}
+	return false, fmt.Errorf("raise the revision of the cluster to copy to: %w", err)
+}
+
 // fit returns how many operations go into one transaction.
 func fit(ops []clientv3.Op) int {
 	size := 0
 	for i := range ops {
-		size += len(ops[i].KeyBytes()) + len(ops[i].ValueBytes())
+		size += sizeOf(ops[i : i+1])
 		if i == mostOps || i > 0 && size > mostBytes {
 			return i
 		}
@@ -139,7 +178,7 @@ func fit(ops []clientv3.Op) int {
 
 // advance does all that one revision of the source has changed, once, whatever answers are lost.
 func (t *target) advance(ctx context.Context, revision int64, ops []clientv3.Op) error {
-	for fit(ops) < len(ops) { // too large for one: what is done twice changes nothing more
+	for len(ops) > mostOps || sizeOf(ops) > mostBytes { // too large for one: what is done twice changes nothing more
 		n := fit(ops)
 		if err := t.write(ctx, ops[:n]); err != nil {
 			return err
@@ -168,22 +207,30 @@ func (t *target) advance(ctx context.Context, revision int64, ops []clientv3.Op)
 func (t *target) again(ctx context.Context, do func() error) error {
 	for {
 		err := do()
-		if !transient(err) {
+		code := codeOf(err)
+		if code != codes.Unavailable && code != codes.DeadlineExceeded && !errors.Is(err, rpctypes.ErrTooManyRequests) {
 			return err
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !sleep(ctx) {
 			return ctx.Err()
 		}
 	}
 }
 
-func transient(err error) bool {
-	code := status.Code(err)
+// sleep waits between two tries, and returns false if ctx ends first.
+func sleep(ctx context.Context) bool {
+	select {
+	case <-time.After(pause):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+func codeOf(err error) codes.Code {
 	var theirs rpctypes.EtcdError
 	if errors.As(err, &theirs) {
-		code = theirs.Code()
+		return theirs.Code()
 	}
-	return code == codes.Unavailable || code == codes.DeadlineExceeded
+	return status.Code(err)
 }
