@@ -108,7 +108,7 @@ func (s *keyValues) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse,
 func (s *keyValues) Compact(
 	ctx context.Context, r *pb.CompactionRequest,
 ) (*pb.CompactionResponse, error) {
-	result, err := s.propose(ctx, &kv.Compact{Revision: r.GetRevision()})
+	result, err := s.compactOrRaise(ctx, r.GetRevision())
 	if err != nil {
 		return nil, err
 	}
