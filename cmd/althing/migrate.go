@@ -83,7 +83,8 @@ func (m *migrateCommand) report(to *terminal.Output, r *migrate.Result) (err err
 		fmt.Fprintf(to.Err, "Warning: the new cluster's revision could not be raised above the old one's (%d). A "+
 			"client that resumes a watch, such as a Kubernetes controller, would miss changes without an error. "+
 			"Restart every client, and every client of those; or instead restore a snapshot of the old cluster, with "+
-			"althing restore or with etcdutl snapshot restore --bump-revision=1000000000 --mark-compacted.\n", r.Revision)
+			"althing restore or with etcdutl snapshot restore --bump-revision=1000000000 --mark-compacted.\n",
+			r.Revision)
 	}
 	complete := !r.Lower && r.Omits == ""
 	switch {

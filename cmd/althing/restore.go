@@ -78,13 +78,14 @@ func (r *restoreCommand) Run(to *terminal.Output) error {
 
 // afterRestore returns the instructions that follow a restore.
 func afterRestore(c *member.Restoration, done *member.Restored) string {
+	start := "Start the member with etcd's flags, and --data-dir=" + quoted(c.Dir) + ".\n"
 	switch {
 	case done.Converted && len(done.Founders) > 1:
 		return fmt.Sprintf("The members are etcd's: %s. Convert each one's own directory before you start any. All "+
-			"print the same cluster ID, except one that was behind: replace that one when the others run.\n",
-			strings.Join(done.Founders, ", "))
+			"print the same cluster ID, except one that was behind: replace that one when the others run.\n%s",
+			strings.Join(done.Founders, ", "), start)
 	case done.Converted:
-		return "Start the member with etcd's flags.\n"
+		return start
 	}
 	text := ""
 	if c.MinRevision == 0 {

@@ -56,7 +56,9 @@ func differs(format string, args ...any) error {
 
 // inOrder returns an error unless what came earlier in the source came earlier in the copy.
 func inOrder(moments []moment) error {
-	slices.SortFunc(moments, func(a, b moment) int { return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(a.to, b.to)) })
+	slices.SortFunc(moments, func(a, b moment) int {
+		return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(a.to, b.to))
+	})
 	for i := 1; i < len(moments); i++ {
 		if a, b := moments[i-1], moments[i]; a.from < b.from && a.to >= b.to {
 			return differs("the source's revisions %d and %d are in the opposite order", a.from, b.from)

@@ -42,7 +42,8 @@ var (
 	// ErrCompacted says that the source has forgotten changes that were not copied yet.
 	ErrCompacted = errors.New("the cluster to copy from has compacted changes that were not copied yet: " + startOver)
 	// ErrExpired says that the copy has lost keys because nobody kept their leases.
-	ErrExpired = errors.New("leases of the copy ran out while it was interrupted, and their keys are gone: " + startOver)
+	ErrExpired = errors.New("leases of the copy ran out while it was interrupted, and their keys are gone: " +
+		startOver)
 	// ErrDiffers says that the copy is not equal to the source.
 	ErrDiffers = errors.New("the copy differs")
 	// ErrWritten says that the source changed during every comparison.

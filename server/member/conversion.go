@@ -39,7 +39,8 @@ func (r *Restoration) convert(f *backup.File, o *origin, done *Restored) (string
 	o.Token = "etcd"
 	for _, m := range f.Members { // in the order of the database, which is the same on all members
 		name := m.Name
-		if name == "" || slices.ContainsFunc(f.Members, func(x kv.Member) bool { return x.Name == name && x.ID != m.ID }) {
+		namesake := func(x kv.Member) bool { return x.Name == name && x.ID != m.ID }
+		if name == "" || slices.ContainsFunc(f.Members, namesake) {
 			name = hex(m.ID)
 		}
 		if m.Learner {
@@ -59,8 +60,8 @@ func (r *Restoration) convert(f *backup.File, o *origin, done *Restored) (string
 	case len(founders) == 1 && len(r.Founders) == 1: // A single member may move, for it cannot split.
 		founder, founders = r.Name, r.Founders
 	case !slices.Equal(peerURLs(founders), peerURLs(r.Founders)):
-		return "", nil, fmt.Errorf("%w: etcd's members are at %s, but the flags say %s, which would split the cluster: "+
-			"leave out --initial-cluster and --initial-advertise-peer-urls", ErrMembership,
+		return "", nil, fmt.Errorf("%w: etcd's members are at %s, but the flags say %s, which would split the "+
+			"cluster: leave out --initial-cluster and --initial-advertise-peer-urls", ErrMembership,
 			strings.Join(peerURLs(founders), ","), strings.Join(peerURLs(r.Founders), ","))
 	}
 	// These may differ between healthy members of etcd, and no client can rely on them after a restart.

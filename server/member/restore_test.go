@@ -60,7 +60,8 @@ func TestRestore(t *testing.T) {
 		founders[n] = seats[n].peerURLs()
 	}
 	restoration := func(n string) *Restoration {
-		return &Restoration{File: file, Dir: seats[n].dir, Name: n, Token: "t", Founders: founders, Bump: new(uint64(1000))}
+		return &Restoration{File: file, Dir: seats[n].dir, Name: n, Token: "t", Founders: founders,
+			Bump: new(uint64(1000))}
 	}
 	images, clusters := make(map[string]bool), make(map[uint64]bool)
 	for n, s := range seats {

@@ -194,6 +194,8 @@ func (s *dryRun) writes(who access.Identity, ops []*pb.RequestOp, needsSpace boo
 				return false
 			}
 			changes = changes || len(s.within(d.Key, d.RangeEnd)) > 0
+		} else if at := op.GetRequestRange().GetRevision(); at > s.f.Revision || at > 0 && at < s.f.Compacted {
+			return false
 		}
 	}
 	return changes

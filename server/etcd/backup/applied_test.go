@@ -70,6 +70,9 @@ func TestApplied(t *testing.T) {
 		}
 	}
 	nested := &pb.TxnRequest{Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestTxn{RequestTxn: putIf("v")}}}}
+	future := putIf("v")
+	future.Success = append(future.Success,
+		&pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: k, Revision: 3}}})
 	change := func(kind, id byte, url string) entry {
 		context := `{"peerURLs":["` + url + `"]}`
 		fields := []byte{0x10, kind, 0x18, id, 0x22, byte(len(context))}
@@ -80,29 +83,30 @@ func TestApplied(t *testing.T) {
 		entries []entry
 		changes bool
 	}{
-		"a new leader":                {[]entry{{}}, false},
-		"a put":                       {[]entry{put(0)}, true},
-		"a put on no lease":           {[]entry{put(9)}, false},
-		"a put on a new lease":        {[]entry{grant(9), put(9), revoke(9)}, true},
-		"a put without space":         {[]entry{alarm(on), put(0)}, false},
-		"a put after an alarm":        {[]entry{alarm(on), alarm(off), put(0)}, true},
-		"a deletion":                  {[]entry{del("a", "\x00")}, true},
-		"a deletion of nothing":       {[]entry{del("a", "k"), del("x", "")}, false},
-		"a transaction":               {[]entry{normal(&request{Txn: putIf("v")})}, true},
-		"a failed transaction":        {[]entry{normal(&request{Txn: putIf("w")})}, false},
-		"a nested transaction":        {[]entry{normal(&request{Txn: nested})}, true},
-		"a grant":                     {[]entry{grant(9)}, true},
-		"leases that were applied":    {[]entry{grant(8), grant(9), revoke(9)}, false},
-		"a revocation":                {[]entry{revoke(8)}, true},
-		"a revocation with keys":      {[]entry{revoke(7), grant(7)}, true},
-		"a new user":                  {[]entry{normal(&request{AuthUserAdd: &pb.AuthUserAddRequest{Name: "u"}})}, true},
-		"a new member":                {[]entry{change(addVoter, 2, "b")}, true},
-		"a member at a used URL":      {[]entry{change(addVoter, 2, "a")}, false},
-		"a removal":                   {[]entry{change(removeMember, 1, "")}, true},
-		"a move":                      {[]entry{change(updateMember, 1, "b")}, true},
-		"moves that were applied":     {[]entry{change(updateMember, 1, "b"), change(updateMember, 1, "a")}, false},
-		"a request of a later etcd":   {[]entry{{data: append(binary.AppendUvarint(nil, 77<<3|2), 0)}}, true},
-		"an entry of an unknown kind": {[]entry{{kind: 2}}, true},
+		"a new leader":           {[]entry{{}}, false},
+		"a put":                  {[]entry{put(0)}, true},
+		"a put on no lease":      {[]entry{put(9)}, false},
+		"a put on a new lease":   {[]entry{grant(9), put(9), revoke(9)}, true},
+		"a put without space":    {[]entry{alarm(on), put(0)}, false},
+		"a put after an alarm":   {[]entry{alarm(on), alarm(off), put(0)}, true},
+		"a deletion":             {[]entry{del("a", "\x00")}, true},
+		"a deletion of nothing":  {[]entry{del("a", "k"), del("x", "")}, false},
+		"a transaction":          {[]entry{normal(&request{Txn: putIf("v")})}, true},
+		"a failed transaction":   {[]entry{normal(&request{Txn: putIf("w")})}, false},
+		"a read of the future":   {[]entry{normal(&request{Txn: future})}, false},
+		"a nested transaction":   {[]entry{normal(&request{Txn: nested})}, true},
+		"a grant":                {[]entry{grant(9)}, true},
+		"applied leases":         {[]entry{grant(8), grant(9), revoke(9)}, false},
+		"a revocation":           {[]entry{revoke(8)}, true},
+		"a revocation with keys": {[]entry{revoke(7), grant(7)}, true},
+		"a new user":             {[]entry{normal(&request{AuthUserAdd: &pb.AuthUserAddRequest{Name: "u"}})}, true},
+		"a new member":           {[]entry{change(addVoter, 2, "b")}, true},
+		"a member at a used URL": {[]entry{change(addVoter, 2, "a")}, false},
+		"a removal":              {[]entry{change(removeMember, 1, "")}, true},
+		"a move":                 {[]entry{change(updateMember, 1, "b")}, true},
+		"applied moves":          {[]entry{change(updateMember, 1, "b"), change(updateMember, 1, "a")}, false},
+		"an unknown request":     {[]entry{{data: append(binary.AppendUvarint(nil, 77<<3|2), 0)}}, true},
+		"an unknown entry":       {[]entry{{kind: 2}}, true},
 	} {
 		for i := range c.entries {
 			c.entries[i].index = uint64(i + 1)
