@@ -16,6 +16,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"althing/internal/connect"
 	"althing/internal/terminal"
 	"althing/server/member"
 )
@@ -28,7 +29,7 @@ type ringCommand struct {
 	Timeout time.Duration `default:"5s"`
 	Output  string        `short:"o" enum:"text,json" default:"text"`
 
-	tlsFlags
+	connect.Flags
 }
 
 // Help shows what is printed.
@@ -60,12 +61,12 @@ func (c *ringCommand) Run(to *terminal.Output) error {
 		return terminal.Wrong("with", c.With, "expected 0 or more")
 	}
 	if !strings.Contains(c.URL, "://") {
-		c.URL = c.scheme() + c.URL
+		c.URL = c.Scheme() + c.URL
 	}
 	if _, err := parseURLs("url", []string{c.URL}); err != nil {
 		return err
 	}
-	client, err := c.client(c.Timeout)
+	client, err := c.HTTP(c.Timeout)
 	if err != nil {
 		return err
 	}
