@@ -333,7 +333,7 @@ func pending(members []RingMember, holders, down []process.ID) string {
 		}
 		switch {
 		case !holds && !m.leaving || m.Role == "blank":
-			return fmt.Sprintf("member %s has not joined the ring yet; if it is not running, start or remove it", m.Name)
+			return fmt.Sprintf("member %s has not joined the ring yet; if it is down, start or remove it", m.Name)
 		case holds && !m.Reached && !slices.Contains(down, m.replica):
 			return fmt.Sprintf("member %s has not answered yet", m.Name)
 		case holds && m.leaving && len(holders) > 1, m.Version != 0 && version != 0 && m.Version != version:
