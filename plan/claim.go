@@ -11,6 +11,9 @@ type Claim struct {
 	Answers Answers // what becomes of them
 	Loses   bool    // acknowledged writes may be lost
 	Stale   bool    // reads may show less than was acknowledged before them
+	// Primaries is how many primaries in a row may be unreachable, each with twice the timeout of the one before; 0
+	// where a leader is elected among the reachable nodes.
+	Primaries int
 }
 
 // Answers is what becomes of answers while something is wrong.
@@ -27,6 +30,9 @@ const (
 // Claim returns what the plan says of a scenario: one of Scenarios.
 func (p *Plan) Claim(scenario string) Claim {
 	c := Claim{Answers: p.answers(scenario), Stale: !p.system.Gives.atLeast(Linearizable)}
+	if p.system.Kind == lying && p.led() && (scenario == MinorityPartition || scenario == RegionLoss) {
+		c.Primaries = p.FaultTolerance.Liars
+	}
 	switch p.system.Key {
 	case "primarybackup-async", "lww":
 		c.Loses = true
@@ -77,6 +83,8 @@ func (p *Plan) answers(scenario string) Answers {
 		return Resume
 	case scenario == FollowerCrash && p.FaultTolerance.Crashes == 0:
 		return Stop
+	case scenario == ChangeInFlight && p.system.Kind == lying && p.request.quorumSize(c.Voters+1) >= c.Voters:
+		return Either // the new node may not have the state yet, and the larger group does not tolerate two failures
 	case !slices.Contains(replacing[p.system.Kind], scenario):
 		return GoOn
 	case p.FaultTolerance.Crashes > 0 || scenario == SlowNode || scenario == LostMessages:

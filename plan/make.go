@@ -73,7 +73,10 @@ func decide(r Request) (*Plan, error) {
 
 // noteConsortium points to pnyx where nodes may be Byzantine, as the requirements do not say who runs them.
 func (p *Plan) noteConsortium() {
-	if r := p.request; r.Network.Byzantine && p.system.Key != endorsed {
+	if r := p.request; p.system.Key == endorsed {
+		p.note("Transactions on one key conflict, and wait for each other. With hundreds per second on a few keys, " +
+			"pnyx can stall after a crash: plan for linearizable consistency then.")
+	} else if r.Network.Byzantine {
 		p.note(fmt.Sprintf("If the nodes belong to a consortium whose members must each approve transactions, consider "+
 			"pnyx: it has endorsement policies and no leader, and orders only transactions that conflict. Its plan: "+
 			"althing plan --problem transaction --consistency causal --nodes %d --byzantine.",

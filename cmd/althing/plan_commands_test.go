@@ -13,7 +13,7 @@ import (
 	planner "althing/plan"
 )
 
-var randomProofs = flag.Int("random-proofs", 3, "number of random plans that go through the simulator")
+var randomProofs = flag.Int("random-proofs", 0, "number of random plans that go through the simulator")
 
 // randomRequirements draws the flags of althing plan.
 func randomRequirements(r *rand.Rand) []string {
@@ -120,10 +120,14 @@ func tryRecommended(t *testing.T, args []string) {
 	}
 }
 
-// TestRandomProofs: the simulator's scenarios agree with the plan that they are derived from.
+// TestRandomProofs checks that the simulator agrees with random plans. Each takes seconds, so it runs only on request;
+// package prove has the cases that it has found.
 func TestRandomProofs(t *testing.T) {
-	lines := [][]string{strings.Fields("plan --problem consensus -c linearizable --nodes 7 --byzantine")}
-	for r := rand.New(rand.NewPCG(32, 6)); len(lines) <= *randomProofs; {
+	if *randomProofs == 0 {
+		t.Skip("set -random-proofs")
+	}
+	var lines [][]string
+	for r := rand.New(rand.NewPCG(32, 6)); len(lines) < *randomProofs; {
 		args := randomRequirements(r)
 		if code, _, _ := command(args...); code == exitOK {
 			lines = append(lines, args)

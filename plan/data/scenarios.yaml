@@ -231,7 +231,7 @@ quorums among liars:
     behavior: 'Up to {f} of {n} nodes may be silent or lie, and the other {quorum} still answer.'
     recovery: 'The node receives a checkpoint that {fplus} nodes have certified.'
   minority partition:
-    behavior: 'With up to {f} of {n} nodes cut off, the others continue; the smaller side answers nothing. If neither side has {quorum} nodes, both stop.'
+    behavior: 'With up to {f} of {n} nodes cut off, the others continue; the smaller side answers nothing. Each primary in a row that is cut off doubles the wait. If neither side has {quorum} nodes, both stop.'
     recovery: 'The other side catches up from checkpoints.'
   majority partition:
     behavior: 'No part has {quorum} of {n} nodes: nothing is decided, and replicas do not diverge.'
@@ -264,8 +264,8 @@ quorums among liars:
     behavior: '{region}'
     recovery: '{regionback}'
   configuration change in flight:
-    behavior: 'A change is a command like any other: the old members order it, and it takes effect after a checkpoint.'
-    recovery: 'The next view continues the change.'
+    behavior: 'A change is a command like any other: the old members order it, and it takes effect after a checkpoint. A new node counts as failed until it has the state: if that and a crash leave no quorum, requests wait.'
+    recovery: 'The next view continues the change; without a quorum, bring the crashed node back.'
 
 pnyxdb:
   leader crash:

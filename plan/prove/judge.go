@@ -22,6 +22,15 @@ func replacement(t *sim.Trial) time.Duration {
 	return t.Process.Election.Max + 2*farthest(t)
 }
 
+// skipping returns how much longer a replacement takes if the next primaries are unreachable too: their timeouts
+// double. The tolerance of factor covers the first two.
+func skipping(t *sim.Trial, c plan.Claim) time.Duration {
+	if primaries := min(c.Primaries, (t.Nodes-1)/3); primaries > 2 {
+		return t.Process.Election.Min << primaries
+	}
+	return 0
+}
+
 // gap is the longest time that may pass without a request: the times between requests
 // are random, and one of forty times the mean does not happen in a run.
 func gap(t *sim.Trial) time.Duration { return 40 * time.Second / time.Duration(t.Rate) }
@@ -50,7 +59,7 @@ func allowed(r *run, a plan.Answers) time.Duration {
 		if r.scenario == plan.Asymmetric { // the followers hear the old leader until it steps down
 			takes *= 2
 		}
-		return factor*takes + gap(t)
+		return factor*takes + skipping(t, r.of.plan.Claim(r.scenario)) + gap(t)
 	case plan.Stop:
 		return t.Duration/3 + factor*replacement(t) + gap(t)
 	}

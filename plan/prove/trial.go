@@ -11,6 +11,7 @@ import (
 	"althing/plan"
 	"althing/process"
 	"althing/protocol/dynamo"
+	"althing/protocol/pnyx"
 	"althing/sim"
 )
 
@@ -21,6 +22,9 @@ const (
 	// minRate and maxRate bound them in a second: a long run is to have answers all
 	// along, and a short one not to become a test of load.
 	minRate, maxRate = 4, 400
+	// contendedRate bounds them for pnyx. The simulator's clients share a few keys, so all of their transactions
+	// conflict, which the plan advises against at higher rates.
+	contendedRate = 40
 	// shortest is the least time that a scenario lasts: the simulator's operator
 	// needs seconds for a change of the group.
 	shortest = 2 * time.Second
@@ -29,7 +33,7 @@ const (
 // trial is the run of a scenario for a plan.
 func trial(p *plan.Plan, scenario string, seed uint64) sim.Trial {
 	r, c := p.Request(), &p.Configuration
-	t := sim.Trial{Seed: seed, Nodes: min(c.Voters, sim.MaxNodes), Reads: int(math.Round(100 * r.Reads())),
+	t := sim.Trial{Seed: seed, Nodes: simulated(p), Reads: int(math.Round(100 * r.Reads())),
 		Retry: ms(c.RequestMS),
 		// Nothing takes no time at all: to a Trial, 0 is its default.
 		Flush:   max(r.Flush(), time.Nanosecond),
@@ -48,12 +52,25 @@ func trial(p *plan.Plan, scenario string, seed uint64) sim.Trial {
 		t.Read, t.Write = p.NRW.R, p.NRW.W
 		t.Bucket = bucket(p)
 	}
-	lasts := max(shortest, 4*replacement(&t))
+	lasts := max(shortest, 4*replacement(&t)+skipping(&t, p.Claim(scenario)))
 	t.Duration = 3 * lasts
 	t.Rate = min(max(int(operations/t.Duration.Seconds()), minRate), maxRate)
+	if p.Row == pnyx.Protocol.Name {
+		t.Rate = min(t.Rate, contendedRate)
+	}
 	i := slices.IndexFunc(sim.Scenarios, func(s sim.Scenario) bool { return s.Name == names[scenario] })
 	t.Scenario = sim.Scenarios[i]
 	return t
+}
+
+// simulated returns how many of the plan's voters are simulated. A smaller Byzantine group keeps its size modulo 3,
+// which decides whether it survives the loss of one of three regions.
+func simulated(p *plan.Plan) int {
+	n := p.Configuration.Voters
+	for p.Request().Network.Byzantine && n > sim.MaxNodes {
+		n -= 3
+	}
+	return min(n, sim.MaxNodes)
 }
 
 // bucket returns the name of dynamo's bucket with as many copies as the plan has.
