@@ -58,7 +58,7 @@ func (s *serveCommand) plan() (*plan, error) {
 		return nil, err
 	}
 	for _, check := range []func(*plan) error{
-		s.logging, s.numbers, s.compaction, s.urls, s.tls, s.serving, s.users, s.discovery, s.founders,
+		s.logging, s.numbers, s.compaction, s.urls, s.tls, s.serving, s.users, s.discovery, s.foundersOrData,
 		s.signing, s.policies, s.sealing, s.ranges,
 	} {
 		if err := check(p); err != nil {
