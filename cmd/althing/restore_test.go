@@ -3,6 +3,7 @@ package main
 import (
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 	"testing"
 
 	"althing/internal/freeport"
+	"althing/server/etcd/backup"
 )
 
 // A place is where a member listens, as flags.
@@ -107,5 +109,21 @@ func TestRestoreRefuses(t *testing.T) {
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 1 {
 		t.Errorf("left behind: %v, %v", left, err)
+	}
+}
+
+// TestStaleInitialCluster: as in etcd, an --initial-cluster that does not fit matters only without data.
+func TestStaleInitialCluster(t *testing.T) {
+	s := serveCommand{Name: "renamed", InitialCluster: []string{"a=http://old:2380"}, InitialClusterState: "new"}
+	p := &plan{dir: t.TempDir()}
+	if s.foundersOrData(p) == nil {
+		t.Error("accepted for an empty directory")
+	}
+	db := backup.Database(p.dir)
+	if err := errors.Join(os.MkdirAll(filepath.Dir(db), 0o700), os.WriteFile(db, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.foundersOrData(p); err != nil || strings.Contains(s.conversion(p), "--initial") {
+		t.Errorf("on a directory of etcd: %v; %s", err, s.conversion(p))
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -47,4 +48,48 @@ func TestCompare(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+}
+
+// busy is a source whose revision grows with every read.
+type busy struct {
+	clientv3.KV
+	clientv3.Lease
+	revision int64
+	changes  chan clientv3.WatchResponse
+}
+
+func (b *busy) Get(context.Context, string, ...clientv3.OpOption) (*clientv3.GetResponse, error) {
+	b.revision++
+	event := &clientv3.Event{Kv: &mvccpb.KeyValue{Key: []byte("k"), ModRevision: b.revision}}
+	header := &pb.ResponseHeader{Revision: b.revision}
+	b.changes <- clientv3.WatchResponse{Header: header, Events: []*clientv3.Event{event}}
+	return &clientv3.GetResponse{Header: header}, nil
+}
+
+func (*busy) Leases(context.Context) (*clientv3.LeaseLeasesResponse, error) {
+	return &clientv3.LeaseLeasesResponse{}, nil
+}
+
+// accepting is a target that acknowledges every transaction, and shows no keys.
+type accepting struct{ onePage }
+
+func (a accepting) Txn(context.Context) clientv3.Txn { return a }
+func (a accepting) If(...clientv3.Cmp) clientv3.Txn  { return a }
+func (a accepting) Then(...clientv3.Op) clientv3.Txn { return a }
+func (a accepting) Else(...clientv3.Op) clientv3.Txn { return a }
+func (accepting) Commit() (*clientv3.TxnResponse, error) {
+	return &clientv3.TxnResponse{Succeeded: true}, nil
+}
+
+// TestStillWritten: comparisons that find no difference do not count while the source changes.
+func TestStillWritten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source := &busy{changes: make(chan clientv3.WatchResponse, 100)}
+		o := Options{From: &clientv3.Client{KV: source, Lease: source}, To: &clientv3.Client{KV: accepting{}},
+			Told: func(Progress) {}}
+		err := o.finish(t.Context(), &target{c: o.To}, &watch{changes: source.changes}, &Result{})
+		if !errors.Is(err, ErrWritten) {
+			t.Error(err)
+		}
+	})
 }

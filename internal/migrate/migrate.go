@@ -19,6 +19,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -29,8 +30,12 @@ import (
 // startOver is the way out when a copy cannot be continued.
 const startOver = "remove the keys of the copy (etcdctl del --from-key '') and start again"
 
-// maxRounds is how often the copy is compared while the source still changes. Leases expire also without clients.
-const maxRounds = 5
+const (
+	// maxRounds is how often the copy is compared while the source still changes. Leases expire also without clients.
+	maxRounds = 5
+	// quiet is how long the source must stay unchanged at least. A small one is compared between two writes.
+	quiet = time.Second
+)
 
 var (
 	// ErrNotEmpty says that the target has keys that are not of this migration.
@@ -153,7 +158,11 @@ func (o *Options) begin(ctx context.Context, t *target, r *Result, resume bool) 
 	defer func() { err = errors.Join(err, f.Close(), os.Remove(name)) }()
 	f.Protocol = cmp.Or(f.Protocol, o.Protocol)
 	r.Users = len(f.Access.Users())
-	if r.Omits, _, err = f.Omits(); err != nil || resume {
+	what, certain, err := f.Omits()
+	if certain || f.Revision == 1 { // A source whose etcd API was never written to has its data elsewhere, if any.
+		r.Omits = what
+	}
+	if err != nil || resume {
 		return err
 	}
 	return o.copy(ctx, t, f)
@@ -166,10 +175,11 @@ func (o *Options) finish(ctx context.Context, t *target, w *watch, r *Result) (e
 	}
 	for range maxRounds {
 		var verdict error
-		compared := t.at
+		compared, over := t.at, time.After(quiet)
 		if r.Leases, verdict = o.matchLeases(ctx, t); verdict == nil {
 			r.Keys, verdict = o.compare(ctx)
 		}
+		<-over
 		if r.Revision, err = o.catchUp(ctx, t, w); err != nil || t.at == compared {
 			return cmp.Or(err, verdict)
 		}

@@ -137,13 +137,13 @@ func TestOmitsOfEarlierFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	for f, protocol := range map[*File]string{
-		database(t, "k"): "raft", database(t, bucketProperties+"b"): "dynamo", consortium: "pnyx",
+		database(t, bucketProperties+"b"): "dynamo", consortium: "pnyx",
 	} {
 		if what, _, err := f.Omits(); what != Omits(protocol) || err != nil {
 			t.Errorf("%s: %q, %v", protocol, what, err)
 		}
 	}
-	if what, certain, err := database(t, "").Omits(); what == "" || certain || err != nil {
-		t.Errorf("without keys: %q, %t, %v", what, certain, err)
+	if what, certain, err := database(t, "k").Omits(); what == "" || certain || err != nil {
+		t.Errorf("without a sign: %q, %t, %v", what, certain, err)
 	}
 }

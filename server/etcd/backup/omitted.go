@@ -41,23 +41,20 @@ func (f *File) Omits() (what string, certain bool, err error) {
 	if _, err := os.Stat(f.file.Name() + ExportSuffix); err == nil {
 		return Omits("pnyx"), true, nil
 	}
-	properties, others := false, false
+	properties := false
 	err = f.Changes(func(c *kv.Change) error {
 		for i := range c.Events {
 			if properties = bytes.HasPrefix(c.Events[i].KV.Key, []byte(bucketProperties)); properties {
 				return errFound
 			}
-			others = true
 		}
 		return nil
 	})
-	switch {
-	case properties:
+	if properties {
 		return Omits("dynamo"), true, nil
-	case err != nil || others:
-		return "", false, err
 	}
-	return "no keys. If its cluster ran dynamo, multileader or pnyx, it has none of that store's data", false, nil
+	return "none of the store's data if its cluster ran dynamo, multileader or pnyx, which release 0.2 and earlier " +
+		"do not record", false, err
 }
 
 var errFound = errors.New("found")
