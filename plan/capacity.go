@@ -159,7 +159,8 @@ func (p *Plan) verdict(c *Capacity, load float64, room, copies int) (enough bool
 		return true, fmt.Sprintf("enough: it is the load of %s, and the nodes have room for %d", groups(c.Groups), room)
 	case room > 1:
 		return false, fmt.Sprintf("uncertain: it is the load of %s, and the nodes have room for %d. That is "+
-			"extrapolated from one group, and assumes that the load spreads evenly. %s", groups(c.Groups), room, measure)
+			"extrapolated from one group, and assumes that the load spreads evenly. %s",
+			groups(c.Groups), room, measure)
 	case load <= headroom:
 		return true, units.Sprintf("enough: %.2g%% of what one group carried when it was measured", max(0.1, 100*load))
 	}

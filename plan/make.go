@@ -77,9 +77,9 @@ func (p *Plan) noteConsortium() {
 		p.note("Transactions on one key conflict, and wait for each other. With hundreds per second on a few keys, " +
 			"pnyx can stall after a crash: plan for linearizable consistency then.")
 	} else if r.Network.Byzantine {
-		p.note(fmt.Sprintf("If the nodes belong to a consortium whose members must each approve transactions, consider "+
-			"pnyx: it has endorsement policies and no leader, and orders only transactions that conflict. Its plan: "+
-			"althing plan --problem transaction --consistency causal --nodes %d --byzantine.",
+		p.note(fmt.Sprintf("If the nodes belong to a consortium whose members must each approve transactions, "+
+			"consider pnyx: it has endorsement policies and no leader, and orders only transactions that conflict. "+
+			"Its plan: althing plan --problem transaction --consistency causal --nodes %d --byzantine.",
 			min(r.Cluster.Nodes, maxSigners)))
 	}
 }

@@ -38,8 +38,8 @@ func (p *Plan) apart() {
 	for _, nodes := range r.spread(r.Cluster.Nodes) {
 		together += ways(nodes, n) / ways(r.Cluster.Nodes, n)
 	}
-	p.note(units.Sprintf("The ring does not know regions: about %.2g%% of the keys have all %d replicas in one region. "+
-		"While it is lost, they can be written, but their old values cannot be read.", 100*together, n))
+	p.note(units.Sprintf("The ring does not know regions: about %.2g%% of the keys have all %d replicas in one "+
+		"region. While it is lost, they can be written, but their old values cannot be read.", 100*together, n))
 }
 
 // Bucket returns what an operator sends to the store before the first write: the path of a bucket's properties,

@@ -82,9 +82,11 @@ func TestForks(t *testing.T) {
 	fork.list = append(fork.list, chain.list[:2]...)
 	fork.grow(6, 601)
 	n.Checkpoints = []Checkpoint{{Height: 5, Hash: chain.list[5].Hash()}}
-	for from, rule := range map[int]string{0: "checkpoint mismatch", 5: "checkpoint mismatch", 6: "prev-blk-not-found"} {
+	for from, rule := range map[int]string{0: "checkpoint mismatch", 5: "checkpoint mismatch",
+		6: "prev-blk-not-found"} {
 		o := Options{Network: &n, Height: from}
-		if r, err := Check(strings.NewReader(string(binaryOf(chain.list[from:]))), o); err != nil || !r.Last().Anchored {
+		if r, err := Check(strings.NewReader(string(binaryOf(chain.list[from:]))), o); err != nil ||
+			!r.Last().Anchored {
 			t.Errorf("the chain from %d: %v", from, err)
 		}
 		var v *Violation

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"althing/cmd/althing/usable"
+	"althing/internal/usable"
 	"althing/protocol"
 )
 

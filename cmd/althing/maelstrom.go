@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"althing/cmd/althing/usable"
 	"althing/internal/maelstrom"
 	"althing/internal/terminal"
+	"althing/internal/usable"
 	"althing/process"
 )
 

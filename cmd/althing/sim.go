@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"althing/cmd/althing/usable"
 	"althing/cmd/althing/mining"
 	"althing/internal/campaign"
 	"althing/internal/terminal"
+	"althing/internal/usable"
 	"althing/process"
 	"althing/sim"
 	"althing/sim/fault"

@@ -95,7 +95,8 @@ func TestCompose(t *testing.T) {
 		if len(c.Services) != p.Configuration.Voters || len(c.Volumes) != p.Configuration.Voters {
 			t.Errorf("%d services, %d volumes for %d nodes", len(c.Services), len(c.Volumes), p.Configuration.Voters)
 		}
-		if local := written(t, p, "compose", emit.Options{}); strings.Count(local, "pull_policy: never") != len(c.Services) {
+		local := written(t, p, "compose", emit.Options{})
+		if strings.Count(local, "pull_policy: never") != len(c.Services) {
 			t.Errorf("the local image would be pulled:\n%s", local)
 		}
 		ports := map[string]bool{}

@@ -44,7 +44,8 @@ func TestPartitions(t *testing.T) {
 		if name, _, one := strings.Cut(c.want, " is partitioned"); one {
 			for _, m := range s.Members {
 				if m.Partitioned != (m.Name == name) || s.Leader == name {
-					t.Errorf("%s %s: %s is partitioned: %v; %s leads", c.protocol, c.members, m.Name, m.Partitioned, s.Leader)
+					t.Errorf("%s %s: %s is partitioned: %v; %s leads", c.protocol, c.members, m.Name,
+						m.Partitioned, s.Leader)
 				}
 			}
 		}

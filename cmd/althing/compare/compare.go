@@ -12,8 +12,8 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"althing/cmd/althing/usable"
 	"althing/internal/terminal"
+	"althing/internal/usable"
 	"althing/process"
 	"althing/protocol"
 	"althing/region"
@@ -59,15 +59,6 @@ func measured() (names []string) {
 	return names
 }
 
-// Scenarios returns the values of --scenario.
-func Scenarios() []string {
-	names := []string{"all"}
-	for _, s := range sim.Scenarios {
-		names = append(names, s.Name)
-	}
-	return names
-}
-
 func (c *Command) choose() (ps []process.Protocol, ss []sim.Scenario, err error) {
 	if len(c.Protocols) == 0 {
 		c.Protocols = measured()
@@ -89,7 +80,8 @@ func (c *Command) choose() (ps []process.Protocol, ss []sim.Scenario, err error)
 		case name == "all":
 			ss = append(ss, sim.Scenarios...)
 		case i < 0:
-			return nil, nil, terminal.Wrong("scenario", name, "expected some of %s", strings.Join(Scenarios(), ", "))
+			return nil, nil, terminal.Wrong("scenario", name, "expected some of %s",
+				strings.Join(usable.Scenarios(), ", "))
 		default:
 			ss = append(ss, sim.Scenarios[i])
 		}

@@ -5,12 +5,11 @@ import (
 	"slices"
 
 	"althing/blocks/headers"
-	"althing/cmd/althing/compare"
-	"althing/cmd/althing/usable"
 	"althing/explore/flp"
 	"althing/history/format"
 	"althing/history/judge"
 	"althing/internal/maelstrom"
+	"althing/internal/usable"
 	"althing/plan"
 	"althing/plan/emit"
 )
@@ -27,7 +26,7 @@ var choices = map[string]map[string]choice{
 	"serve":          {"protocol": oneOf(usable.Serve.Names())},
 	"up":             {"protocol": oneOf(usable.Serve.Names())},
 	"sim run":        {"protocol": oneOf(usable.Sim.Names())},
-	"sim compare":    {"protocols": oneOf(usable.Compare.Names()), "scenario": oneOf(compare.Scenarios())},
+	"sim compare":    {"protocols": oneOf(usable.Compare.Names()), "scenario": oneOf(usable.Scenarios())},
 	"explore states": {"protocol": oneOf(usable.Explore.Names())},
 	"explore flp":    {"protocol": oneOf(slices.Concat(usable.FLP.Names(), flp.Models()))},
 	"maelstrom":      {"protocol": maelstromProtocols, "workload": oneOf(maelstrom.Workloads)},

@@ -181,8 +181,8 @@ func (a *finding) print(to *terminal.Output, took time.Duration) {
 				"before it\n", c.First, c.Targets)
 		}
 		if !c.Anchored {
-			fmt.Fprintf(to.Out, "  assumed   that these are blocks of %s, as none of them is a checkpoint: compare the "+
-				"last hash with a node\n", a.Network)
+			fmt.Fprintf(to.Out, "  assumed   that these are blocks of %s, as none of them is a checkpoint: compare "+
+				"the last hash with a node\n", a.Network)
 		}
 	}
 	if a.Missing > 0 {

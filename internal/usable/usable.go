@@ -9,6 +9,7 @@ import (
 
 	"althing/process"
 	"althing/protocol"
+	"althing/sim"
 )
 
 // A Set is the protocols that one command accepts.
@@ -89,4 +90,13 @@ func (s Set) Find(name string) (process.Protocol, error) {
 		return p, nil
 	}
 	return process.Protocol{}, fmt.Errorf("%w %s", ErrUnknown, strings.Join(s.Names(), ", "))
+}
+
+// Scenarios returns the scenarios that "althing sim compare" accepts.
+func Scenarios() []string {
+	names := []string{"all"}
+	for _, s := range sim.Scenarios {
+		names = append(names, s.Name)
+	}
+	return names
 }
