@@ -73,8 +73,8 @@ func (r *Replica) nextDot(p place, key, token *crdt.Context, out *process.Output
 	return clock.Dot{Actor: r.actor(), Seq: issued + 1}, nil
 }
 
-// epochShift puts the epoch of the clock into the highest byte of a saved life. Actors and questions use only the lower
-// bits, so a release without epochs can read the record.
+// epochShift puts the epoch of the clock into the highest byte of a saved life, and of a Ping. Actors and questions use
+// only the lower bits, so a release without epochs can read the record.
 const epochShift = 56
 
 func (r *Replica) savedLife() uint64 { return uint64(r.epoch)<<epochShift | r.life }

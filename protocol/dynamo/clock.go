@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"althing/clock"
+	"althing/process"
 	"althing/protocol/internal/hlc"
 )
 
@@ -26,6 +27,25 @@ func (r *Replica) witness(o *Object) {
 	if at := o.latest(); !r.clock.Witness(at, r.now) {
 		r.future = sighting{at, r.now}
 	}
+}
+
+// shareEpoch tells a node the epoch of the clock. Otherwise a node that joins, or was down, would stamp its first writes
+// in an earlier epoch, and they would lose to older ones.
+func (r *Replica) shareEpoch(to process.ID, out *process.Output) {
+	if epoch := r.clock.Epoch(); epoch > 0 {
+		out.Send(to, &Ping{uint64(epoch) << epochShift})
+	}
+}
+
+// onPing answers a probe, or adopts the epoch that shareEpoch sent.
+func (r *Replica) onPing(from process.ID, m *Ping, out *process.Output) {
+	if epoch := m.Changes >> epochShift; epoch > 0 {
+		r.clock.Witness(hlc.Resume(uint8(min(epoch, hlc.MaxEpoch))).Last, r.now)
+		return
+	}
+	// Now: it says nothing of what is stored here.
+	out.SendNow(from, &Pong{r.group.Changes()})
+	r.tell(from, m.Changes, out)
 }
 
 // ahead returns how far in the future a recently seen timestamp is, if that is more than MaxClockOffset.

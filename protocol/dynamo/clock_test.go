@@ -78,3 +78,31 @@ func TestTokenFromTheFuture(t *testing.T) {
 		}
 	}
 }
+
+// TestEpochSpreadsWithoutWrites: a new member's first write, and that of one that was down, win over earlier writes
+// that they do not have yet.
+func TestEpochSpreadsWithoutWrites(t *testing.T) {
+	c := newCluster(t, 3)
+	c.do(c.w.Crash(2, 0))
+	c.do(c.w.SetClock(3, 0, year))
+	c.want(3, "put @lww/a future", "")
+	key := keyAt(t, "@lww/", 4, 1, 4)
+	c.want(1, "put "+key+" earlier", "")
+	c.do(c.w.Crash(3, 0))
+	c.w.Advance(time.Second)
+	c.members(1, 2, 3, 4)
+	c.still()
+	c.want(4, "put "+key+" later", "")
+	c.want(1, "get,r=2 "+key, `"later"`)
+
+	c.do(c.w.Restart(2))
+	c.do(c.w.Timeout(1, tick))
+	for _, f := range c.w.Flights() {
+		if _, ok := f.Msg.(*Ping); ok {
+			c.do(c.w.Deliver(f.ID))
+		}
+	}
+	if epoch := c.w.Process(2).(*Replica).epoch; epoch != 1 {
+		t.Errorf("the node that was down is in epoch %d", epoch)
+	}
+}

@@ -252,6 +252,7 @@ func (r *Replica) onTick(out *process.Output) {
 func (r *Replica) tendPeers(out *process.Output) {
 	for i := range r.peers {
 		p := &r.peers[i]
+		r.shareEpoch(p.id, out)
 		if p.quiet < downTicks {
 			p.quiet++
 		}
@@ -275,9 +276,7 @@ func (r *Replica) onReceive(from process.ID, msg process.Msg, out *process.Outpu
 		r.hear(from)
 		r.onGot(from, m, out)
 	case *Ping:
-		// Now: it says nothing of what is stored here.
-		out.SendNow(from, &Pong{r.group.Changes()})
-		r.tell(from, m.Changes, out)
+		r.onPing(from, m, out)
 	case *Pong:
 		r.born = r.born || from == r.cfg.Self
 		r.hear(from)

@@ -54,7 +54,8 @@ type Got struct {
 }
 
 // Ping asks whether the receiver can be reached, and says how many changes of the members the
-// sender knows. Pong answers.
+// sender knows. Pong answers. If the highest byte is not 0, it only announces that epoch of the clock; a
+// release without epochs takes that for an ordinary Ping.
 type Ping struct{ Changes uint64 }
 
 // Pong answers a Ping.

@@ -299,6 +299,7 @@ func (r *Replica) onRing(m *Ring, out *process.Output) {
 	out.Save(now)
 	for _, id := range roster.Union(before, r.group.Members) {
 		if id != r.cfg.Self {
+			r.shareEpoch(id, out) // before it knows that it may take writes
 			out.Send(id, now)
 		}
 	}
@@ -313,6 +314,7 @@ func (r *Replica) members() *Ring {
 // tell sends the members to a node that knows of fewer changes.
 func (r *Replica) tell(to process.ID, changes uint64, out *process.Output) {
 	if changes < r.group.Changes() {
+		r.shareEpoch(to, out)
 		out.Send(to, r.members())
 	}
 }
