@@ -29,8 +29,8 @@ func (r *Replica) witness(o *Object) {
 	}
 }
 
-// shareEpoch tells a node the epoch of the clock. Otherwise a node that joins, or was down, would stamp its first writes
-// in an earlier epoch, and they would lose to older ones.
+// shareEpoch tells a node the epoch of the clock. Otherwise a node that joins, or was down, would stamp its first
+// writes in an earlier epoch, and they would lose to older ones.
 func (r *Replica) shareEpoch(to process.ID, out *process.Output) {
 	if epoch := r.clock.Epoch(); epoch > 0 {
 		out.Send(to, &Ping{uint64(epoch) << epochShift})
