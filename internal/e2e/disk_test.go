@@ -69,10 +69,13 @@ func eventually(t *testing.T, f func(ctx context.Context) (wrong string)) {
 	wrong := ""
 	for ctx.Err() == nil {
 		once, cancel := context.WithTimeout(ctx, 10*time.Second)
-		wrong = f(once)
+		now := f(once)
 		cancel()
-		if wrong == "" {
+		if now == "" {
 			return
+		}
+		if wrong == "" || ctx.Err() == nil { // The last attempt may fail only for lack of time.
+			wrong = now
 		}
 		select {
 		case <-time.After(20 * time.Millisecond):
