@@ -15,53 +15,66 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// firstRelease is the earliest commit whose members work beside those of today.
-const firstRelease = "6270250"
+// The commits of the releases whose members work beside the current ones.
+const (
+	release01 = "6270250"
+	release02 = "f8af0e8"
+)
 
-// released returns the binary of firstRelease, built from the history of the repository.
-func released(t *testing.T) string {
+// released returns the binary of a release, built from the history of the repository.
+func released(t *testing.T, commit string) string {
 	t.Helper()
-	if err := exec.Command("git", "cat-file", "-e", firstRelease+"^{commit}").Run(); err != nil {
+	if testing.Short() {
+		t.Skip("building an earlier release takes too long for -short")
+	}
+	if err := exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run(); err != nil {
 		shallow, _ := exec.Command("git", "rev-parse", "--is-shallow-repository").Output()
 		if string(shallow) == "false\n" {
-			t.Fatalf("the history lacks commit %s: %v", firstRelease, err)
+			t.Fatalf("the history lacks commit %s: %v", commit, err)
 		}
-		t.Skipf("the history lacks commit %s: clone the whole repository", firstRelease)
+		t.Skipf("the history lacks commit %s: clone the whole repository", commit)
 	}
-	path, err := oldBinary()
+	path, err := releaseBinaries[commit]()
 	if err != nil {
-		t.Fatalf("build %s: %v", firstRelease, err)
+		t.Fatalf("build %s: %v", commit, err)
 	}
 	return path
 }
 
-var oldBinary = sync.OnceValues(func() (string, error) {
+var releaseBinaries = map[string]func() (string, error){
+	release01: sync.OnceValues(func() (string, error) { return buildRelease(release01) }),
+	release02: sync.OnceValues(func() (string, error) { return buildRelease(release02) }),
+}
+
+func buildRelease(commit string) (string, error) {
 	now, err := binary()
 	if err != nil {
 		return "", err
 	}
-	dir := filepath.Dir(now) // goes when the tests end
-	const script = `mkdir "$1/source" && git -C ../.. archive "$2" | tar -x -C "$1/source" &&
-		cd "$1/source" && go build -trimpath -o ../althing-released ./cmd/althing`
-	if out, err := exec.Command("sh", "-c", script, "sh", dir, firstRelease).CombinedOutput(); err != nil {
+	dir := filepath.Join(filepath.Dir(now), commit) // goes when the tests end
+	const script = `mkdir "$1" && git -C ../.. archive "$2" | tar -x -C "$1" &&
+		cd "$1" && go build -trimpath -o althing ./cmd/althing`
+	if out, err := exec.Command("sh", "-c", script, "sh", dir, commit).CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w\n%s", err, out)
 	}
-	return filepath.Join(dir, "althing-released"), nil
-})
+	return filepath.Join(dir, "althing"), nil
+}
 
 // missed is how many entries a member lacks after its upgrade: more than the log of
 // the others keeps, so that it is sent their state.
 const missed = 6000
 
-// TestUpgradeMemberByMember runs members of the first release beside those of today,
-// upgrades them one after another, the leader last or first, and compares what each
-// member holds after each step.
+// TestUpgradeMemberByMember begins with members of 0.1 and 0.2, upgrades them one after another, the leader last
+// or first, and compares the members' hashes after each step.
 func TestUpgradeMemberByMember(t *testing.T) {
-	old := released(t)
-	for _, leaderFirst := range []bool{false, true} {
+	first, second := released(t, release01), released(t, release02)
+	for leaderFirst, binaries := range map[bool][]string{false: {first, first, second}, true: {first, second, second}} {
 		t.Run(fmt.Sprintf("leader first %v", leaderFirst), func(t *testing.T) {
 			t.Parallel()
-			c := newClusterOf(t, old, 3, "--snapshot-count", "200")
+			c := planCluster(t, 3, "--snapshot-count", "200")
+			for i, path := range binaries {
+				c.members[i] = run(t, path, c.args[i]...)
+			}
 			cl := c.client()
 			c.leader(cl)
 			left := []int{0, 1, 2}
@@ -86,9 +99,59 @@ func TestUpgradeMemberByMember(t *testing.T) {
 	}
 }
 
+// TestUpgradeEachMode upgrades a cluster of 0.2 in each main mode member by member, with TLS, authentication and a
+// writer. After each step, members of both releases must have every acknowledged write, and the same hash.
+func TestUpgradeEachMode(t *testing.T) {
+	old := released(t, release02)
+	for _, name := range mainModes {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			d := newSite(t, modeNamed(t, name)).plan(4)
+			for _, h := range d.members {
+				h.binary = old
+			}
+			d.found()
+			d.enableAuth()
+			ledger := newWriteLedger(d, "")
+			for i, h := range d.members {
+				h.stop()
+				h.binary = ""
+				d.serve(h)
+				d.awaitReady(h)
+				ledger.awaitWrites()
+				d.verify(ledger.snapshot(), h, d.members[(i+1)%len(d.members)])
+				if name != "ranges" { // Its members hold different keys.
+					d.sameHash()
+				}
+			}
+		})
+	}
+}
+
+// sameHash fails the test unless all members have the same hash of the keys at the current revision.
+func (d *deployment) sameHash() {
+	d.t.Helper()
+	var revision int64
+	var first uint32
+	for i, h := range d.hostsNow() {
+		d.ask(h, func(ctx context.Context, c *clientv3.Client) error {
+			r, err := c.HashKV(ctx, h.clientURL(), revision)
+			switch {
+			case err != nil:
+			case i == 0:
+				revision, first = r.HashRevision, r.Hash
+			case r.Hash != first:
+				d.t.Fatalf("at revision %d, %s has the hash %x, and the first member %x", revision, h.name,
+					r.Hash, first)
+			}
+			return err
+		})
+	}
+}
+
 // TestAddBesideOlder adds a voter while a member of the first release is there.
 func TestAddBesideOlder(t *testing.T) {
-	old := released(t)
+	old := released(t, release01)
 	c := newClusterOf(t, old, 3)
 	for _, m := range []int{0, 1} {
 		c.members[m].stop()
