@@ -27,7 +27,7 @@ var clusterHelp = terminal.Help{
 		"url":     "Client or metrics URL of a member.",
 		"without": "Show also what moves if these members are removed.",
 		"with":    "Show also what moves if so many members are added.",
-		"wait":    "Wait until no member has parts to hand over.",
+		"wait":    "Wait until all members have joined the ring and have their data.",
 		"timeout": "Time limit for the answer of the member.",
 		"output":  helpOutput,
 	},
