@@ -18,7 +18,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"althing/internal/terminal"
-	"althing/server/member"
 )
 
 const (
@@ -27,12 +26,6 @@ const (
 	// probeTimeout bounds the request that finds out why a cluster did not answer.
 	probeTimeout = 2 * time.Second
 )
-
-// To returns a client of a cluster that has answered. Errors name the flags that had the endpoints and the user.
-func To(flag, userFlag string, endpoints []string, user string, files member.TLS) (*clientv3.Client, error) {
-	f := Flags{User: user, CACert: files.CA, Cert: files.Cert, Key: files.Key}
-	return f.WithPrefix(strings.TrimSuffix(userFlag, "user")).Keys(context.Background(), endpoints)
-}
 
 // Keys returns a client of a cluster that has answered a linearizable read.
 func (f *Flags) Keys(ctx context.Context, endpoints []string) (*clientv3.Client, error) {

@@ -2,11 +2,10 @@ package member
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"testing"
 
 	"althing/internal/freeport"
-	"althing/process"
 )
 
 // TestMoveLeaderThroughFollower: the follower redials the leader when it applies the change, which may close the
@@ -27,14 +26,14 @@ func TestMoveLeaderThroughFollower(t *testing.T) {
 	eventually(t, "a leader", func(context.Context) error {
 		leader, follower = nil, nil
 		for _, m := range members {
-			if st, _ := m.Status(); st.Role == process.Leader {
+			if st, _ := m.Status(); st.Leader == m.id.Replica {
 				leader = m
 			} else if st.Leader != 0 {
 				follower = m
 			}
 		}
 		if leader == nil || follower == nil {
-			return fmt.Errorf("no leader")
+			return errors.New("no leader")
 		}
 		return nil
 	})
