@@ -78,9 +78,8 @@ func Parse(text []byte) (*Policies, error) {
 		return nil, fmt.Errorf("policy: the file is longer than %d bytes", maxText)
 	}
 	// A file that is valid as it stands keeps its exact meaning: all members must derive the same policies from it.
-	p, err := parse(text)
-	if err == nil || errors.Is(err, errNoBreak) {
-		return p, err
+	if p, err := parse(text); err == nil {
+		return p, nil
 	}
 	plain, err := textfile.ReadAll(bytes.NewReader(text), maxText)
 	if err != nil {
@@ -160,8 +159,8 @@ func (p *Policies) policy(f *file, i int, names map[string][]process.ID) (x poli
 	if x = (policy{keys: g.Keys.text, owner: g.Owner, maxBytes: g.MaxBytes}); x.keys == "" {
 		return x, fmt.Errorf("policy: the %d. policy has no keys: expected, for example, keys: asset/*", i+1)
 	}
-	if at := slices.Index([]rune(x.keys), '\u00a0'); at >= 0 && !g.Keys.quoted {
-		return x, g.Keys.wrong(at, "%w", errNoBreak)
+	if at := slices.Index([]rune(x.keys), '\u00a0'); at >= 0 && !g.Keys.quoted && p.suspect == nil {
+		p.suspect = g.Keys.wrong(at, "%w", errNoBreak)
 	}
 	if g.Endorse.text != "" {
 		who := func(name string) []process.ID { return names[name] }

@@ -46,7 +46,12 @@ func (o *Op) reads() bool { return o.Verb == "equal" || o.Verb == "at" }
 type Policies struct {
 	members map[string]process.ID
 	all     []policy
+	suspect error
 }
+
+// Suspect returns an error if the file is valid, but hardly means what its author intended. A new cluster should
+// refuse it. An existing one must go on with it, because its policies cannot change.
+func (p *Policies) Suspect() error { return p.suspect }
 
 // A policy holds for the keys that fit.
 type policy struct {

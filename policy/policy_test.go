@@ -173,10 +173,12 @@ func TestPastedText(t *testing.T) {
 		}
 	}
 	for _, pattern := range []string{"\u00a0asset/*", "asset/*\u00a0", "asset/*\u00a0# of all"} {
-		if _, err := Parse([]byte(strings.Replace(text, "asset/*", pattern, 1))); err == nil ||
+		if err := parsed(t, strings.Replace(text, "asset/*", pattern, 1)).Suspect(); err == nil ||
 			!strings.Contains(err.Error(), "line 3") || !strings.Contains(err.Error(), "no-break space") {
 			t.Errorf("%q: %v", pattern, err)
 		}
 	}
-	parsed(t, strings.Replace(text, "asset/*", "'my\u00a0asset/*'", 1))
+	if err := parsed(t, strings.Replace(text, "asset/*", "'my\u00a0asset/*'", 1)).Suspect(); err != nil {
+		t.Error(err)
+	}
 }

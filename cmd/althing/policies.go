@@ -27,8 +27,9 @@ const policiesFile, initialDataFile = "policies.yaml", "initial-data.jsonl"
 // rulesOf makes the rules of a member. Tests have a member that keeps to none.
 var rulesOf = pnyx.Policed
 
-// policed returns the protocol with the policies in a file; founders are the names of the members.
-func policed(p process.Protocol, file string, founders []string) (process.Protocol, error) {
+// policed returns the protocol with the policies in a file; founders are the names of the members. A cluster
+// that has data passes warn, and is told what would keep a new one from starting.
+func policed(p process.Protocol, file string, founders []string, warn func(string)) (process.Protocol, error) {
 	if file == "" {
 		return p, nil
 	}
@@ -40,6 +41,14 @@ func policed(p process.Protocol, file string, founders []string) (process.Protoc
 		return p, terminal.Wrong("policies", file, "the file cannot be read: %v", err)
 	}
 	rules, err := policy.Parse(text)
+	if err == nil && rules.Suspect() != nil {
+		if warn == nil {
+			err = rules.Suspect()
+		} else {
+			warn(fmt.Sprintf("--policies=%s may leave keys unprotected, and only a new cluster can correct that: %v",
+				file, rules.Suspect()))
+		}
+	}
 	if err != nil {
 		return p, terminal.Wrong("policies", file, "%v", err)
 	}
@@ -80,7 +89,11 @@ func founded(p process.Protocol, file string) (process.Protocol, error) {
 
 // policies gives the protocol the policies and the initial data that the command line names.
 func (s *serveCommand) policies(p *plan) (err error) {
-	p.config.Protocol, err = policed(p.config.Protocol, s.Policies, slices.Sorted(maps.Keys(p.config.Founders)))
+	var warn func(string)
+	if member.HasData(p.dir) {
+		warn = func(remark string) { p.remarks = append(p.remarks, remark) }
+	}
+	p.config.Protocol, err = policed(p.config.Protocol, s.Policies, slices.Sorted(maps.Keys(p.config.Founders)), warn)
 	if err == nil {
 		p.config.Protocol, err = founded(p.config.Protocol, s.InitialData)
 	}

@@ -225,7 +225,7 @@ func (u *upCommand) layOut() (*cluster, error) {
 	if _, err = c.Quorums.of(p, nodes); err != nil {
 		return nil, err
 	}
-	if _, err = policed(p, u.Policies, nil); err != nil {
+	if _, err = policed(p, u.Policies, nil, nil); err != nil {
 		return nil, err
 	}
 	if _, err = founded(p, u.InitialData); err != nil {

@@ -72,8 +72,8 @@ func page() string {
 		}
 		b.WriteString("\n")
 	}
-	b.WriteString("\nA mode is a value of `--protocol`, except for `ranges` (`raft` with `--ranges`) and `ranges-clock`\n" +
-		"(the same with `--range-order=clock`).\n\n| cell | meaning |\n|---|---|\n")
+	b.WriteString("\nA mode is a value of `--protocol`, except for `ranges` (`raft` with `--ranges`)\n" +
+		"and `ranges-clock` (the same with `--range-order=clock`).\n\n| cell | meaning |\n|---|---|\n")
 	for _, c := range cells {
 		fmt.Fprintf(&b, "| %s | %s |\n", c.word, c.means)
 	}
