@@ -10,6 +10,9 @@ import (
 	"althing/server/kv/disk"
 )
 
+// ErrFounded says that the founders of a store cannot be replaced any more.
+var ErrFounded = errors.New("it has applied entries of its cluster")
+
 // SetFounders replaces the founding members of a store that a Builder has finished and that has applied no entry.
 func SetFounders(o Options, g process.Group, members []Member) (err error) {
 	o.complete()
@@ -34,11 +37,13 @@ func SetFounders(o Options, g process.Group, members []Member) (err error) {
 		return err
 	}
 	if m.state.Index != 1 {
-		return fmt.Errorf("set the founders of %s: it has applied %d entries", o.Dir, m.state.Index)
+		return fmt.Errorf("set the founders of %s: %w", o.Dir, ErrFounded)
 	}
 	b := e.DB().NewBatch()
 	defer b.Close()
-	if err := errors.Join(dropTables(b, tableMember), writeFounders(b, m, g, members)); err != nil {
+	// An earlier Open may have saved a hash that covers the former founders. Without one, the next computes it.
+	err = errors.Join(b.Delete(keyRecords, nil), dropTables(b, tableMember), writeFounders(b, m, g, members))
+	if err != nil {
 		return err
 	}
 	return errors.Join(b.Commit(pebble.NoSync), e.DB().Flush())

@@ -2,6 +2,7 @@ package member
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -97,10 +98,18 @@ func (m *Member) bind(id *identity, o kv.Options) error {
 	bound, err := from.found(c.Name, founders, func(g process.Group, members []kv.Member) error {
 		return kv.SetFounders(o, g, members)
 	})
-	if err == nil {
-		*id = *bound
+	// A start that was interrupted may have taken part already: its peers know its data, and its store has moved on.
+	again := bound != nil && bound.Cluster == id.Cluster && bound.Member == id.Member
+	switch {
+	case errors.Is(err, kv.ErrFounded) && !again:
+		return fmt.Errorf("%w: start with the same --name and --initial-cluster as at first", err)
+	case err != nil && !errors.Is(err, kv.ErrFounded):
+		return err
+	case again:
+		bound.Life, bound.Lives = id.Life, id.Lives
 	}
-	return err
+	*id = *bound
+	return nil
 }
 
 // lonelyElections is how many election timeouts a restored member waits for another founder before it says why none
