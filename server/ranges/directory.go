@@ -16,6 +16,9 @@ import (
 const (
 	// directoryFormat is the version of a directory's bytes.
 	directoryFormat = 1
+	// offsetFormat is that of a directory with a ClockOffset. Release 0.2 must refuse it: such a member would read at
+	// revisions of the past, and drop the offset from the next directory that it writes.
+	offsetFormat = 2
 	// SequencerGroup is the number of the sequencer's group. Ranges have the numbers after it.
 	SequencerGroup = kv.HomeGroup + 1
 	// MaxRanges bounds the ranges: each has a database with files and buffers of its own at each of its members.
@@ -109,8 +112,8 @@ func DecodeDirectory(b []byte) (*Directory, error) {
 	err := json.Unmarshal(b, d)
 	switch {
 	case err != nil:
-	case d.Format != directoryFormat:
-		err = fmt.Errorf("it has format %d, and this release reads only format %d", d.Format, directoryFormat)
+	case d.Format != directoryFormat && d.Format != offsetFormat:
+		err = fmt.Errorf("it has format %d, and this release reads only up to %d", d.Format, offsetFormat)
 	case len(d.Groups) < 2:
 		err = errors.New("it has no range")
 	default:
@@ -234,6 +237,9 @@ func Divide(s Settings, members []process.ID, empty bool) (*kv.Divide, error) {
 		spans = append(spans, kv.Span{First: key, Open: true})
 	}
 	d := &Directory{Format: directoryFormat, Version: 1, Settings: s}
+	if s.ClockOffset != 0 {
+		d.Format = offsetFormat
+	}
 	c := &kv.Divide{Epoch: 1}
 	for i, span := range spans {
 		r := Range{Group: SequencerGroup + uint32(i), Span: span, Epoch: 1, Leader: members[i%len(members)]}
