@@ -86,6 +86,10 @@ func (m *migrateCommand) report(to *terminal.Output, r *migrate.Result) (err err
 			"althing restore or with etcdutl snapshot restore --bump-revision=1000000000 --mark-compacted.\n",
 			r.Revision)
 	}
+	if r.Obstacle != "" {
+		fmt.Fprintf(to.Err, "The new cluster said: %s. You can then remove the keys of the copy "+
+			"(etcdctl del --from-key '') and migrate again.\n", r.Obstacle)
+	}
 	complete := !r.Lower && r.Omits == ""
 	switch {
 	case m.Output == "json":

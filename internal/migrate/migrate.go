@@ -85,6 +85,8 @@ type Result struct {
 	Omits        string // what else was not copied: see backup.Omits
 	// Lower says that the target's revision could not be raised above the source's.
 	Lower bool
+	// Obstacle is the target's reason for that, if it gave one.
+	Obstacle string
 }
 
 // Run copies until the switch.
@@ -125,7 +127,7 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.Lower = !above
+	r.Lower, r.Obstacle = !above, t.obstacle
 	return r, t.write(ctx, []clientv3.Op{clientv3.OpDelete(markerKey)})
 }
 

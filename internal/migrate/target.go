@@ -35,6 +35,8 @@ type target struct {
 	source uint64 // cluster ID
 	at     int64  // revision of the source, copied up to here
 	leases map[int64]bool
+	// obstacle is the member that kept the last raise from working, in the target's words; "" if it named none.
+	obstacle string
 }
 
 func (t *target) marker(revision int64) string { return fmt.Sprintf("%x %d", t.source, revision) }
@@ -155,10 +157,14 @@ func (t *target) raise(ctx context.Context, revision int64) (bool, error) {
 		_, err := t.c.Compact(metadata.AppendToOutgoingContext(ctx, etcd.HeaderRaise, "true"), revision)
 		return err
 	})
+	t.obstacle = ""
 	switch code := codeOf(err); {
 	case err == nil, errors.Is(err, rpctypes.ErrCompacted):
 		return true, nil
-	case code == codes.OutOfRange, code == codes.FailedPrecondition, code == codes.PermissionDenied:
+	case code == codes.FailedPrecondition:
+		t.obstacle = status.Convert(err).Message()
+		return false, nil
+	case code == codes.OutOfRange, code == codes.PermissionDenied:
 		return false, nil
 	}
 	return false, fmt.Errorf("raise the revision of the cluster to copy to: %w", err)

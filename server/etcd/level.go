@@ -38,3 +38,19 @@ func (s *Server) knownByAll(level int, feature, instead string) error {
 	}
 	return nil
 }
+
+// reachedAll returns an error for clients that names a member whose level is not known. A new command in the log needs
+// this check before knownByAll: a member of an earlier release that is down now would stop at the entry.
+func (s *Server) reachedAll() error {
+	if s.Levels == nil {
+		return nil
+	}
+	levels := s.Levels()
+	for _, m := range s.Store.Members() {
+		if has, ok := levels[process.ID(m.Replica)]; m.ID != s.Member && (!ok || has < 0) {
+			return status.Errorf(codes.FailedPrecondition, "etcdserver: member %x has not been reached yet, so its "+
+				"release is unknown: start it, or remove it", m.ID)
+		}
+	}
+	return nil
+}

@@ -27,6 +27,9 @@ func (s *Server) compactOrRaise(ctx context.Context, revision int64) (*kv.Result
 	if err := kv.Validate(raise, 0); err != nil {
 		return nil, clientError(ctx, err)
 	}
+	if err := s.reachedAll(); err != nil && !s.Store.Divided() { // Ranges use only commands that release 0.2 knows.
+		return nil, err
+	}
 	if err := s.knownByAll(levelRaise, "how to raise the revision", ""); err != nil {
 		return nil, err
 	}
