@@ -17,16 +17,14 @@ func (w *writer) permitted(c Command) (Command, error) {
 		return as.Command, nil
 	case !w.s.meta.access.On:
 		return c, nil
+	case w.s.opts.Liars && raises(c): // A Byzantine member could use up the revisions, in any user's name.
+		return nil, access.ErrDenied
 	case named:
 		return as.Command, w.permit(as.Who, as.Command)
 	}
 	switch c := c.(type) {
 	case Op, *LeaseGrant, *LeaseRevoke, *Batch:
 		return nil, access.ErrNoName
-	case *Raise:
-		if w.s.opts.Liars { // A Byzantine member could use up the revisions.
-			return nil, access.ErrDenied
-		}
 	case *ChangeAccess:
 		if c.Verb != access.SetSecret {
 			return nil, access.ErrNoName

@@ -22,3 +22,12 @@ func (c *Raise) apply(m *meta) {
 		m.rev, m.compacted = c.Revision, c.Revision
 	}
 }
+
+// raises reports whether a command is a Raise, in a user's name or not.
+func raises(c Command) bool {
+	if as, named := c.(*As); named {
+		c = as.Command
+	}
+	_, ok := c.(*Raise)
+	return ok
+}

@@ -3,6 +3,10 @@ package kv
 import (
 	"errors"
 	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"althing/server/kv/access"
 )
 
 // TestRaise raises the revision in the middle of a batch. Keys stay, earlier revisions are compacted, and the event
@@ -27,5 +31,18 @@ func TestRaise(t *testing.T) {
 	}
 	if err := r.do(&Raise{Revision: MaxRevision + 1}).Err; !errors.Is(err, ErrFutureRev) {
 		t.Errorf("beyond the limit: %v", err)
+	}
+}
+
+// With authentication, a Byzantine member cannot use up the revisions, not even in the name of root.
+func TestByzantineMemberCannotRaise(t *testing.T) {
+	r := openWith(t, Options{FS: vfs.NewMem(), Liars: true})
+	defer r.Close()
+	guard(r)
+	raise := &Raise{Revision: MaxRevision}
+	for _, c := range []Command{raise, r.Own(raise)} {
+		if err := r.do(c).Err; !errors.Is(err, access.ErrDenied) {
+			t.Errorf("%T: %v, want %v", c, err, access.ErrDenied)
+		}
 	}
 }
