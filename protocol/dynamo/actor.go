@@ -7,8 +7,9 @@ import (
 	"althing/protocol/internal/hlc"
 )
 
-// MaxSalt is the greatest salt. It leaves room in the 32 bits that number the starts of a node.
-const MaxSalt = 0xfeff
+// MaxSalt is the greatest salt. It leaves room in the 32 bits that number the starts of a node, whose highest
+// is strictBit.
+const MaxSalt = 0x7eff
 
 // Salted returns Protocol for a host that has a random number from 1 to MaxSalt. A node takes the first salt that it is
 // started with into its actor names. So a token from another cluster, whose nodes have the same IDs, names no write of
@@ -77,11 +78,20 @@ func (r *Replica) nextDot(p place, key, token *crdt.Context, out *process.Output
 // only the lower bits, so a release without epochs can read the record.
 const epochShift = 56
 
-func (r *Replica) savedLife() uint64 { return uint64(r.epoch)<<epochShift | r.life }
+func (r *Replica) savedLife() uint64 {
+	n := uint64(r.epoch)<<epochShift | r.life
+	if r.boot.active() {
+		n |= bootstrapBit
+	}
+	return n
+}
 
 func (r *Replica) restoreLife(n uint64) {
-	r.life, r.epoch = n&(1<<epochShift-1), uint8(n>>epochShift)
+	r.life, r.epoch = n&(bootstrapBit-1), uint8(n>>epochShift)
 	r.clock = hlc.Resume(r.epoch)
+	if r.boot = (bootstrap{}); n&bootstrapBit != 0 {
+		r.boot.awaited = []process.ID{r.cfg.Self} // start names the members, once the log has been replayed
+	}
 }
 
 func (r *Replica) saveLife(out *process.Output) {

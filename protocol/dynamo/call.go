@@ -1,6 +1,7 @@
 package dynamo
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"althing/clock"
 	"althing/internal/wire"
 	"althing/process"
+	"althing/protocol/internal/roster"
 )
 
 // A call is a request that this node coordinates. It stays after its client was answered, until
@@ -22,12 +24,14 @@ type call struct {
 	any     int  // the quorums; see needs
 	primary int
 	durable int
+	owners  int    // of the key, whether they can be reached or not
 	misses  int    // so many nodes without a value end a read; 0: they count like others
 	object  Object // a write: what is put; a read: what is known so far
 	answer  []byte // of a write
 	replies []reply
-	age     uint8 // in ticks
-	told    bool  // the client was answered
+	former  []process.ID // see askFormerOwners
+	age     uint8        // in ticks
+	told    bool         // the client was answered
 }
 
 // A reply is what is known of one node that was asked.
@@ -37,6 +41,8 @@ type reply struct {
 	state  uint8
 	digest uint64      // of the versions that it had
 	dots   []clock.Dot // a who: these versions
+
+	unestablished bool // it does not count for pr and pw yet
 }
 
 // The states of a reply.
@@ -55,6 +61,9 @@ func (r *Replica) begin(c call, slots []slot, out *process.Output) {
 			c.replies = append(c.replies, reply{slot: s})
 		}
 	}
+	if c.primary > 0 {
+		c.id, c.owners = c.id|strictBit, len(r.ring.owners(c.key.place))
+	}
 	r.calls[c.id] = &c
 	for i := range c.replies {
 		r.ask(&c, &c.replies[i], out)
@@ -65,10 +74,11 @@ func (r *Replica) begin(c call, slots []slot, out *process.Output) {
 // has it.
 func (r *Replica) ask(c *call, to *reply, out *process.Output) {
 	self := to.node == r.cfg.Self
+	to.unestablished = to.unestablished || self && r.echo(c.id, c.key.place) != c.id
 	switch {
 	case self && c.write:
 		out.Send(to.node, &Done{ID: c.id})
-	case self && c.age == 0:
+	case self && c.age == 0 && c.former == nil: // only the first step of a call has the record
 		out.Send(to.node, &Got{c.id, r.load(&c.key).Object})
 	case c.write:
 		m := &Put{ID: c.id, Key: c.key.name, Early: c.durable < c.any, Object: c.object}
@@ -91,7 +101,7 @@ func (r *Replica) ask(c *call, to *reply, out *process.Output) {
 
 // call returns the call of that number and the reply of that node, or nil.
 func (r *Replica) call(id Question, node process.ID) (*call, *reply) {
-	c := r.calls[id]
+	c := cmp.Or(r.calls[id], r.calls[id|strictBit])
 	if c == nil {
 		return nil, nil
 	}
@@ -152,7 +162,7 @@ func (r *Replica) onDone(from process.ID, m *Done, out *process.Output) {
 	if m.Early {
 		state = early
 	}
-	x.state = max(x.state, state)
+	x.state, x.unestablished = max(x.state, state), x.unestablished || m.ID != c.id
 	r.conclude(c, out)
 }
 
@@ -165,8 +175,10 @@ func (r *Replica) onGot(from process.ID, m *Got, out *process.Output) {
 	if x.state, x.digest = done, digest(c.key.name, m.Versions); c.who {
 		x.dots = m.dots()
 	}
+	x.unestablished = x.unestablished || m.ID != c.id
 	c.object = merge(&c.object, &m.Object)
 	r.witness(&c.object)
+	r.askFormerOwners(c, out)
 	r.conclude(c, out)
 }
 
@@ -198,13 +210,6 @@ func (r *Replica) conclude(c *call, out *process.Output) {
 	if n.open == 0 && (c.told || !slices.ContainsFunc(c.replies, func(x reply) bool { return x.state == silent })) {
 		r.end(c, out)
 	}
-}
-
-// doubtful reports whether a read that asks for several owners has found nothing, while another owner may still answer.
-// After several changes of the ring, those that have answered may all be new owners that lack the key.
-func (c *call) doubtful() bool {
-	return !c.write && c.primary > 1 && len(c.object.Versions) == 0 &&
-		slices.ContainsFunc(c.replies, func(x reply) bool { return x.state == waiting && x.node == x.owner })
 }
 
 // read returns what a client is shown of an object.
@@ -269,13 +274,16 @@ func (r *Replica) end(c *call, out *process.Output) {
 			text = short("p"+letter, n.primary, c.primary)
 		case n.durable < c.durable:
 			text = short("dw", n.durable, c.durable)
+		case c.doubtful():
+			text = "a new owner of the key does not count until every member has sent it its data, and too few other " +
+				"owners answered: start or remove the members that are down"
 		default:
 			text = "no node that can be reached has what the token stands for"
 		}
 		switch {
 		case c.write:
 			out.Unsure(c.req, text)
-		case n.any >= c.any && n.primary >= c.primary:
+		case n.any >= c.any && n.primary >= c.primary && !c.doubtful():
 			out.RefuseOne(c.req, process.Behind, 0, text)
 		default:
 			out.RefuseOne(c.req, process.TooFew, 0, text)
@@ -344,11 +352,11 @@ func (c *call) clone() *call {
 func (c *call) append(b []byte) []byte {
 	b = wire.AppendUints(b, uint64(c.id), uint64(c.req.Kind), c.req.Client, c.req.Seq, uint64(c.age))
 	b = append(wire.AppendBytes(wire.AppendBytes(b, c.req.Cmd), c.answer), wire.Flag(c.told, 1)|wire.Flag(c.first, 2))
-	b = appendObject(b, &c.object)
+	b = roster.AppendIDs(appendObject(b, &c.object), c.former)
 	for i := range c.replies {
 		x := &c.replies[i]
 		b = wire.AppendUints(b, uint64(x.node), uint64(x.owner), uint64(x.asked), uint64(x.state), x.digest)
-		b = appendDots(b, x.dots)
+		b = append(appendDots(b, x.dots), wire.Flag(x.unestablished, 1))
 	}
 	return b
 }

@@ -37,15 +37,19 @@ func (r *Replica) shareEpoch(to process.ID, out *process.Output) {
 	}
 }
 
-// onPing answers a probe, or adopts the epoch that shareEpoch sent.
+// onPing answers a probe, confirms a bootstrap, or adopts the epoch that shareEpoch sent.
 func (r *Replica) onPing(from process.ID, m *Ping, out *process.Output) {
 	if epoch := m.Changes >> epochShift; epoch > 0 {
 		r.clock.Witness(hlc.Resume(uint8(min(epoch, hlc.MaxEpoch))).Last, r.now)
 		return
 	}
+	if m.Changes == bootstrapBit|r.group.Changes() && r.confirms(from) {
+		out.Send(from, &Pong{m.Changes})
+		return
+	}
 	// Now: it says nothing of what is stored here.
 	out.SendNow(from, &Pong{r.group.Changes()})
-	r.tell(from, m.Changes, out)
+	r.tell(from, m.Changes&^bootstrapBit, out)
 }
 
 // ahead returns how far in the future a recently seen timestamp is, if that is more than MaxClockOffset.

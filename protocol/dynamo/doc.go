@@ -75,8 +75,7 @@
 //
 // Nodes without a value count for r and pr, too, unless a get says notfound_ok=false. Then the client
 // is told what is known as soon as too many have none for its quorums; with basic_quorum=true also
-// when a majority has none. With pr above 1, a key counts as missing only when every owner has answered
-// or timed out.
+// when a majority has none.
 //
 // # Messages
 //
@@ -122,6 +121,9 @@
 //     comparisons. A former owner compares until all owners know what it has, and then erases the
 //     place and what it had seen, together. It only sends: it neither merges nor claims anything. A
 //     change of the members ends the comparison under way, and a new owner drops its hints for the place.
+//  9. Bootstrap. A new owner counts for PR and PW only once every other member has confirmed that it has
+//     compared the places with it. Until then a request needs enough of the other owners, or all owners; in
+//     the latter case a read also asks the former owners.
 //
 // # Why nothing comes back or vanishes
 //
@@ -146,7 +148,8 @@
 // 2 KB of memory, and what it has seen. Times are those of the nodes' clocks: a host that wants the
 // last writer to be the last by the clock has them begin at the same moment. A timestamp more than
 // MaxClockOffset ahead starts a new epoch of the clock instead of stopping it. While owners change, a
-// new owner may miss writes that it has not got yet, so that R+W > N promises less; tokens do not. A
+// new owner may miss writes that it has not got yet, so that R+W > N promises less; PR, PW and tokens do
+// not, unless two changes overlap and the former owners are removed, or partitioned without knowing of them. A
 // counter or set that is deleted while a node changes it keeps that node's share; so may a counter in
 // a map. Each change of a data type costs work and bytes for all that is in it. A data type from which
 // all was removed takes a few bytes until its key is deleted.

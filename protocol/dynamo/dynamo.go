@@ -76,8 +76,9 @@ type Replica struct {
 	group  roster.Roster
 	ring   ring // of the members
 	places []holding
-	lost   []string // the latest writes that the last writer's rule lost, as process.Store has them
-	since  uint64   // records after the last State
+	lost   []string  // the latest writes that the last writer's rule lost, as process.Store has them
+	since  uint64    // records after the last State
+	boot   bootstrap // the log says only whether there is one
 
 	// What is forgotten in a crash.
 	clock   hlc.Clock
@@ -104,6 +105,7 @@ type Replica struct {
 type peer struct {
 	id    process.ID
 	quiet uint8 // ticks since it answered
+	waits bool  // it bootstraps, and this node has not confirmed yet
 }
 
 func newReplica(c process.Config, partitions int) *Replica {
@@ -183,8 +185,8 @@ func (r *Replica) start(s *process.State, out *process.Output) {
 		r.since++
 		out.Save(&Ring{r.group.Members, r.group.Removed})
 	}
-	for i := range r.places {
-		r.places[i].joining = nil // the log replays changes of the ring, but not the comparisons that completed them
+	if r.boot.active() {
+		r.boot = bootstrap{awaited: r.others()}
 	}
 	r.reincarnate(out)
 	r.arm(out)
@@ -195,7 +197,7 @@ func (r *Replica) regroup(added, removed []process.ID) bool {
 	if !r.group.Change(added, removed) {
 		return false
 	}
-	before, old := r.ring, r.peers
+	old := r.peers
 	r.ring, r.peers = newRing(r.partitions, r.group.Members), nil
 	for _, id := range r.group.Members {
 		if id == r.cfg.Self {
@@ -203,11 +205,11 @@ func (r *Replica) regroup(added, removed []process.ID) bool {
 		}
 		p := peer{id: id}
 		if i, ok := slices.BinarySearchFunc(old, id, comparePeer); ok {
-			p = old[i]
+			p.quiet = old[i].quiet
 		}
 		r.peers = append(r.peers, p)
 	}
-	r.rebalance(before)
+	r.rebalance()
 	return true
 }
 
@@ -240,6 +242,7 @@ func (r *Replica) onTick(out *process.Output) {
 	if r.ticks++; time.Duration(r.ticks)*r.cfg.Heartbeat >= r.cfg.Election.Min {
 		r.ticks = 0
 		r.tendPeers(out)
+		r.await(out)
 		r.tendCalls(out)
 	}
 	r.tendFills()
@@ -271,16 +274,14 @@ func (r *Replica) onReceive(from process.ID, msg process.Msg, out *process.Outpu
 		r.hear(from)
 		r.onDone(from, m, out)
 	case *Get:
-		r.onGet(from, m, out)
+		r.onGet(from, *m, out)
 	case *Got:
 		r.hear(from)
 		r.onGot(from, m, out)
 	case *Ping:
 		r.onPing(from, m, out)
 	case *Pong:
-		r.born = r.born || from == r.cfg.Self
-		r.hear(from)
-		r.tell(from, m.Changes, out)
+		r.onPong(from, m, out)
 	case *Ring:
 		r.onRing(m, out)
 	case *Compare:
@@ -362,10 +363,11 @@ func (r *Replica) AppendState(b []byte) []byte {
 		b = r.calls[id].append(b)
 	}
 	for _, p := range r.peers {
-		b = append(b, p.quiet)
+		b = append(b, p.quiet, wire.Flag(p.waits, 1))
 	}
+	b = wire.AppendBytes(roster.AppendIDs(b, r.boot.awaited), r.boot.ranks)
 	for i := range r.places {
-		b = roster.AppendIDs(roster.AppendIDs(b, r.places[i].left), r.places[i].joining)
+		b = roster.AppendIDs(roster.AppendIDs(b, r.places[i].left), r.places[i].synced)
 	}
 	b = append(wire.AppendStrings(r.session.append(b), r.bare), wire.Flag(r.swept, 1)|wire.Flag(r.born, 2), r.ticks)
 	for _, f := range r.fills {

@@ -19,7 +19,7 @@ import (
 type Question uint64
 
 // String returns both numbers.
-func (q Question) String() string { return fmt.Sprintf("%d.%d", q>>32, uint32(q)) }
+func (q Question) String() string { return fmt.Sprintf("%d.%d", q&^strictBit>>32, uint32(q)) }
 
 // Put brings what its sender knows of a key.
 type Put struct {
@@ -55,7 +55,7 @@ type Got struct {
 
 // Ping asks whether the receiver can be reached, and says how many changes of the members the
 // sender knows. Pong answers. If the highest byte is not 0, it only announces that epoch of the clock; a
-// release without epochs takes that for an ordinary Ping.
+// release without epochs takes that for an ordinary Ping. See also bootstrapBit.
 type Ping struct{ Changes uint64 }
 
 // Pong answers a Ping.
@@ -141,7 +141,8 @@ type Seen struct {
 // Left is the record of a place that this node has left: all its records are erased.
 type Left struct{ Place place }
 
-// Life is the record of a start, or of a new epoch of the clock. The epoch is the highest byte of Number.
+// Life is the record of a start, of a new epoch of the clock, or of either end of a bootstrap. The epoch is the highest
+// byte of Number, and bootstrapBit follows it.
 type Life struct{ Number uint64 }
 
 // State stands for all records before it.

@@ -35,8 +35,8 @@ type holding struct {
 	// left has the owners that know all that is here: a replica that no longer owns the place
 	// leaves it when all do. It is forgotten with each change, and in a crash.
 	left []process.ID
-	// joining has the new owners that this owner has not yet compared the place with. It is forgotten in a crash.
-	joining []process.ID
+	// synced has the owners that were sent all keys of the place under this ring. It is forgotten in a crash.
+	synced []process.ID
 }
 
 // find returns what is remembered of a place; nil before the first write there.
@@ -241,7 +241,7 @@ func restored(p *Place) holding {
 func (h *holding) clone() holding {
 	c := *h
 	c.seen, c.tree = h.seen.Clone(), slices.Clone(h.tree)
-	c.left, c.joining = slices.Clone(h.left), slices.Clone(h.joining)
+	c.left, c.synced = slices.Clone(h.left), slices.Clone(h.synced)
 	return c
 }
 

@@ -7,16 +7,10 @@ import (
 	"althing/protocol/internal/roster"
 )
 
-// rebalance starts the handoff that follows a change of the ring. before is the previous ring.
-func (r *Replica) rebalance(before ring) {
+// rebalance starts the handoff that follows a change of the ring.
+func (r *Replica) rebalance() {
 	for i := range r.places {
-		h := &r.places[i]
-		owners := r.ring.owners(h.place)
-		known := roster.Without(before.owners(h.place), h.joining)
-		h.left, h.joining = nil, nil
-		if slices.Contains(owners, r.cfg.Self) {
-			h.joining = roster.Without(roster.Without(owners, known), []process.ID{r.cfg.Self})
-		}
+		r.places[i].left, r.places[i].synced = nil, nil
 	}
 	// Whether a comparison merges keys, and whether it adopts what the peer has seen, both depend on ownership. The two
 	// must agree, so no session outlives its ring. The sweep clears the hints of places that this node now owns.

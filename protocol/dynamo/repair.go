@@ -140,7 +140,8 @@ func (r *Replica) onCompare(from process.ID, m *Compare, out *process.Output) {
 
 // onDiffer begins with the first leaf that differs. While a place is being written, its trees nearly always differ by
 // the writes under way. So the session then waits for a tick, and reads no leaf if all that the other had seen has
-// arrived by then. What the other lacks, its own comparison brings it.
+// arrived by then. What the other lacks, its own comparison brings it. The first comparison under a ring always reads
+// the leaves, because the other may be a new owner.
 func (r *Replica) onDiffer(from process.ID, m *Differ, out *process.Output) {
 	s := &r.session
 	if s.id != m.ID || s.with != from || s.hints || s.todo != nil {
@@ -153,7 +154,7 @@ func (r *Replica) onDiffer(from process.ID, m *Differ, out *process.Output) {
 			s.todo = append(s.todo, l.Number)
 		}
 	}
-	if s.waits = len(s.todo) > 0 && s.stale && r.hurry == 0; !s.waits {
+	if s.waits = len(s.todo) > 0 && s.stale && r.hurry == 0 && slices.Contains(h.synced, from); !s.waits {
 		r.proceed(out)
 	}
 }
@@ -200,7 +201,7 @@ func (r *Replica) compared(h *holding, out *process.Output) {
 		r.since++
 		out.Save(&Seen{s.place, s.seen})
 	}
-	h.joining = roster.Without(h.joining, []process.ID{s.with})
+	h.synced = roster.Union(h.synced, []process.ID{s.with})
 	if !owner && !s.stale {
 		r.handedOff(h, s.with, out)
 	}

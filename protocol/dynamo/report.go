@@ -16,7 +16,8 @@ type Report struct {
 	Deleted  int64        // deleted keys that it still remembers one by one
 	Requests int          // under way
 	Down     []process.ID // members that do not answer
-	Sending  int          // places that it owns, and still has to copy to a new owner
+	Sending  int          // places that it owns, and still has to compare with a new owner
+	Awaited  int          // members that are up, and have yet to send it the places that it has newly come to own
 	// Ahead is how far in the future a recently seen timestamp is, if that is more than MaxClockOffset.
 	Ahead time.Duration
 	Counts
@@ -41,7 +42,9 @@ func (r *Replica) Report() Report {
 		switch {
 		case r.owns(h.place):
 			s.Places++
-			s.Sending += min(1, len(h.joining))
+			if slices.ContainsFunc(r.peers, func(p peer) bool { return p.waits && r.unsent(h, p.id) }) {
+				s.Sending++
+			}
 		case r.whole(h.place):
 			s.Leaving++
 		}
@@ -49,6 +52,8 @@ func (r *Replica) Report() Report {
 	for _, p := range r.peers {
 		if !r.up(p.id) {
 			s.Down = append(s.Down, p.id)
+		} else if slices.Contains(r.boot.awaited, p.id) {
+			s.Awaited++
 		}
 	}
 	return s

@@ -245,13 +245,14 @@ func (r *Replica) onPut(from process.ID, m *Put, out *process.Output) {
 		owner = owners[0]
 	}
 	k.copied = m.Back
+	id := r.echo(m.ID, k.place)
 	was := r.load(&k)
 	e := r.merge(&k, &was, &m.Object, owner, out)
 	if m.Early {
 		// Now: the client asked for fewer disks than copies, and this one does not count as a disk.
-		out.SendNow(from, &Done{ID: m.ID, Early: true})
+		out.SendNow(from, &Done{ID: id, Early: true})
 	}
-	reply := &Done{ID: m.ID}
+	reply := &Done{ID: id}
 	switch {
 	case m.ID == 0:
 		return
@@ -266,8 +267,9 @@ func (r *Replica) onPut(from process.ID, m *Put, out *process.Output) {
 }
 
 // onGet returns what is known here. It leaves when the disk has it.
-func (r *Replica) onGet(from process.ID, m *Get, out *process.Output) {
+func (r *Replica) onGet(from process.ID, m Get, out *process.Output) {
 	if k, err := parseKey(m.Key, r.partitions); err == nil {
+		m.ID = r.echo(m.ID, k.place)
 		out.Send(from, &Got{m.ID, r.load(&k).Object})
 	}
 }
@@ -290,19 +292,28 @@ func (r *Replica) onMembers(q process.Request, out *process.Output) {
 
 // onRing takes in changes of the members, and tells all others of them.
 func (r *Replica) onRing(m *Ring, out *process.Output) {
-	before := r.group.Members
+	before, ring := r.group.Members, r.ring
 	if !r.regroup(m.Members, m.Removed) {
 		return
+	}
+	// A crash between two records must leave a bootstrap too many, never one too few.
+	was := r.boot.active()
+	if r.beginBootstrap(ring); r.boot.active() && !was {
+		r.saveLife(out)
 	}
 	now := r.members()
 	r.since++
 	out.Save(now)
+	if was && !r.boot.active() {
+		r.saveLife(out)
+	}
 	for _, id := range roster.Union(before, r.group.Members) {
 		if id != r.cfg.Self {
 			r.shareEpoch(id, out) // before it knows that it may take writes
 			out.Send(id, now)
 		}
 	}
+	r.await(out)
 }
 
 // members returns the group as others are told of it.

@@ -258,7 +258,8 @@ type Holding struct {
 	Leaving int       `json:"leaving"` // parts that it no longer owns, and that not all owners have yet
 	Hints   int64     `json:"hints"`   // keys that it keeps for others
 	Clock   time.Time `json:"clock"`
-	Sending int       `json:"sending"` // parts that it owns, and still has to copy to a new owner
+	Sending int       `json:"sending"` // parts that it owns, and still has to compare with a new owner
+	Awaited int       `json:"awaited"` // members that are up, and have yet to send it its new parts
 	// Version counts the changes of the ring that it knows. Members of release 0.2 report 0.
 	Version uint64 `json:"version"`
 }
@@ -269,7 +270,7 @@ func (l *Local) holding() (h Holding, err error) {
 		h.Role, h.Version = st.Role, st.Epoch
 		if r, ok := p.(*dynamo.Replica); ok {
 			s := r.Report()
-			h.Parts, h.Leaving, h.Hints, h.Sending = s.Places, s.Leaving, s.Hints, s.Sending
+			h.Parts, h.Leaving, h.Hints, h.Sending, h.Awaited = s.Places, s.Leaving, s.Hints, s.Sending, s.Awaited
 		}
 	})
 	h.Clock = time.Now()
