@@ -22,6 +22,7 @@ import (
 	"althing/protocol/tendermint"
 	"althing/server/kv"
 	"althing/server/node"
+	"althing/server/node/link"
 	"althing/server/objects"
 	"althing/server/objects/redis"
 	"althing/server/objects/riak"
@@ -234,7 +235,34 @@ func (m *Member) alignRing(ctx context.Context) error {
 	if slices.Equal(want, now) || len(want) == 0 {
 		return nil
 	}
+	if err := m.mayChangeRing(); err != nil {
+		return err
+	}
 	return m.setRing(ctx, want)
+}
+
+// mayChangeRing returns why members cannot be added to the store or removed from it now, or nil.
+func (m *Member) mayChangeRing() error {
+	if m.c.Protocol.Name != dynamo.Protocol.Name {
+		return nil
+	}
+	return refuseRingChange(m.store.Members(), m.node.Peers())
+}
+
+// levelRebalance is the first level of members that keep all writes when the owners of a key change.
+const levelRebalance = 6
+
+// refuseRingChange returns an error if a member runs a release that loses writes when the ring changes. A member that
+// is down does not count, whatever it last ran: it may be the one to be replaced.
+func refuseRingChange(members []kv.Member, peers []link.Peer) error {
+	for _, p := range peers {
+		i := slices.IndexFunc(members, func(r kv.Member) bool { return process.ID(r.Replica) == p.ID })
+		if i >= 0 && p.Connected && p.Level >= 0 && p.Level < levelRebalance {
+			return status.Errorf(codes.FailedPrecondition, "member %s (%x) runs an earlier release, which can lose "+
+				"writes when the members change: upgrade it first", members[i].Name, members[i].ID)
+		}
+	}
+	return nil
 }
 
 // leftPrefix precedes the IDs of members that have left the store, or are about to, in the store of the group. Numbers
@@ -259,11 +287,14 @@ func (m *Member) beforeRemoval(ctx context.Context, r *kv.Member) error {
 	if m.store.Divided() {
 		return m.ranges.Release(ctx, id, m.nameOf(r))
 	}
-	if m.data == nil || id != m.id.Replica && !m.node.Connected(id) {
+	if m.data == nil {
 		return nil
 	}
 	now, err := m.holders()
-	if err != nil {
+	if err == nil && slices.Contains(now, id) {
+		err = m.mayChangeRing()
+	}
+	if err != nil || id != m.id.Replica && !m.node.Connected(id) {
 		return err
 	}
 	if slices.Contains(now, id) && len(now) > 1 {
@@ -324,7 +355,7 @@ const newcomer = "(new)"
 // pending returns why rebalancing is not complete, or "". holders are the members of the ring, and down those that the
 // failure detector has given up on. Hints do not count, because there are always some under load.
 func pending(members []RingMember, holders, down []process.ID) string {
-	parts, version, listed := 0, uint64(0), 0
+	parts, version, listed, receiver, mixed := 0, uint64(0), 0, "", false
 	for i := range members {
 		m := &members[i]
 		holds := slices.Contains(holders, m.replica)
@@ -340,12 +371,18 @@ func pending(members []RingMember, holders, down []process.ID) string {
 			return "a change of the ring has not reached all members yet"
 		}
 		parts, version = parts+m.Leaving+m.Sending, max(version, m.Version)
+		if m.Awaited > 0 {
+			receiver = m.Name
+		}
+		mixed = mixed || holds && m.Reached && m.Version == 0
 	}
 	switch {
 	case listed < len(holders):
 		return "a removed member is still in the ring"
 	case parts > 0:
 		return fmt.Sprintf("%d parts are still to be handed over", parts)
+	case receiver != "" && !mixed: // A member of release 0.2 never confirms that it has sent everything.
+		return fmt.Sprintf("member %s is still receiving its data", receiver)
 	}
 	return ""
 }

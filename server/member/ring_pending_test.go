@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"althing/process"
+	"althing/server/kv"
+	"althing/server/node/link"
 	"althing/server/objects"
 )
 
@@ -24,6 +26,7 @@ func TestPending(t *testing.T) {
 		{node(objects.Holding{Version: 2}), three, nil, "has not reached all"},
 		{node(objects.Holding{Version: 3, Sending: 2, Leaving: 1}), three, nil, "3 parts"},
 		{node(objects.Holding{Version: 3, Hints: 9}), three, nil, ""},
+		{node(objects.Holding{Version: 3, Awaited: 1}), three, nil, "still receiving"},
 		{node(objects.Holding{}), three, nil, ""}, // of release 0.2
 		{node(objects.Holding{Version: 3}), []process.ID{1, 2, 3, 4}, nil, "still in the ring"},
 		{RingMember{Reached: true, leaving: true}, three, nil, "has not reached all"},
@@ -31,10 +34,29 @@ func TestPending(t *testing.T) {
 	} {
 		members := []RingMember{node(objects.Holding{Version: 3}), node(objects.Holding{Version: 3}), x.third}
 		for i := range members {
-			members[i].replica = process.ID(i + 1)
+			members[i].replica, members[i].Name = process.ID(i+1), "m"
 		}
 		if got := pending(members, x.holders, x.down); !strings.Contains(got, x.want) || x.want == "" && got != "" {
 			t.Errorf("%+v in %v: %q, want %q", x.third, x.holders, got, x.want)
+		}
+	}
+}
+
+func TestRingChangeNeedsUpgradedMembers(t *testing.T) {
+	members := []kv.Member{{Replica: 1, Name: "a"}, {Replica: 2, Name: "b"}}
+	for name, x := range map[string]struct {
+		peer    link.Peer
+		refused bool
+	}{
+		"release 0.2":   {link.Peer{ID: 2, Connected: true, Level: 5}, true},
+		"upgraded":      {link.Peer{ID: 2, Connected: true, Level: Level}, false},
+		"lost with 0.2": {link.Peer{ID: 2, Level: 5}, false},
+		"never seen":    {link.Peer{ID: 2, Level: -1}, false},
+		"removed":       {link.Peer{ID: 3, Connected: true, Level: 5}, false},
+	} {
+		err := refuseRingChange(members, []link.Peer{x.peer})
+		if (err != nil) != x.refused || err != nil && !strings.Contains(err.Error(), "member b") {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }
