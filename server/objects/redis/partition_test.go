@@ -213,3 +213,16 @@ func TestAcknowledgedChangesSurviveAPartition(t *testing.T) {
 		}
 	}
 }
+
+// TestReadmeExample: the README stops members 4 and 5 of five, so its key must have two owners among the others.
+func TestReadmeExample(t *testing.T) {
+	c := objectstest.New(5)
+	c.Stop(4)
+	c.Stop(5)
+	c.Pass(time.Second)
+	open(t, c, 1).want("INCR guests", "1")
+	open(t, c, 2).want("INCR guests", "2")
+	c.Start(4)
+	c.Start(5)
+	open(t, c, 5).want("GET guests", "2")
+}
