@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -29,6 +30,9 @@ func (s *serveCommand) conversion(p *plan) string {
 		program = "althing"
 	}
 	words := []string{program, "restore", p.dir, "--data-dir=" + p.dir, "--name=" + s.Name}
+	if floor := member.RevisionFloor(p.dir); floor > 0 {
+		words = append(words, fmt.Sprintf("--min-revision=%d", floor))
+	}
 	for i, w := range words {
 		words[i] = quoted(w)
 	}

@@ -79,20 +79,24 @@ func (r *restoreCommand) Run(to *terminal.Output) error {
 // afterRestore returns the instructions that follow a restore.
 func afterRestore(c *member.Restoration, done *member.Restored) string {
 	start := "Start the member with etcd's flags, and --data-dir=" + quoted(c.Dir) + ".\n"
+	text, source := "", "this file or an earlier one"
+	if done.Converted {
+		source = "etcd's data"
+	}
+	if c.MinRevision == 0 {
+		text = "If a cluster was restored from " + source + " before, and served clients, its revisions " +
+			"would be used again: then restore with --min-revision well above the last one that it reached.\n"
+	} else if len(done.Founders) > 1 {
+		text = fmt.Sprintf("Every member needs --min-revision=%d.\n", c.MinRevision)
+	}
 	switch {
 	case done.Converted && len(done.Founders) > 1:
-		return fmt.Sprintf("The members are etcd's: %s. Convert each one's own directory before you start any. All "+
-			"print the same cluster ID, except one that was behind: replace that one when the others run.\n%s",
-			strings.Join(done.Founders, ", "), start)
+		return fmt.Sprintf("%sThe members are etcd's: %s. Convert each one's own directory before you start any. All "+
+			"print the same cluster ID, except one that was behind: replace that one when the others run. If no "+
+			"majority prints the same, restore all from one snapshot of etcd instead.\n%s",
+			text, strings.Join(done.Founders, ", "), start)
 	case done.Converted:
-		return start
-	}
-	text := ""
-	if c.MinRevision == 0 {
-		text = "If a cluster was restored from this file or an earlier one before, and served clients, its revisions " +
-			"would be used again: then restore with --min-revision well above the last one that it reached.\n"
-	}
-	switch {
+		return text + start
 	case c.DefaultFounders:
 		return text + "Start althing serve with this --data-dir. Its --name and --initial-cluster decide the members " +
 			"and their IDs; restore any others that it lists from the same file.\n"

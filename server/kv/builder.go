@@ -217,6 +217,9 @@ func (w *Builder) Leases(ls []Lease) error {
 // Access adds users and roles. Tokens that the old cluster gave out are worth nothing in the new one.
 func (w *Builder) Access(t *access.Table) error {
 	w.meta.access = t.WithoutSecret()
+	if t.Used() { // The meta record is read before users and roles, and must show by itself that the table is in use.
+		w.meta.access.Revision = max(t.Revision, 2)
+	}
 	return writeAccess(t, access.Diff{Users: t.Users(), Roles: t.Roles()}, func(k, record []byte) error {
 		return w.b.Set(k, record, nil)
 	})

@@ -21,6 +21,8 @@ var ErrMembership = errors.New("cannot convert this member")
 type etcdState struct {
 	Revision int64  `json:"revision"`
 	Index    uint64 `json:"index"`
+	// Begins is the first revision of the converted cluster.
+	Begins int64 `json:"begins,omitempty"`
 	// Passwords says that the founders may have different hashes of the same passwords.
 	Passwords bool `json:"passwords,omitempty"`
 }
@@ -64,14 +66,18 @@ func (r *Restoration) convert(f *backup.File, o *origin, done *Restored) (string
 			"cluster: leave out --initial-cluster and --initial-advertise-peer-urls", ErrMembership,
 			strings.Join(peerURLs(founders), ","), strings.Join(peerURLs(r.Founders), ","))
 	}
-	// These may differ between healthy members of etcd, and no client can rely on them after a restart.
-	f.Access.Revision = 1
-	for i := range f.Leases {
+	// Members of etcd 3.4 salt a password differently, and keep those hashes through upgrades. So only the auth revision
+	// shows that one has missed a password change. Without passwords all else is compared, and it must not matter.
+	passwords := slices.ContainsFunc(f.Access.Users(), func(name string) bool { return !f.Access.User(name).NoPassword })
+	if !passwords {
+		f.Access.Revision = 1
+	}
+	for i := range f.Leases { // Healthy members may differ in this, and no client can rely on it after a restart.
 		f.Leases[i].Remaining = 0
 	}
 	done.Converted, o.Unbound = true, false
 	o.Etcd = &etcdState{Revision: f.Revision, Index: f.Index,
-		Passwords: len(founders) > 1 && len(f.Access.Users()) > 0 && !r.WithoutUsers}
+		Passwords: len(founders) > 1 && passwords && !r.WithoutUsers}
 	return founder, founders, nil
 }
 
@@ -126,7 +132,8 @@ func (id *identity) superseded(dir string) error {
 		return ErrEtcd
 	case f.Revision != was.Revision:
 		return fmt.Errorf("etcd has run on %s since the conversion, and went from revision %d to %d, so the directory "+
-			"has two histories. To keep etcd's, remove %s, and start again. To keep Althing's, move %s elsewhere",
+			"has two histories. To keep etcd's, remove %s, and start again: that prints the command that converts "+
+			"it without reusing revisions. To keep Althing's, move %s elsewhere",
 			dir, was.Revision, f.Revision, ownPaths(dir), filepath.Join(dir, "member"))
 	}
 	return nil

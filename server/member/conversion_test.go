@@ -3,6 +3,7 @@ package member
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"os/exec"
@@ -58,7 +59,8 @@ func TestConvertGrownCluster(t *testing.T) {
 	}
 }
 
-// TestConvertAgain: after etcd has run again on a converted directory, its writes are not silently dropped.
+// TestConvertAgain: after etcd has run again on a converted directory, its writes are not silently dropped, and
+// the revisions of the first conversion are not silently used again.
 func TestConvertAgain(t *testing.T) {
 	all := etcdData(t, "grown34")
 	dir := filepath.Join(all, "behind")
@@ -87,6 +89,21 @@ func TestConvertAgain(t *testing.T) {
 	}
 	if _, err := conversionOf(dir).Run(); !errors.Is(err, ErrNotEmpty) {
 		t.Errorf("converted over a member that has run: %v", err)
+	}
+	for _, path := range strings.Fields(ownPaths(dir)) {
+		must(t, os.RemoveAll(path))
+	}
+	again, floor := conversionOf(dir), RevisionFloor(dir)
+	advice := fmt.Sprintf("--min-revision=%d", floor)
+	for _, again.MinRevision = range []int64{0, floor} {
+		done, err := again.Run()
+		must(t, err)
+		reuses := done.Revision < second.Revision+backup.DefaultBump(second.Revision)
+		if warned := strings.Contains(fmt.Sprint(done.Warnings), advice); reuses != warned ||
+			reuses != (again.MinRevision == 0) {
+			t.Errorf("with a minimum of %d, after a cluster that began at %d: %+v", again.MinRevision,
+				second.Revision, done)
+		}
 	}
 }
 

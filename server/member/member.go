@@ -277,7 +277,7 @@ func (m *Member) begin(ctx context.Context) error {
 		id.Life = rand.Uint64() | 1
 	}
 	if !id.Started { // or it would be known before it is durable
-		if err := id.save(c.Dir); err != nil {
+		if err := errors.Join(id.saveFloor(c.Dir), id.save(c.Dir)); err != nil {
 			return err
 		}
 	}

@@ -188,6 +188,14 @@ func (r *Restoration) build(f *backup.File, inPlace bool, scratch string) (_ *Re
 	if err = cmp.Or(err, backup.Room(scratch, 2*uint64(f.Size)), done.warnOf(f)); err != nil {
 		return nil, err
 	}
+	if from.Etcd != nil {
+		from.Etcd.Begins = revision
+	}
+	if floor := RevisionFloor(r.Dir); revision < floor && r.MinRevision == 0 {
+		done.Warnings = append(done.Warnings, fmt.Sprintf("an earlier conversion has run on this directory, so "+
+			"revisions that its clients have seen may be used again: before you start any member, run this command "+
+			"again on all of them with --min-revision=%d", floor))
+	}
 	w, err := kv.Build(kv.Options{Dir: filepath.Join(r.Dir, storeDir)}, revision, compacted)
 	if err != nil {
 		return nil, err
@@ -246,7 +254,7 @@ func (r *Restoration) fill(w *kv.Builder, f *backup.File, converted bool) (strin
 	for _, name := range users.Users() {
 		u := users.User(name)
 		state = fmt.Appendf(state, "%q %q %t", name, u.Roles, u.NoPassword)
-		if !converted { // Each member of etcd 3.4 salts a password differently.
+		if !converted { // Otherwise the auth revision stands for the passwords: see convert.
 			state = append(state, u.Hash...)
 		}
 	}
