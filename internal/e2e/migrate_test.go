@@ -189,3 +189,34 @@ func until(t *testing.T, ctx context.Context, c *clientv3.Client, key string) {
 		t.Fatalf("wait for %s: %v", key, err)
 	}
 }
+
+// TestMigrateStaleLeases: leases that the target has from an abandoned copy, or that the source grants again while the
+// copy follows, end up as the source has them.
+func TestMigrateStaleLeases(t *testing.T) {
+	from, to := newCluster(t, 1), newCluster(t, 1)
+	a, b := from.client(), to.client()
+	from.leader(a)
+	to.leader(b)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	grant := func(c *clientv3.Client, id, ttl int64) {
+		sure(clientv3.RetryLeaseClient(c).LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: id, TTL: ttl}))
+	}
+	grant(b, 1, 900)
+	grant(b, 2, 900)
+	grant(a, 1, 300)
+	grant(a, 3, 900)
+	sure(a.Put(ctx, "held", "", clientv3.WithLease(1)))
+	run := start(t, "migrate", "--from", from.clients[0], "--to", to.clients[0])
+	run.await("press Ctrl-C")
+	sure(a.Revoke(ctx, 3))
+	grant(a, 3, 300)
+	if code := run.stop(); code != 0 {
+		t.Fatalf("exit %d: %s", code, run.out.text())
+	}
+	for id, want := range map[clientv3.LeaseID]int64{1: 300, 2: 0, 3: 300} {
+		if ttl := sure(b.TimeToLive(ctx, id)).GrantedTTL; ttl != want {
+			t.Errorf("lease %d has %d s, want %d s", id, ttl, want)
+		}
+	}
+}

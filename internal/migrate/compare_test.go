@@ -85,8 +85,8 @@ func (accepting) Commit() (*clientv3.TxnResponse, error) {
 func TestStillWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source := &busy{changes: make(chan clientv3.WatchResponse, 100)}
-		o := Options{From: &clientv3.Client{KV: source, Lease: source}, To: &clientv3.Client{KV: accepting{}},
-			Told: func(Progress) {}}
+		o := Options{From: &clientv3.Client{KV: source, Lease: source},
+			To: &clientv3.Client{KV: accepting{}, Lease: source}, Told: func(Progress) {}}
 		err := o.finish(t.Context(), &target{c: o.To}, &watch{changes: source.changes}, &Result{})
 		if !errors.Is(err, ErrWritten) {
 			t.Error(err)

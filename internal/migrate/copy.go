@@ -28,6 +28,10 @@ func (o *Options) copy(ctx context.Context, t *target, f *backup.File) error {
 	if err != nil {
 		return err
 	}
+	// An abandoned copy may have left leases whose IDs the source has since granted with another time to live.
+	if err := t.revokeOthers(ctx, nil); err != nil {
+		return err
+	}
 	for _, l := range f.Leases {
 		if err := t.grant(ctx, l.ID, l.TTL); err != nil {
 			return err

@@ -26,27 +26,81 @@ func (o *Options) matchLeases(ctx context.Context, t *target) (leases int, err e
 			continue // It has just ended.
 		}
 		there[int64(l.ID)] = true
-		if err := t.grant(ctx, int64(l.ID), from.GrantedTTL); err != nil {
+		if err := t.match(ctx, int64(l.ID), from.GrantedTTL); err != nil {
 			return 0, err
 		}
-		to, err := o.To.TimeToLive(ctx, l.ID)
+	}
+	return len(there), t.revokeOthers(ctx, there)
+}
+
+// match gives the target a lease with a time to live. It may have the ID already with another time, because the source
+// can grant an ID again after its lease has ended.
+func (t *target) match(ctx context.Context, id, ttl int64) error {
+	if err := t.grant(ctx, id, ttl); err != nil {
+		return err
+	}
+	l, err := t.lease(ctx, id)
+	if err != nil || l.GrantedTTL == ttl {
+		return err
+	}
+	if l.GrantedTTL > ttl { // Each cluster has a minimum, which only a grant reveals.
+		probe, err := t.c.Grant(ctx, ttl)
 		if err != nil {
-			return 0, fmt.Errorf("read lease %x of the copy: %w", uint64(l.ID), err)
+			return fmt.Errorf("grant a lease of %d s: %w", ttl, err)
 		}
-		if to.GrantedTTL < from.GrantedTTL { // It may be longer: each cluster has a minimum.
-			return 0, differs("lease %x has %d s instead of %d s", uint64(l.ID), to.GrantedTTL, from.GrantedTTL)
+		if err := t.revoke(ctx, int64(probe.ID)); err != nil || probe.TTL == l.GrantedTTL {
+			return err
 		}
 	}
-	for id := range t.leases {
-		if there[id] {
+	if len(l.Keys) > 0 { // They would have to be written again, out of order.
+		return differs("lease %x has %d s instead of %d s", uint64(id), l.GrantedTTL, ttl)
+	}
+	if err := t.revoke(ctx, id); err != nil {
+		return err
+	}
+	return t.grant(ctx, id, ttl)
+}
+
+// revokeOthers ends all leases of the target but some, including those of earlier runs. It deletes no key.
+func (t *target) revokeOthers(ctx context.Context, keep map[int64]bool) error {
+	all, err := t.c.Leases(ctx)
+	if err != nil {
+		return fmt.Errorf("read the leases of the copy: %w", err)
+	}
+	for _, status := range all.Leases {
+		id := int64(status.ID)
+		if keep[id] {
 			continue
 		}
-		delete(t.leases, id)
-		if _, err := o.To.Revoke(ctx, clientv3.LeaseID(id)); err != nil && !errors.Is(err, rpctypes.ErrLeaseNotFound) {
-			return 0, fmt.Errorf("revoke lease %x: %w", uint64(id), err)
+		l, err := t.lease(ctx, id)
+		if err != nil {
+			return err
+		}
+		if len(l.Keys) > 0 {
+			return differs("the key %q has the lease %x, which the source does not have", l.Keys[0], uint64(id))
+		}
+		if err := t.revoke(ctx, id); err != nil {
+			return err
 		}
 	}
-	return len(there), nil
+	return nil
+}
+
+// lease reads a lease of the target, with its keys.
+func (t *target) lease(ctx context.Context, id int64) (*clientv3.LeaseTimeToLiveResponse, error) {
+	l, err := t.c.TimeToLive(ctx, clientv3.LeaseID(id), clientv3.WithAttachedKeys())
+	if err != nil {
+		return nil, fmt.Errorf("read lease %x of the copy: %w", uint64(id), err)
+	}
+	return l, nil
+}
+
+func (t *target) revoke(ctx context.Context, id int64) error {
+	delete(t.leases, id)
+	if _, err := t.c.Revoke(ctx, clientv3.LeaseID(id)); err != nil && !errors.Is(err, rpctypes.ErrLeaseNotFound) {
+		return fmt.Errorf("revoke lease %x: %w", uint64(id), err)
+	}
+	return nil
 }
 
 // know makes sure that the target has a lease, if the source still has it.
