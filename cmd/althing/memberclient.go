@@ -102,32 +102,41 @@ func (c *memberClient) answers(ctx context.Context, m *pb.Member) string {
 	return ""
 }
 
-// remove removes a member, and waits while it hands off its data.
+// remove removes a member, and waits while it hands off its data. Unlike an addition, a removal can be repeated when
+// its outcome is unknown.
 func (c *memberClient) remove(ctx context.Context, m *pb.Member) error {
-	return c.persist(ctx, func() error {
-		_, err := c.client.MemberRemove(ctx, m.ID)
-		return err
+	unknown := false
+	return c.persist(ctx, func() (again bool, err error) {
+		_, err = c.client.MemberRemove(ctx, m.ID)
+		switch {
+		case unknown && errors.Is(err, rpctypes.ErrMemberNotFound):
+			return false, nil
+		case connect.Unanswered(err), status.Code(err) == codes.Internal:
+			unknown = true
+			return true, err
+		}
+		return postponed(err), err
 	})
 }
 
 func (c *memberClient) add(ctx context.Context, urls []string) (added *clientv3.MemberAddResponse, err error) {
-	err = c.persist(ctx, func() error {
+	err = c.persist(ctx, func() (again bool, err error) {
 		added, err = c.client.MemberAdd(ctx, urls)
-		return err
+		return postponed(err), err
 	})
 	return added, err
 }
 
-// persist repeats a change while the cluster postpones it, and prints each new reason.
-func (c *memberClient) persist(ctx context.Context, change func() error) error {
+// persist repeats a change while it says so, and prints each new reason.
+func (c *memberClient) persist(ctx context.Context, change func() (again bool, err error)) error {
 	for reason := ""; ; {
-		err := change()
+		again, err := change()
 		switch {
 		case err == nil:
 			return nil
 		case ctx.Err() != nil && reason != "":
 			return fmt.Errorf("%w: %s; run the command again, or raise --timeout", ctx.Err(), reason)
-		case !postponed(err):
+		case !again, ctx.Err() != nil:
 			return c.Explain(c.Endpoints, err)
 		}
 		if text := printable(status.Convert(err).Message()); text != reason {

@@ -203,9 +203,8 @@ func refound(t *testing.T, file string) {
 		if err == nil {
 			t.Fatal("a member was removed that the store goes on with")
 		}
-		return strings.Contains(err.Error(), "cannot do this")
+		return strings.Contains(err.Error(), "cannot do this") && strings.Contains(err.Error(), "althing tx export")
 	})
-	up.await(t, `found a new cluster with althing tx export`, 1)
 	up.stop(t, syscall.SIGTERM)
 	launch(t, "up", "--data="+dir).await(t, `Ready after`, 1)
 	txSays(t, "secrets\n", "get", "pay", "--url="+at[4])

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/status"
 
 	"althing/internal/terminal"
@@ -120,7 +121,7 @@ func (f *Flags) Explain(endpoints []string, err error) error {
 		return fmt.Errorf("%w: authentication is enabled: add %s=NAME:PASSWORD", err, user)
 	case errors.Is(known, rpctypes.ErrPermissionDenied), errors.Is(known, rpctypes.ErrUserNotFound):
 		return fmt.Errorf("%w: log in as a user with the role root: %s=NAME:PASSWORD", err, user)
-	case !unanswered(known):
+	case !Unanswered(known):
 		return err
 	}
 	if cause := f.probe(endpoints); cause != nil {
@@ -130,8 +131,8 @@ func (f *Flags) Explain(endpoints []string, err error) error {
 		"`althing doctor --endpoints=%s%s` says what to do", err, strings.Join(endpoints, ","), f.Args())
 }
 
-// unanswered reports whether a request failed for lack of a connection or of a leader.
-func unanswered(err error) bool {
+// Unanswered reports whether a request failed for lack of a connection or of a leader.
+func Unanswered(err error) bool {
 	var known rpctypes.EtcdError
 	code := status.Code(err)
 	if errors.As(err, &known) {
@@ -157,7 +158,7 @@ func (f *Flags) probe(endpoints []string) error {
 	defer cancel()
 	_, err = pb.NewClusterClient(c.ActiveConnection()).MemberList(ctx, &pb.MemberListRequest{},
 		grpc.WaitForReady(false))
-	if !unanswered(err) {
+	if !Unanswered(err) || c.ActiveConnection().GetState() == connectivity.Ready { // A refusal may need a quorum.
 		return nil
 	}
 	hint := "check the URLs, and that the members run"

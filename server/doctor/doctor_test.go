@@ -217,12 +217,25 @@ func TestHabits(t *testing.T) {
 		{"vr", []string{"", "down", "down"}, "althing restore", "--force-new-cluster"},
 		{"raft", []string{"", "down", "down"}, "--force-new-cluster", "member replace"},
 		{"raft", []string{"althing_ranges 4\n", "down", "down"}, "althing restore", "--force-new-cluster"},
+		{"dynamo", []string{"", "", "etcd_server_has_leader 0\n"}, "only replicas", "takes no writes"},
 		{"dynamo", []string{"", "", ""}, "none of the store's data", "--backup-dir"},
 	} {
 		cluster := of(t, c.beside...)
 		cluster.Members[0].Protocol = c.protocol
 		if got := fmt.Sprint(Examine(cluster)); !strings.Contains(got, c.want) || strings.Contains(got, c.never) {
 			t.Errorf("%s: %s", c.protocol, got)
+		}
+	}
+}
+
+// TestRunningMemberIsNotReplaced: an error that only a running member can cause gets no advice for a lost one.
+func TestRunningMemberIsNotReplaced(t *testing.T) {
+	for cause, want := range map[string]string{"remote error: tls: certificate required": "--cert",
+		"read: connection reset by peer": "file descriptors"} {
+		c := of(t, "", "", "down")
+		c.Members[2].Error = cause
+		if got := fmt.Sprint(Examine(c)); !strings.Contains(got, want) || strings.Contains(got, "member replace") {
+			t.Errorf("%s: %s", cause, got)
 		}
 	}
 }

@@ -29,7 +29,13 @@ func checkSize(c *Cluster) (all []Finding) {
 			continue
 		}
 		fix := "Start it again."
-		if !lost && down < n { // Replacing a member needs a quorum.
+		switch {
+		case strings.Contains(m.Error, "tls:"), strings.Contains(m.Error, "TLS"), strings.Contains(m.Error, "HTTPS"):
+			fix = "It runs, but the TLS settings differ: check the URL's scheme, --cacert, --cert and --key."
+		case strings.Contains(m.Error, "connection reset"), strings.Contains(m.Error, "broken pipe"):
+			fix = "It runs, but closes connections. It may require --cert and --key, or have no file descriptors " +
+				"left for clients: its log says which."
+		case !lost && down < n: // Replacing a member needs a quorum.
 			fix += " If its data are lost, " + c.lostData(m) + "."
 		}
 		all = append(all, m.finds(Warning, "member-down", fix, "%s does not answer: %s", m.Name, m.Error))
@@ -64,7 +70,11 @@ func checkLeader(c *Cluster) (all []Finding) {
 		if m.metrics["etcd_server_has_leader"] != nil && m.value("etcd_server_has_leader") == 0 {
 			fix := "A quorum of the voters must run and reach one another. `althing why " + m.URL +
 				"` says what it waits for."
-			all = append(all, m.finds(Critical, "no-leader", fix, "%s knows no leader and takes no writes", m.Name))
+			text := "%s knows no leader and takes no writes"
+			if c.leaderless() {
+				text = "%s knows no leader: its store still takes writes, and may hold their only replicas"
+			}
+			all = append(all, m.finds(Critical, "no-leader", fix, text, m.Name))
 		}
 	}
 	return all

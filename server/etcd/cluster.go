@@ -115,8 +115,11 @@ func (s *cluster) MemberRemove(
 		ro.remove(process.ID(m.Replica))
 		return kv.MemberChange{Remove: m.ID}, nil
 	}, func(ctx context.Context, c pb.ClusterClient) ([]*pb.Member, error) {
+		listed := s.roster().find(r.GetID()) != nil // A member that lags may not have heard of it yet.
 		response, err := c.MemberRemove(ctx, r)
-		return s.orApplied(ctx, response.GetMembers(), err, func(ro *roster) bool { return ro.find(r.GetID()) == nil })
+		return s.orApplied(ctx, response.GetMembers(), err, func(ro *roster) bool {
+			return listed && ro.find(r.GetID()) == nil
+		})
 	})
 	if err != nil {
 		return nil, err
