@@ -15,7 +15,7 @@ LIARS = hotstuff $(TOGETHER),pbft $(TOGETHER),tendermint $(TOGETHER),pbft,pbft b
 PREFIX = /usr/local
 SHARE = $(DESTDIR)$(PREFIX)/share
 
-.PHONY: help build run install uninstall dist test programs lint vuln mutants seeds kubernetes fuzz spec race bench bench-docs bench-protocols bench-parts bench-oracle clean etcdctl prometheus ip chromium types
+.PHONY: help build run install uninstall dist test test-long test-upgrade matrix programs lint vuln mutants seeds kubernetes fuzz spec race bench bench-docs bench-protocols bench-parts bench-oracle clean etcdctl prometheus ip chromium types
 
 help: ## what there is to make
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -46,9 +46,25 @@ uninstall: ## what "make install" installed
 dist: ## archives, Debian packages and container images for amd64 and arm64, in ./dist
 	cd tools && $(GO) run ./dist
 
-test: etcdctl ip prometheus chromium lint ## lint and all tests
-	$(GO) test -timeout 30m ./...
-	cd tools && $(GO) test -count=1 -timeout 20m ./... # it reads the module around it, which the cache of results does not notice
+# All tests share the one binary. Four packages run at a time, because the tests of clusters mostly wait. Lint has run vet.
+TEST = TEST_BINARY=$(CURDIR)/bin/althing $(GO) test -vet=off -p 4
+
+# The tests in tools read the module around them, which the cache of results does not notice: hence -count=1.
+test: etcdctl ip prometheus chromium lint build ## lint and all tests, with short campaigns
+	$(TEST) -short -timeout 20m ./...
+	cd tools && $(TEST) -short -count=1 ./...
+
+test-long: etcdctl ip prometheus chromium build matrix ## all tests with full campaigns, upgrades, packages and the matrix
+	$(TEST) -timeout 60m ./...
+	$(TEST) -timeout 20m ./cmd/althing -run TestRandomProofs -random-proofs 10
+	cd tools && $(TEST) -count=1 -timeout 30m ./...
+
+test-upgrade: etcdctl build ## members of both releases beside current ones; part of test-long
+	$(TEST) -timeout 20m ./internal/e2e -run 'TestUpgrade|TestAddBesideOlder'
+
+MODES = all
+matrix: etcdctl build ## every procedure in every mode, or in MODES=main or MODES=raft,pbft; docs/capabilities.md
+	$(TEST) -count=1 -timeout 90m -v -parallel 3 ./internal/e2e -run 'TestMatrix$$' -matrix $(MODES)
 
 lint: types ## gofmt, go vet, staticcheck, and the types of the pages' scripts
 	@unformatted=$$(gofmt -l .); test -z "$$unformatted" || { echo "not gofmt-ed: $$unformatted" >&2; exit 1; }
@@ -79,12 +95,12 @@ types: # of the pages' scripts, which say them in JSDoc; the compiler changes no
 	tools/tsc/node_modules/.bin/tsc --project server/web
 
 # They take their time, and PostgreSQL is more than a developer may want to have installed.
-programs: etcdctl ## unmodified Patroni with PostgreSQL, etcd3gw and the JavaScript client; installs them
+programs: etcdctl build ## unmodified Patroni with PostgreSQL, etcd3gw and the JavaScript client; installs them
 	$(call install-debian,ls /usr/lib/postgresql/*/bin/initdb && command -v patroni,patroni python3-etcd postgresql)
 	$(call install-debian,/usr/bin/python3 -c "import etcd3gw",python3-etcd3gw)
 	$(call install-debian,command -v npm,npm)
 	cd internal/e2e/testdata/node && npm ci --silent --no-audit --no-fund
-	$(GO) test -count=1 -timeout 10m -v -parallel 4 -run TestProgram ./internal/e2e -programs
+	$(TEST) -count=1 -timeout 10m -v -parallel 4 -run TestProgram ./internal/e2e -programs
 
 # Debian's package is only unpacked: installed, it would begin to run as a service. Elsewhere, a test says that it is skipped.
 prometheus:

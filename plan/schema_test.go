@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"althing/internal/testsuite"
 )
 
 var update = flag.Bool("update", false, "write the schema of plans anew")
@@ -77,7 +79,7 @@ func TestOutputSchema(t *testing.T) {
 	schema := c.MustCompile("output.json")
 	plans := 0
 	everyRequest(func(r Request) {
-		if plans++; plans%7 != 0 {
+		if plans++; plans%testsuite.Size(23, 7) != 0 {
 			return
 		}
 		p, err := Make(r)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"althing/internal/testsuite"
 	"althing/process"
 	"althing/protocol"
 	"althing/sim"
@@ -180,7 +181,7 @@ func TestACheckpointIsAllBefore(t *testing.T) {
 				return &checked{Process: row.New(c), row: row, config: c, found: &found}
 			}
 			o := sim.Options{Nodes: 3, Faults: sim.All, Duration: 5 * time.Second}
-			for o.Seed = 1; o.Seed <= 30 && found.problem == ""; o.Seed++ {
+			for o.Seed = 1; o.Seed <= testsuite.Size[uint64](5, 30) && found.problem == ""; o.Seed++ {
 				if r, err := sim.Run(p, o); err != nil || r.Violation != nil {
 					t.Fatalf("seed %d: %v, %v", o.Seed, r.Violation, err)
 				}

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"althing/internal/testsuite"
 	"althing/process"
 	"althing/protocol"
 	"althing/protocol/internal/signed"
@@ -46,6 +47,7 @@ func (l *listener) Crashed(process.ID) {}
 // TestLiarsAreAccused: most liars that vote twice are found, although each replica hears only one of two
 // twins at a time. The World checks that no honest replica is ever accused, under all faults.
 func TestLiarsAreAccused(t *testing.T) {
+	testsuite.Long(t) // Its verdict is statistical.
 	for _, p := range protocol.All {
 		if _, ok := p.New(process.Config{Self: 1}).(process.Accuser); !ok {
 			continue

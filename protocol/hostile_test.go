@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"althing/internal/seal"
+	"althing/internal/testsuite"
 	"althing/process"
 	"althing/protocol"
 )
@@ -103,7 +104,7 @@ func TestLiarsEndNobody(t *testing.T) {
 			r.seal(process.ID(n%4 + 1))
 		}
 		rng, tried := rand.New(rand.NewPCG(1, 2)), 0
-		for range 30_000 {
+		for range testsuite.Size(10_000, 30_000) {
 			b, err := r.said[rng.IntN(len(r.said))].AppendBinary(nil)
 			if err != nil {
 				t.Fatal(err)

@@ -3,6 +3,7 @@ package protocol_test
 import (
 	"testing"
 
+	"althing/internal/testsuite"
 	"althing/process/processtest"
 	"althing/protocol"
 )
@@ -11,6 +12,10 @@ import (
 // test of its own for it.
 func TestRules(t *testing.T) {
 	for _, p := range protocol.All {
-		t.Run(p.Name, func(t *testing.T) { processtest.Run(t, p) })
+		t.Run(p.Name, func(t *testing.T) {
+			if err := processtest.CheckRuns(p, testsuite.Size(15, 150)); err != nil {
+				t.Fatal(err)
+			}
+		})
 	}
 }

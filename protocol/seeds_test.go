@@ -1,22 +1,24 @@
 package protocol_test
 
 import (
+	"cmp"
 	"flag"
 	"testing"
 	"time"
 
+	"althing/internal/testsuite"
 	"althing/process"
 	"althing/protocol"
 	"althing/sim"
 )
 
 var (
-	seeds    = flag.Int("seeds", 100, "seeds to simulate of each protocol")
+	seeds    = flag.Int("seeds", 0, "seeds to simulate of each protocol; 0: 100, or 4 with -short")
 	seconds  = flag.Int("seconds", 10, "seconds of virtual time with faults, for each seed")
 	nodes    = flag.Int("nodes", 0, "replicas; 0: by turns 3 and 5, or 4 and 5 where one lies")
 	firstOne = flag.Uint64("first", 1, "the first seed")
 	shrink   = flag.Int("shrink", 0, "schedules tried to shorten a run that fails; 0: none")
-	twins    = flag.Int("twins", 300, "scenarios with a liar for each protocol")
+	twins    = flag.Int("twins", 0, "scenarios with a liar for each protocol; 0: 300, or 50 with -short")
 )
 
 // shrinkLimit bounds the time to shorten one run.
@@ -43,7 +45,7 @@ func TestSeeds(t *testing.T) {
 				}
 				var failed sim.Result
 				began := time.Now()
-				sim.Swarm(p, *seeds/len(sizes), o, func(r sim.Result) bool {
+				sim.Swarm(p, cmp.Or(*seeds, testsuite.Size(4, 100))/len(sizes), o, func(r sim.Result) bool {
 					failed = r
 					return r.Violation == nil
 				})

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"althing/internal/testsuite"
 	"althing/protocol"
 	"althing/sim"
 )
@@ -13,7 +14,7 @@ import (
 // of a map would give two traces.
 func TestASeedIsOneRun(t *testing.T) {
 	for _, p := range protocol.All {
-		for seed := range uint64(5) {
+		for seed := range testsuite.Size[uint64](1, 5) {
 			var file [2]bytes.Buffer
 			for i := range file {
 				o := sim.Options{Seed: seed, Faults: sim.All, Duration: 3 * time.Second, Trace: &file[i]}

@@ -1,11 +1,13 @@
 package protocol_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"testing"
 
+	"althing/internal/testsuite"
 	"althing/process"
 	"althing/protocol"
 	"althing/protocol/pbft"
@@ -22,7 +24,7 @@ func TestTwins(t *testing.T) {
 		}
 		t.Run(p.Name, func(t *testing.T) {
 			committed := 0
-			for seed := range uint64(*twins) {
+			for seed := range uint64(cmp.Or(*twins, testsuite.Size(50, 300))) {
 				w, err := scenario(p, rand.New(rand.NewPCG(seed, 1)))
 				if err != nil {
 					t.Fatalf("scenario %d: %v", seed, err)

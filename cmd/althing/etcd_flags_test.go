@@ -1,7 +1,7 @@
 package main
 
 import (
-	"os"
+	"bytes"
 	"reflect"
 	"strings"
 	"testing"
@@ -258,7 +258,9 @@ func startOf(t *testing.T, args ...string) (start, error) {
 	if _, _, err := jwt.NewParser().ParseUnverified(text, &claims); err != nil {
 		t.Fatal(err)
 	}
-	outlets := s.outlets(&terminal.Output{Out: os.Stdout, Err: os.Stderr}, p.level)
+	// With go test -json, os.Stdout and os.Stderr are one file.
+	streams := terminal.Output{Out: bytes.NewBufferString("out"), Err: bytes.NewBufferString("err")}
+	outlets := s.outlets(&streams, p.level)
 	one := start{*p, outlets, s.registryClient(), s.services(),
 		time.Until(claims.ExpiresAt.Time).Round(time.Hour), c.Discover != nil}
 	one.config.Discover, one.config.Protocol, one.config.Tokens = nil, process.Protocol{}, nil

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -28,6 +29,9 @@ func TestFlp(t *testing.T) {
 		{"total", []string{"found no two different decisions", "termination    violated: with any one replica " +
 			"stopped"}},
 	} {
+		if testing.Short() && slices.Contains([]string{"coordinator", "ben-or"}, strings.Fields(c.args)[0]) {
+			continue // They have the largest graphs, which package valence tests too.
+		}
 		args := append([]string{"explore", "flp"}, strings.Fields(c.args)...)
 		code, out, err := command(args...)
 		if code != exitOK {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"althing/internal/testsuite"
 	planner "althing/plan"
 	"althing/sim"
 )
@@ -105,6 +106,7 @@ func planned(each func(flags []string)) {
 
 // TestEvidence: each claim's command exists, and prints the value again.
 func TestEvidence(t *testing.T) {
+	testsuite.Long(t)
 	answers := map[string]string{}
 	plans, with, without := 0, 0, 0
 	planned(func(args []string) {

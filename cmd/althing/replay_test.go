@@ -13,6 +13,7 @@ import (
 
 	"althing/explore/group"
 	"althing/internal/terminal"
+	"althing/internal/testsuite"
 	"althing/process"
 	"althing/protocol/raft"
 )
@@ -199,6 +200,7 @@ func compressed(t *testing.T, text []byte) int {
 
 // A trace takes no more than 60 bytes an event, compressed.
 func TestTracesAreSmall(t *testing.T) {
+	testsuite.Long(t)
 	dir := t.TempDir()
 	for _, p := range protocols() {
 		file := filepath.Join(dir, p)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"althing/internal/terminal"
+	"althing/internal/testsuite"
 	"althing/trace/diagram"
 )
 
@@ -20,7 +21,7 @@ func TestShiviz(t *testing.T) {
 		code = run(args, terminal.Output{Out: &b, Err: &errs})
 		return code, b.String()
 	}
-	for _, p := range protocols() {
+	for _, p := range testsuite.Size([]string{"raft", "pbft", "dynamo", "chandylamport"}, protocols()) {
 		record, log := filepath.Join(dir, p+".jsonl"), filepath.Join(dir, p+".log")
 		if code, out := call("sim", p, "--seed=5", "--duration=2s", "--trace="+record); code != exitOK {
 			t.Fatalf("sim %s: exit %d: %s", p, code, out)

@@ -6,6 +6,7 @@ import (
 
 	"althing/explore"
 	"althing/explore/group"
+	"althing/internal/testsuite"
 	"althing/protocol"
 )
 
@@ -18,7 +19,7 @@ func TestCatalog(t *testing.T) {
 			{Replicas: 2, Elections: 3, Beats: 1, Requests: 2, Compactions: 1, Drops: 1, Ordered: true},
 		} {
 			g := model(t, p, b)
-			r := run(t, g, explore.Options{MaxStates: 20_000})
+			r := run(t, g, explore.Options{MaxStates: testsuite.Size[uint64](4_000, 20_000)})
 			if f := r.Broken(); f != nil {
 				t.Errorf("%s, %+v: %v after %d steps", p.Name, b, f.Err, len(f.Trace)-1)
 			}

@@ -214,6 +214,9 @@ func TestMutants(t *testing.T) {
 		"terms and votes are unsaved": {never("HardState"), "no entry of a later term", 6},
 		"entries are unsaved":         {never("Entries"), "leader completeness", 19},
 	} {
+		if testing.Short() && c.steps > 13 {
+			continue
+		}
 		searches := []explore.Options{{}}
 		if c.breaks != "leader completeness" { // that takes walks a million steps
 			searches = append(searches, explore.Options{Search: explore.Walk, Walks: 10_000, MaxDepth: 60})

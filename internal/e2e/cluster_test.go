@@ -6,9 +6,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -20,27 +18,14 @@ import (
 	"go.uber.org/zap"
 
 	"althing/internal/freeport"
+	"althing/internal/testsuite"
 )
 
-var binary = sync.OnceValues(func() (string, error) {
-	dir, err := os.MkdirTemp("", "althing-e2e")
-	if err != nil {
-		return "", err
-	}
-	path := filepath.Join(dir, "althing")
-	out, err := exec.Command("go", "build", "-o", path, "althing/cmd/althing").CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("%w\n%s", err, out)
-	}
-	return path, nil
-})
+var binary = testsuite.Binary
 
 func TestMain(m *testing.M) {
-	code := m.Run()
-	if path, err := binary(); err == nil {
-		os.RemoveAll(filepath.Dir(path))
-	}
-	os.Exit(code)
+	defer testsuite.Cleanup()
+	m.Run()
 }
 
 // A program is one run of the binary. What it printed is shown if the test

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -14,9 +15,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"althing/history"
+	"althing/internal/testsuite"
 )
 
-var kills = flag.Int("kills", 20, "how often the leader is killed under load")
+var kills = flag.Int("kills", 0, "how often the leader is killed under load; 0: 20, or 5 with -short")
 
 // TestKillTheLeader kills the leader's process under load, again and again.
 // No write that was answered is lost, the history of all clients is
@@ -39,7 +41,7 @@ func TestKillTheLeader(t *testing.T) {
 		})
 	}
 	var outages []time.Duration
-	for range *kills {
+	for range cmp.Or(*kills, testsuite.Size(5, 20)) {
 		down := c.leader(admin)
 		r.await(t, 20) // so that there is load when it goes
 		c.members[down].kill()

@@ -13,6 +13,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"althing/internal/testsuite"
 )
 
 // TestSpace fills a cluster to its quota and makes room again, as etcd's manual says. Each member
@@ -65,7 +67,7 @@ func TestRewrittenKey(t *testing.T) {
 		"--auto-compaction-retention", "100ms")
 	cl := c.client()
 	c.leader(cl)
-	for i := range 4 * quota / size {
+	for i := range testsuite.Size(2, 4) * quota / size {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		_, err := cl.Put(ctx, "health", noise(size))
 		if cancel(); err != nil {

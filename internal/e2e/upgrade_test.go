@@ -13,6 +13,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"althing/internal/testsuite"
 )
 
 // The commits of the releases whose members work beside the current ones.
@@ -24,9 +26,7 @@ const (
 // released returns the binary of a release, built from the history of the repository.
 func released(t *testing.T, commit string) string {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("building an earlier release takes too long for -short")
-	}
+	testsuite.Long(t)
 	if err := exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run(); err != nil {
 		shallow, _ := exec.Command("git", "rev-parse", "--is-shallow-repository").Output()
 		if string(shallow) == "false\n" {
@@ -34,30 +34,14 @@ func released(t *testing.T, commit string) string {
 		}
 		t.Skipf("the history lacks commit %s: clone the whole repository", commit)
 	}
-	path, err := releaseBinaries[commit]()
-	if err != nil {
-		t.Fatalf("build %s: %v", commit, err)
-	}
-	return path
-}
-
-var releaseBinaries = map[string]func() (string, error){
-	release01: sync.OnceValues(func() (string, error) { return buildRelease(release01) }),
-	release02: sync.OnceValues(func() (string, error) { return buildRelease(release02) }),
-}
-
-func buildRelease(commit string) (string, error) {
-	now, err := binary()
-	if err != nil {
-		return "", err
-	}
-	dir := filepath.Join(filepath.Dir(now), commit) // goes when the tests end
-	const script = `mkdir "$1" && git -C ../.. archive "$2" | tar -x -C "$1" &&
+	// The go command's cache makes a second build of a release cheap.
+	dir := t.TempDir()
+	const script = `git -C ../.. archive "$2" | tar -x -C "$1" &&
 		cd "$1" && go build -trimpath -o althing ./cmd/althing`
 	if out, err := exec.Command("sh", "-c", script, "sh", dir, commit).CombinedOutput(); err != nil {
-		return "", fmt.Errorf("%w\n%s", err, out)
+		t.Fatalf("build %s: %v\n%s", commit, err, out)
 	}
-	return filepath.Join(dir, "althing"), nil
+	return filepath.Join(dir, "althing")
 }
 
 // missed is how many entries a member lacks after its upgrade: more than the log of

@@ -51,7 +51,8 @@ var levels = map[string]int{
 	"oracle/attack": 1, "oracle/attest": 1, "oracle/beacon": 1, "oracle/reputation": 1, "oracle/reveal": 1,
 	"oracle/twap": 1, "oracle/vrf": 1, "oracle/optimistic": 2,
 	// Small parts of the product.
-	"internal/freeport": 1, "internal/intake": 1, "internal/stuck": 1, "internal/session": 2, "internal/supervise": 2,
+	"internal/testsuite": 0,
+	"internal/freeport":  1, "internal/intake": 1, "internal/stuck": 1, "internal/session": 2, "internal/supervise": 2,
 	"internal/load": 4, "internal/maelstrom": 5, "internal/migrate": 5, "internal/terminal": 5,
 	"internal/usable": 5, "internal/campaign": 1, "internal/fdlimit": 1, "internal/parallel": 1, "internal/connect": 6,
 	"cmd/*": 7, "examples/*": 7, "internal/house": 7, "internal/e2e": 7,

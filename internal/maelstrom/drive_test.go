@@ -7,42 +7,22 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
+
+	"althing/internal/testsuite"
 )
 
 // patience bounds every wait of these tests; on a machine at ease they take a
 // small part of it.
 const patience = 12 * time.Second
 
-var binary = sync.OnceValues(func() (string, error) {
-	dir, err := os.MkdirTemp("", "althing-maelstrom")
-	if err != nil {
-		return "", err
-	}
-	path := filepath.Join(dir, "althing")
-	out, err := exec.Command("go", "build", "-o", path, "althing/cmd/althing").CombinedOutput()
-	if err != nil {
-		return path, fmt.Errorf("%w\n%s", err, out)
-	}
-	return path, nil
-})
-
-var built atomic.Bool
-
 func TestMain(m *testing.M) {
-	code := m.Run()
-	if built.Load() {
-		path, _ := binary()
-		os.RemoveAll(filepath.Dir(path))
-	}
-	os.Exit(code)
+	defer testsuite.Cleanup()
+	m.Run()
 }
 
 type fields map[string]any
@@ -83,8 +63,7 @@ func (p *program) write(line []byte) {
 // start runs so many nodes, and inits them.
 func start(t *testing.T, nodes int, loss float64, args ...string) *bench {
 	t.Helper()
-	built.Store(true)
-	path, err := binary()
+	path, err := testsuite.Binary()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -254,7 +233,7 @@ func name(i int) string { return fmt.Sprintf("n%d", i+1) }
 // said on standard error.
 func (b *bench) once(in string) (code int, stderr string) {
 	b.t.Helper()
-	path, err := binary()
+	path, err := testsuite.Binary()
 	if err != nil {
 		b.t.Fatal(err)
 	}

@@ -1,15 +1,17 @@
 package trial
 
 import (
+	"cmp"
 	"flag"
 	"reflect"
 	"testing"
 
 	"althing/internal/parallel"
+	"althing/internal/testsuite"
 	"althing/protocol/ocr"
 )
 
-var seeds = flag.Int("seeds", 300, "how many seeds TestSeeds runs")
+var seeds = flag.Int("seeds", 0, "how many seeds TestSeeds runs; 0: 300, or 60 with -short")
 
 func seeded(o Options) func(int) Result {
 	return func(seed int) Result {
@@ -22,7 +24,7 @@ func seeded(o Options) func(int) Result {
 
 func TestSeeds(t *testing.T) {
 	faults, deviations := map[string]bool{}, map[ocr.DeviationKind]bool{}
-	parallel.InOrder(*seeds, seeded(Options{}), func(r Result) bool {
+	parallel.InOrder(cmp.Or(*seeds, testsuite.Size(60, 300)), seeded(Options{}), func(r Result) bool {
 		for name := range r.Faults {
 			faults[name] = true
 		}
@@ -34,7 +36,7 @@ func TestSeeds(t *testing.T) {
 		}
 		return r.Violation == nil
 	})
-	if !t.Failed() && (len(faults) != 7 || len(deviations) != 10) {
+	if !t.Failed() && !testing.Short() && (len(faults) != 7 || len(deviations) != 10) {
 		t.Errorf("not all kinds happened: %v, %v", faults, deviations)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"althing/internal/testsuite"
 	"althing/plan"
 	"althing/plan/prove"
 	"althing/process"
@@ -68,6 +69,9 @@ func TestClaimsHold(t *testing.T) {
 		"transactions": {Problem: plan.Transaction, Consistency: plan.Linearizable,
 			Cluster: plan.Cluster{Nodes: 3}},
 	} {
+		if testing.Short() && !slices.Contains([]string{"two nodes", "three regions", "lossy", "two copies"}, name) {
+			continue
+		}
 		p := made(t, r)
 		before := len(p.Evidence)
 		if err := prove.Prove(t.Context(), p, prove.Options{}, nil); err != nil {
@@ -296,6 +300,7 @@ func BenchmarkProve(b *testing.B) {
 // TestAPartIsCalledOne: where what runs is not the whole of what is recommended,
 // plan, evidence and runner-up say so; and where it is, nothing does.
 func TestAPartIsCalledOne(t *testing.T) {
+	testsuite.Long(t)
 	told := func(p *plan.Plan) (notes, evidence, instead int) {
 		if err := prove.Prove(t.Context(), p, prove.Options{}, nil); err != nil {
 			t.Fatal(err)

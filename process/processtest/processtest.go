@@ -47,8 +47,11 @@ func Run(t *testing.T, p process.Protocol) {
 }
 
 // Check is Run without a test: it returns the first rule found broken.
-func Check(p process.Protocol) error {
-	for seed := range uint64(runs) {
+func Check(p process.Protocol) error { return CheckRuns(p, runs) }
+
+// CheckRuns is Check with n random runs, instead of 150.
+func CheckRuns(p process.Protocol, n int) error {
+	for seed := range uint64(max(n, 0)) {
 		g := newGroup(p, rand.New(rand.NewPCG(seed, 1)))
 		if err := g.run(); err != nil {
 			return fmt.Errorf("run %d: %w", seed, err)

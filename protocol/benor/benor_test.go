@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"althing/internal/testsuite"
 	"althing/process"
 	"althing/process/processtest"
 	"althing/sim"
@@ -77,7 +78,8 @@ func TestOneBit(t *testing.T) {
 // by a round, the next ones decide a good part. The numbers are of a network that is
 // blind; what the worst one could do is in explore/models.
 func TestRounds(t *testing.T) {
-	const seeds, most = 400, 200
+	const most = 200
+	seeds := testsuite.Size(100, 400)
 	for _, inputs := range []string{"01", "010", "0101", "01010"} {
 		var ended [most + 1]int // by round
 		bits := map[string]int{}
@@ -97,7 +99,7 @@ func TestRounds(t *testing.T) {
 			}
 		}
 		t.Logf("%s: %.2f rounds on average; undecided after rounds 1 to 10, of %d: %v; decided %v",
-			inputs, float64(sum)/seeds, seeds, text, bits)
+			inputs, float64(sum)/float64(seeds), seeds, text, bits)
 		if ended[most] > 0 || text[9] > seeds/20 || bits["0"] == 0 || bits["1"] == 0 {
 			t.Errorf("%s: undecided after rounds 1 to 10: %v; decided %v", inputs, text, bits)
 		}

@@ -24,6 +24,9 @@ func TestCounts(t *testing.T) {
 		{group.Bounds{Replicas: 3, Requests: 1, Ordered: true}, 0, 193_306, 46_471, 23},
 		{group.Bounds{Replicas: 3, Requests: 2, Ordered: true}, 13, 563_614, 206_899, 13},
 	} {
+		if testing.Short() && c.distinct > 100_000 {
+			continue
+		}
 		g, err := group.New(Protocol, c.bounds)
 		if err != nil {
 			t.Fatal(err)

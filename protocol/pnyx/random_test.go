@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"althing/internal/seal"
+	"althing/internal/testsuite"
 	"althing/process"
 	"althing/protocol/internal/signed"
 )
@@ -259,7 +260,7 @@ func (c *consortium) end() error {
 // mistakes that it finds: to leave out dependencies, conditions, promises or locks.
 func TestRandomSchedules(t *testing.T) {
 	for _, c := range []struct{ n, transactions, runs int }{{4, 3, 600}, {4, 4, 200}, {7, 3, 40}} {
-		for seed := range uint64(c.runs) {
+		for seed := range uint64(c.runs / testsuite.Size(5, 1)) {
 			if err := play(seed, c.n, c.transactions); err != nil {
 				t.Fatalf("%d replicas, %d transactions, run %d: %v", c.n, c.transactions, seed, err)
 			}

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"althing/internal/testsuite"
 )
 
 func near(t *testing.T, what string, got, want, tolerance float64) {
@@ -110,6 +112,7 @@ var (
 // TestProductionTable is the table of the paper's production fits, by a run of
 // three million trials: latencies to 8 %, visibility to 15 %, for tails.
 func TestProductionTable(t *testing.T) {
+	testsuite.Long(t)
 	const trials = 200_000
 	network := map[string]Model{
 		"SSD":  {Write: ssd, Ack: ssd, Read: ssd, Response: ssd},

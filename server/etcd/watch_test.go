@@ -155,8 +155,9 @@ func TestWatchIDs(t *testing.T) {
 	if err := w.stream.CloseSend(); err != nil {
 		t.Fatal(err)
 	}
-	if r, err := w.stream.Recv(); err == nil {
-		t.Fatalf("after the end: %v", r)
+	put(t, client, "k", "w") // The watches outlast the client's last request.
+	if r, err := w.stream.Recv(); err != nil || !strings.HasSuffix(told(r), "@3 PUT:k=w@3") {
+		t.Fatalf("after the last request: %v, %v", r, err)
 	}
 }
 

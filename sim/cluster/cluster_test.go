@@ -1,17 +1,21 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"strings"
 	"testing"
 	"time"
 
+	"althing/internal/testsuite"
 	"althing/protocol/raft"
 	"althing/sim/fault"
 )
 
-var seeds = flag.Int("seeds", 40, "how many seeds each simulation of ranges runs")
+var seedsFlag = flag.Int("seeds", 0, "how many seeds each simulation of ranges runs; 0: 40, or 10 with -short")
+
+func seeds() int { return cmp.Or(*seedsFlag, testsuite.Size(10, 40)) }
 
 func swarm(t *testing.T, o Options, n int) {
 	t.Helper()
@@ -31,12 +35,12 @@ func swarm(t *testing.T, o Options, n int) {
 
 func TestSequencer(t *testing.T) {
 	t.Parallel()
-	swarm(t, Options{Faults: fault.All}, *seeds)
+	swarm(t, Options{Faults: fault.All}, seeds())
 }
 
 func TestClocks(t *testing.T) {
 	t.Parallel()
-	swarm(t, Options{Shape: Shape{Uncertainty: 2 * time.Millisecond}, Faults: fault.All}, *seeds/2)
+	swarm(t, Options{Shape: Shape{Uncertainty: 2 * time.Millisecond}, Faults: fault.All}, seeds()/2)
 }
 
 func TestSameSeedSameRun(t *testing.T) {

@@ -44,12 +44,14 @@ func run(m *testing.M) int {
 		return 1
 	}
 	defer os.RemoveAll(dir)
-	binary = filepath.Join(dir, "althing")
-	build := exec.Command("go", "build", "-buildvcs=false", "-o", binary, "./cmd/althing")
-	build.Dir = "../.."
-	if out, err := build.CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "go build: %v\n%s", err, out)
-		return 1
+	if binary = os.Getenv("TEST_BINARY"); binary == "" { // The Makefile builds one for all tests.
+		binary = filepath.Join(dir, "althing")
+		build := exec.Command("go", "build", "-buildvcs=false", "-o", binary, "./cmd/althing")
+		build.Dir = "../.."
+		if out, err := build.CombinedOutput(); err != nil {
+			fmt.Fprintf(os.Stderr, "go build: %v\n%s", err, out)
+			return 1
+		}
 	}
 	path := found()
 	if path == "" {

@@ -14,6 +14,9 @@ import (
 
 // TestDist makes what is released for this machine, and installs it.
 func TestDist(t *testing.T) {
+	if testing.Short() {
+		t.Skip("too long for -short: make test-long runs it")
+	}
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)
