@@ -21,11 +21,16 @@ var ErrMembership = errors.New("cannot convert this member")
 type etcdState struct {
 	Revision int64  `json:"revision"`
 	Index    uint64 `json:"index"`
+	// Access is the result of accessOf: changes of users and roles do not advance Revision.
+	Access string `json:"access,omitempty"`
 	// Begins is the first revision of the converted cluster.
 	Begins int64 `json:"begins,omitempty"`
 	// Passwords says that the founders may have different hashes of the same passwords.
 	Passwords bool `json:"passwords,omitempty"`
 }
+
+// accessOf returns a text that every change of users, roles or the authentication switch alters.
+func accessOf(f *backup.File) string { return fmt.Sprintf("%t %d", f.Access.On, f.Access.Revision) }
 
 // convert returns the founders of the cluster that continues an etcd cluster, and which of them this member is.
 //
@@ -69,6 +74,8 @@ func (r *Restoration) convert(f *backup.File, o *origin, done *Restored) (string
 	// Members of etcd 3.4 salt a password differently, and keep those hashes through upgrades. So only the auth revision
 	// shows that one has missed a password change. Without passwords all else is compared, and it must not matter.
 	passwords := slices.ContainsFunc(f.Access.Users(), func(name string) bool { return !f.Access.User(name).NoPassword })
+	o.Etcd = &etcdState{Revision: f.Revision, Index: f.Index, Access: accessOf(f),
+		Passwords: len(founders) > 1 && passwords && !r.WithoutUsers}
 	if !passwords {
 		f.Access.Revision = 1
 	}
@@ -76,8 +83,6 @@ func (r *Restoration) convert(f *backup.File, o *origin, done *Restored) (string
 		f.Leases[i].Remaining = 0
 	}
 	done.Converted, o.Unbound = true, false
-	o.Etcd = &etcdState{Revision: f.Revision, Index: f.Index,
-		Passwords: len(founders) > 1 && passwords && !r.WithoutUsers}
 	return founder, founders, nil
 }
 
@@ -127,16 +132,23 @@ func (id *identity) superseded(dir string) error {
 		return nil // The member does not depend on these files, so damage to them must not stop it.
 	}
 	defer f.Close()
+	var change string
 	switch was := id.Origin.Etcd; {
 	case !id.Started && (f.Revision != was.Revision || f.Index != was.Index):
 		return ErrEtcd
 	case f.Revision != was.Revision:
-		return fmt.Errorf("etcd has run on %s since the conversion, and went from revision %d to %d, so the directory "+
-			"has two histories. To keep etcd's, remove %s, and start again: that prints the command that converts "+
-			"it without reusing revisions. To keep Althing's, move %s elsewhere",
-			dir, was.Revision, f.Revision, ownPaths(dir), filepath.Join(dir, "member"))
+		change = fmt.Sprintf("went from revision %d to %d", was.Revision, f.Revision)
+	case was.Access != "" && accessOf(f) != was.Access:
+		change = "changed users, roles or authentication"
+	default:
+		return nil
 	}
-	return nil
+	if !id.Started { // etcd 3.4 may not advance its index for the authentication switch.
+		return ErrEtcd
+	}
+	return fmt.Errorf("etcd has run on %s since the conversion, and %s, so the directory has two histories. To keep "+
+		"etcd's, remove %s, and start again: that prints the command that converts it without reusing revisions. To "+
+		"keep Althing's, move %s elsewhere", dir, change, ownPaths(dir, ownFiles...), filepath.Join(dir, "member"))
 }
 
 // HasData reports whether a directory belongs to a member of Althing or etcd, whose flags for founding a cluster then

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"go.etcd.io/bbolt"
@@ -70,5 +71,22 @@ func TestConvertMissedPassword(t *testing.T) {
 	}
 	if a, b, missed := cluster("d1", 8), cluster("d2", 8), cluster("d3", 7); a != b || missed == a {
 		t.Errorf("cluster IDs %x and %x, and %x without the change", a, b, missed)
+	}
+}
+
+// TestUsersChangedAfterConversion: a change of users that etcd takes after the conversion is not silently dropped.
+func TestUsersChangedAfterConversion(t *testing.T) {
+	dir := filepath.Join(etcdData(t, "grown34"), "d1")
+	_, err := conversionOf(dir).Run()
+	must(t, err)
+	id, err := loadIdentity(dir)
+	must(t, err)
+	setAuth(t, dir, 1, 8)
+	if err := id.superseded(dir); !errors.Is(err, ErrEtcd) {
+		t.Errorf("before the first start: %v", err)
+	}
+	id.Started = true
+	if err := id.superseded(dir); err == nil || !strings.Contains(err.Error(), "two histories") {
+		t.Errorf("after the first start: %v", err)
 	}
 }

@@ -90,7 +90,7 @@ func TestConvertAgain(t *testing.T) {
 	if _, err := conversionOf(dir).Run(); !errors.Is(err, ErrNotEmpty) {
 		t.Errorf("converted over a member that has run: %v", err)
 	}
-	for _, path := range strings.Fields(ownPaths(dir)) {
+	for _, path := range strings.Fields(ownPaths(dir, ownFiles...)) {
 		must(t, os.RemoveAll(path))
 	}
 	again, floor := conversionOf(dir), RevisionFloor(dir)
@@ -131,5 +131,26 @@ func TestOmitsKnowsAllStores(t *testing.T) {
 		if what := backup.Omits(p.Name); strings.Contains(what, p.Name) != p.Facts.Stores {
 			t.Errorf("%s: %q", p.Name, what)
 		}
+	}
+}
+
+// TestRestoreKilled: what a killed restore leaves is never served, and the next restore says what to remove.
+func TestRestoreKilled(t *testing.T) {
+	source := filepath.Join(etcdData(t, "grown34"), "d1")
+	for _, dir := range []string{t.TempDir(), source} {
+		scratch, err := emptyScratch(dir)
+		must(t, errors.Join(err, WriteFile(filepath.Join(scratch, restoringFile), nil)))
+		r := conversionOf(source)
+		r.Dir = dir
+		_, serve := loadIdentity(dir)
+		_, restore := r.Run()
+		for _, err := range []error{serve, restore} {
+			if err == nil || !strings.Contains(err.Error(), "remove "+scratch+",") {
+				t.Errorf("%s: %v", dir, err)
+			}
+		}
+		must(t, os.RemoveAll(scratch))
+		_, err = r.Run()
+		must(t, errors.Join(err, unfinished(dir)))
 	}
 }

@@ -79,6 +79,9 @@ func loadIdentity(dir string) (*identity, error) {
 	name := filepath.Join(dir, identityFile)
 	b, err := os.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
+		if err := unfinished(dir); err != nil {
+			return nil, err
+		}
 		etcd := backup.IsDirectory(dir) // Its --wal-dir may have the name of our log.
 		for _, d := range []string{storeDir, logDir} {
 			if _, err := os.Stat(filepath.Join(dir, d)); err == nil && !(etcd && d == logDir) {

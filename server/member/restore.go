@@ -62,6 +62,9 @@ var ErrNotEmpty = errors.New("the directory already contains data")
 // KeyFile is the default name of a member's private signing key, in its directory.
 const KeyFile = "signing.key"
 
+// restoringFile is in the scratch directory for as long as a restore runs.
+const restoringFile = "restoring"
+
 // ownFiles are all that a member creates in its directory.
 var ownFiles = []string{identityFile, storeDir, logDir, scratchDir, dataDir, rangesDir, evidence.Dir}
 
@@ -90,6 +93,9 @@ func (r *Restoration) Run() (done *Restored, err error) {
 	if o.Scratch, err = emptyScratch(r.Dir); err != nil {
 		return nil, err
 	}
+	if err := WriteFile(filepath.Join(o.Scratch, restoringFile), nil); err != nil {
+		return nil, err
+	}
 	f, err := backup.Open(name, o)
 	if err != nil {
 		return nil, err
@@ -112,6 +118,16 @@ func removeRestored(dir string) (err error) {
 	return err
 }
 
+// unfinished returns an error if a restore has begun to write a directory and has not saved the member's identity.
+func unfinished(dir string) error {
+	_, err := os.Stat(filepath.Join(dir, scratchDir, restoringFile))
+	if _, noIdentity := os.Stat(filepath.Join(dir, identityFile)); err != nil || noIdentity == nil {
+		return nil
+	}
+	return fmt.Errorf("a restore to %s was interrupted, or is still running. If it has ended, remove %s, and restore "+
+		"again", dir, ownPaths(dir, storeDir, scratchDir))
+}
+
 // makeRoom returns ErrNotEmpty if the directory has something that a restore would overwrite or hide. In place, the
 // files of etcd stay, and an earlier conversion that never started is replaced.
 func (r *Restoration) makeRoom(inPlace bool) error {
@@ -128,25 +144,28 @@ func (r *Restoration) makeRoom(inPlace bool) error {
 	if len(found) == 0 {
 		return nil
 	}
+	if err := unfinished(r.Dir); err != nil {
+		return fmt.Errorf("%w: %w", ErrNotEmpty, err)
+	}
 	if !inPlace {
 		return fmt.Errorf("%w (%s): choose an empty or a new one", ErrNotEmpty, found[0])
 	}
 	if !slices.Contains(found, identityFile) {
 		return fmt.Errorf("%w under names that Althing needs: move %s elsewhere, and adapt --wal-dir if it is "+
-			"etcd's log", ErrNotEmpty, ownPaths(r.Dir))
+			"etcd's log", ErrNotEmpty, ownPaths(r.Dir, ownFiles...))
 	}
 	id, _ := loadIdentity(r.Dir) // Only an identity that can be read proves that nothing would be lost.
 	if id != nil && id.converted() && !id.Started && !slices.Contains(found, logDir) {
 		return removeRestored(r.Dir)
 	}
 	return fmt.Errorf("%w of Althing: to give them up and convert etcd's data again, stop the member and remove %s",
-		ErrNotEmpty, ownPaths(r.Dir))
+		ErrNotEmpty, ownPaths(r.Dir, ownFiles...))
 }
 
-// ownPaths lists what a member has created in its directory, and the target of a link to its log.
-func ownPaths(dir string) string {
+// ownPaths lists which of some names exist in a member's directory, and the target of a link to its log.
+func ownPaths(dir string, names ...string) string {
 	var paths []string
-	for _, name := range ownFiles {
+	for _, name := range names {
 		path := filepath.Join(dir, name)
 		if _, err := os.Lstat(path); err == nil {
 			paths = append(paths, path)
