@@ -88,6 +88,12 @@ func (c *ringCommand) Run(to *terminal.Output) error {
 	if err != nil {
 		return err
 	}
+	for _, m := range r.Members {
+		if m.Draining {
+			fmt.Fprintf(to.Err, "The removal of member %s has begun and cannot be undone. Finish it with "+
+				"`althing member remove %[1]s --endpoints=%s%s`.\n", printable(m.Name), c.URL, c.Args())
+		}
+	}
 	if c.Output == "json" {
 		return to.JSON(r)
 	}

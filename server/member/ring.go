@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -297,6 +298,11 @@ func (m *Member) beforeRemoval(ctx context.Context, r *kv.Member) error {
 	if err != nil || id != m.id.Replica && !m.node.Connected(id) {
 		return err
 	}
+	if slices.Contains(now, id) && !m.leaving(r) {
+		if err := m.refuseSecondDrain(); err != nil {
+			return err
+		}
+	}
 	if slices.Contains(now, id) && len(now) > 1 {
 		mark := &kv.Put{Key: []byte(leftPrefix + hex(r.ID)), Value: []byte(m.nameOf(r))}
 		if _, err := m.group.Do(ctx, process.Command, kv.Encode(m.store.Own(mark))); err != nil {
@@ -312,10 +318,31 @@ func (m *Member) beforeRemoval(ctx context.Context, r *kv.Member) error {
 	}
 	if len(now) > 1 && (h.Role != "removed" || h.Leaving > 0 || h.Hints > 0) {
 		return status.Errorf(codes.FailedPrecondition, "member %s is handing over its data: %d parts and %d other "+
-			"keys are left; try again soon. The other members must be up. If its data are lost, stop it first",
+			"keys are left; try again soon. It has left the ring for good, so repeat the command until it succeeds. "+
+			"The other members must be up. If its data are lost, stop it first",
 			m.nameOf(r), h.Leaving, h.Hints)
 	}
 	return nil
+}
+
+// refuseSecondDrain returns an error while a member's removal is unfinished. A member never returns to the ring, so
+// each abandoned removal would silently cost a copy of the data.
+func (m *Member) refuseSecondDrain() error {
+	for _, r := range m.store.Members() {
+		if m.leaving(&r) {
+			return status.Errorf(codes.FailedPrecondition, "the removal of member %s has begun and cannot be undone: "+
+				"finish it first with `althing member remove %[1]s --endpoints=%s`", m.nameOf(&r), m.adviceURL(&r))
+		}
+	}
+	return nil
+}
+
+// adviceURL returns a client URL of a member that stays when r is removed.
+func (m *Member) adviceURL(r *kv.Member) string {
+	if r.ID == m.id.Member {
+		return cmp.Or(m.another(), m.c.ClientURLs[0])
+	}
+	return m.c.ClientURLs[0]
 }
 
 // RingPath is where a member tells who holds the data.
@@ -337,9 +364,10 @@ type RingMember struct {
 	ID      string `json:"id"`
 	Reached bool   `json:"reached"`
 	objects.Holding
+	// Draining says that its removal has begun. It then never holds data again.
+	Draining bool `json:"draining,omitempty"`
 
 	replica process.ID
-	leaving bool // its removal has begun
 }
 
 // A RingMove is a copy of a partition that another member would hold.
@@ -363,11 +391,11 @@ func pending(members []RingMember, holders, down []process.ID) string {
 			listed++
 		}
 		switch {
-		case !holds && !m.leaving || m.Role == "blank":
+		case !holds && !m.Draining || m.Role == "blank":
 			return fmt.Sprintf("member %s has not joined the ring yet; if it is down, start or remove it", m.Name)
 		case holds && !m.Reached && !slices.Contains(down, m.replica):
 			return fmt.Sprintf("member %s has not answered yet", m.Name)
-		case holds && m.leaving && len(holders) > 1, m.Version != 0 && version != 0 && m.Version != version:
+		case holds && m.Draining && len(holders) > 1, m.Version != 0 && version != 0 && m.Version != version:
 			return "a change of the ring has not reached all members yet"
 		}
 		parts, version = parts+m.Leaving+m.Sending, max(version, m.Version)
@@ -410,7 +438,7 @@ func (m *Member) serveRing(w http.ResponseWriter, r *http.Request) {
 		id, name := process.ID(o.Replica), m.nameOf(&o)
 		names[id], next = name, max(next, id)
 		one := &ring.Members[i]
-		one.Name, one.ID, one.replica, one.leaving = name, hex(o.ID), id, m.leaving(&o)
+		one.Name, one.ID, one.replica, one.Draining = name, hex(o.ID), id, m.leaving(&o)
 		work.Go(func() {
 			h, err := m.objects.HoldingOf(r.Context(), id)
 			one.Holding, one.Reached = h, err == nil

@@ -29,8 +29,8 @@ func TestPending(t *testing.T) {
 		{node(objects.Holding{Version: 3, Awaited: 1}), three, nil, "still receiving"},
 		{node(objects.Holding{}), three, nil, ""}, // of release 0.2
 		{node(objects.Holding{Version: 3}), []process.ID{1, 2, 3, 4}, nil, "still in the ring"},
-		{RingMember{Reached: true, leaving: true}, three, nil, "has not reached all"},
-		{RingMember{Reached: true, leaving: true}, two, nil, ""},
+		{RingMember{Reached: true, Draining: true}, three, nil, "has not reached all"},
+		{RingMember{Reached: true, Draining: true}, two, nil, ""},
 	} {
 		members := []RingMember{node(objects.Holding{Version: 3}), node(objects.Holding{Version: 3}), x.third}
 		for i := range members {

@@ -59,6 +59,7 @@ type metrics struct {
 	report     func() (dynamo.Report, error)
 	unapplied  prometheus.GaugeFunc
 	correction prometheus.GaugeFunc
+	draining   prometheus.GaugeFunc
 }
 
 // successes are the metrics of requests of one kind that were done: to find them by their labels takes long.
@@ -74,15 +75,17 @@ type number struct {
 	of   func(*dynamo.Report) float64
 }
 
-func newMetrics(report func() (dynamo.Report, error), unapplied func() int64, clock *clusterClock) *metrics {
+func newMetrics(l *Local) *metrics {
 	m := &metrics{
-		report: report,
+		report: l.Report,
 		unapplied: prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "althing_objects_unapplied_bytes",
 			Help: "Data that are in the log and not yet in the database. If they grow, the disk is too slow."},
-			func() float64 { return float64(unapplied()) }),
+			func() float64 { return float64(l.data.Unapplied()) }),
 		correction: prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "althing_clock_correction_seconds",
 			Help: "What this member adds to its system clock to timestamp writes. It is 0 unless that clock is wrong."},
-			func() float64 { _, d := clock.now(); return d.Seconds() }),
+			func() float64 { _, d := l.clock.now(); return d.Seconds() }),
+		draining: prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "althing_objects_draining",
+			Help: "1 if this member has left the ring, and its removal from the cluster is not finished."}, l.draining),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "althing_objects_requests_total",
 			Help: "Requests to the store of this member, by what became of them."}, []string{"kind", "outcome"}),
 		took: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "althing_objects_request_duration_seconds",
@@ -125,6 +128,13 @@ func newMetrics(report func() (dynamo.Report, error), unapplied func() int64, cl
 	return m
 }
 
+func (l *Local) draining() float64 {
+	if h, err := l.holding(); err == nil && h.Role == "removed" {
+		return 1
+	}
+	return 0
+}
+
 // observe counts a request.
 func (m *metrics) observe(verb string, took time.Duration, err error) {
 	kind, as, s := "write", process.Command, &m.writes
@@ -151,6 +161,7 @@ func (m *metrics) Describe(c chan<- *prometheus.Desc) {
 	m.offset.Describe(c)
 	m.unapplied.Describe(c)
 	m.correction.Describe(c)
+	m.draining.Describe(c)
 	for i := range m.numbers {
 		c <- m.numbers[i].desc
 	}
@@ -163,6 +174,7 @@ func (m *metrics) Collect(c chan<- prometheus.Metric) {
 	m.offset.Collect(c)
 	m.unapplied.Collect(c)
 	m.correction.Collect(c)
+	m.draining.Collect(c)
 	r, err := m.report()
 	if err != nil {
 		return // the node stops
