@@ -71,9 +71,9 @@ func (r *Restoration) convert(f *backup.File, o *origin, done *Restored) (string
 			"cluster: leave out --initial-cluster and --initial-advertise-peer-urls", ErrMembership,
 			strings.Join(peerURLs(founders), ","), strings.Join(peerURLs(r.Founders), ","))
 	}
-	// Members of etcd 3.4 salt a password differently, and keep those hashes through upgrades. So only the auth revision
-	// shows that one has missed a password change. Without passwords all else is compared, and it must not matter.
-	passwords := slices.ContainsFunc(f.Access.Users(), func(name string) bool { return !f.Access.User(name).NoPassword })
+	// Members of etcd 3.4 salt a password differently, and keep those hashes through upgrades. So only the auth
+	// revision shows that one has missed a password change. Without passwords, the users and roles show every change.
+	passwords := slices.ContainsFunc(f.Access.Users(), func(u string) bool { return !f.Access.User(u).NoPassword })
 	o.Etcd = &etcdState{Revision: f.Revision, Index: f.Index, Access: accessOf(f),
 		Passwords: len(founders) > 1 && passwords && !r.WithoutUsers}
 	if !passwords {
