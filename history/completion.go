@@ -55,7 +55,7 @@ func (in *invocation) unpack(k Kind, e *Event) (key string, v Value) {
 		return key, Value{} // the reason of the failure, such as :timed-out
 	}
 	switch {
-	case key != "" || len(v.List) != 2:
+	case key != "" || !v.pair():
 	case k == Get:
 		return v.List[0].String(), v.List[1]
 	case k != Put && k != Append && k != CAS, v.equal(in.argument):
@@ -115,6 +115,9 @@ func (o *Op) record(v Value) error {
 	case Members:
 		if v.Some {
 			return fmt.Errorf("a set is read as %q, expected a list", v.Text)
+		}
+		if v.Map {
+			return errors.New("a set is read as a map, expected a list")
 		}
 		all := make([]string, len(v.List))
 		for j := range v.List {

@@ -13,7 +13,11 @@ type Value struct {
 	Text string
 	List []Value // not nil: a list
 	Some bool    // a text; if there is neither text nor list, nothing
+	Map  bool    // List has the keys and values of a map, in turn
 }
+
+// pair reports whether v is a list of two. A map with one entry is not.
+func (v Value) pair() bool { return len(v.List) == 2 && !v.Map }
 
 // String returns the value as text: "" for nothing, a list in brackets.
 func (v Value) String() string {
@@ -214,7 +218,7 @@ func (c *Collector) invoke(e *Event) error {
 			return fmt.Errorf("line %d: %s names no element: the invocation must have it as its value", e.Line, e.F)
 		}
 	case CAS:
-		if len(v.List) != 2 {
+		if !v.pair() {
 			return fmt.Errorf("line %d: the value of a %s is %v, expected [old new]", e.Line, e.F, v)
 		}
 		o.Old, o.Arg = v.List[0].String(), v.List[1].String()
@@ -227,8 +231,8 @@ func (c *Collector) invoke(e *Event) error {
 
 // split finds the key, which may be the first of a pair with the value.
 func split(k Kind, e *Event) (key string, v Value) {
-	if e.Key == "" && len(e.Value.List) == 2 && (k == Get || k == Put || k == Append ||
-		k == CAS && len(e.Value.List[1].List) == 2) {
+	if e.Key == "" && e.Value.pair() && (k == Get || k == Put || k == Append ||
+		k == CAS && e.Value.List[1].pair()) {
 		return e.Value.List[0].String(), e.Value.List[1]
 	}
 	return e.Key, e.Value

@@ -68,8 +68,8 @@ A transaction is a list of actions, in JSON or as in Jepsen's EDN:
 
   althing check --model list-append --consistency serializable history.edn
 
-It exits with 0 if the promise holds, 1 if it is violated, 2 if the history cannot be read, and 3 if the search did
-not finish.`
+It exits with 0 if the promise holds, 1 if it is violated, 2 if the history cannot be read, and 3 if there is no
+verdict, for example because the search did not finish.`
 }
 
 // Run judges each file, and ends with the worst verdict.
@@ -77,7 +77,7 @@ func (c *checkCommand) Run(to *terminal.Output) error {
 	if err := c.validate(); err != nil {
 		return err
 	}
-	worst := history.OK
+	worst, why := history.OK, "the reason is printed above"
 	for _, file := range c.Files {
 		j := judge.New(c.Model)
 		clients, err := c.read(file, j.Add)
@@ -86,10 +86,14 @@ func (c *checkCommand) Run(to *terminal.Output) error {
 		}
 		began := time.Now()
 		v := j.Judge(c.Consistency, c.Timeout)
+		took := time.Since(began)
+		if v.Verdict == history.Unknown && took >= c.Timeout {
+			why = "the search did not finish; try a longer --timeout"
+		}
 		if len(v.Reasons) > 0 && len(clients) > 0 {
 			v.Reasons = append(v.Reasons, legend(clients))
 		}
-		c.tell(to, file, &v, time.Since(began))
+		c.tell(to, file, &v, took)
 		if err := c.keep(file, &v, clients); err != nil {
 			return err
 		}
@@ -103,8 +107,7 @@ func (c *checkCommand) Run(to *terminal.Output) error {
 	case history.Illegal:
 		return errors.New("the history breaks the promise")
 	}
-	return terminal.Ending(errors.New("no verdict: the search did not finish; try a longer "+
-		"--timeout"), terminal.ExitUnknown)
+	return terminal.Ending(errors.New("no verdict: "+why), terminal.ExitUnknown)
 }
 
 func (c *checkCommand) validate() error {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -191,5 +192,39 @@ func TestCheckWritesCertificates(t *testing.T) {
 	}
 	if code, _, err := command("check", write(t, stale), "--certificate=/no/such/file"); code != exitUsage {
 		t.Errorf("a file that cannot be: exit %d: %s", code, err)
+	}
+}
+
+// TestCheckMaps: a map is neither a list nor a pair of a key and a value.
+func TestCheckMaps(t *testing.T) {
+	op := func(f, in, out string) string {
+		event := `{"process":0,"type":"%s","f":"` + f + `","value":%s}` + "\n"
+		return fmt.Sprintf(event+event, "invoke", in, "ok", out)
+	}
+	a, b := `{"a":1}`, `{"b":2}`
+	for _, c := range []struct {
+		args, text string
+		code       int
+	}{
+		{"--model=set", op("add", "1", "1") + op("read", "null", a), exitUsage},
+		{"--model=cas", op("cas", a, a), exitUsage},
+		{"--model=list-append --consistency=serializable", op("txn", `[["r",1,null]]`, `[["r",1,`+a+`]]`), exitUsage},
+		{"--model=register", op("write", a, a) + op("write", b, b) + op("read", "null", b), exitOK},
+		{"--model=register", op("write", a, a) + op("write", b, b) + op("read", "null", a), exitBad},
+	} {
+		args := append([]string{"check", write(t, c.text)}, strings.Fields(c.args)...)
+		if code, out, err := command(args...); code != c.code {
+			t.Errorf("check %s: exit %d, want %d:\n%s%s\n%s", c.args, code, c.code, out, err, c.text)
+		}
+	}
+}
+
+// TestCheckAdvisesTimeout: a longer timeout is advised only if the time ran out.
+func TestCheckAdvisesTimeout(t *testing.T) {
+	for timeout, advised := range map[string]bool{"1h": false, "1ns": true} {
+		code, _, err := command("check", write(t, stale), "--consistency=convergence", "--timeout="+timeout)
+		if code != exitUnknown || strings.Contains(err, "--timeout") != advised {
+			t.Errorf("--timeout=%s: exit %d: %s", timeout, code, err)
+		}
 	}
 }

@@ -126,7 +126,7 @@ func (r *reader) value(b byte, depth int) (history.Value, error) {
 	}
 	switch b {
 	case '[', '(', '{':
-		return r.list(closing[b], depth)
+		return r.list(closing[b], b == '{', depth)
 	case ']', ')', '}':
 		return history.Value{}, fmt.Errorf("%q where a value should be", b)
 	case '#':
@@ -178,8 +178,8 @@ var closing = map[byte]byte{'[': ']', '(': ')', '{': '}'}
 
 // list reads up to the closing bracket. A map is the list of its keys and
 // values, in turn.
-func (r *reader) list(end byte, depth int) (history.Value, error) {
-	v := history.Value{List: []history.Value{}}
+func (r *reader) list(end byte, isMap bool, depth int) (history.Value, error) {
+	v := history.Value{List: []history.Value{}, Map: isMap}
 	for {
 		b, err := r.token()
 		if err != nil {
@@ -208,7 +208,7 @@ func (r *reader) tagged(depth int) (history.Value, error) {
 		return history.Value{}, err
 	}
 	if b == '{' {
-		return r.list('}', depth)
+		return r.list('}', false, depth)
 	}
 	r.back()
 	if err := r.tag(); err != nil {

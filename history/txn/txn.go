@@ -259,6 +259,9 @@ func (c *Collector) actions(e *history.Event) ([]Action, error) {
 			if value.Some {
 				return nil, fmt.Errorf("a list is read as %q", value.Text)
 			}
+			if value.Map {
+				return nil, fmt.Errorf("the list %q is read as a map", a.Key)
+			}
 			a.List = make([]string, len(value.List))
 			for i := range value.List {
 				a.List[i] = value.List[i].String()
