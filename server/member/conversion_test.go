@@ -93,6 +93,9 @@ func TestConvertAgain(t *testing.T) {
 	for _, path := range strings.Fields(ownPaths(dir, ownFiles...)) {
 		must(t, os.RemoveAll(path))
 	}
+	if left, err := os.ReadDir(dir); err != nil || len(left) != 2 {
+		t.Errorf("more than etcd's data and %s is left for the next cluster: %v, %v", floorFile, left, err)
+	}
 	again, floor := conversionOf(dir), RevisionFloor(dir)
 	advice := fmt.Sprintf("--min-revision=%d", floor)
 	for _, again.MinRevision = range []int64{0, floor} {

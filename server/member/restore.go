@@ -15,6 +15,7 @@ import (
 	"althing/server/evidence"
 	"althing/server/kv"
 	"althing/server/kv/access"
+	"althing/server/node"
 )
 
 // A Restoration says how a new cluster begins with a backup. Each of its founders is restored
@@ -66,7 +67,7 @@ const KeyFile = "signing.key"
 const restoringFile = "restoring"
 
 // ownFiles are all that a member creates in its directory.
-var ownFiles = []string{identityFile, storeDir, logDir, scratchDir, dataDir, rangesDir, evidence.Dir}
+var ownFiles = []string{identityFile, storeDir, logDir, scratchDir, dataDir, rangesDir, evidence.Dir, node.CommitFile}
 
 // Run makes the directory of one founder. If it fails, it leaves nothing behind.
 func (r *Restoration) Run() (done *Restored, err error) {

@@ -36,9 +36,11 @@ type slot struct {
 	index uint64 // 0: nothing is known
 }
 
+// CommitFile records commit indexes in a node's directory. It is valid only with the log beside it.
+const CommitFile = "committed"
+
 const (
-	memoryFile = "committed"
-	slotSize   = 16
+	slotSize = 16
 	// rememberInterval is how often the file is made durable, if it changed.
 	rememberInterval = time.Second
 )
@@ -57,7 +59,7 @@ func appendSlot(b []byte, group uint32, index uint64) []byte {
 // recall opens the memory in dir, for these groups. What makes no sense in it is not
 // known: power failed while it was written.
 func recall(dir string, groups []uint32) (*memory, error) {
-	name := filepath.Join(dir, memoryFile)
+	name := filepath.Join(dir, CommitFile)
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("open the record of the commit index: %w", err)
