@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"althing/internal/testsuite"
 	"althing/sim/fault"
 	"althing/trace"
 	"althing/world/worldtest"
@@ -55,7 +56,7 @@ func TestWithoutABugNothingIsFound(t *testing.T) {
 }
 
 func TestEqualOptionsGiveEqualTraces(t *testing.T) {
-	for seed := range uint64(10) {
+	for seed := range testsuite.Size[uint64](3, 10) {
 		o := short
 		o.Seed = seed
 		var file [2]bytes.Buffer

@@ -1,6 +1,7 @@
 package prove_test
 
 import (
+	"strings"
 	"testing"
 
 	"althing/plan"
@@ -23,6 +24,9 @@ func TestScenariosFitQuorums(t *testing.T) {
 		{"no-majority", "problem: transaction, byzantine: yes, nodes: 4"},
 		{"region-loss", "problem: replication, nodes: 3, regions: [VA, OR]"},
 	} {
+		if testing.Short() && strings.Contains(c.request, "nodes: 1") { // ten and sixteen
+			continue
+		}
 		r, err := plan.Parse([]byte("{" + c.request + "}"))
 		if err != nil {
 			t.Fatal(err)

@@ -27,6 +27,9 @@ func TestCounts(t *testing.T) {
 			73_150, 38_235, 29},
 		{Coordinated, group.Bounds{Replicas: 3, Elections: 1, Requests: 1, Ordered: true}, 26_941, 8_815, 23},
 	} {
+		if testing.Short() && c.distinct > 100_000 {
+			continue
+		}
 		g, err := group.New(c.protocol, c.bounds)
 		if err != nil {
 			t.Fatal(err)

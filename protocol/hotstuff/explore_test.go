@@ -21,6 +21,9 @@ func TestCounts(t *testing.T) {
 		{group.Bounds{Replicas: 2, Elections: 2, Requests: 1, Crashes: 1, Ordered: true, SlowDisks: true},
 			83_174, 37_278, 43},
 	} {
+		if testing.Short() && c.distinct > 100_000 {
+			continue
+		}
 		g, err := group.New(Protocol, c.bounds)
 		if err != nil {
 			t.Fatal(err)

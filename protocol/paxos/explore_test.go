@@ -24,6 +24,9 @@ func TestCounts(t *testing.T) {
 		{group.Bounds{Replicas: 3, Requests: 2, Ordered: true}, 177_712, 64_273, 22},
 		{group.Bounds{Replicas: 3, Requests: 1, Crashes: 1, Ordered: true, SlowDisks: true}, 8_866, 3_261, 19},
 	} {
+		if testing.Short() && c.distinct > 100_000 {
+			continue
+		}
 		g, err := group.New(Protocol, c.bounds)
 		if err != nil {
 			t.Fatal(err)

@@ -23,6 +23,9 @@ func TestCounts(t *testing.T) {
 		{group.Bounds{Replicas: 3, Elections: 1, Requests: 1, Crashes: 1, Ordered: true}, 45_202, 14_755, 33},
 		{group.Bounds{Replicas: 3, Elections: 2, Requests: 0, Ordered: true}, 499_309, 155_779, 51},
 	} {
+		if testing.Short() && c.distinct > 100_000 {
+			continue
+		}
 		g, err := group.New(Protocol, c.bounds)
 		if err != nil {
 			t.Fatal(err)

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"althing/internal/testsuite"
 	"althing/process"
 	"althing/protocol"
 	"althing/region"
@@ -89,6 +90,7 @@ func spread(t *testing.T, o Options, height int) Spread {
 
 // Gossip reaches a hundred times as many miners in a few more steps, and no miner has to send much more for it.
 func TestThousandsOfMiners(t *testing.T) {
+	testsuite.Long(t)
 	o := eight()
 	o.Nodes, o.Interval = 20, time.Minute
 	few := spread(t, o, 20)
@@ -102,6 +104,7 @@ func TestThousandsOfMiners(t *testing.T) {
 
 // Blocks are stale as often as the delay says: within 3.3 standard deviations, which is 99.9%.
 func TestStaleBlocksFollowFromTheDelay(t *testing.T) {
+	testsuite.Long(t)
 	o := eight()
 	o.Nodes, o.Interval = 24, 2*time.Second
 	s := spread(t, o, 500)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"althing/internal/testsuite"
 	"althing/process"
 	"althing/protocol"
 	"althing/sim"
@@ -35,9 +36,9 @@ func simulate(t *testing.T, p process.Protocol, o sim.Options) (*replay.Trace, s
 // all faults.
 func TestRunIsTheSameAgain(t *testing.T) {
 	for _, p := range protocol.All {
-		seeds := uint64(2)
+		seeds := testsuite.Size[uint64](1, 2)
 		if process.Keeps(p) {
-			seeds = 5 // reads take time in some of them only
+			seeds = testsuite.Size[uint64](2, 5) // reads take time in some of them only
 		}
 		for seed := range seeds {
 			all, r := simulate(t, p, sim.Options{Seed: seed, Faults: sim.All, Duration: time.Second})

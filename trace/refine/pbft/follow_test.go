@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"althing/internal/testsuite"
 	"althing/protocol/pbft"
 	"althing/sim"
 	"althing/trace"
@@ -19,7 +20,7 @@ const faults = sim.All &^ sim.Members
 func TestRuns(t *testing.T) {
 	// In the first one, a view change has certificates of several views for one slot.
 	all := []sim.Options{{Seed: 23, Nodes: 4, Liars: 1, Faults: faults, Duration: 2 * time.Second}}
-	for seed := uint64(1); seed <= 10; seed++ {
+	for seed := uint64(1); seed <= testsuite.Size[uint64](2, 10); seed++ {
 		all = append(all, sim.Options{Seed: seed, Nodes: 4 + int(seed%4), Liars: min(1, int(seed%3)),
 			Faults: faults, Duration: time.Second})
 	}

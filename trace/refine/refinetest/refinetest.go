@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"althing/internal/testsuite"
 	"althing/process"
 	"althing/sim"
 	"althing/spec"
@@ -80,6 +81,7 @@ func Follow(t testing.TB, s *steps.Specification, all []trace.Event) error {
 // replicas, are followed to their end. It does not look at what the simulation
 // finds: mutants that the specification can see are held against it alone.
 func Runs(t *testing.T, s *steps.Specification, p process.Protocol, runs int) {
+	runs = testsuite.Size(runs/6, runs)
 	t.Helper()
 	if *seeds > 0 {
 		runs = *seeds
