@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"althing/internal/testsuite"
 	"althing/region"
 )
 
@@ -19,7 +18,7 @@ func everyRequest(f func(Request)) {
 	for _, problem := range Problems {
 		for _, level := range Levels {
 			for _, liars := range []bool{false, true} {
-				for _, n := range testsuite.Size([]int{1, 2, 4, 8}, []int{1, 2, 4, 5, 8, 17, 1000}) {
+				for _, n := range []int{1, 2, 4, 5, 8, 17, 1000} {
 					for _, rs := range [][]region.Region{nil, three[:2], three} {
 						r := Request{Problem: problem, Consistency: level, Cluster: Cluster{Nodes: n, Regions: rs},
 							Network: Network{Byzantine: liars}}

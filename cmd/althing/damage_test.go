@@ -15,6 +15,7 @@ import (
 // TestDamagedDisk: a member notices that its disk has changed data that nobody reads, and the command in its log brings
 // them back from the other members.
 func TestDamagedDisk(t *testing.T) {
+	t.Parallel()
 	dir, first := t.TempDir(), freeport.Block(t, 9)
 	names, initial := []string{"a", "b", "c"}, make([]string, 3)
 	client := func(i int) string { return fmt.Sprintf("http://127.0.0.1:%d", first+3*i+1) }

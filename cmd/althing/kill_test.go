@@ -21,6 +21,7 @@ import (
 // With protocols that survive liars, members are killed in turn while clients write: what was
 // acknowledged is there, and writes go on after each kill.
 func TestKillsInTurn(t *testing.T) {
+	t.Parallel()
 	for _, p := range protocol.All {
 		if p.Facts.Faults != process.Byzantine || p.Facts.Seals { // for which see TestEveryProtocolServes
 			continue

@@ -15,6 +15,7 @@ import (
 // replaced with one command, then a majority is lost for good, and the last
 // member goes on.
 func TestReplaceAndForce(t *testing.T) {
+	t.Parallel()
 	dir, first := t.TempDir(), freeport.Block(t, 9)
 	names, initial := []string{"a", "b", "c"}, make([]string, 3)
 	client := func(i int) string { return fmt.Sprintf("http://127.0.0.1:%d", first+3*i+1) }

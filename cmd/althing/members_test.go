@@ -18,6 +18,7 @@ import (
 
 // A member is added where some may lie, and an old one removed, while clients write. Only an operator can do that.
 func TestMembersChangeWhereSomeMayLie(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	data := filepath.Join(dir, "data")
 	up := launch(t, "up", "--processes", "--data", data, "--nodes=4", "--protocol=pbft",

@@ -224,6 +224,7 @@ func (s *setTest) complete(t *testing.T, i int) {
 // TestSetThroughKills: members are killed in turn, and one loses its disk and is replaced. No acknowledged element is
 // lost.
 func TestSetThroughKills(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, 5, local)
 	f.begin(t)
 	s := beginSet(t, f)
@@ -287,6 +288,7 @@ func TestRingWhileAMemberHangs(t *testing.T) {
 
 // TestStoreContinuesAlone: when most members are lost for good, one that is left goes on with its copies.
 func TestStoreContinuesAlone(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, 3, local)
 	f.begin(t)
 	eventually(t, "all members have the value", func() bool {
@@ -349,6 +351,7 @@ func TestStoreBeginsWithABackup(t *testing.T) {
 
 // TestRemoveKeepsData: a member that is removed hands over its data first, and the others have them.
 func TestRemoveKeepsData(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, 4, local)
 	f.begin(t)
 	const keys = 30

@@ -119,6 +119,7 @@ func (n *network) dial(ctx context.Context, network, address string) (net.Conn, 
 // TestSetThroughPartitions: two members are cut off from the other three, several times. Both sides take writes all the
 // time, and afterwards nothing that was acknowledged is lost.
 func TestSetThroughPartitions(t *testing.T) {
+	t.Parallel()
 	const members = 5
 	n := newNetwork(t, members)
 	f := newFleet(t, members, func(i int) (client, peer string) {

@@ -27,6 +27,7 @@ func leads(t *testing.T, at []string) int {
 // TestQuorums: of five members that ask four to elect and two to write, two write as
 // long as one of them leads; and without a leader three are too few to elect one.
 func TestQuorums(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	u := &upCommand{Data: dir, Nodes: 5, Protocol: "multipaxos", Quorums: quorums{4, 2}, LogLevel: "info",
 		Client: fmt.Sprintf("127.0.0.1:%d", freeport.Block(t, 50))}

@@ -13,9 +13,9 @@ import (
 	"althing/sim/fault"
 )
 
-var seedsFlag = flag.Int("seeds", 0, "how many seeds each simulation of ranges runs; 0: 40, or 10 with -short")
+var seedsFlag = flag.Int("seeds", 0, "how many seeds each simulation of ranges runs; 0: 40, or 20 with -short")
 
-func seeds() int { return cmp.Or(*seedsFlag, testsuite.Size(10, 40)) }
+func seeds() int { return cmp.Or(*seedsFlag, testsuite.Size(20, 40)) }
 
 func swarm(t *testing.T, o Options, n int) {
 	t.Helper()
