@@ -302,6 +302,10 @@ func (r *Replica) news(to *Lacks) *News {
 		known.Votes = slices.DeleteFunc(slices.Clone(l.Votes), func(v signed.Voter) bool { return !to.Knows.Has(v.By) })
 		if len(known.Votes) <= l.Former.Faults() {
 			known.Votes = l.Votes
+		} else if to.Era == 0 && len(known.Votes) > to.Knows.Faults() {
+			// A joiner can believe this link directly. Earlier ones may quote members that have left, whose keys it
+			// lacks, and its host would drop the whole message.
+			m.Links = nil
 		}
 		m.Links = append(m.Links, &known)
 	}
