@@ -273,6 +273,8 @@ func (r *Replica) lacks() *Lacks {
 	m := &Lacks{By: r.cfg.Self, Era: r.latest(), Index: r.applied, Knows: r.known()}
 	if r.now != nil {
 		m.Knows = r.now.Voters
+	} else if r.link() != nil && r.applied == 0 && r.cfg.Known != nil {
+		m.Knows = r.cfg.Known.Voters // A link brings no keys: they come with the state.
 	}
 	return m
 }

@@ -22,21 +22,24 @@ func TestJoinerGetsOnlyLinksItCanVerify(t *testing.T) {
 		link(3, signed.Group{1, 2, 3, 4, 5, 6}, signed.Group{1, 3, 4, 5, 6}, 1, 2, 3, 4),
 		link(4, signed.Group{1, 3, 4, 5, 6}, signed.Group{1, 4, 5, 6}, 1, 4, 5, 6),
 		link(5, signed.Group{1, 4, 5, 6}, signed.Group{1, 4, 5, 6, 7}, 1, 4, 5),
-		link(6, signed.Group{1, 4, 5, 6, 7}, signed.Group{4, 5, 6, 7}, 4, 5, 6, 7),
+		link(6, signed.Group{1, 4, 5, 6, 7}, signed.Group{4, 5, 6, 7}, 1, 4, 5, 6),
 		link(7, signed.Group{4, 5, 6, 7}, signed.Group{4, 5, 6, 7, 8}, 4, 6, 7),
 	}}
-	joiner := &Replica{cfg: process.Config{Self: 8, Known: &process.Group{Voters: []process.ID{4, 5, 6, 7, 8}}}}
-	lacks := joiner.lacks()
-	news := r.news(lacks)
-	for _, l := range news.Links {
-		for _, v := range l.Votes {
-			if !lacks.Knows.Has(v.By) {
-				t.Errorf("the link to era %d quotes replica %d, whose key the joiner lacks", l.Era, v.By)
+	// It may already have learned an old link, which brings no keys.
+	for _, learned := range [][]*Link{nil, r.links[3:4]} {
+		current := signed.Group{4, 5, 6, 7, 8}
+		joiner := &Replica{cfg: process.Config{Self: 8, Known: &process.Group{Voters: current}}, links: learned}
+		news := r.news(joiner.lacks())
+		for _, l := range news.Links {
+			for _, v := range l.Votes {
+				if !current.Has(v.By) {
+					t.Errorf("the link to era %d quotes replica %d, whose key the joiner lacks", l.Era, v.By)
+				}
 			}
 		}
-	}
-	if !joiner.believes(news.Links) || news.Links[len(news.Links)-1].Era != 7 {
-		t.Errorf("the joiner does not accept the latest link: %+v", news.Links)
+		if !joiner.believes(news.Links) || news.Links[len(news.Links)-1].Era != 7 {
+			t.Errorf("the joiner does not accept the latest link: %+v", news.Links)
+		}
 	}
 	if late := r.news(&Lacks{By: 4, Era: 1, Knows: signed.Group{1, 2, 3, 4, 5}}); len(late.Links) != len(r.links) {
 		t.Errorf("a founder that is late gets %d of %d links", len(late.Links), len(r.links))
