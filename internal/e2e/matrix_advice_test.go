@@ -137,7 +137,9 @@ func (d *deployment) follow(advice string, h *host) (stdout string) {
 // startProxy runs a recommended proxy command in the background.
 func (d *deployment) startProxy(command, address string) *program {
 	command = d.complete(command+" --listen="+address, values{"ALL_MEMBERS": d.list((*host).clientURL)})
-	p := start(d.t, strings.Fields(command)[1:]...)
+	path, err := binary()
+	d.check(err)
+	p := run(d.t, "sh", "-c", `exec "$0" `+strings.TrimPrefix(command, "althing "), path)
 	p.await("Serving the etcd API")
 	d.advised["althing proxy"] = true
 	return p

@@ -1,0 +1,20 @@
+package member
+
+import (
+	"net/http/httptest"
+	"testing"
+
+	"althing/internal/freeport"
+)
+
+// TestAdviceNamesARunningMember: the first member in the list may have moved, left or failed.
+func TestAdviceNamesARunningMember(t *testing.T) {
+	running, gone := httptest.NewServer(nil), "http://"+freeport.Addr(t)
+	defer running.Close()
+	if got := firstListening([]string{gone, running.URL}); got != running.URL {
+		t.Errorf("%s is recommended, and only %s listens", got, running.URL)
+	}
+	if got := firstListening([]string{gone}); got != gone {
+		t.Errorf("%q is recommended, and only %s is known", got, gone)
+	}
+}
