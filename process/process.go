@@ -370,6 +370,9 @@ type Config struct {
 	Trailing uint64
 	// BatchBytes bounds the commands of one message; 0 leaves it to the protocol.
 	BatchBytes int
+	// FrameBytes is the size of the largest encoded message that the host can send; 0 means DefaultFrameBytes. All
+	// replicas must have the same. A Byzantine fault-tolerant protocol derives its size limits from it.
+	FrameBytes int
 	// Window bounds the messages on their way to one replica; 0 leaves it to
 	// the protocol.
 	Window int
