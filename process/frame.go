@@ -10,3 +10,7 @@ func (c *Config) Frame() int {
 	}
 	return c.FrameBytes
 }
+
+// MaxSignatureBytes bounds a signature, because replicas quote each other's signatures in certificates that must fit in
+// a frame. It is an Ed25519 signature of a Merkle root, with the position and the path of one of 64 leaves.
+const MaxSignatureBytes = 64 + 1 + 6*32

@@ -79,7 +79,7 @@ type HotStuff struct {
 func New(c process.Config) process.Process {
 	assert(c.Self != 0, "a replica needs an ID")
 	return &HotStuff{cfg: settings.Complete(c), high: first, decided: []*Block{{Parent: first}},
-		pool: signed.Pool{Self: c.Self}}
+		pool: signed.NewPool(&c)}
 }
 
 // round returns the present round: the one after the last that has ended.
@@ -94,7 +94,7 @@ func (r *HotStuff) Step(in process.Input, out *process.Output) {
 		r.start(in.State, out)
 		r.contacts = signed.NewContacts(r.group, in.Now)
 	case process.Submit:
-		if b := r.pool.Submit(in.Reqs, r.group, out); b != nil {
+		for _, b := range r.pool.Accept(in.Reqs, r.group, out) {
 			r.toAll(b, out)
 		}
 	case process.Timeout:

@@ -63,7 +63,7 @@ type Tendermint struct {
 // New returns a replica that has never run.
 func New(c process.Config) process.Process {
 	assert(c.Self != 0, "a replica needs an ID")
-	return &Tendermint{cfg: settings.Complete(c), round: 1, pool: signed.Pool{Self: c.Self}}
+	return &Tendermint{cfg: settings.Complete(c), round: 1, pool: signed.NewPool(&c)}
 }
 
 // height returns the height that is not decided yet.
@@ -82,7 +82,7 @@ func (r *Tendermint) Step(in process.Input, out *process.Output) {
 		r.start(in.State, out)
 		r.contacts = signed.NewContacts(r.group, in.Now)
 	case process.Submit:
-		if b := r.pool.Submit(in.Reqs, r.group, out); b != nil {
+		for _, b := range r.pool.Accept(in.Reqs, r.group, out) {
 			r.toAll(b, out)
 		}
 	case process.Timeout:

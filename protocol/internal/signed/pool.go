@@ -3,6 +3,7 @@ package signed
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"slices"
 
 	"althing/internal/wire"
@@ -10,13 +11,14 @@ import (
 	"althing/protocol/internal/requests"
 )
 
-// MaxBundles bounds the requests of one replica that wait to be executed.
+// MaxBundles bounds the bundles of one replica that wait to be executed. Limits.Share bounds their bytes.
 const MaxBundles = 1 << 12
 
 // A Pool has the requests that wait to be executed. All of it is volatile.
 type Pool struct {
-	Self process.ID
-	Life uint64 // how often this replica was started
+	Self   process.ID
+	Life   uint64 // how often this replica was started
+	Limits Limits
 
 	number  uint64    // of the last bundle of this replica
 	usual   uint64    // how long the last executed one waited, in calls of Repeat
@@ -28,6 +30,7 @@ type Pool struct {
 // waiting is a bundle that is not executed yet.
 type waiting struct {
 	*Bundle
+	encoded  int  // see EncodedSize
 	proposed bool // in the present view
 }
 
@@ -36,6 +39,7 @@ type asked struct {
 	number uint64
 	reqs   []process.Request
 	reads  []process.Request
+	size   int    // of reqs, encoded
 	waited uint64 // calls of Repeat
 	again  uint64 // the number of calls after which it is repeated next; 0: it was not yet
 }
@@ -47,35 +51,73 @@ const (
 	maxPause = 32
 )
 
-// Submit takes in what clients ask of this replica, and returns what it tells all replicas: so each
-// of them can see whether the leader does its work. It is nil if there is nothing to tell.
+// NewPool returns the empty pool of a replica.
+func NewPool(c *process.Config) Pool { return Pool{Self: c.Self, Limits: LimitsOf(c)} }
+
+// Submit is Accept for a caller that sends one bundle. Repeat returns the others.
 func (p *Pool) Submit(reqs []process.Request, g Group, out *process.Output) *Bundle {
+	if bundles := p.Accept(reqs, g, out); len(bundles) > 0 {
+		return bundles[0]
+	}
+	return nil
+}
+
+// Accept takes the requests of this replica's clients, and returns them in bundles that each fit in a batch. The caller
+// sends the bundles to all replicas, so that each can see whether the leader orders them.
+func (p *Pool) Accept(reqs []process.Request, g Group, out *process.Output) (bundles []*Bundle) {
 	var a asked
-	for _, q := range reqs {
+	room := p.Limits.Share()
+	for i := range p.own {
+		room -= bundleOverhead + p.own[i].size
+	}
+	for i, q := range reqs {
+		if !p.admissible(&q, len(reqs) == 1, g, out) || q.Kind != process.Members && p.asked(&q) {
+			continue
+		}
+		size := 0
+		if q.Kind != process.Read {
+			size = requestsSize(reqs[i : i+1])
+		}
+		if bundleOverhead+a.size+size > p.Limits.Batch() {
+			bundles, room = append(bundles, p.ask(a)), room-bundleOverhead-a.size
+			a = asked{}
+		}
 		switch {
-		case !g.Has(p.Self):
-			out.Refuse([]process.Request{q}, process.NotLeader, 0)
-		case q.Kind == process.Members && len(reqs) == 1:
-			if _, _, why := g.Change(&q, 0); why != 0 {
-				out.Refuse(reqs, why, 0)
-				return nil
-			}
-			a.reqs = reqs
-		case q.Kind != process.Read && !requests.Command(q):
-			out.Refuse([]process.Request{q}, process.Unsupported, 0)
-		case len(p.own) >= MaxBundles:
+		case bundleOverhead+a.size+size > room, len(p.own) >= MaxBundles && q.Kind != process.Members:
 			out.Refuse([]process.Request{q}, process.Busy, 0)
-		case p.asked(&q):
 		case q.Kind == process.Read:
 			a.reads = append(a.reads, q)
 		default:
-			a.reqs = append(a.reqs, q)
+			a.reqs, a.size = append(a.reqs, q), a.size+size
 		}
 	}
-	if len(a.reqs)+len(a.reads) == 0 {
-		return nil
+	if len(a.reqs)+len(a.reads) > 0 {
+		bundles = append(bundles, p.ask(a))
 	}
-	return p.ask(a)
+	return bundles
+}
+
+// admissible reports whether the group could execute a request, and refuses it otherwise. A change of the group must be
+// submitted alone.
+func (p *Pool) admissible(q *process.Request, alone bool, g Group, out *process.Output) bool {
+	var why process.Reason
+	switch {
+	case !g.Has(p.Self):
+		why = process.NotLeader
+	case q.Kind == process.Read:
+	case len(q.Cmd) > p.Limits.Command():
+		out.RefuseOne(*q, process.Invalid, 0, fmt.Sprintf("the request has %d bytes, and the replicas accept at "+
+			"most %d: split it into smaller requests", len(q.Cmd), p.Limits.Command()))
+		return false
+	case q.Kind == process.Members && alone:
+		_, _, why = g.Change(q, 0)
+	case !requests.Command(*q):
+		why = process.Unsupported
+	}
+	if why != 0 {
+		out.Refuse([]process.Request{*q}, why, 0)
+	}
+	return why == 0
 }
 
 // asked reports whether a request waits here already: then one answer is for both.
@@ -100,12 +142,13 @@ func (p *Pool) bundle(a *asked) *Bundle {
 }
 
 // Add takes in what another replica was asked, or this one. It returns false if the bundle is not
-// news, or makes no sense.
+// new, is invalid, or exceeds its sender's share. An honest sender repeats a bundle until it is executed.
 func (p *Pool) Add(b *Bundle, at *Summary, g Group) bool {
 	if p.closed {
 		return false
 	}
-	theirs := 0
+	size := b.encodedSize()
+	theirs, share := 0, size
 	for _, w := range p.waiting {
 		if w.By != b.By {
 			continue
@@ -113,11 +156,15 @@ func (p *Pool) Add(b *Bundle, at *Summary, g Group) bool {
 		if theirs++; w.Mark() == b.Mark() {
 			return false
 		}
+		share += w.encoded
+	}
+	if size > p.Limits.Batch() || share > p.Limits.Share() {
+		return false
 	}
 	if at.Has(b.Mark()) || !Sensible([]*Bundle{b}, g) || theirs >= MaxBundles {
 		return false
 	}
-	p.waiting = append(p.waiting, waiting{Bundle: b})
+	p.waiting = append(p.waiting, waiting{Bundle: b, encoded: size})
 	return true
 }
 
@@ -145,15 +192,17 @@ func (p *Pool) Unproposed() (n int) {
 }
 
 // Next takes the oldest bundles that have no slot, and notes that they get one. Those of one replica
-// are in the order of their numbers.
+// are in the order of their numbers. The batch fits the Limits, and has maxBytes of commands at most unless it is one
+// bundle.
 func (p *Pool) Next(maxBytes int) (batch []*Bundle) {
-	size := 0
+	size, encoded := 0, 0
 	for i := range p.waiting {
 		w := &p.waiting[i]
 		if w.proposed {
 			continue
 		}
-		if size += w.size(); size > maxBytes && len(batch) > 0 {
+		size, encoded = size+w.size(), encoded+w.encoded
+		if len(batch) > 0 && (size > maxBytes || encoded > p.Limits.Batch()) {
 			break
 		}
 		w.proposed = true

@@ -13,7 +13,7 @@ func TestRepeat(t *testing.T) {
 	p := Pool{Self: 1, Life: 1}
 	group := Group{1, 2, 3, 4}
 	submit := func() *Bundle {
-		return p.Submit([]process.Request{{Kind: process.Command, Cmd: []byte("a")}}, group, new(process.Output))
+		return p.Accept([]process.Request{{Kind: process.Command, Cmd: []byte("a")}}, group, new(process.Output))[0]
 	}
 	for _, want := range [][]int{{2, 4, 8, 16, 32, 64, 96, 128}, {64, 96, 128}} { // the calls of Repeat with the bundle
 		b := submit()
