@@ -166,27 +166,28 @@ func (r *Replica) begin(in *process.Input, out *process.Output) {
 	r.submit(&process.Input{Now: in.Now, Reqs: waiting}, out)
 }
 
-// known returns the replicas that this one trusts as a group: of them, no more than may lie do.
+// known returns the group that this replica trusts to have at most f Byzantine replicas. A joiner counts itself,
+// whether its operator named it or not: f depends on the size of the whole group.
 func (r *Replica) known() signed.Group {
-	var g signed.Group
 	switch {
 	case r.link() != nil:
-		g = r.link().Voters
+		return r.link().Voters
 	case r.now != nil:
-		g = r.now.Voters
-	case r.cfg.Known != nil:
-		g = r.cfg.Known.Voters
+		return r.now.Voters
+	case r.cfg.Known == nil:
+		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(g), func(id process.ID) bool { return id == r.cfg.Self })
+	g := signed.Group(slices.Clip(r.cfg.Known.Voters))
+	if !g.Has(r.cfg.Self) {
+		g = append(g, r.cfg.Self)
+	}
+	return g
 }
 
 // believes reports whether an honest replica has signed the last link: of those that this one trusts, or of
 // a group that such a one has signed.
 func (r *Replica) believes(links []*Link) (last bool) {
 	known := r.known()
-	if r.now != nil && !r.late() || r.link() != nil && r.link().Voters.Has(r.cfg.Self) {
-		known = append(known, r.cfg.Self) // of four one may lie, also if this replica is one of the four
-	}
 	for i, l := range links {
 		if i > 0 && links[i-1].Era >= l.Era {
 			return false // of two links to one era, the first would be learned
