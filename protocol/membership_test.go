@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"althing/process"
 	"althing/protocol/internal/signed"
@@ -55,5 +56,42 @@ func TestJoinerNeedsOneHonestSignature(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// reconfigure has replica 1 propose another group.
+func (c *testCluster) reconfigure(voters ...process.ID) process.Group {
+	next := process.Group{Voters: voters}
+	c.submit(1, process.Request{Kind: process.Members, Cmd: process.AppendGroup(nil, next)})
+	c.run(time.Second)
+	return next
+}
+
+// withView changes the view of a Succeed vote, which its signature covers.
+func withView(m process.Msg) process.Msg {
+	if v, ok := m.(*signed.Vote); ok && v.Phase == signed.Succeed {
+		odd := *v
+		odd.View = 1
+		return &odd
+	}
+	return m
+}
+
+// A link that contained a vote with a view would not verify, and the joiner would never learn of its era.
+func TestSucceedVoteWithViewIsNotCounted(t *testing.T) {
+	for _, p := range bftLogs {
+		t.Run(p.Name, func(t *testing.T) {
+			c := newCluster(t, p, 4, process.Config{})
+			c.byzantine, c.tamper = 2, func(_ process.ID, m process.Msg) process.Msg { return withView(m) }
+			c.drop = func(p *packet) bool { return p.from == 2 && p.msg.Kind() == "Link" }
+			c.mustCommit(1, 1)
+			next := c.reconfigure(1, 2, 3, 4, 5)
+			c.replicas[2].down = true
+			c.join(5, next)
+			c.mustCommit(1, 1)
+			if len(c.unverifiable) > 0 {
+				t.Error(c)
+			}
+		})
 	}
 }

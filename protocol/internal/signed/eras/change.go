@@ -93,6 +93,7 @@ func (r *Replica) vote(out *process.Output) {
 // onVote takes in the vote of a replica for the next link.
 func (r *Replica) onVote(v *signed.Vote, in *process.Input, out *process.Output) {
 	switch {
+	case v.View != 0: // The signature covers the view, and a link has none: it would not verify.
 	case v.N <= r.latest():
 		r.tell(in.From, in.Now, out)
 	case r.now != nil && v.N == r.now.Era+1 && r.now.Voters.Has(v.By):
