@@ -117,10 +117,13 @@ func (c *cluster) do(i int, cmd string) string {
 
 // TestDynamo has five nodes do requests for each other, with more data than they keep in memory, and stops and starts
 // them meanwhile.
+//
+// On a busy machine, running nodes may suspect each other, and a sloppy quorum then guarantees nothing about what a
+// read sees. So each request waits for all nodes that run: for all owners while none is stopped.
 func TestDynamo(t *testing.T) {
 	c := newCluster(t, 5)
 	value := strings.Repeat("x", 4000)
-	write := func(from, to int) {
+	write := func(quorum string, from, to int) {
 		var work sync.WaitGroup
 		for w := range 8 {
 			work.Go(func() {
@@ -129,40 +132,41 @@ func TestDynamo(t *testing.T) {
 					for c.nodes[i] == nil {
 						i = (i + 1) % 5
 					}
-					c.do(i, fmt.Sprintf("put k%d %d%s", k, k, value))
+					c.do(i, fmt.Sprintf("put,%s k%d %d%s", quorum, k, k, value))
 				}
 			})
 		}
 		work.Wait()
 	}
-	read := func(to int) {
+	read := func(quorum string, to int) {
 		t.Helper()
 		for k := range to {
 			i := (k + 1) % 5
 			for c.nodes[i] == nil {
 				i = (i + 1) % 5
 			}
-			if got, want := c.do(i, fmt.Sprintf("get,r=all k%d", k)), fmt.Sprintf("\"%d%s\"", k, value); got != want {
+			got := c.do(i, fmt.Sprintf("get,%s k%d", quorum, k))
+			if want := fmt.Sprintf("\"%d%s\"", k, value); got != want {
 				t.Fatalf("k%d is %.20q, want %.20q", k, got, want)
 			}
 		}
 	}
-	write(0, 200)
-	read(200)
+	write("pw=all", 0, 200)
+	read("pr=all", 200)
 	c.stop(0)
 	c.stop(3)
-	write(200, 400)
-	read(400)
+	write("w=all,pw=1", 200, 400)
+	read("r=all,pr=1", 400)
 	c.start(0, process.Group{})
 	c.start(3, process.Group{})
-	read(400)
+	read("pr=all", 400)
 	for i := range 5 {
 		c.stop(i)
 	}
 	for i := range 5 {
 		c.start(i, process.Group{})
 	}
-	read(400)
+	read("pr=all", 400)
 }
 
 // BenchmarkPut has many clients write small values at three nodes in one process.
