@@ -75,6 +75,9 @@ func climb(at hash, way []byte) (root hash, ok bool) {
 	if len(way) == 0 {
 		return at, true
 	}
+	if ed25519.SignatureSize+len(way) > process.MaxSignatureBytes {
+		return at, false
+	}
 	place, way := way[0], way[1:]
 	if int(place) >= MaxTogether || len(way) == 0 || len(way)%len(at) != 0 {
 		return at, false
