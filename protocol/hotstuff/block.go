@@ -147,7 +147,7 @@ func (r *HotStuff) ends(c *Certificate, t *TimeoutCertificate) bool {
 // after a lost round follows the highest certificate that a quorum had seen when it ended the round.
 func (r *HotStuff) valid(b *Block) bool {
 	return r.ends(b.Parent, b.Timeouts) && b.Round == ended(b.Parent, b.Timeouts)+1 && b.N == b.Parent.N+1 &&
-		len(b.Line) == len(r.group) && signed.Sensible(b.Batch, r.group)
+		len(b.Line) == len(r.group) && signed.Sensible(b.Batch, r.group) && r.pool.Limits.Fits(b.Batch)
 }
 
 // last returns the slot of the last decided block.
