@@ -45,6 +45,9 @@ func appendHeader(b []byte, x *Block) []byte {
 
 func appendBlock(b []byte, x *Block) []byte { return signed.AppendBatch(appendHeader(b, x), x.Batch) }
 
+// encodedSize returns an upper bound on the header and the bundles of a block.
+func (b *Block) encodedSize() int { return len(appendHeader(nil, b)) + signed.EncodedSize(b.Batch) }
+
 func (d *decoder) block() *Block {
 	b := &Block{Round: d.Uint(), N: d.Uint(), Parent: d.Certificate(), Timeouts: signed.Optional(d.Decoder, d.timeouts),
 		Epoch: d.Uint(), Line: signed.List(d.Decoder, d.ID), Batch: d.Batch()}

@@ -140,9 +140,10 @@ func (r *HotStuff) sendBlocks(m *Status, out *process.Output) {
 		c.View = r.open[i].Round
 	}
 	var blocks []*Block
-	size := 0
+	size, encoded := 0, 0
 	for b := r.block(c); b != nil && b.Round > 0; b = r.block(b.Parent) {
-		if size += signed.Size(b.Batch); len(blocks) == maxHelp || len(blocks) > 0 && size > r.cfg.BatchBytes {
+		size, encoded = size+signed.Size(b.Batch), encoded+b.encodedSize()
+		if len(blocks) == maxHelp || len(blocks) > 0 && (size > r.cfg.BatchBytes || encoded > r.pool.Limits.Batch()) {
 			break
 		}
 		if blocks = append(blocks, b); b.N <= m.Executed+1 {
