@@ -53,6 +53,14 @@ func (b *Block) digest() Digest {
 	return b.sum
 }
 
+// unpadded returns the block without overlong signatures of bundles. The digest does not cover these signatures, and
+// nobody verifies them once the block is certified, so the sender of Blocks could use them to fill the frame.
+func (b *Block) unpadded() *Block {
+	c := *b
+	c.Batch = signed.Unpadded(b.Batch)
+	return &c
+}
+
 // high returns the round of the highest certificate that one of the quorum had seen.
 func (t *TimeoutCertificate) high() (round uint64) {
 	for _, v := range t.Votes {

@@ -160,7 +160,7 @@ func (r *HotStuff) onBlocks(m *Blocks, out *process.Output) {
 	news := false
 	for _, b := range m.Blocks {
 		if b.N > r.last() && r.hasCertificate(b) || r.lacks(b) {
-			news = r.keep(b, false, out) || news
+			news = r.keep(b.unpadded(), false, out) || news
 		}
 	}
 	if r.proceed(out); news && r.missing() != nil {

@@ -61,8 +61,15 @@ func requestsSize(reqs []process.Request) (n int) {
 	return n
 }
 
-// Padded reports whether a signature in the batch is too long to verify. A replica that accepts a batch by its digest,
-// without verifying the bundles, must check this, or EncodedSize is no upper bound.
-func Padded(batch []*Bundle) bool {
-	return slices.ContainsFunc(batch, func(b *Bundle) bool { return len(b.Sig) > process.MaxSignatureBytes })
+// Unpadded returns a copy of the batch without the signatures that are too long to verify. A replica that accepts a
+// batch by its digest, without verifying the bundles, must keep this copy, or EncodedSize is no upper bound.
+func Unpadded(batch []*Bundle) []*Bundle {
+	batch = slices.Clone(batch)
+	for i, b := range batch {
+		if len(b.Sig) > process.MaxSignatureBytes {
+			c := *b
+			c.Sig, batch[i] = nil, &c
+		}
+	}
+	return batch
 }
