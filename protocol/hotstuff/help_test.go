@@ -170,3 +170,40 @@ func TestBlocksNeedACertificate(t *testing.T) {
 		t.Errorf("it has decided %d blocks, and %d are open", r.last(), len(r.open))
 	}
 }
+
+// A Byzantine proposer cannot displace the spare blocks of another, nor fill the memory with empty requests.
+func TestSpareBlocksAreBoundedForEachProposer(t *testing.T) {
+	r := New(process.Config{Self: 4, FrameBytes: 16 << 10}).(*HotStuff)
+	begin(r, 4)
+	parent := chain(r, 1)[0]
+	honest := after(r, parent, 2, "x")
+	receive(r, honest.Line[0], &Proposal{By: honest.Line[0], Block: honest})
+	for i := range uint64(2 * maxSpare) {
+		b := after(r, parent, 2, "")
+		b.Line, b.Batch = []process.ID{3, 1, 2, 4}, []*Bundle{{By: 3, Number: i, Reqs: make([]process.Request, 300)}}
+		b.sum = b.hash()
+		receive(r, 3, &Proposal{By: 3, Block: b})
+	}
+	if size := len(r.AppendState(nil)); !slices.Contains(r.spare, honest) || size > r.pool.Limits.Share() {
+		t.Errorf("it holds %d bytes; the honest block among them: %t", size, slices.Contains(r.spare, honest))
+	}
+}
+
+// The digest of a block does not cover the signatures of its bundles, and nobody verifies those in Blocks. A Byzantine
+// replica pads one, so that the block fills the frame.
+func TestPaddedBlocksAreNotPassedOn(t *testing.T) {
+	r := replica(4, 4)
+	b := after(r, r.head(), 1, "x")
+	receive(r, 1, &Advance{By: 1, High: certificate(b)})
+	b.Batch[0].Sig = make(Signature, 1<<16)
+	receive(r, 1, &Blocks{By: 1, Blocks: []*Block{b}})
+	for _, e := range receive(r, 2, &Status{By: 2, Round: 2, High: 1, N: 1, Lacks: b.digest()}) {
+		if m, ok := e.Msg.(*Blocks); ok {
+			if wire, _ := m.AppendBinary(nil); len(wire) > 1<<10 || m.Blocks[0].hash() != b.digest() {
+				t.Errorf("it passes on %d bytes with digest %v, want %v", len(wire), m.Blocks[0].hash(), b.digest())
+			}
+			return
+		}
+	}
+	t.Error("it does not pass on the block")
+}

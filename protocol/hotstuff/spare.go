@@ -12,23 +12,30 @@ import (
 // for them again would cost the group more than the first copy did, and leave the replica further behind.
 
 const (
-	// maxSpare bounds the spare blocks, and maxSpareBatches their bytes, in batches of the largest size.
+	// maxSpare bounds the spare blocks of the replicas that take turns; each proposer has an equal share.
+	// maxSpareBatches bounds the commands in the spare blocks of one proposer, in units of Config.BatchBytes.
 	maxSpare        = 64
 	maxSpareBatches = 16
 )
 
-// hold adds a valid block to the spare ones, unless this replica has it. The latest arrivals stay.
+// hold adds a valid block to the spare ones, unless this replica has it. It displaces only older blocks of the same
+// proposer.
 func (r *HotStuff) hold(b *Block) {
 	same := func(o *Block) bool { return o.digest() == b.digest() }
 	if b.N <= r.last() || slices.ContainsFunc(r.open, same) || slices.ContainsFunc(r.spare, same) {
 		return
 	}
 	r.spare = append(r.spare, b)
-	size := 0
+	count, size, encoded := 0, 0, 0
 	for i := len(r.spare) - 1; i >= 0; i-- {
-		if size += signed.Size(r.spare[i].Batch); size > maxSpareBatches*r.cfg.BatchBytes || len(r.spare)-i > maxSpare {
-			r.spare = slices.Delete(r.spare, 0, i+1)
-			return
+		o := r.spare[i]
+		if o.Line[0] != b.Line[0] {
+			continue
+		}
+		count, size, encoded = count+1, size+signed.Size(o.Batch), encoded+signed.EncodedSize(o.Batch)
+		if count > max(maxSpare/r.front(), 1) || size > maxSpareBatches*r.cfg.BatchBytes ||
+			encoded > r.pool.Limits.Share() {
+			r.spare = slices.Delete(r.spare, i, i+1)
 		}
 	}
 }
