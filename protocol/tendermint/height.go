@@ -59,6 +59,9 @@ func (r *Tendermint) onProposal(p *Proposal) {
 		l != nil && (l.N != p.N || l.View >= p.Round || l.Digest != d || !r.group.Valid(l, signed.Prevote)) {
 		return
 	}
+	if p.Lock == nil && !r.pool.Limits.Fits(p.Batch) {
+		return // with a certificate, the batch would not fit in a frame
+	}
 	m := r.member(p.By, p.N)
 	if m == nil {
 		return
