@@ -62,7 +62,7 @@
 // and each replica says regularly how far it is. The others answer with what it lacks.
 //
 // A height without requests does not begin: nobody proposes, no timer runs, and only Status messages
-// are sent. One vote of another replica is enough to take part.
+// are sent. One vote of another replica in the present round is enough to take part.
 //
 // The timeouts of a round count a replica that has gone on to a later round as one that voted.
 //

@@ -180,10 +180,11 @@ func (r *Tendermint) done(p signed.Phase) (n int) {
 }
 
 // awake reports whether there is something to decide: a request waits here, a batch may have been
-// decided, or another replica takes part in this round. Else no timer runs.
+// decided, or another replica takes part in this round. Else no timer runs. A message for a later round does not
+// count: one from a Byzantine replica would keep the group changing rounds, and skip follows f+1 of them.
 func (r *Tendermint) awake() bool {
 	return r.pool.Waits() || r.valid != nil || slices.ContainsFunc(r.heights[0], func(m member) bool {
-		return m.prevote != nil && m.prevote.View >= r.round || m.precommit != nil && m.precommit.View >= r.round ||
-			m.proposal != nil && m.proposal.Round >= r.round
+		return m.prevote != nil && m.prevote.View == r.round || m.precommit != nil && m.precommit.View == r.round ||
+			m.proposal != nil && m.proposal.Round == r.round
 	})
 }
