@@ -64,6 +64,12 @@
 // A height without requests does not begin: nobody proposes, no timer runs, and only Status messages
 // are sent. One vote of another replica in the present round is enough to take part.
 //
+// A replica does not wait for a proposer from which nothing has come, not even a Status, for as long as the propose
+// timeout of the round: it prevotes nil at once, and enters the next round as soon as a quorum has precommitted nil. So
+// a crashed replica costs two message delays in each of its turns, instead of a timeout. Once the network is timely, an
+// honest proposer is never silent for that long, and its rounds have the timeouts of the paper. A Byzantine replica
+// that keeps sending Status messages can still use up the timeout in each of its turns.
+//
 // The timeouts of a round count a replica that has gone on to a later round as one that voted.
 //
 // The clients of the paper send transactions to all. Here a replica signs for its clients, who trust it;

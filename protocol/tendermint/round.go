@@ -1,6 +1,7 @@
 package tendermint
 
 import (
+	"slices"
 	"time"
 
 	"althing/process"
@@ -58,10 +59,10 @@ func (r *Tendermint) sign(p signed.Phase, d Digest, out *process.Output) *Vote {
 }
 
 // advance applies the rules of the paper until none applies.
-func (r *Tendermint) advance(out *process.Output) {
+func (r *Tendermint) advance(now time.Duration, out *process.Output) {
 	for r.decide(out) || r.skip(out) || r.propose(out) || r.prevote(out) || r.certify(out) || r.precommit(out) {
 	}
-	r.setTimers(out)
+	r.setTimers(now, out)
 }
 
 // enter begins a round. Lines 11 to 13
@@ -196,12 +197,30 @@ func (r *Tendermint) onTimeout(t process.Timer, out *process.Output) {
 // setTimers starts the timers of the round whose conditions hold, and stops the others. They have no
 // random part: no replica competes with another, and a quorum waits for the slowest. Lines 21, 34, 35,
 // 47 and 48
-func (r *Tendermint) setTimers(out *process.Output) {
+//
+// The round of a silent proposer ends without waiting. Safety does not depend on how long a timer runs.
+func (r *Tendermint) setTimers(now time.Duration, out *process.Output) {
 	patience, least := time.Duration(min(r.round, maxPatience)), r.cfg.Election.Min
 	votes := patience * r.cfg.Heartbeat
-	r.timer(proposeTimer, !r.prevoted() && r.awake(), least+(patience-1)*least/2, out)
+	proposal, decision := least+(patience-1)*least/2, votes
+	if r.silence(r.proposer(), now) >= proposal {
+		proposal = 0
+		if c := r.certificate(signed.Precommit, r.round); c != nil && c.Digest == none {
+			decision = 0
+		}
+	}
+	r.timer(proposeTimer, !r.prevoted() && r.awake(), proposal, out)
 	r.timer(prevoteTimer, r.prevoted() && !r.precommitted() && r.done(signed.Prevote) >= r.group.Quorum(), votes, out)
-	r.timer(precommitTimer, r.done(signed.Precommit) >= r.group.Quorum(), votes, out)
+	r.timer(precommitTimer, r.done(signed.Precommit) >= r.group.Quorum(), decision, out)
+}
+
+// silence returns for how long nothing has come from a replica. An honest one sends a Status in each heartbeat, and no
+// other replica can make it look silent.
+func (r *Tendermint) silence(id process.ID, now time.Duration) time.Duration {
+	if id == r.cfg.Self {
+		return 0
+	}
+	return now - r.contacts[slices.Index(r.group, id)]
 }
 
 func (r *Tendermint) timer(t process.Timer, on bool, d time.Duration, out *process.Output) {

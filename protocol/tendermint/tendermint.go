@@ -100,7 +100,7 @@ func (r *Tendermint) Step(in process.Input, out *process.Output) {
 		}
 	}
 	if len(r.group) > 0 {
-		r.advance(out)
+		r.advance(in.Now, out)
 	}
 	assert(r.led.At.N+1 == r.height(), "what is decided is executed")
 }
