@@ -186,7 +186,7 @@ func (r *Replica) finish(m *matter, d *Decision, out *process.Output) {
 			o.age = 0 // its way is free now
 		}
 	}
-	if d.Case != nil && d.Case.Transaction.Upto != nil {
+	if d.Case != nil && d.Case.Transaction.Upto != nil && r.mark != nil {
 		r.toAll(r.vouch(), out)
 	}
 	for i := range r.clients { // whoever waits takes turns after the submitter: else they would always meet
@@ -227,6 +227,9 @@ func (r *Replica) conclude(d *Decision) (held bool) {
 		return false
 	}
 	t := d.Case.Transaction
+	if r.precedesImage(d.Case) {
+		return true
+	}
 	if t.Upto != nil {
 		r.pass(t)
 		return true

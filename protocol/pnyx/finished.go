@@ -70,6 +70,20 @@ func (l *line) pass(number uint64) {
 	}
 }
 
+// appendKept appends the IDs after a number that are finished and not dropped.
+func (l *line) appendKept(ids []ID, after uint64) []ID {
+	last := l.upto
+	if len(l.beyond) > 0 {
+		last = l.beyond[len(l.beyond)-1]
+	}
+	for number := after + 1; number <= last; number++ {
+		if o := l.outcome(number); o != unfinished && o != dropped {
+			ids = append(ids, NewID(l.by, number))
+		}
+	}
+	return ids
+}
+
 // forget forgets what became of the numbers before one.
 func (l *line) forget(since uint64) {
 	if since > l.since {

@@ -15,26 +15,34 @@ import (
 //
 //	No Second Vote   no replica signs two pledges for a transaction, or two votes for it in one round, in any life
 //	One Outcome      a transaction is done everywhere, with the same content, or dropped everywhere
-//	Once             no replica does a transaction twice
+//	Once             no replica does a transaction twice, or does one whose effect came to it in an image
+//	Complete Image   an image marks as finished every transaction that was done before its barrier
 //	One Order        all replicas do two transactions that conflict in the same order
 //	One State        after a barrier all have the same data
 type monitor struct {
 	signed.Witness
 	lanes map[process.ID][]*Transaction // what each replica has done, in its order; not what a barrier made it forget
 	order map[[2]ID]process.ID          // conflicting transactions in the order in which some replica did them
+
+	passed map[process.ID]uint64 // how many barriers each replica has passed
+	epochs map[ID]uint64         // how many barriers came before each transaction that is done
 }
 
 func newMonitor() process.Monitor {
-	return &monitor{signed.NewWitness(), map[process.ID][]*Transaction{}, map[[2]ID]process.ID{}}
+	return &monitor{signed.NewWitness(), map[process.ID][]*Transaction{}, map[[2]ID]process.ID{},
+		map[process.ID]uint64{}, map[ID]uint64{}}
 }
 
 // Clone returns an independent copy.
 func (m *monitor) Clone() process.Monitor {
-	return &monitor{m.Copy(), maps.Clone(m.lanes), maps.Clone(m.order)}
+	return &monitor{m.Copy(), maps.Clone(m.lanes), maps.Clone(m.order), maps.Clone(m.passed), maps.Clone(m.epochs)}
 }
 
 // Crashed implements process.Monitor. What is recovered will be heard of.
-func (m *monitor) Crashed(id process.ID) { delete(m.lanes, id) }
+func (m *monitor) Crashed(id process.ID) {
+	delete(m.lanes, id)
+	delete(m.passed, id)
+}
 
 // Stepped implements process.Monitor.
 func (m *monitor) Stepped(id process.ID, p process.Process, in *process.Input, effects []process.Effect) error {
@@ -49,8 +57,14 @@ func (m *monitor) Stepped(id process.ID, p process.Process, in *process.Input, e
 					return err
 				}
 			}
+		case *State:
+			if effects[i].Kind == process.Save {
+				if err := m.complete(id, x.Image); err != nil {
+					return err
+				}
+			}
 		case *Snapshot:
-			if x.Stable != nil && x.Stable.Image.Barriers == x.Barriers && len(x.Since) == 0 {
+			if m.passed[id] = x.Barriers; x.Stable != nil && x.Stable.Image.Barriers == x.Barriers && len(x.Since) == 0 {
 				m.lanes[id] = nil // it may have been sent the data
 			}
 		}
@@ -81,7 +95,7 @@ func (m *monitor) recovered(id process.ID, msg process.Msg) error {
 	case *Decision:
 		return m.decided(id, x)
 	case *Snapshot:
-		m.lanes[id] = nil
+		m.lanes[id], m.passed[id] = nil, x.Barriers
 		for _, since := range x.Since {
 			for _, d := range x.Decided {
 				if d.ID == since {
@@ -103,6 +117,13 @@ func (m *monitor) decided(id process.ID, d *Decision) error {
 		return err
 	}
 	t := d.Case.Transaction
+	if epoch, ok := m.epochs[t.ID]; ok && epoch != m.passed[id] {
+		return fmt.Errorf("once: replica %d does %v after %d barriers, but it was done after %d", id, t.ID,
+			m.passed[id], epoch)
+	}
+	if m.epochs[t.ID] = m.passed[id]; t.Upto != nil {
+		m.passed[id]++
+	}
 	for _, o := range m.lanes[id] {
 		switch {
 		case o.ID == t.ID:
@@ -120,14 +141,33 @@ func (m *monitor) decided(id process.ID, d *Decision) error {
 	return nil
 }
 
+// complete checks that a replica that loads the image would not do again what the image already contains.
+func (m *monitor) complete(id process.ID, image *Image) error {
+	var missing []ID
+	for done, epoch := range m.epochs {
+		if epoch < image.Barriers && done != image.Barrier && !covered(done, image.Upto) &&
+			!slices.Contains(image.Beyond, done) {
+			missing = append(missing, done)
+		}
+	}
+	if slices.Sort(missing); len(missing) > 0 {
+		return fmt.Errorf("complete image: that of replica %d after barrier %d has the effects of %v, but does not "+
+			"mark them as finished", id, image.Barriers, IDs(missing))
+	}
+	return nil
+}
+
 // AppendState appends all that m remembers in one canonical form.
 func (m *monitor) AppendState(b []byte) []byte {
 	b = m.Witness.AppendState(b)
 	for _, id := range slices.Sorted(maps.Keys(m.lanes)) {
-		b = wire.AppendUints(b, uint64(id), uint64(len(m.lanes[id])))
+		b = wire.AppendUints(b, uint64(id), m.passed[id], uint64(len(m.lanes[id])))
 		for _, t := range m.lanes[id] {
 			b = wire.AppendUints(b, uint64(t.ID))
 		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(m.epochs)) {
+		b = wire.AppendUints(b, uint64(id), m.epochs[id])
 	}
 	pairs := slices.SortedFunc(maps.Keys(m.order), func(a, b [2]ID) int {
 		return cmp.Or(cmp.Compare(a[0], b[0]), cmp.Compare(a[1], b[1]))

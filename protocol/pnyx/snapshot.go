@@ -12,8 +12,8 @@ import (
 // An Image is the state directly after a barrier, the same at all honest replicas.
 type Image struct {
 	Barriers uint64 // how many there were, this one included
-	Upto     []ID   // of the barrier: all up to these are finished
-	Beyond   IDs    // done before the barrier, and not covered by Upto: ascending
+	Upto     []ID   // the highest of all barriers so far: all up to these are finished
+	Beyond   IDs    // done at any time before the barrier, and not covered by Upto: ascending
 	Barrier  ID
 	Data     contents
 }

@@ -1,0 +1,127 @@
+package pnyx
+
+import (
+	"maps"
+	"slices"
+
+	"althing/process"
+	"althing/protocol/internal/signed"
+)
+
+// covers reports whether all of others is finished where upto is.
+func covers(upto, others []ID) bool {
+	return !slices.ContainsFunc(others, func(o ID) bool { return !covered(o, upto) })
+}
+
+// covered reports whether upto names this transaction, or a later one of its submitter.
+func covered(id ID, upto []ID) bool {
+	return slices.ContainsFunc(upto, func(o ID) bool { return o.By() == id.By() && o >= id })
+}
+
+// raise submits a barrier when one is due. The replicas take turns; if one does not do it, the next will.
+func (r *Replica) raise(out *process.Output) {
+	if uint64(len(r.since)) < r.cfg.Trailing {
+		r.overdue = 0
+		return
+	}
+	r.overdue++
+	turn := r.distance(r.barrier.By())
+	if r.number+1 > r.line(r.cfg.Self).upto+window {
+		return
+	}
+	if r.overdue%(4*patience*uint64(len(r.group))) == 1+4*patience*turn {
+		r.issue(&Transaction{ID: NewID(r.cfg.Self, r.number+1), Upto: r.upto()}, out)
+	}
+}
+
+// distance returns how many replicas take their turn between another one and this.
+func (r *Replica) distance(from process.ID) uint64 {
+	n := len(r.group)
+	return uint64((slices.Index(r.group, r.cfg.Self) - slices.Index(r.group, from) - 1 + n) % n)
+}
+
+// latest returns the image after the last barrier, or nil if there was none.
+func (r *Replica) latest() *Image {
+	if r.mark == nil && r.stable != nil {
+		return r.stable.Image
+	}
+	return r.mark
+}
+
+// pass records that a barrier is done, and takes the image. All honest replicas have done the same transactions at
+// this point, and the image names them all: its receiver must do none of them again.
+func (r *Replica) pass(t *Transaction) {
+	upto := slices.Clone(t.Upto)
+	if last := r.latest(); last != nil { // a barrier may cover less than the one before, whose outcomes are forgotten
+		for i := range upto {
+			upto[i] = max(upto[i], last.Upto[i])
+		}
+	}
+	var beyond []ID
+	for _, id := range upto {
+		beyond = r.line(id.By()).appendKept(beyond, id.Number())
+	}
+	beyond = slices.DeleteFunc(beyond, func(id ID) bool { return id == t.ID })
+	slices.Sort(beyond)
+	r.barriers++
+	r.mark = &Image{Barriers: r.barriers, Barrier: t.ID, Upto: upto, Beyond: beyond, Data: maps.Clone(r.data)}
+	r.barrier, r.since = t.ID, nil
+}
+
+// precedesImage reports whether a certified transaction was done before the stable image, so that the data contain
+// its effect already. An image that release 0.2 certified may fail to name such a transaction.
+//
+// The certificates of a transaction and of the barrier before it share an honest replica, whose endorsement depends
+// on that barrier. So a certificate without such a dependency belongs to an earlier time.
+func (r *Replica) precedesImage(c *Case) bool {
+	return r.stable != nil && !slices.ContainsFunc(c.Endorsements, func(e *Endorsement) bool {
+		return slices.Contains(e.Deps, r.barrier) || slices.Contains(e.Deps, r.stable.Image.Barrier)
+	})
+}
+
+// vouch returns this replica's vote for its image.
+func (r *Replica) vouch() *signed.Vote {
+	return &signed.Vote{Phase: signed.Stable, By: r.cfg.Self, N: r.mark.Barriers, Digest: r.mark.digest()}
+}
+
+// onStable counts the replicas that had the same data after a barrier. With a quorum, what came before it may go.
+func (r *Replica) onStable(v *signed.Vote, out *process.Output) {
+	i := slices.IndexFunc(r.marks, func(o *signed.Vote) bool { return o.By == v.By })
+	switch {
+	case i < 0:
+		r.marks = append(r.marks, v)
+	case r.marks[i].N <= v.N:
+		r.marks[i] = v
+	}
+	if r.mark == nil {
+		return
+	}
+	c := &signed.Certificate{Phase: signed.Stable, N: r.mark.Barriers, Digest: r.mark.digest()}
+	for _, id := range r.group {
+		for _, o := range r.marks {
+			if o.By == id && o.N == c.N && o.Digest == c.Digest {
+				c.Votes = append(c.Votes, signed.Voter{By: id, Sig: o.Sig})
+			}
+		}
+	}
+	if len(c.Votes) >= r.group.Quorum() {
+		r.stable, r.mark = &State{By: r.cfg.Self, Image: r.mark, Proof: c}, nil
+		r.save(r.stable, out)
+		r.forget()
+	}
+}
+
+// forget drops the decisions that the stable image stands for. It keeps in mind for one more image what became of
+// them.
+func (r *Replica) forget() {
+	for _, id := range r.stable.Image.Upto {
+		l := r.line(id.By())
+		l.forget(l.next)
+		l.next = id.Number()
+		for d := range r.decided {
+			if d.By() == id.By() && d <= id && !slices.Contains(r.since, d) {
+				delete(r.decided, d)
+			}
+		}
+	}
+}

@@ -1,0 +1,85 @@
+package pnyx
+
+import (
+	"fmt"
+	"testing"
+
+	"althing/internal/seal"
+	"althing/process"
+	"althing/protocol/internal/signed"
+)
+
+// A gap in a submitter's numbers keeps its later transactions beyond every barrier's Upto. Each image must name them,
+// or a replica that loads one is sent their decisions and does them again.
+func TestImageNamesTransactionsAfterAGap(t *testing.T) {
+	for _, n := range []int{4, 5, 7} {
+		t.Run(fmt.Sprint(n), func(t *testing.T) {
+			c, last := newCluster(t, n, process.Config{Trailing: 4}), process.ID(n)
+			c.down[last], c.replicas[2].number = true, 1
+			c.submit(2, "do add n 100")
+			c.passBarriers(3)
+			if image := c.replicas[1].stable.Image; len(image.Beyond) == 0 || image.Beyond[0] != NewID(2, 2) {
+				t.Errorf("the image names %v", image.Beyond)
+			}
+			c.down[last] = false
+			c.tick(20)
+			c.agree("n", "100")
+			c.restart(last)
+			c.passBarriers(1)
+			c.agree("n", "100")
+			if r := c.replicas[last]; r.mark != nil {
+				t.Errorf("the image of replica %d differs from the quorum's", last)
+			}
+		})
+	}
+}
+
+// A Byzantine submitter's barrier claims that nothing is finished. The image must still cover what is forgotten.
+func TestImageCoversEarlierBarriers(t *testing.T) {
+	c := newCluster(t, 4, process.Config{Trailing: 4})
+	c.down[4] = true
+	c.submit(1, "do add n 100")
+	old := c.replicas[1].decided[NewID(1, 1)]
+	c.passBarriers(1)
+	c.submit(1, "put a x")
+	c.submit(1, "put b x")
+	c.send(3, &Transaction{ID: NewID(3, c.replicas[3].number+1), Upto: []ID{1, 2, 3, 4}}, 1, 2, 3)
+	if image := c.replicas[1].stable.Image; image.Barriers != 2 || !covered(old.ID, image.Upto) {
+		t.Fatalf("the image after barrier %d covers %v", image.Barriers, image.Upto)
+	}
+	c.down[4] = false
+	c.tick(20)
+	c.send(1, old, 4)
+	c.agree("n", "100")
+}
+
+// Release 0.2 certifies images that omit what was done before the previous barrier, earlier barriers among them.
+func TestIncompleteImageOfAnOlderRelease(t *testing.T) {
+	c := newCluster(t, 4, process.Config{Trailing: 4})
+	c.down[4], c.replicas[2].number = true, 1
+	c.submit(2, "do add n 100")
+	c.passBarriers(3)
+	image := *c.replicas[1].stable.Image
+	if len(image.Beyond) < 2 {
+		t.Fatalf("expected a transaction and a barrier after the gap: %v", image.Beyond)
+	}
+	image.Beyond = nil
+	c.down[4] = false
+	c.send(1, &State{By: 1, Image: &image, Proof: certify(&image, 1, 2, 3)}, 4)
+	c.tick(20)
+	c.agree("n", "100")
+	c.restart(4)
+	c.submit(4, "do add n 1")
+	c.passBarriers(1)
+	c.agree("n", "101")
+}
+
+// certify returns the Checkpoint votes of some replicas for an image.
+func certify(image *Image, by ...process.ID) *signed.Certificate {
+	c := &signed.Certificate{Phase: signed.Stable, N: image.Barriers, Digest: image.digest()}
+	for _, id := range by {
+		v := seal.Sign(&signed.Vote{Phase: c.Phase, By: id, N: c.N, Digest: c.Digest}, id).(*signed.Vote)
+		c.Votes = append(c.Votes, signed.Voter{By: id, Sig: v.Sig})
+	}
+	return c
+}

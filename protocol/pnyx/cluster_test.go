@@ -1,0 +1,158 @@
+package pnyx
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+	"time"
+
+	"althing/internal/seal"
+	"althing/process"
+)
+
+// A cluster delivers messages in order, through the codec and the signature check, as a host does. It fails the test
+// if a replica sends a message that exceeds the frame.
+type cluster struct {
+	*testing.T
+	cfg      process.Config
+	group    []process.ID
+	replicas map[process.ID]*Replica
+	disks    map[process.ID][][]byte
+	down     map[process.ID]bool
+	now      time.Duration
+	queue    []flight
+	filter   func(*flight) bool // may change a message before it is signed; false drops it
+	answers  []string
+
+	unverified int // messages that failed the signature check
+}
+
+func newCluster(t *testing.T, n int, cfg process.Config) *cluster {
+	c := &cluster{T: t, cfg: cfg, replicas: map[process.ID]*Replica{}, disks: map[process.ID][][]byte{},
+		down: map[process.ID]bool{}}
+	for id := range process.ID(n) {
+		c.group = append(c.group, id+1)
+	}
+	for _, id := range c.group {
+		c.restart(id)
+	}
+	return c
+}
+
+func encode(m process.Msg) []byte {
+	b, _ := m.AppendBinary(nil) // never fails, by its contract
+	return b
+}
+
+func (c *cluster) decode(b []byte) process.Msg {
+	m, err := Decode(b)
+	if err != nil {
+		c.Fatal(err)
+	}
+	return m
+}
+
+// restart replaces a replica by one that has recovered from its disk.
+func (c *cluster) restart(id process.ID) {
+	cfg := c.cfg
+	cfg.Self = id
+	c.replicas[id] = newReplica(cfg, nil)
+	for _, b := range c.disks[id] {
+		c.replicas[id].Step(process.Input{Kind: process.Recover, Msg: c.decode(b)}, &process.Output{})
+	}
+	c.step(id, process.Input{Kind: process.Start, State: &process.State{Group: process.Group{Voters: c.group}}})
+}
+
+func (c *cluster) step(id process.ID, in process.Input) {
+	var out process.Output
+	in.Now = c.now
+	c.replicas[id].Step(in, &out)
+	for _, e := range out.Effects {
+		switch e.Kind {
+		case process.Checkpoint:
+			c.disks[id] = [][]byte{encode(e.Msg)}
+		case process.Save:
+			c.disks[id] = append(c.disks[id], encode(e.Msg))
+		case process.Send:
+			if f := (flight{id, e.To, e.Msg}); c.filter == nil || c.filter(&f) {
+				c.queue = append(c.queue, f)
+			}
+		case process.Reply:
+			c.answers = append(c.answers, string(e.Data))
+		case process.Refuse:
+			c.answers = append(c.answers, e.Why.String()+": "+string(e.Data))
+		}
+	}
+}
+
+// send delivers a message that the test wrote, and all that follows from it.
+func (c *cluster) send(from process.ID, m process.Msg, to ...process.ID) {
+	for _, id := range to {
+		c.queue = append(c.queue, flight{from, id, m})
+	}
+	c.deliver()
+}
+
+func (c *cluster) deliver() {
+	for len(c.queue) > 0 {
+		f := c.queue[0]
+		if c.queue = c.queue[1:]; c.down[f.to] {
+			continue
+		}
+		b := encode(seal.Sign(f.msg, f.from))
+		if len(b) > c.cfg.Frame() {
+			c.Fatalf("replica %d sends a %s of %d bytes", f.from, f.msg.Kind(), len(b))
+		}
+		if m := c.decode(b); seal.Holds(m, f.from) {
+			c.step(f.to, process.Input{Kind: process.Receive, From: f.from, Msg: m})
+		} else {
+			c.unverified++
+		}
+	}
+}
+
+func (c *cluster) submit(id process.ID, format string, args ...any) {
+	c.step(id, process.Input{Kind: process.Submit, Reqs: []process.Request{{Cmd: fmt.Appendf(nil, format, args...)}}})
+	c.deliver()
+}
+
+func (c *cluster) tick(n int) {
+	for range n {
+		c.now += c.replicas[1].cfg.Heartbeat
+		for _, id := range c.group {
+			if !c.down[id] {
+				c.step(id, process.Input{Kind: process.Timeout, Timer: tick})
+				c.deliver()
+			}
+		}
+	}
+}
+
+// passBarriers writes at replica 1 until it has passed n more barriers.
+func (c *cluster) passBarriers(n uint64) {
+	c.Helper()
+	n += c.replicas[1].barriers
+	for i := 0; c.replicas[1].barriers < n; i++ {
+		if i == 1000 {
+			c.Fatalf("no barrier: %s", c.replicas[1].Explain(c.now))
+		}
+		c.submit(1, "put filler %d", i)
+		c.tick(1)
+	}
+}
+
+// agree checks that the running replicas have the same data and barriers, and that a key has a value.
+func (c *cluster) agree(key, value string) {
+	c.Helper()
+	first := c.replicas[1]
+	for _, id := range c.group {
+		r := c.replicas[id]
+		switch got := string(r.data[key].value); {
+		case c.down[id]:
+		case got != value:
+			c.Errorf("replica %d has %s = %q, want %q; %s", id, key, got, value, r.Explain(c.now))
+		case r.barriers != first.barriers || !bytes.Equal(r.AppendContents(nil), first.AppendContents(nil)):
+			c.Errorf("replica %d differs from replica 1, after %d and %d barriers", id, r.barriers, first.barriers)
+		}
+	}
+}

@@ -1,0 +1,102 @@
+package pnyx
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"althing/process"
+	"althing/protocol/internal/signed"
+)
+
+const (
+	// repeatEvery is how many ticks pass before a replica says again what it knows of a transaction.
+	repeatEvery = 4
+	// maxHelp bounds the decisions that a replica is sent for one Status.
+	maxHelp = 32
+)
+
+// onTick lets time pass: it repeats what may have been lost, and tells the others what is finished here.
+func (r *Replica) onTick(out *process.Output) {
+	for _, m := range r.open {
+		if m.transaction != nil && m.age < 4*patience {
+			m.age++
+		}
+		m.vote.Tick(seat{r, m, out})
+		m.news = true
+		r.tell(m, out)
+		if m.vote.Began() || m.age%repeatEvery == repeatEvery-1 {
+			r.repeat(m, out)
+		}
+	}
+	for i := range r.clients {
+		r.clients[i].pause = max(r.clients[i].pause, 1) - 1
+	}
+	if r.mark != nil {
+		r.toAll(r.vouch(), out)
+	}
+	m := &Status{By: r.cfg.Self, Upto: r.upto(), Barriers: r.barriers}
+	for i := range r.lines {
+		for _, number := range r.lines[i].beyond {
+			m.Beyond = append(m.Beyond, NewID(r.lines[i].by, number))
+		}
+	}
+	r.toOthers(m, out)
+	r.raise(out)
+}
+
+// repeat says again what this replica knows and has signed of a matter.
+func (r *Replica) repeat(m *matter, out *process.Output) {
+	if m.own != nil && m.transaction == nil {
+		r.toAll(m.own, out)
+	}
+	if m.endorsed != nil && !slices.ContainsFunc(m.said, func(e *Endorsement) bool { return e.By == r.cfg.Self }) {
+		r.toAll(m.endorsed.Endorsement, out) // its signature is lost since a restart
+	}
+	if m.transaction != nil {
+		x := &Report{By: r.cfg.Self, Case: m.certificate}
+		if x.Case == nil {
+			x.Case = &Case{Transaction: m.transaction, Endorsements: slices.Clone(m.said)}
+		}
+		for _, v := range []*signed.Vote{m.pledge, m.vote.Prevote, m.vote.Precommit} {
+			if v != nil {
+				x.Votes = append(x.Votes, v)
+			}
+		}
+		r.toAll(x, out)
+		return
+	}
+	for _, v := range []*signed.Vote{m.pledge, m.vote.Prevote, m.vote.Precommit} {
+		if v != nil {
+			r.toAll(v, out)
+		}
+	}
+}
+
+// onStatus sends a replica the decisions that it lacks; or the data, if those are forgotten here.
+func (r *Replica) onStatus(m *Status, now time.Duration, out *process.Output) {
+	if m.By == r.cfg.Self || len(m.Upto) != len(r.group) {
+		return
+	}
+	if s := r.stable; s != nil && m.Barriers < s.Image.Barriers && !covers(m.Upto, s.Image.Upto) {
+		if r.images.Due(m.By, now, r.cfg.Election.Max) {
+			c := *s
+			c.By = r.cfg.Self
+			out.Send(m.By, &c)
+		}
+		return
+	}
+	lacks := func(id ID) bool {
+		return slices.ContainsFunc(m.Upto, func(o ID) bool { return o.By() == id.By() && o < id }) &&
+			!slices.Contains(m.Beyond, id)
+	}
+	sent := 0
+	for _, id := range slices.Sorted(maps.Keys(r.decided)) {
+		if sent < maxHelp && lacks(id) {
+			sent++
+			d := *r.decided[id]
+			d.By = r.cfg.Self
+			out.Send(m.By, &d)
+		}
+	}
+}
