@@ -86,6 +86,9 @@ func (r *Replica) vouch() *signed.Vote {
 
 // onStable counts the replicas that had the same data after a barrier. With a quorum, what came before it may go.
 func (r *Replica) onStable(v *signed.Vote, out *process.Output) {
+	if v.View != 0 {
+		return // the signature covers it, so the vote would spoil a certificate
+	}
 	i := slices.IndexFunc(r.marks, func(o *signed.Vote) bool { return o.By == v.By })
 	switch {
 	case i < 0:

@@ -83,3 +83,23 @@ func certify(image *Image, by ...process.ID) *signed.Certificate {
 	}
 	return c
 }
+
+// The signature of a vote covers its View, but a certificate has one View for all of its votes.
+func TestCheckpointVoteWithAView(t *testing.T) {
+	for _, n := range []int{4, 5, 7} {
+		c := newCluster(t, n, process.Config{Trailing: 4})
+		c.filter = func(f *flight) bool {
+			if v, ok := f.msg.(*signed.Vote); ok && f.from == 2 && v.Phase == signed.Stable {
+				odd := *v
+				odd.View, f.msg = 1, &odd
+			}
+			return true
+		}
+		c.passBarriers(2)
+		for _, id := range c.group {
+			if s := c.replicas[id].stable; s == nil || !seal.Holds(seal.Sign(s, id), id) {
+				t.Errorf("replica %d of %d has no checkpoint certificate that verifies", id, n)
+			}
+		}
+	}
+}
