@@ -95,3 +95,157 @@ func TestSucceedVoteWithViewIsNotCounted(t *testing.T) {
 		})
 	}
 }
+
+// corruptLinks makes the vote of replica 2 invalid in all links on a disk, as release 0.2 could store them.
+func corruptLinks(r *testReplica) (n int) {
+	corrupt := func(l *eras.Link) *eras.Link {
+		bad := *l
+		bad.Votes = slices.Clone(l.Votes)
+		for i := range bad.Votes {
+			if bad.Votes[i].By == 2 {
+				bad.Votes[i].Sig, n = signed.Signature("bad view"), n+1
+			}
+		}
+		return &bad
+	}
+	for i, record := range r.records {
+		switch m := record.(type) {
+		case *eras.Link:
+			r.records[i] = corrupt(m)
+		case *eras.Snapshot:
+			r.records[i] = &eras.Snapshot{Links: []*eras.Link{corrupt(m.Links[0])}, Msg: m.Msg}
+		}
+	}
+	return n
+}
+
+// Replicas that have an unverifiable link on their disks bring a joiner, and a replica that missed the change, into the
+// era. They send nothing that their peers would take for a forgery.
+func TestUnverifiableLinkOnDisk(t *testing.T) {
+	for _, p := range bftLogs {
+		t.Run(p.Name, func(t *testing.T) {
+			c := newCluster(t, p, 4, process.Config{})
+			c.replicas[4].down = true
+			c.mustCommit(1, 1)
+			next := c.reconfigure(1, 2, 3, 4, 5)
+			c.run(10 * time.Second)
+			c.compact()
+			c.replicas[2].down = true
+			for _, id := range []process.ID{1, 3} {
+				if corruptLinks(c.replicas[id]) == 0 {
+					t.Fatalf("replica %d has no link: %v", id, c)
+				}
+				c.restart(id)
+			}
+			c.restart(4)
+			c.join(5, next)
+			c.mustCommit(5, 1)
+
+			next = c.reconfigure(1, 3, 4, 5, 6)
+			c.join(6, next)
+			c.replicas[4].down = true
+			c.mustCommit(6, 1)
+			if len(c.unverifiable) > 0 {
+				t.Error(c)
+			}
+		})
+	}
+}
+
+// A replica that too few others can vouch to gets the votes from their disks in the end.
+func TestRestartedReplicaQuotesVotesOnRepeatedRequest(t *testing.T) {
+	c := newCluster(t, pbft.Protocol, 4, process.Config{})
+	next := c.reconfigure(1, 2, 3, 4, 5)
+	c.restart(1)
+	c.drop = func(p *packet) bool { return p.to == 5 && p.from != 1 }
+	c.join(5, next)
+	if c.run(10 * time.Second); c.replicas[5].state.Index == 0 {
+		t.Error(c)
+	}
+}
+
+// A replica stores, and so relays, only what an honest replica has vouched for.
+func TestOnlyBelievedLinksAreStored(t *testing.T) {
+	four := signed.Group{1, 2, 3, 4}
+	forged, genuine := linkSignedBy(2, signed.Group{2}, 2), linkSignedBy(3, four, 2, 3, 2, 2, 9, 3)
+	genuine.Former = four
+	c := newCluster(t, pbft.Protocol, 4, process.Config{})
+	c.step(1, process.Input{Kind: process.Receive, From: 2, Msg: &eras.News{By: 2, Links: []*eras.Link{forged, genuine}}})
+	var stored []string
+	for _, record := range c.replicas[1].records {
+		if l, ok := record.(*eras.Link); ok {
+			stored = append(stored, fmt.Sprintf("era %d with %d votes", l.Era, len(l.Votes)))
+		}
+	}
+	if want := []string{"era 3 with 2 votes"}; !slices.Equal(stored, want) {
+		t.Errorf("stored %q, want %q", stored, want)
+	}
+}
+
+// A link without votes needs the same claim from f+1 members.
+func TestClaimsProveLink(t *testing.T) {
+	type news struct {
+		from process.ID
+		era  uint64
+	}
+	for name, tc := range map[string]struct {
+		sent []news
+		want bool
+	}{
+		"two members":       {[]news{{2, 2}, {3, 2}}, true},
+		"one member, twice": {[]news{{2, 2}, {2, 2}}, false},
+		"different links":   {[]news{{2, 2}, {3, 3}}, false},
+		"an outsider":       {[]news{{2, 2}, {9, 2}}, false},
+	} {
+		c := newCluster(t, pbft.Protocol, 4, process.Config{})
+		for _, n := range tc.sent {
+			l := linkSignedBy(2, signed.Group{1, 2, 3, 9})
+			l.Era = n.era
+			c.send(n.from, 1, &eras.News{By: n.from, Links: []*eras.Link{l}})
+		}
+		c.settle()
+		isLink := func(m process.Msg) bool { return m.Kind() == "Link" }
+		if got := slices.ContainsFunc(c.replicas[1].records, isLink); got != tc.want {
+			t.Errorf("%s: believed is %t", name, got)
+		}
+	}
+}
+
+// An old link that a Byzantine replica replays must not make a joiner wait for a group that has left.
+func TestJoinerOutlivesReplayedLink(t *testing.T) {
+	c := newCluster(t, pbft.Protocol, 4, process.Config{})
+	c.join(5, c.reconfigure(1, 2, 3, 4, 5))
+	c.mustCommit(5, 1)
+	c.join(6, c.reconfigure(1, 2, 3, 5, 6))
+	c.mustCommit(6, 1)
+	next := c.reconfigure(1, 2, 5, 6, 7)
+	c.drop = func(p *packet) bool { return p.to == 7 && p.from < 5 }
+	c.replicas[3].down, c.replicas[4].down = true, true
+	c.join(7, next)
+	c.queue = nil
+	old := linkSignedBy(2, signed.Group{1, 2, 3, 4}, 1, 2)
+	c.step(7, process.Input{Kind: process.Receive, From: 2, Msg: &eras.News{By: 2, Links: []*eras.Link{old}}})
+	if c.run(10 * time.Second); c.replicas[7].state.Index == 0 {
+		t.Error(c)
+	}
+}
+
+// One replica's offer of a state, however often it is repeated, is neither read nor loaded.
+func TestOfferNeedsSeveralSenders(t *testing.T) {
+	c := newCluster(t, pbft.Protocol, 4, process.Config{})
+	next := c.reconfigure(1, 2, 3, 4, 5)
+	c.drop = func(p *packet) bool { return p.state != nil }
+	c.join(5, next)
+	c.run(time.Second)
+	forged := &process.State{Index: 9, Digest: []byte("forged")}
+	for i, from := range []process.ID{2, 2, 8, 3} {
+		m := &signed.State{By: from, Proof: &signed.Certificate{}}
+		m.Summary.Index, m.Content = forged.Index, forged.Digest
+		offer := &eras.In{Era: 2, Msg: m}
+		vouched := c.replicas[5].Process.(*eras.Replica).Vouched(offer, forged.Index)
+		c.step(5, process.Input{Kind: process.Receive, From: from, Msg: offer, State: forged})
+		if loaded, want := c.replicas[5].state.Index > 0, from == 3; vouched != want || loaded != want {
+			t.Errorf("offer %d: vouched is %t and loaded is %t, want %t", i+1, vouched, loaded, want)
+		}
+	}
+}

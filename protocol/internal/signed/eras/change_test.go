@@ -29,7 +29,7 @@ func TestJoinerGetsOnlyLinksItCanVerify(t *testing.T) {
 	for _, learned := range [][]*Link{nil, r.links[3:4]} {
 		current := signed.Group{4, 5, 6, 7, 8}
 		joiner := &Replica{cfg: process.Config{Self: 8, Known: &process.Group{Voters: current}}, links: learned}
-		news := r.news(joiner.lacks())
+		news := r.news(joiner.lacks(), true)
 		for _, l := range news.Links {
 			for _, v := range l.Votes {
 				if !current.Has(v.By) {
@@ -37,11 +37,11 @@ func TestJoinerGetsOnlyLinksItCanVerify(t *testing.T) {
 				}
 			}
 		}
-		if !joiner.believes(news.Links) || news.Links[len(news.Links)-1].Era != 7 {
+		if sure := joiner.believed(news.Links, nil); len(sure) == 0 || sure[len(sure)-1].Era != 7 {
 			t.Errorf("the joiner does not accept the latest link: %+v", news.Links)
 		}
 	}
-	if late := r.news(&Lacks{By: 4, Era: 1, Knows: signed.Group{1, 2, 3, 4, 5}}); len(late.Links) != len(r.links) {
+	if late := r.news(&Lacks{By: 4, Era: 1, Knows: signed.Group{1, 2, 3, 4, 5}}, true); len(late.Links) != len(r.links) {
 		t.Errorf("a founder that is late gets %d of %d links", len(late.Links), len(r.links))
 	}
 }

@@ -58,6 +58,11 @@ type Replica struct {
 	told    signed.Images     // who was sent news
 	images  signed.Images     // who was sent the application's state
 
+	recovered uint64           // links up to this era come from the disk; see news
+	claims    claims           // what trusted replicas say of the link or the state that this one lacks
+	askers    []asker          // who lacks a link; replaced, never changed
+	certified []*process.State // those that the host keeps, oldest first; replaced, never changed
+
 	proofs []process.Proof
 }
 
@@ -113,6 +118,7 @@ func (r *Replica) learn(l *Link) bool {
 		return false
 	}
 	r.links = append(slices.Clone(r.links[max(0, len(r.links)-maxLinks+1):]), l)
+	r.claims = nil
 	return true
 }
 
@@ -205,7 +211,7 @@ func (r *Replica) in(number uint64) *era {
 // start begins to take part. The eras before execute again what the application lacks of them.
 func (r *Replica) start(in *process.Input, out *process.Output) {
 	s := in.State
-	r.applied, r.safe = s.Index, s.Index
+	r.applied, r.safe, r.recovered = s.Index, s.Index, r.latest()
 	if r.now == nil && r.link() == nil && len(s.Group.Voters) > 0 {
 		r.now = r.newEra(first(s.Group.Voters))
 	}
@@ -262,7 +268,7 @@ func (r *Replica) dress(e *era, from int, out *process.Output) {
 		case process.StopTimer:
 			e.timers &^= 1 << x.Timer
 		case process.LoadState:
-			r.safe = max(r.safe, e.loaded())
+			r.applied, r.safe = max(r.applied, e.loaded()), max(r.safe, e.loaded())
 		case process.Commit:
 			for i := range x.Entries {
 				x.Entries[i].Epoch += e.Epoch
@@ -317,8 +323,9 @@ func (r *Replica) checkpoint(e *era, x *process.Effect, to []process.Effect) []p
 		}
 		return append(to, *x)
 	case e.Era > 1:
-		n := slices.IndexFunc(r.links, func(l *Link) bool { return l.Era == e.Era })
-		x.Msg = &Snapshot{r.links[: n+1 : n+1], x.Msg}
+		// A replica that is maxLinks eras late no longer has the link of its own era in r.links.
+		earlier := slices.DeleteFunc(slices.Clone(r.links), func(l *Link) bool { return l.Era >= e.Era })
+		x.Msg = &Snapshot{append(earlier, e.Link), x.Msg}
 	}
 	r.past = nil
 	return append(to, *x)
@@ -354,7 +361,7 @@ func (r *Replica) receive(in *process.Input, out *process.Output) {
 	switch m := in.Msg.(type) {
 	case *In:
 		number, msg = m.Era, m.Msg
-	case *Accusation:
+	case *Accusation, *Link, *Ending, *Snapshot: // No replica sends these.
 		return
 	case *News:
 		r.onNews(m, in, out)
@@ -381,8 +388,8 @@ func (r *Replica) receive(in *process.Input, out *process.Output) {
 	case number < r.latest():
 		r.tell(in.From, in.Now, out)
 	case r.late():
-		if s, ok := msg.(*signed.State); ok && r.link() != nil && number == r.latest() && in.State != nil {
-			r.adopt(s, in, out)
+		if s, ok := msg.(*signed.State); ok && r.link() != nil && number == r.latest() {
+			r.onState(s, in, out)
 		}
 	case r.now != nil && r.told.Due(in.From, in.Now, r.cfg.Election.Min):
 		out.Send(in.From, r.lacks()) // it is further than this replica
@@ -455,5 +462,12 @@ func (r *Replica) AppendState(b []byte) []byte {
 	b = signed.AppendList(b, r.waiting, func(b []byte, q process.Request) []byte {
 		return wire.AppendBytes(wire.AppendUints(b, uint64(q.Kind), q.Client, q.Seq), q.Cmd)
 	})
+	b = signed.AppendList(wire.AppendUints(b, r.recovered), r.claims, func(b []byte, c claim) []byte {
+		return append(wire.AppendUints(b, uint64(c.by)), c.digest[:]...)
+	})
+	b = signed.AppendList(b, r.askers, func(b []byte, a asker) []byte {
+		return wire.AppendUints(b, uint64(a.by), a.era, uint64(a.since))
+	})
+	b = signed.AppendList(b, r.certified, func(b []byte, s *process.State) []byte { return wire.AppendUints(b, s.Index) })
 	return r.images.AppendState(r.told.AppendState(b))
 }

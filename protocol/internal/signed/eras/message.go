@@ -27,8 +27,8 @@ type Link struct {
 	Votes   []signed.Voter
 }
 
-// News sends the latest links, with votes that the receiver can verify. Without any, it only says that the
-// receiver is late. The application's state at the last link may come with it.
+// News sends the latest links, with votes that the receiver can verify. It is also the sender's claim that the last
+// link is true. The application's state at that link may come with it.
 type News struct {
 	By    process.ID
 	Links []*Link
@@ -120,6 +120,12 @@ func (m *Accusation) Accuses() process.Proof {
 	p := m.Msg.(process.Accusation).Accuses()
 	p.Msg = m
 	return p
+}
+
+// digest identifies a link: it covers all but the votes.
+func (l *Link) digest() signed.Digest {
+	d := l.vote(0).Digest
+	return signed.Hash("era link", append(wire.AppendUints(nil, l.Era), d[:]...))
 }
 
 // vote returns the vote of a replica for a link.
