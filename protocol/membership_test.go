@@ -230,6 +230,33 @@ func TestJoinerOutlivesReplayedLink(t *testing.T) {
 	}
 }
 
+// A group of five with one crash has no quorum for a checkpoint until the joiner takes part, so the joiner's state must
+// not depend on one. After a restart, the others do not have the state at the link either.
+func TestJoinerCompletesQuorum(t *testing.T) {
+	for _, p := range bftLogs {
+		for _, restart := range []bool{false, true} {
+			t.Run(fmt.Sprint(p.Name, "/restart=", restart), func(t *testing.T) {
+				c := newCluster(t, p, 4, process.Config{})
+				next := c.reconfigure(1, 2, 3, 4, 5)
+				c.mustCommit(1, 2)
+				c.run(time.Second)
+				c.replicas[2].down = true
+				for _, id := range []process.ID{1, 3, 4} {
+					if restart {
+						c.restart(id)
+					}
+				}
+				c.join(5, next)
+				c.mustCommit(1, 2)
+				c.run(5 * time.Second)
+				if got, want := c.replicas[5].state, c.replicas[1].state; !slices.Equal(got.Digest, want.Digest) {
+					t.Errorf("the joiner has the state %+v, want %+v", got, want)
+				}
+			})
+		}
+	}
+}
+
 // One replica's offer of a state, however often it is repeated, is neither read nor loaded.
 func TestOfferNeedsSeveralSenders(t *testing.T) {
 	c := newCluster(t, pbft.Protocol, 4, process.Config{})

@@ -38,9 +38,24 @@ func (r *Replica) sendState(to process.ID, news *News, out *process.Output) {
 		return
 	}
 	mark := len(out.Effects)
+	did := func(kind process.EffectKind) bool {
+		return slices.ContainsFunc(out.Effects[mark:], func(x process.Effect) bool { return x.Kind == kind })
+	}
 	led, _ := r.now.Parts()
 	led.Send(to, r.cfg.Self, out)
 	r.dress(r.now, mark, out)
+	switch current := r.kept(r.applied); {
+	case did(process.SendState) || led.Low() > 0: // Without a checkpoint, the receiver needs all slots of the era.
+	case r.kept(l.Index) != nil:
+		out.SendStateAt(to, news, l.Index)
+	case current != nil:
+		offer := &In{l.Era, &signed.State{By: r.cfg.Self, Proof: &signed.Certificate{Phase: signed.Stable},
+			Checkpoint: signed.Checkpoint{Summary: signed.Summary{Index: current.Index}, Content: current.Digest}}}
+		out.Send(to, offer) // The receiver's host reads no state until f+1 have offered it.
+		out.SendStateAt(to, offer, current.Index)
+	case !did(process.Certify):
+		out.Certify(r.applied)
+	}
 }
 
 // isOffer reports whether a State is only the claim of its sender that the application had that state.
