@@ -83,8 +83,6 @@ func (p *Plan) answers(scenario string) Answers {
 		return Resume
 	case scenario == FollowerCrash && p.FaultTolerance.Crashes == 0:
 		return Stop
-	case scenario == ChangeInFlight && p.system.Kind == lying && p.request.quorumSize(c.Voters+1) >= c.Voters:
-		return Either // the new node may not have the state yet, and the larger group does not tolerate two failures
 	case !slices.Contains(replacing[p.system.Kind], scenario):
 		return GoOn
 	case p.FaultTolerance.Crashes > 0 || scenario == SlowNode || scenario == LostMessages:

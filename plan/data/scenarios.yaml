@@ -264,8 +264,8 @@ quorums among liars:
     behavior: '{region}'
     recovery: '{regionback}'
   configuration change in flight:
-    behavior: 'A change is a command like any other: the old members order it, and it takes effect after a checkpoint. A new node counts as failed until it has the state: if that and a crash leave no quorum, requests wait.'
-    recovery: 'The next view continues the change; without a quorum, bring the crashed node back.'
+    behavior: 'A change is a command like any other: the old members order it, and it takes effect after a checkpoint. A new node gets its state from the others, even if they have no quorum without it.'
+    recovery: 'The next view continues the change.'
 
 pnyxdb:
   leader crash:
