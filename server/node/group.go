@@ -298,7 +298,7 @@ func (g *Group) flush() {
 		case process.Serve:
 			g.serve(e.Reqs, e.Index)
 		case process.Refuse:
-			g.refused(e.Reqs, e.Why, e.To)
+			g.refused(e.Reqs, RefusedError{Why: e.Why, Leader: e.To, Text: string(e.Data)})
 		case process.Undone:
 			g.undone(e.Entries, e.Index)
 		case process.Reply:

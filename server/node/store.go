@@ -17,7 +17,7 @@ import (
 // StoreOptions are what the node needs to run a process.Store.
 type StoreOptions struct {
 	Protocol process.Protocol
-	Config   process.Config // Self is that of the node
+	Config   process.Config // Self and FrameBytes are those of the node
 	// Group is the one that this member founds; empty if it has run before, or joins.
 	Group process.Group
 	// Records are those of a process.Keeper, and CacheBytes how much of them is kept in memory. The node closes them.
@@ -136,7 +136,7 @@ type outcome struct {
 const maxWaiting = 8192
 
 func (n *Node) newStore(id uint32, o StoreOptions) *Store {
-	o.Config.Self = n.o.Self
+	o.Config.Self, o.Config.FrameBytes = n.o.Self, n.o.Config.FrameBytes
 	s := &Store{id: id, n: n, o: o, proc: o.Protocol.New(o.Config), wake: make(chan struct{}, 1),
 		calls: make(map[uint64]*storeCall), seq: rand.Uint64() >> 16, desk: desk.New(o.CacheBytes)}
 	s.room.L = &s.mu

@@ -59,8 +59,8 @@ const (
 	// DefaultPendingBytes is half a second of a 1 Gbit/s network. A peer that
 	// is behind by more is better served by what the protocol sends then.
 	DefaultPendingBytes = 64 << 20
-	// DefaultFrameBytes bounds one message on either side: far above any batch.
-	DefaultFrameBytes = 64 << 20
+	// DefaultFrameBytes bounds one message on either side. Protocols derive their size limits from it.
+	DefaultFrameBytes = process.DefaultFrameBytes
 	// MaxFrameBytes keeps a length below what its 32 bits can say.
 	MaxFrameBytes = 1 << 30
 	// DefaultTimeout is longer than any pause of a healthy node, and short
