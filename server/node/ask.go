@@ -57,6 +57,7 @@ type inquiries struct {
 	mu      sync.Mutex
 	last    uint64
 	waiting map[uint64]inquiry
+	backlog backlog // of the questions that are being answered
 }
 
 // question is the payload of frameQuestion.
@@ -156,14 +157,41 @@ func (in *inquiries) takeQuestion(from process.ID, payload []byte) error {
 	if err != nil {
 		return err
 	}
-	in.running.Add(1)
+	size := len(payload)
+	if !in.enter(from, size) {
+		return in.n.refuse(from, in.group, payload)
+	}
 	in.n.replying.Go(func() {
-		defer in.running.Add(-1)
+		defer in.leave(from, size)
 		ctx, cancel := q.context(in.n.ctx)
 		defer cancel()
 		in.n.reply(ctx, from, in.group, &reply{id: q.id, text: (*f)(ctx, from, q.text)})
 	})
 	return nil
+}
+
+// enter counts a question that is to be answered, unless members may be Byzantine and this one has used up its quota.
+func (in *inquiries) enter(from process.ID, size int) bool {
+	if in.n.o.Keys != nil {
+		in.mu.Lock()
+		defer in.mu.Unlock()
+		if in.backlog.full(from, questionQuota) {
+			return false
+		}
+		in.backlog.add(from, size, questionQuota)
+	}
+	in.running.Add(1)
+	return true
+}
+
+// leave undoes enter.
+func (in *inquiries) leave(from process.ID, size int) {
+	in.running.Add(-1)
+	if in.n.o.Keys != nil {
+		in.mu.Lock()
+		defer in.mu.Unlock()
+		in.backlog.remove(from, size, questionQuota)
+	}
 }
 
 // context returns a context that ends when the asker waits no longer.
@@ -208,8 +236,8 @@ func (n *Node) reply(ctx context.Context, to process.ID, group uint32, r *reply)
 	}
 }
 
-// takeReply passes an answer to the waiting call of Ask.
-func (in *inquiries) takeReply(payload []byte) error {
+// takeReply passes an answer to the waiting call of Ask. Only the member that was asked may answer.
+func (in *inquiries) takeReply(from process.ID, payload []byte) error {
 	d := wire.Decoder{B: payload}
 	r := reply{id: d.Uint(), refused: d.Flags(1) != 0}
 	if d.Bad {
@@ -218,7 +246,7 @@ func (in *inquiries) takeReply(payload []byte) error {
 	r.text = append(r.text, d.B...)
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if one, ok := in.waiting[r.id]; ok { // or nobody waits any more
+	if one, ok := in.waiting[r.id]; ok && one.to == from { // or nobody waits any more
 		delete(in.waiting, r.id)
 		one.answer <- r
 	}

@@ -57,10 +57,10 @@ func (g *Group) take(from process.ID, f *link.Frame) error {
 			return err
 		}
 		if b, ok := m.(process.Bulk); ok && g.signer != nil {
-			g.signer.bulkOf(from).take(g, from, b)
+			g.signer.bulkOf(from).take(g, from, b, len(f.Payload))
 			return nil
 		}
-		g.accept(from, m)
+		g.accept(from, m, len(f.Payload))
 		return nil
 	case frameForward:
 		rs, err := decodeForward(f.Payload)
@@ -83,7 +83,7 @@ func (g *Group) take(from process.ID, f *link.Frame) error {
 	case frameQuestion:
 		return g.inquiries.takeQuestion(from, f.Payload)
 	case frameReply:
-		return g.inquiries.takeReply(f.Payload)
+		return g.inquiries.takeReply(from, f.Payload)
 	default:
 		return nil // of a later release
 	}

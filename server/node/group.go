@@ -92,6 +92,7 @@ type hold struct {
 // inbox is what came since the loop looked last.
 type inbox struct {
 	msgs      []received
+	backlog   backlog // of msgs
 	calls     []*call
 	read      *readBatch // for the barriers; nil: none has begun
 	forwards  []forward
@@ -126,6 +127,7 @@ const maxInbox = 4096
 
 func (i *inbox) reset() {
 	clear(i.msgs)
+	clear(i.backlog)
 	clear(i.calls)
 	clear(i.forwards)
 	clear(i.answers)
@@ -135,7 +137,7 @@ func (i *inbox) reset() {
 	clear(i.chain)
 	*i = inbox{
 		certified: i.certified[:0], asked: i.asked[:0], chain: i.chain[:0],
-		msgs: i.msgs[:0], calls: i.calls[:0],
+		msgs: i.msgs[:0], backlog: i.backlog, calls: i.calls[:0],
 		forwards: i.forwards[:0], answers: i.answers[:0], served: i.served[:0],
 	}
 }

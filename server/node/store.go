@@ -108,7 +108,7 @@ type Store struct {
 
 // storeInbox is what came since the loop looked last.
 type storeInbox struct {
-	weights map[process.ID]int // of msgs, by sender, where members may lie; see maxWeight
+	backlog backlog // of msgs
 	msgs    []received
 	calls   []*storeCall
 	given   []*storeCall // nobody waits for them any more

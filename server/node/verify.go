@@ -13,17 +13,21 @@ import (
 type bulk struct {
 	mu      sync.Mutex
 	room    sync.Cond
-	waiting []process.Bulk
+	waiting []unverified
+	bytes   int  // of these, as bulkQuota counts them
 	busy    bool // a goroutine verifies them
 	slow    bool // the last one took longer than patience
+}
+
+// unverified is a message with its encoded size.
+type unverified struct {
+	msg  process.Bulk
+	size int
 }
 
 // patience is how long votes may wait for one message with requests. As long as none takes longer, a goroutine for
 // them costs more than it saves.
 const patience = time.Millisecond
-
-// maxBulk bounds the messages that wait: then the connection waits too, and so, by TCP, does the sender.
-const maxBulk = 32
 
 func (s *signer) bulkOf(from process.ID) *bulk {
 	s.mu.Lock()
@@ -37,18 +41,19 @@ func (s *signer) bulkOf(from process.ID) *bulk {
 	return b
 }
 
-// take has a message verified and given to the process, after those that came before it.
-func (b *bulk) take(g *Group, from process.ID, m process.Bulk) {
+// take has a message verified and given to the process, after those that came before it. Beyond bulkQuota the
+// connection waits, and so, by TCP, does the sender.
+func (b *bulk) take(g *Group, from process.ID, m process.Bulk, size int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !b.busy && !b.slow {
-		b.slow = g.accept(from, m) > patience
+		b.slow = g.accept(from, m, size) > patience
 		return
 	}
-	for len(b.waiting) >= maxBulk {
+	for b.bytes >= bulkQuota.bytes {
 		b.room.Wait()
 	}
-	b.waiting = append(b.waiting, m)
+	b.waiting, b.bytes = append(b.waiting, unverified{m, size}), b.bytes+bulkQuota.cost(size)
 	if !b.busy {
 		b.busy = true
 		g.signer.verifying.Go(func() { b.run(g, from) })
@@ -61,10 +66,11 @@ func (b *bulk) run(g *Group, from process.ID) {
 	defer b.mu.Unlock()
 	for len(b.waiting) > 0 {
 		m := b.waiting[0]
-		b.waiting = b.waiting[1:]
+		b.waiting[0] = unverified{} // or the array would keep the message alive
+		b.waiting, b.bytes = b.waiting[1:], b.bytes-bulkQuota.cost(m.size)
 		b.room.Signal()
 		b.mu.Unlock()
-		took := g.accept(from, m)
+		took := g.accept(from, m.msg, m.size)
 		g.rouse()
 		b.mu.Lock()
 		b.slow = took > patience
@@ -73,7 +79,7 @@ func (b *bulk) run(g *Group, from process.ID) {
 }
 
 // accept gives a message to the process, if it is authentic, and returns how long it took to verify.
-func (g *Group) accept(from process.ID, m process.Msg) (took time.Duration) {
+func (g *Group) accept(from process.ID, m process.Msg, size int) (took time.Duration) {
 	began := time.Now()
 	ok := g.authentic(from, m)
 	if took = time.Since(began); !ok {
@@ -81,11 +87,14 @@ func (g *Group) accept(from process.ID, m process.Msg) (took time.Duration) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for len(g.in.msgs) >= maxInbox && !g.n.closing.Load() && !g.over {
+	for (len(g.in.msgs) >= maxInbox || g.in.backlog.full(from, groupQuota)) && !g.n.closing.Load() && !g.over {
 		g.rouse()
 		g.room.Wait()
 	}
 	g.in.msgs = append(g.in.msgs, received{from: from, msg: m})
+	if g.signer != nil {
+		g.in.backlog.add(from, size, groupQuota)
+	}
 	return took
 }
 
