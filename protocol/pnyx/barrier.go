@@ -65,6 +65,7 @@ func (r *Replica) pass(t *Transaction) {
 	slices.Sort(beyond)
 	r.barriers++
 	r.mark = &Image{Barriers: r.barriers, Barrier: t.ID, Upto: upto, Beyond: beyond, Data: maps.Clone(r.data)}
+	r.markDigest = r.mark.digest()
 	r.barrier, r.since = t.ID, nil
 }
 
@@ -79,9 +80,26 @@ func (r *Replica) precedesImage(c *Case) bool {
 	})
 }
 
-// vouch returns this replica's vote for its image.
+// vouch returns this replica's vote for its latest image.
 func (r *Replica) vouch() *signed.Vote {
-	return &signed.Vote{Phase: signed.Stable, By: r.cfg.Self, N: r.mark.Barriers, Digest: r.mark.digest()}
+	d := r.markDigest
+	if r.mark == nil {
+		d = r.stable.Proof.Digest
+	}
+	return &signed.Vote{Phase: signed.Stable, By: r.cfg.Self, N: r.barriers, Digest: d}
+}
+
+// vouchers returns the votes for an image.
+func (r *Replica) vouchers(barriers uint64, d signed.Digest) *signed.Certificate {
+	c := checkpoint(barriers, d)
+	for _, id := range r.group {
+		for _, o := range r.marks {
+			if o.By == id && o.N == c.N && o.Digest == c.Digest {
+				c.Votes = append(c.Votes, signed.Voter{By: id, Sig: o.Sig})
+			}
+		}
+	}
+	return c
 }
 
 // onStable counts the replicas that had the same data after a barrier. With a quorum, what came before it may go.
@@ -99,15 +117,7 @@ func (r *Replica) onStable(v *signed.Vote, out *process.Output) {
 	if r.mark == nil {
 		return
 	}
-	c := &signed.Certificate{Phase: signed.Stable, N: r.mark.Barriers, Digest: r.mark.digest()}
-	for _, id := range r.group {
-		for _, o := range r.marks {
-			if o.By == id && o.N == c.N && o.Digest == c.Digest {
-				c.Votes = append(c.Votes, signed.Voter{By: id, Sig: o.Sig})
-			}
-		}
-	}
-	if len(c.Votes) >= r.group.Quorum() {
+	if c := r.vouchers(r.barriers, r.markDigest); len(c.Votes) >= r.group.Quorum() {
 		r.stable, r.mark = &State{By: r.cfg.Self, Image: r.mark, Proof: c}, nil
 		r.save(r.stable, out)
 		r.forget()

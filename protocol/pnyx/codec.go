@@ -19,6 +19,8 @@ const (
 	tagStored
 	tagState
 	tagSnapshot
+	tagFetch
+	tagChunk
 )
 
 // A decoder reads the parts that messages share.
@@ -90,6 +92,16 @@ func (m *Status) AppendBinary(b []byte) ([]byte, error) {
 	return wire.AppendBytes(wire.AppendUints(b, m.Barriers), m.Sig), nil
 }
 
+func (m *Fetch) AppendBinary(b []byte) ([]byte, error) {
+	b = append(wire.AppendUints(append(b, tagFetch), uint64(m.By)), m.Digest[:]...)
+	return wire.AppendBytes(wire.AppendUints(b, m.Offset), m.Sig), nil
+}
+
+func (m *Chunk) AppendBinary(b []byte) ([]byte, error) {
+	b = append(wire.AppendUints(append(b, tagChunk), uint64(m.By)), m.Digest[:]...)
+	return wire.AppendBytes(wire.AppendBytes(wire.AppendUints(b, m.Size, m.Offset), m.Data), m.Sig), nil
+}
+
 func (m *Endorsed) AppendBinary(b []byte) ([]byte, error) {
 	return m.Endorsement.Append(m.Transaction.Append(append(b, tagEndorsed))), nil
 }
@@ -122,6 +134,10 @@ func (d *decoder) message(tag byte) process.Msg {
 		return &Refusal{By: d.ID(), ID: ID(d.Uint()), After: ID(d.Uint()), Why: string(d.Bytes()), Sig: d.Bytes()}
 	case tagStatus:
 		return &Status{By: d.ID(), Upto: d.ids(), Beyond: d.ids(), Barriers: d.Uint(), Sig: d.Bytes()}
+	case tagFetch:
+		return &Fetch{By: d.ID(), Digest: d.Digest(), Offset: d.Uint(), Sig: d.Bytes()}
+	case tagChunk:
+		return &Chunk{By: d.ID(), Digest: d.Digest(), Size: d.Uint(), Offset: d.Uint(), Data: d.Bytes(), Sig: d.Bytes()}
 	case tagEndorsed:
 		return &Endorsed{Transaction: d.transaction(), Endorsement: d.endorsement()}
 	case tagStored:

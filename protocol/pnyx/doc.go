@@ -48,7 +48,9 @@
 //	Status       replica, all              regularly: what is finished here
 //	Decision     replica, one that lacks   what became of a transaction, with the proof
 //	Checkpoint   replica, all              the digest of its data after a barrier
-//	State        replica, one far behind   these data, with the signatures of a quorum
+//	State        replica, one far behind   these data, with the signatures of a quorum; or an offer of them
+//	Fetch        one far behind, replica   it was offered data that it has not received in a State
+//	Chunk        replica, one far behind   the next part of these data
 //
 // # Steps
 //
@@ -80,6 +82,12 @@
 // a window beyond: so nothing is done twice. A replica that is behind a barrier is sent the data. It may lack what
 // became of an earlier transaction that another one depends on: then it believes f+1 replicas that have done that
 // one.
+//
+// # State transfer
+//
+// An image names every transaction that was done before its barrier. If it exceeds a frame, the receiver fetches it in
+// chunks from one replica at a time, and turns to another if the source is too slow or the digest is wrong. It trusts
+// a digest that has the certificate of a quorum, or for which f+1 replicas have voted.
 //
 // # What differs from the paper
 //

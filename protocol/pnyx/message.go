@@ -68,6 +68,23 @@ type Status struct {
 	Sig      signed.Signature
 }
 
+// Fetch asks for the bytes of an encoded image from an offset. It is sent only to a replica that has offered one.
+type Fetch struct {
+	By     process.ID
+	Digest signed.Digest
+	Offset uint64
+	Sig    signed.Signature
+}
+
+// A Chunk answers a Fetch with a part of an encoded image of Size bytes.
+type Chunk struct {
+	By           process.ID
+	Digest       signed.Digest
+	Size, Offset uint64
+	Data         []byte
+	Sig          signed.Signature
+}
+
 // Endorsed is saved, never sent: what this replica endorsed.
 type Endorsed struct {
 	Transaction *Transaction
@@ -99,6 +116,12 @@ func (*Refusal) Kind() string { return "Refusal" }
 
 // Kind implements process.Msg.
 func (*Status) Kind() string { return "Status" }
+
+// Kind implements process.Msg.
+func (*Fetch) Kind() string { return "Fetch" }
+
+// Kind implements process.Msg.
+func (*Chunk) Kind() string { return "Chunk" }
 
 // Kind implements process.Msg.
 func (*Endorsed) Kind() string { return "Endorsed" }
@@ -193,5 +216,29 @@ func (m *Status) Sign(s process.Signer) process.Msg {
 
 // Verify implements process.Signed.
 func (m *Status) Verify(v process.Verifier) bool {
+	return signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig)
+}
+
+// Sign implements process.Signed.
+func (m *Fetch) Sign(s process.Signer) process.Msg {
+	c := *m
+	c.Sig = signed.Sign(s, signed.Unsigned(m, m.Sig))
+	return &c
+}
+
+// Verify implements process.Signed.
+func (m *Fetch) Verify(v process.Verifier) bool {
+	return signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig)
+}
+
+// Sign implements process.Signed.
+func (m *Chunk) Sign(s process.Signer) process.Msg {
+	c := *m
+	c.Sig = signed.Sign(s, signed.Unsigned(m, m.Sig))
+	return &c
+}
+
+// Verify implements process.Signed.
+func (m *Chunk) Verify(v process.Verifier) bool {
 	return signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig)
 }

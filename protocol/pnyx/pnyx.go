@@ -60,7 +60,7 @@ const (
 	barrierEvery = 256
 	// maxDeps bounds the transactions that an endorsement names.
 	maxDeps = 4 * barrierEvery
-	// maxSize bounds the bytes of all keys and values that one may add to: a State has them all.
+	// maxSize bounds the bytes of all keys and values that one may add to: an image has them all.
 	maxSize = 1 << 28
 	// maxClients bounds the requests that wait for an answer.
 	maxClients = 1 << 12
@@ -83,6 +83,8 @@ type Replica struct {
 	stable   *State // after the last barrier whose image a quorum signed; nil: none
 	mark     *Image // after the last barrier, until it is stable
 
+	markDigest signed.Digest // of mark: hashing it reads all data
+
 	// Volatile, but for what the records of open say.
 	open     []*matter // ascending by ID
 	records  int       // since the last snapshot
@@ -93,8 +95,9 @@ type Replica struct {
 	answered uint64 // how many there were
 	stored   uint64 // how many may go
 
+	transfers transfers
+
 	failures []failure // the last ones, for Account alone
-	images   signed.Images
 	evidence signed.Evidence
 	contacts signed.Contacts
 }
@@ -258,6 +261,10 @@ func (r *Replica) onReceive(in *process.Input, out *process.Output) {
 		r.onStatus(m, in.Now, out)
 	case *State:
 		r.onState(m, out)
+	case *Fetch:
+		r.onFetch(m, out)
+	case *Chunk:
+		r.onChunk(m, out)
 	case *Stored:
 		if in.From == r.cfg.Self {
 			r.release(m.Answer, out)
@@ -300,7 +307,7 @@ func (r *Replica) Clone() process.Process {
 	}
 	c.marks, c.clients, c.answers = slices.Clone(r.marks), slices.Clone(r.clients), slices.Clone(r.answers)
 	c.failures = slices.Clone(r.failures)
-	c.images, c.contacts = slices.Clone(r.images), slices.Clone(r.contacts)
+	c.transfers, c.contacts = r.transfers.clone(), slices.Clone(r.contacts)
 	return &c
 }
 
@@ -316,7 +323,7 @@ func (r *Replica) AppendState(b []byte) []byte {
 	b = signed.AppendList(b, r.answers, func(b []byte, a answer) []byte {
 		return wire.AppendBytes(appendRequest(wire.AppendUints(b, a.number), &a.req), a.data)
 	})
-	return r.images.AppendState(b)
+	return r.transfers.append(b)
 }
 
 func appendRequest(b []byte, q *process.Request) []byte {

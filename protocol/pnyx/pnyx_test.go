@@ -29,6 +29,7 @@ func FuzzDecode(f *testing.F) {
 		&Report{By: 1, Case: c, Votes: []*signed.Vote{v}}, &Proposal{Vote: v, Lock: proof, Case: c, Promises: proof},
 		&Refusal{By: 1, ID: 3, After: 4, Why: "why"}, &Status{By: 1, Upto: []ID{1}, Beyond: []ID{2}, Barriers: 3},
 		&Endorsed{Transaction: t, Endorsement: e}, &Stored{Answer: 3},
+		&Fetch{By: 1, Digest: drop, Offset: 2}, &Chunk{By: 1, Digest: drop, Size: 9, Offset: 2, Data: []byte("data")},
 		&Snapshot{Group: signed.Group{1, 2}, Number: 3, Since: []ID{4},
 			Lines: []line{{by: 1, upto: 2, beyond: []uint64{4}}}, Data: image.Data,
 			Decided: []*Decision{d}, Stable: state, Mark: image, Open: []process.Msg{t, v}})

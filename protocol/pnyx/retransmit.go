@@ -42,6 +42,7 @@ func (r *Replica) onTick(out *process.Output) {
 		}
 	}
 	r.toOthers(m, out)
+	r.tickTransfers(out)
 	r.raise(out)
 }
 
@@ -79,11 +80,7 @@ func (r *Replica) onStatus(m *Status, now time.Duration, out *process.Output) {
 		return
 	}
 	if s := r.stable; s != nil && m.Barriers < s.Image.Barriers && !covers(m.Upto, s.Image.Upto) {
-		if r.images.Due(m.By, now, r.cfg.Election.Max) {
-			c := *s
-			c.By = r.cfg.Self
-			out.Send(m.By, &c)
-		}
+		r.offerState(m.By, now, out)
 		return
 	}
 	lacks := func(id ID) bool {

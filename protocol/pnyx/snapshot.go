@@ -31,7 +31,21 @@ func (d *decoder) image() *Image {
 	return &Image{Barriers: d.Uint(), Barrier: ID(d.Uint()), Upto: d.ids(), Beyond: d.ids(), Data: d.contents()}
 }
 
-// State brings the data to a replica that is far behind. A quorum has signed them.
+// decodeImage returns the image with a digest, or nil if b is not its encoding.
+func decodeImage(b []byte, digest signed.Digest) *Image {
+	if signed.Hash("image", b) != digest {
+		return nil
+	}
+	d := decoder{&signed.Decoder{}}
+	d.B = b
+	if m := d.image(); d.Done() {
+		return m
+	}
+	return nil
+}
+
+// State brings the data to a replica that is far behind. A quorum has signed them. A State whose image has nothing but
+// Barriers offers the data for Fetch.
 type State struct {
 	By    process.ID
 	Image *Image
@@ -41,6 +55,12 @@ type State struct {
 
 // Kind implements process.Msg.
 func (*State) Kind() string { return "State" }
+
+// fits reports whether the message fits in a frame once it is signed.
+func (m *State) fits(frame int) bool {
+	const envelope = 1 + 2 + process.MaxSignatureBytes // the tag, and the signature with its length
+	return m.Image.Data.size() < frame && len(m.Append(nil))+envelope <= frame
+}
 
 // Append appends the form on the wire.
 func (m *State) Append(b []byte) []byte {
@@ -135,6 +155,9 @@ func (r *Replica) restore(m *Snapshot) {
 	r.group, r.number, r.barriers, r.barrier = m.Group, m.Number, m.Barriers, m.Barrier
 	r.since, r.lines, r.data = slices.Clone(m.Since), slices.Clone(m.Lines), maps.Clone(m.Data)
 	r.stable, r.mark, r.open, r.decided = m.Stable, m.Mark, nil, map[ID]*Decision{}
+	if r.mark != nil {
+		r.markDigest = r.mark.digest()
+	}
 	for _, d := range m.Decided {
 		r.decided[d.ID] = d
 	}
