@@ -131,10 +131,12 @@ func (r *Replica) forget() {
 		l := r.line(id.By())
 		l.forget(l.next)
 		l.next = id.Number()
-		for d := range r.decided {
-			if d.By() == id.By() && d <= id && !slices.Contains(r.since, d) {
-				delete(r.decided, d)
-			}
-		}
 	}
+	r.history = slices.DeleteFunc(r.history, func(id ID) bool {
+		gone := covered(id, r.stable.Image.Upto) && !slices.Contains(r.since, id)
+		if gone {
+			delete(r.decided, id)
+		}
+		return gone
+	})
 }

@@ -218,6 +218,9 @@ func (r *Replica) finish(m *matter, d *Decision, out *process.Output) {
 
 // conclude takes in a decision, and reports whether it changed the data as it should.
 func (r *Replica) conclude(d *Decision) (held bool) {
+	if r.decided[d.ID] == nil {
+		r.history = append(r.history, d.ID)
+	}
 	r.decided[d.ID] = d
 	if i, found := r.find(d.ID); found {
 		r.open = slices.Delete(r.open, i, i+1)

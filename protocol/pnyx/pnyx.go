@@ -80,6 +80,7 @@ type Replica struct {
 	barriers uint64 // how many there were
 	since    []ID   // done after the last, in that order
 	decided  map[ID]*Decision
+	history  []ID   // the keys of decided, in the order in which they were finished
 	stable   *State // after the last barrier whose image a quorum signed; nil: none
 	mark     *Image // after the last barrier, until it is stable
 
@@ -299,7 +300,7 @@ func (r *Replica) Accusations() []process.Proof { return r.evidence }
 // Clone implements process.Process. What messages and records consist of is shared.
 func (r *Replica) Clone() process.Process {
 	c := *r
-	c.lines, c.since = slices.Clone(r.lines), slices.Clone(r.since)
+	c.lines, c.since, c.history = slices.Clone(r.lines), slices.Clone(r.since), slices.Clone(r.history)
 	c.data, c.decided = maps.Clone(r.data), maps.Clone(r.decided)
 	c.open = make([]*matter, len(r.open))
 	for i, m := range r.open {

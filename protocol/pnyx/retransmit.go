@@ -1,7 +1,6 @@
 package pnyx
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -83,12 +82,18 @@ func (r *Replica) onStatus(m *Status, now time.Duration, out *process.Output) {
 		r.offerState(m.By, now, out)
 		return
 	}
+	beyond := slices.Sorted(slices.Values(m.Beyond))
 	lacks := func(id ID) bool {
-		return slices.ContainsFunc(m.Upto, func(o ID) bool { return o.By() == id.By() && o < id }) &&
-			!slices.Contains(m.Beyond, id)
+		if !slices.ContainsFunc(m.Upto, func(o ID) bool {
+			return o.By() == id.By() && o < id && id.Number() <= o.Number()+window
+		}) {
+			return false
+		}
+		_, finished := slices.BinarySearch(beyond, id)
+		return !finished
 	}
 	sent := 0
-	for _, id := range slices.Sorted(maps.Keys(r.decided)) {
+	for _, id := range r.history { // in this order, the receiver can finish each decision when it arrives
 		if sent < maxHelp && lacks(id) {
 			sent++
 			d := *r.decided[id]

@@ -95,7 +95,7 @@ type Snapshot struct {
 	Since    IDs // done after it, in that order
 	Lines    []line
 	Data     contents
-	Decided  []*Decision   // ascending by ID
+	Decided  []*Decision   // in the order in which they were finished; ascending by ID from release 0.2
 	Stable   *State        // nil: none yet
 	Mark     *Image        // the last that this replica signed; nil: none
 	Open     []process.Msg // records about transactions that are not finished
@@ -141,7 +141,7 @@ func (r *Replica) snapshot() *Snapshot {
 	m := &Snapshot{Group: r.group, Number: r.number, Barriers: r.barriers, Barrier: r.barrier,
 		Since: slices.Clone(r.since),
 		Lines: slices.Clone(r.lines), Data: maps.Clone(r.data), Stable: r.stable, Mark: r.mark}
-	for _, id := range slices.Sorted(maps.Keys(r.decided)) {
+	for _, id := range r.history {
 		m.Decided = append(m.Decided, r.decided[id])
 	}
 	for _, x := range r.open {
@@ -158,11 +158,23 @@ func (r *Replica) restore(m *Snapshot) {
 	if r.mark != nil {
 		r.markDigest = r.mark.digest()
 	}
+	r.history = nil
 	for _, d := range m.Decided {
-		r.decided[d.ID] = d
+		r.decided[d.ID], r.history = d, append(r.history, d.ID)
 	}
+	r.orderHistory()
 	for _, o := range m.Open {
 		r.recover(o)
 	}
 	r.records = 0
+}
+
+// orderHistory puts the transactions since the last barrier in the order in which they were done, at the end, if a
+// snapshot of release 0.2 has lost that order.
+func (r *Replica) orderHistory() {
+	recent := func(id ID) bool { return slices.Contains(r.since, id) }
+	earlier := func(id ID) bool { return !recent(id) }
+	if !slices.Equal(slices.DeleteFunc(slices.Clone(r.history), earlier), r.since) {
+		r.history = append(slices.DeleteFunc(r.history, recent), r.since...)
+	}
 }
