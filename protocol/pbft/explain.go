@@ -59,8 +59,8 @@ func (r *PBFT) Explain(now time.Duration) string {
 		if s.Prepared != nil && s.Prepared.View == r.view {
 			phase = signed.Commit
 		}
-		votes := s.count(&Vote{Phase: phase, View: r.view, Digest: s.Digest})
-		why = fmt.Sprintf("slot %d has %d of %d %vs", n, len(votes), r.group.Quorum(), phase)
+		votes := s.count(r.ballot(phase, n, s.Digest))
+		why = fmt.Sprintf("slot %d has %d of %d %vs", n, votes, r.group.Quorum(), phase)
 	}
 	return why + r.contacts.Silent(r.group, r.cfg.Self, now, r.cfg.Election.Max)
 }

@@ -181,14 +181,14 @@ func (r *PBFT) onVote(v *Vote, out *process.Output) {
 	r.advance(v.N, out)
 }
 
-// count returns the votes that equal v but for the voter.
-func (s *slot) count(v *Vote) (equal []signed.Voter) {
+// count returns the number of votes that agree with v.
+func (s *slot) count(v *Vote) (n int) {
 	for _, o := range s.votes[v.Phase] {
-		if o.View == v.View && o.Digest == v.Digest {
-			equal = append(equal, signed.Voter{By: o.By, Sig: o.Sig})
+		if v.Agrees(o) {
+			n++
 		}
 	}
-	return equal
+	return n
 }
 
 // advance takes slot n as far as its votes allow: to prepared, and to decided.
@@ -196,9 +196,8 @@ func (r *PBFT) advance(n uint64, out *process.Output) {
 	s := r.slot(n)
 	if _, known := s.batch(s.Digest); known && r.active && s.View == r.view &&
 		(s.Prepared == nil || s.Prepared.View < r.view) {
-		v := &Vote{Phase: signed.Prepare, View: r.view, Digest: s.Digest}
-		if voters := s.count(v); len(voters) >= r.group.Quorum() {
-			s.Prepared = &Certificate{Phase: signed.Prepare, View: r.view, N: n, Digest: s.Digest, Votes: voters}
+		if v := r.ballot(signed.Prepare, n, s.Digest); s.count(v) >= r.group.Quorum() {
+			s.Prepared = v.Collect(s.votes[signed.Prepare])
 			out.Save(s.Prepared)
 			r.vote(signed.Commit, n, s.Digest, out)
 		}
@@ -208,7 +207,7 @@ func (r *PBFT) advance(n uint64, out *process.Output) {
 	}
 	var last *Vote
 	for _, v := range slices.Concat(s.votes[signed.Commit], s.votes[signed.Decided]) {
-		if last != nil && last.Phase == v.Phase && last.View == v.View && last.Digest == v.Digest {
+		if last != nil && last.Agrees(v) {
 			continue // counted
 		}
 		last = v
@@ -216,7 +215,7 @@ func (r *PBFT) advance(n uint64, out *process.Output) {
 		if v.Phase == signed.Decided {
 			need = r.group.Faults() + 1 // one of them is honest
 		}
-		if !s.Decided && len(s.count(v)) >= need {
+		if !s.Decided && s.count(v) >= need {
 			s.Decided, s.Decision = true, v.Digest
 		}
 	}

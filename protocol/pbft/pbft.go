@@ -95,7 +95,7 @@ type slot struct {
 // New returns a replica that has never run.
 func New(c process.Config) process.Process {
 	assert(c.Self != 0, "a replica needs an ID")
-	return &PBFT{cfg: settings.Complete(c), view: 1, active: true, pool: signed.Pool{Self: c.Self}}
+	return &PBFT{cfg: settings.Complete(c), view: 1, active: true, pool: signed.NewPool(&c)}
 }
 
 // Step implements process.Process.
@@ -107,7 +107,7 @@ func (r *PBFT) Step(in process.Input, out *process.Output) {
 		r.start(in.State, out)
 		r.contacts = signed.NewContacts(r.group, in.Now)
 	case process.Submit:
-		if b := r.pool.Submit(in.Reqs, r.group, out); b != nil {
+		for _, b := range r.pool.Accept(in.Reqs, r.group, out) {
 			r.toAll(b, out)
 		}
 	case process.Timeout:

@@ -210,14 +210,7 @@ func (l *Ledger) Count(v *Vote, g Group, self process.ID) bool {
 	if i < 0 {
 		return false // not executed yet; its own vote will come
 	}
-	c := &Certificate{Phase: Stable, N: v.N, Digest: l.Marks[i].Digest()}
-	for _, id := range slices.Sorted(slices.Values(g)) {
-		for _, o := range l.votes {
-			if o.By == id && o.N == c.N && o.Digest == c.Digest {
-				c.Votes = append(c.Votes, Voter{By: id, Sig: o.Sig})
-			}
-		}
-	}
+	c := l.vote(&l.Marks[i], self).Collect(l.votes)
 	if len(c.Votes) < g.Quorum() {
 		return false
 	}

@@ -1,6 +1,9 @@
 package signed
 
 import (
+	"cmp"
+	"slices"
+
 	"althing/internal/wire"
 	"althing/process"
 )
@@ -88,6 +91,25 @@ func (v *Vote) Sign(s process.Signer) process.Msg {
 
 // Verify implements process.Signed.
 func (v *Vote) Verify(by process.Verifier) bool { return Verify(by, v.By, v.Signed(), v.Sig) }
+
+// Collect returns a certificate for the statement of v, with those of the votes that make the same statement. It may
+// have fewer than a quorum. A vote that differs in any signed field would make the certificate unverifiable, so every
+// certificate is assembled here.
+func (v *Vote) Collect(votes []*Vote) *Certificate {
+	c := &Certificate{Phase: v.Phase, View: v.View, N: v.N, Digest: v.Digest}
+	byID := func(x Voter, id process.ID) int { return cmp.Compare(x.By, id) }
+	for _, o := range votes {
+		if i, found := slices.BinarySearchFunc(c.Votes, o.By, byID); !found && v.Agrees(o) {
+			c.Votes = slices.Insert(c.Votes, i, Voter{By: o.By, Sig: o.Sig})
+		}
+	}
+	return c
+}
+
+// Agrees reports whether two votes are equal in all signed fields.
+func (v *Vote) Agrees(o *Vote) bool {
+	return v.Phase == o.Phase && v.View == o.View && v.N == o.N && v.Digest == o.Digest
+}
 
 // Verify reports whether all votes are signed.
 func (c *Certificate) Verify(v process.Verifier) bool {
