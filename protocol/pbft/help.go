@@ -20,9 +20,7 @@ func (r *PBFT) tell(out *process.Output) {
 	for _, b := range r.pool.Repeat(maxHelp) {
 		r.toAll(b, out)
 	}
-	for _, v := range r.led.Votes(r.cfg.Self) {
-		r.toAll(v, out)
-	}
+	r.led.Heartbeat(r.cfg.Self, out)
 }
 
 // lateBy is how many slots others must be ahead before a replica asks for help without waiting for
@@ -160,11 +158,22 @@ func (r *PBFT) offer(n uint64, batch []*Bundle, out *process.Output) {
 // onStable counts the replicas that have the same state after a slot.
 func (r *PBFT) onStable(v *Vote, out *process.Output) {
 	r.reach(v.By, v.N, out)
-	if r.near(v.N) && r.led.Count(v, r.group, r.cfg.Self) {
-		out.Save(r.led.Stable)
-		r.trim()
-		r.propose(out)
+	if (v.N <= r.low || r.near(v.N)) && r.led.OnVote(v, r.cfg.Self, out) {
+		r.slide(out)
 	}
+}
+
+// adopt takes the stable checkpoint that a ViewChange quotes. (§4.4)
+func (r *PBFT) adopt(m *ViewChange, out *process.Output) {
+	if r.led.AdoptCertificate(m.Stable, r.cfg.Self, out) {
+		r.slide(out)
+	}
+}
+
+// slide moves the window to a new stable checkpoint.
+func (r *PBFT) slide(out *process.Output) {
+	r.trim()
+	r.propose(out)
 }
 
 // trim drops the slots that no replica needs from here any more.
@@ -218,9 +227,11 @@ func (r *PBFT) sendState(to process.ID, now time.Duration, out *process.Output) 
 	r.led.Send(to, r.cfg.Self, out)
 }
 
-// onState takes in the application's state, if this replica is behind the checkpoint.
+// onState takes in a stable checkpoint, with the application's state if this replica is behind it.
 func (r *PBFT) onState(m *State, s *process.State, out *process.Output) {
-	if r.led.Load(m, s, r.group, &r.pool, out) {
+	if r.led.Adopt(m, r.cfg.Self, out) {
+		r.slide(out)
+	} else if r.led.Load(m, s, r.group, &r.pool, out) {
 		r.trim()
 		out.Checkpoint(r.snapshot())
 		r.settle(out)

@@ -24,8 +24,8 @@ func (c *Checkpoint) Digest() Digest { return Hash("checkpoint", c.Append(nil)) 
 // Append appends the form on the wire.
 func (c *Checkpoint) Append(b []byte) []byte { return wire.AppendBytes(c.Summary.Append(b), c.Content) }
 
-// A State comes with the application's state at a checkpoint, which Proof certifies. It is also a
-// record: the last stable checkpoint.
+// A State is a checkpoint with its certificate. The application's state comes with it, unless it only answers an
+// outdated Checkpoint vote. It is also a record: the last stable checkpoint.
 type State struct {
 	By    process.ID
 	Proof *Certificate
@@ -45,6 +45,11 @@ func (m *State) signed() Digest {
 	c := *m
 	c.Sig = nil
 	return Hash("state", c.Append(nil))
+}
+
+// proven reports whether a quorum of g has signed the checkpoint.
+func (m *State) proven(g Group) bool {
+	return m.Proof.N == m.Summary.N && m.Proof.Digest == m.Checkpoint.Digest() && g.Valid(m.Proof, Stable)
 }
 
 // Sign implements process.Signed.
@@ -68,13 +73,17 @@ type Ledger struct {
 	Stable *State       // the last checkpoint that a quorum signed; nil: none yet
 	Marks  []Checkpoint // later ones that this replica has signed
 
-	group   Group     // whose batches these are
-	At      Summary   // executed up to here
-	applied uint64    // last index handed to the application, which may be ahead of At
-	safe    uint64    // last index that the application has durably
-	votes   []*Vote   // Stable votes after Stable
-	asked   []Summary // whose Certified is to come
-	kept    []uint64  // indexes of the states that the host has for others
+	group   Group   // whose batches these are
+	At      Summary // executed up to here
+	applied uint64  // last index handed to the application, which may be ahead of At
+	safe    uint64  // last index that the application has durably
+
+	// See checkpoint.go.
+	votes []*Vote      // Checkpoint votes after Stable, in the order received
+	late  []process.ID // who has sent one outdated vote since it was last answered
+	asked []Summary    // whose Certified is to come
+	kept  []uint64     // indexes of the states that the host has for others
+	idle  uint64       // heartbeats for which a checkpoint at At has been needed, up to stallBeats
 }
 
 // StableN returns the slot of the last stable checkpoint.
@@ -124,7 +133,7 @@ func (l *Ledger) Execute(batch []*Bundle, p *Pool, out *process.Output) {
 		}
 		serve = append(serve, served{p.executed(o.Bundle), o.Index})
 	})
-	l.At = next
+	l.At, l.idle = next, 0
 	for len(es) > 0 && es[0].Index <= l.applied {
 		es = es[1:] // the application has it from an earlier life, or from another replica
 	}
@@ -140,90 +149,6 @@ func (l *Ledger) Execute(batch []*Bundle, p *Pool, out *process.Output) {
 
 // Over reports whether the group has decided to become another. The entry that says so is the last one.
 func (l *Ledger) Over() bool { return l.At.over }
-
-// Mark begins a checkpoint after the last slot, unless there is one, or the group is over.
-func (l *Ledger) Mark(out *process.Output) {
-	if l.Over() {
-		return
-	}
-	same := func(s Summary) bool { return s.N == l.At.N }
-	if l.At.N > l.StableN() && !slices.ContainsFunc(l.asked, same) &&
-		!slices.ContainsFunc(l.Marks, func(m Checkpoint) bool { return same(m.Summary) }) {
-		l.asked = append(l.asked, l.At)
-		out.Certify(l.At.Index)
-	}
-}
-
-// Certified returns this replica's vote for the checkpoint at a state of its application; nil if it is
-// needed no more.
-func (l *Ledger) Certified(s *process.State, self process.ID) *Vote {
-	i := slices.IndexFunc(l.asked, func(a Summary) bool { return a.Index == s.Index })
-	if i < 0 {
-		return nil
-	}
-	l.kept = append(slices.Clone(l.kept[max(0, len(l.kept)-process.CertifiedStates+1):]), s.Index)
-	c := Checkpoint{Summary: l.asked[i], Content: s.Digest}
-	l.asked = l.asked[i+1:]
-	if c.Summary.N <= l.StableN() {
-		return nil
-	}
-	l.Marks = append(l.Marks, c)
-	return l.vote(&c, self)
-}
-
-// Send sends the last stable checkpoint, with the application's state, to a replica that is far
-// behind. The host has that state no more if this replica was started since: then a new checkpoint
-// begins here, as at all others that hear of the one behind, and a later call sends that.
-func (l *Ledger) Send(to, self process.ID, out *process.Output) {
-	if l.Stable == nil || !slices.Contains(l.kept, l.Stable.Summary.Index) {
-		l.Mark(out)
-		return
-	}
-	m := *l.Stable
-	m.By = self
-	out.SendStateAt(to, &m, m.Summary.Index)
-}
-
-func (l *Ledger) vote(c *Checkpoint, self process.ID) *Vote {
-	return &Vote{Phase: Stable, By: self, N: c.Summary.N, Digest: c.Digest()}
-}
-
-// Votes returns this replica's votes for checkpoints that are not stable yet: they may have been lost.
-func (l *Ledger) Votes(self process.ID) (votes []*Vote) {
-	for i := range l.Marks {
-		votes = append(votes, l.vote(&l.Marks[i], self))
-	}
-	return votes
-}
-
-// Count takes in that a replica has a state after a slot. It returns true when that makes a later
-// checkpoint stable: Stable is to be saved then.
-func (l *Ledger) Count(v *Vote, g Group, self process.ID) bool {
-	if v.N <= l.StableN() {
-		return false
-	}
-	same := func(o *Vote) bool { return o.N == v.N && o.By == v.By }
-	if !slices.ContainsFunc(l.votes, same) {
-		l.votes = append(l.votes, v)
-	}
-	i := slices.IndexFunc(l.Marks, func(m Checkpoint) bool { return m.Summary.N == v.N })
-	if i < 0 {
-		return false // not executed yet; its own vote will come
-	}
-	c := l.vote(&l.Marks[i], self).Collect(l.votes)
-	if len(c.Votes) < g.Quorum() {
-		return false
-	}
-	l.Stable = &State{By: self, Proof: c, Checkpoint: l.Marks[i]}
-	l.trim()
-	return true
-}
-
-func (l *Ledger) trim() {
-	n := l.StableN()
-	l.Marks = slices.DeleteFunc(l.Marks, func(m Checkpoint) bool { return m.Summary.N <= n })
-	l.votes = slices.DeleteFunc(l.votes, func(v *Vote) bool { return v.N <= n })
-}
 
 // trailingBytes bounds the commands that Compact leaves of those that are durable, however few requests they are: each
 // checkpoint writes them again, and the group waits for that.
@@ -255,8 +180,7 @@ func (l *Ledger) Compact(s *process.State, trailing uint64, batch func(n uint64)
 // Load takes in the application's state that came with m, if this replica is behind the checkpoint.
 // It returns true if it did: Base, Stable and Marks are to be saved, and all slots up to Low can go.
 func (l *Ledger) Load(m *State, s *process.State, g Group, p *Pool, out *process.Output) bool {
-	c := m.Proof
-	if m.Summary.N <= l.At.N || c.N != m.Summary.N || c.Digest != m.Checkpoint.Digest() || !g.Valid(c, Stable) {
+	if s == nil || m.Summary.N <= l.At.N || !m.proven(g) {
 		return false
 	}
 	if s != nil && s.Index == m.Summary.Index && s.Index >= l.applied && bytes.Equal(s.Digest, m.Content) {
@@ -276,6 +200,7 @@ func (l *Ledger) Load(m *State, s *process.State, g Group, p *Pool, out *process
 func (l *Ledger) Clone() Ledger {
 	c := *l
 	c.Marks, c.votes, c.asked = slices.Clone(l.Marks), slices.Clone(l.votes), slices.Clone(l.asked)
+	c.late = slices.Clone(l.late)
 	return c
 }
 
@@ -283,5 +208,6 @@ func (l *Ledger) Clone() Ledger {
 func (l *Ledger) AppendState(b []byte) []byte {
 	b = AppendList(wire.AppendUints(l.At.Append(b), l.applied, l.safe), l.votes, Append)
 	b = AppendList(b, l.asked, func(b []byte, s Summary) []byte { return s.Append(b) })
-	return wire.AppendUints(b, l.kept...)
+	b = AppendList(b, l.late, func(b []byte, id process.ID) []byte { return wire.AppendUints(b, uint64(id)) })
+	return wire.AppendUints(wire.AppendUints(b, l.idle), l.kept...)
 }
