@@ -79,11 +79,10 @@ func (r *PBFT) onStatus(m *Status, now time.Duration, out *process.Output) {
 	if r.leads() && r.newView != nil && (m.View < r.view || m.View == r.view && !m.Active) {
 		out.Send(m.By, r.newView)
 	}
-	if m.Executed < r.low {
+	if m.Executed < r.low || r.led.Cosigned(m.By, m.Executed) {
 		r.sendState(m.By, now, out)
-		return
 	}
-	if m.Executed >= r.last() { // or it claims so
+	if m.Executed < r.low || m.Executed >= r.last() {
 		return
 	}
 	for n := m.Executed + 1; n <= min(r.last(), m.Executed+maxHelp); n++ {
@@ -158,7 +157,7 @@ func (r *PBFT) offer(n uint64, batch []*Bundle, out *process.Output) {
 // onStable counts the replicas that have the same state after a slot.
 func (r *PBFT) onStable(v *Vote, out *process.Output) {
 	r.reach(v.By, v.N, out)
-	if (v.N <= r.low || r.near(v.N)) && r.led.OnVote(v, r.cfg.Self, out) {
+	if r.led.OnVote(v, r.cfg.Self, out) {
 		r.slide(out)
 	}
 }

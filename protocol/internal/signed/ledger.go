@@ -79,11 +79,13 @@ type Ledger struct {
 	safe    uint64  // last index that the application has durably
 
 	// See checkpoint.go.
-	votes []*Vote      // Checkpoint votes after Stable, in the order received
+	votes []heldVote   // for checkpoints that are not stable, in the order received
 	late  []process.ID // who has sent one outdated vote since it was last answered
 	asked []Summary    // whose Certified is to come
 	kept  []uint64     // indexes of the states that the host has for others
 	idle  uint64       // heartbeats for which a checkpoint at At has been needed, up to stallBeats
+
+	recovered bool // the certificate of Stable is from the disk, and may be unverifiable
 }
 
 // StableN returns the slot of the last stable checkpoint.
@@ -112,6 +114,7 @@ func (l *Ledger) Start(s *process.State, first bool) {
 	}
 	s.Rest(l.Base.Index)
 	l.At, l.applied, l.safe = l.Base, s.Index, s.Index
+	l.recovered = l.Stable != nil
 	l.trim()
 	l.Marks = slices.DeleteFunc(l.Marks, func(m Checkpoint) bool { return m.Summary.N > l.At.N })
 }
@@ -133,7 +136,8 @@ func (l *Ledger) Execute(batch []*Bundle, p *Pool, out *process.Output) {
 		}
 		serve = append(serve, served{p.executed(o.Bundle), o.Index})
 	})
-	l.At, l.idle = next, 0
+	l.At = next
+	l.progress()
 	for len(es) > 0 && es[0].Index <= l.applied {
 		es = es[1:] // the application has it from an earlier life, or from another replica
 	}
@@ -190,7 +194,8 @@ func (l *Ledger) Load(m *State, s *process.State, g Group, p *Pool, out *process
 	if l.safe < m.Summary.Index {
 		return false
 	}
-	l.At, l.Base, l.Stable = m.Summary, m.Summary, m
+	l.At, l.Base, l.Stable, l.recovered = m.Summary, m.Summary, m, false
+	l.progress()
 	p.forget(&l.At)
 	l.trim()
 	return true
@@ -207,6 +212,7 @@ func (l *Ledger) Clone() Ledger {
 // AppendState appends what is volatile, in one canonical form.
 func (l *Ledger) AppendState(b []byte) []byte {
 	b = AppendList(wire.AppendUints(l.At.Append(b), l.applied, l.safe), l.votes, Append)
+	b = append(b, wire.Flag(l.recovered, 1))
 	b = AppendList(b, l.asked, func(b []byte, s Summary) []byte { return s.Append(b) })
 	b = AppendList(b, l.late, func(b []byte, id process.ID) []byte { return wire.AppendUints(b, uint64(id)) })
 	return wire.AppendUints(wire.AppendUints(b, l.idle), l.kept...)
