@@ -12,6 +12,10 @@ import (
 // kept, and sent to replicas that lack it.
 const CheckpointEvery = 16
 
+// largeBatchShare defines a large batch as one that takes more than this part of a frame. The others of one checkpoint
+// interval take two frames at most.
+const largeBatchShare = CheckpointEvery / 2
+
 // A Checkpoint is what a replica has after a slot.
 type Checkpoint struct {
 	Summary Summary
@@ -146,7 +150,8 @@ func (l *Ledger) Execute(batch []*Bundle, p *Pool, out *process.Output) {
 	for _, s := range serve {
 		out.Serve(s.reads, s.index)
 	}
-	if next.N%CheckpointEvery == 0 {
+	// Batches are kept until a checkpoint is stable, so a large one does not wait for the next regular checkpoint.
+	if next.N%CheckpointEvery == 0 || EncodedSize(batch) > p.Limits.Frame()/largeBatchShare {
 		l.Mark(out)
 	}
 }
@@ -154,7 +159,7 @@ func (l *Ledger) Execute(batch []*Bundle, p *Pool, out *process.Output) {
 // Over reports whether the group has decided to become another. The entry that says so is the last one.
 func (l *Ledger) Over() bool { return l.At.over }
 
-// trailingBytes bounds the commands that Compact leaves of those that are durable, however few requests they are: each
+// trailingBytes bounds the batches that Compact leaves of those that are durable, however few requests they are: each
 // checkpoint writes them again, and the group waits for that.
 const trailingBytes = 8 << 20
 
@@ -169,14 +174,14 @@ func (l *Ledger) Compact(s *process.State, trailing uint64, batch func(n uint64)
 		if at, _ = at.Next(b, l.group, l.Last, nil); at.Index > s.Index {
 			break
 		}
-		durable, size = append(durable, at), size+Size(b)
+		durable, size = append(durable, at), size+EncodedSize(b)
 	}
 	began := l.Base.N
 	for _, next := range durable {
 		if next.Index+trailing > s.Index && size <= trailingBytes {
 			break
 		}
-		l.Base, size = next, size-Size(batch(next.N))
+		l.Base, size = next, size-EncodedSize(batch(next.N))
 	}
 	return l.Base.N > began
 }

@@ -23,7 +23,7 @@ func TestFounding(t *testing.T) {
 func TestCompactBoundsBytes(t *testing.T) {
 	const slots, durable, trailing = 100, 90, 50
 	for _, c := range []struct{ cmdBytes, kept uint64 }{
-		{10, trailing}, {trailingBytes / 8, 8}, {trailingBytes + 1, 0},
+		{10, trailing}, {trailingBytes/8 - bundleOverhead - requestOverhead, 8}, {trailingBytes + 1, 0},
 	} {
 		var l Ledger
 		l.Start(&process.State{Group: process.Group{Voters: []process.ID{1}}}, true)
@@ -36,6 +36,18 @@ func TestCompactBoundsBytes(t *testing.T) {
 		}
 		if !l.Compact(&process.State{Index: durable}, trailing, batch) || l.Base.N != durable-c.kept {
 			t.Errorf("commands of %d bytes: the slots after %d are kept", c.cmdBytes, l.Base.N)
+		}
+	}
+}
+
+func TestLargeBatchBeginsCheckpoint(t *testing.T) {
+	p := NewPool(&process.Config{FrameBytes: 16 << 10})
+	for size, want := range map[int]bool{1 << 10: false, 2 << 10: true} {
+		var l Ledger
+		var out process.Output
+		l.Execute([]*Bundle{{By: 1, Life: 1, Number: 1, Reqs: []process.Request{{Cmd: make([]byte, size)}}}}, &p, &out)
+		if got := out.Effects[len(out.Effects)-1].Kind == process.Certify; got != want {
+			t.Errorf("a command of %d bytes: checkpoint %t, want %t", size, got, want)
 		}
 	}
 }
