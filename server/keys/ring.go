@@ -20,6 +20,7 @@ type Ring struct {
 	private fast.PrivateKey
 	public  atomic.Pointer[map[process.ID]*memberKey]
 	self    atomic.Uint32 // who has the public part of private; 0: nobody yet
+	failed  atomic.Uint64 // calls of Verify
 
 	mu     sync.Mutex
 	recent [2]map[checked]struct{} // signatures that were verified: the newer, and the older
@@ -87,8 +88,22 @@ func (r *Ring) Sign(digest []byte) []byte {
 	return s
 }
 
+// Has reports whether the ring has the key of a member.
+func (r *Ring) Has(id process.ID) bool { return (*r.public.Load())[id] != nil }
+
+// Failures returns how many signatures did not verify. The cause may be a missing key.
+func (r *Ring) Failures() uint64 { return r.failed.Load() }
+
 // Verify implements process.Verifier.
 func (r *Ring) Verify(by process.ID, digest, signature []byte) bool {
+	ok := r.verify(by, digest, signature)
+	if !ok {
+		r.failed.Add(1)
+	}
+	return ok
+}
+
+func (r *Ring) verify(by process.ID, digest, signature []byte) bool {
 	c := checked{by: by}
 	k := (*r.public.Load())[by]
 	if k == nil || len(digest) != len(c.digest) || len(signature) < len(c.signature) {

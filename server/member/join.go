@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
@@ -71,32 +72,68 @@ func (m *Member) join(ctx context.Context) (*identity, error) {
 }
 
 func (m *Member) joinOnce(ctx context.Context, ask func(context.Context) (*roll, error)) (id *identity, err error) {
+	c := &m.c
 	err = retry.Do(ctx, retry.Consensus, rand.Float64, func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, askTimeout)
+		one, cancel := context.WithTimeout(ctx, askTimeout)
 		defer cancel()
-		r, err := ask(ctx)
-		if err != nil {
+		r, err := ask(one)
+		confirmed := m.confirmJoin(ctx, r)
+		if confirmed != nil {
+			r = &roll{Cluster: confirmed.Cluster, Protocol: confirmed.Protocol, Members: confirmed.Members}
+		} else if err != nil {
 			return err
 		}
-		if r.Protocol != "" && r.Protocol != m.c.Protocol.Name {
+		if r.Protocol != "" && r.Protocol != c.Protocol.Name {
 			return retry.Permanent(fmt.Errorf("the cluster runs the protocol %s, and this member was started with %s: "+
-				"start it with --protocol=%[1]s", r.Protocol, m.c.Protocol.Name))
+				"start it with --protocol=%[1]s", r.Protocol, c.Protocol.Name))
 		}
-		id, err = identify(m.c.Name, m.c.PeerURLs, r.Cluster, r.Members)
-		if err == nil && signs(m.c.Protocol) {
-			err = m.c.Signing.joinKeys(id, r.Members)
+		id, err = identify(c.Name, c.PeerURLs, r.Cluster, r.Members)
+		switch {
+		case err != nil || !signs(c.Protocol):
+		case confirmed != nil && confirmed.Keys[id.Replica] == keys.Of(c.Signing.Key):
+			id.Keys = confirmed.Keys
+		default:
+			if err = c.Signing.joinKeys(id, r.Members); errors.Is(err, errUnconfirmed) {
+				return err
+			}
 		}
 		return retry.Permanent(err)
 	})
 	return id, err
 }
 
+// confirmJoin returns a roster with this member's key that enough of the members whom its operator named have signed;
+// nil if there is none. r, which may be nil, only supplies more addresses to ask.
+func (m *Member) confirmJoin(ctx context.Context, r *roll) *roster {
+	c := &m.c
+	if !signs(c.Protocol) {
+		return nil
+	}
+	var addresses []string
+	for _, u := range c.Others {
+		addresses = append(addresses, hostOf([]string{u}))
+	}
+	if r != nil {
+		for _, member := range r.Members {
+			if !sameURLs(member.PeerURLs, c.PeerURLs) {
+				addresses = append(addresses, hostOf(member.PeerURLs))
+			}
+		}
+	}
+	return m.poll(ctx, addresses, joinTally(c.Signing.others(c.Name)), func(r *roster) bool {
+		return slices.Contains(slices.Collect(maps.Values(r.Keys)), keys.Of(c.Signing.Key))
+	})
+}
+
 // A roll is what a cluster says of itself to one that wants to join. Both ends of
 // the links know its form: later releases may only add to it.
 type roll struct {
-	Cluster  uint64       `json:"cluster"`
+	Cluster  uint64       `json:"cluster"`            // 0: the member has no quorum, and Signed is all that it says
 	Protocol string       `json:"protocol,omitempty"` // "": whoever was asked does not say
 	Members  []*pb.Member `json:"members"`            // linearizable
+
+	// Signed is set where members sign. It needs no quorum, which the cluster may lack until the asker takes part.
+	Signed *signedRoster `json:"signed,omitempty"`
 }
 
 // askClients asks members at their client URLs.
@@ -151,7 +188,13 @@ func (m *Member) askPeers(ctx context.Context, urls []string) (*roll, error) {
 		if err == nil {
 			err = json.Unmarshal(b, r)
 		}
-		if err == nil {
+		switch {
+		case err != nil:
+		case r.Cluster == 0:
+			err = errUnlinearized
+		case slices.Contains(r.Members, nil):
+			err = errors.New("its member list has an empty entry")
+		default:
 			return r, nil
 		}
 		failed = errors.Join(failed, fmt.Errorf("ask %s: %w", u, err))
@@ -160,7 +203,13 @@ func (m *Member) askPeers(ctx context.Context, urls []string) (*roll, error) {
 		"with the client URL of one", failed)
 }
 
-// introduce answers askPeers.
+// barrierPatience is how long a member that signs waits for a quorum before it answers with its roster alone. It is
+// short enough for askPeers to get to the next member.
+const barrierPatience = time.Second
+
+var errUnlinearized = errors.New("no leader confirmed the member list")
+
+// introduce answers askPeers and poll.
 func (m *Member) introduce(ctx context.Context) ([]byte, error) {
 	m.idMu.Lock()
 	n, r := m.linked, roll{Cluster: m.id.Cluster, Protocol: m.id.protocol()}
@@ -168,12 +217,28 @@ func (m *Member) introduce(ctx context.Context) ([]byte, error) {
 	if n == nil {
 		return nil, errors.New("this member is still starting")
 	}
-	if _, err := n.Group(groupID).Barrier(ctx); err != nil {
-		return nil, fmt.Errorf("no leader confirmed the member list: %w", err)
+	if signs(m.c.Protocol) {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, barrierPatience)
+		defer cancel()
 	}
+	_, stale := n.Group(groupID).Barrier(ctx)
 	for _, s := range m.store.Members() {
 		r.Members = append(r.Members, &pb.Member{ID: s.ID, Name: s.Name, PeerURLs: s.PeerURLs, ClientURLs: s.ClientURLs,
 			IsLearner: s.Learner})
+	}
+	if signs(m.c.Protocol) && len(r.Members) > 0 {
+		var err error
+		if r.Signed, err = m.signRoster(r.Members); err != nil {
+			return nil, fmt.Errorf("sign the member list: %w", err)
+		}
+	}
+	switch {
+	case stale == nil:
+	case r.Signed == nil:
+		return nil, fmt.Errorf("%w: %w", errUnlinearized, stale)
+	default:
+		r = roll{Signed: r.Signed}
 	}
 	return json.Marshal(&r)
 }

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"errors"
 	"fmt"
@@ -20,8 +21,8 @@ import (
 // liars need it.
 type Signing struct {
 	Key ed25519.PrivateKey
-	// Members has the public keys of all founding members, by name. A member that has data has
-	// them there.
+	// Members has public keys by name: for a founder those of all founders, and for a joiner those of the founders or
+	// of the current members. A member that has data has them there.
 	Members map[string]keys.Public
 	// Operators may change the members. Nobody can if there are none.
 	Operators []keys.Public
@@ -75,33 +76,60 @@ func (s *Signing) mayJoin() error {
 	return nil
 }
 
-// joinKeys gives the identity of a member that joins the keys of all: those that its operator named, and for
-// members that were added later and have no name yet those in the member list. Its own must be the one that it
-// was added with.
+// others returns the keys that the operator has named for the members other than this one. A key under this member's
+// own name is its own, or that of the member which it replaces.
+func (s *Signing) others(name string) (all []keys.Public) {
+	for n, k := range s.Members {
+		if n != name && k != keys.Of(s.Key) && !slices.Contains(all, k) {
+			all = append(all, k)
+		}
+	}
+	return all
+}
+
+// errUnconfirmed is wrapped by the error for keys that a later attempt to join may still get confirmed.
+var errUnconfirmed = errors.New("too few members have confirmed them")
+
+// joinKeys gives the identity of a joiner the keys of all members, if no roster was confirmed. The member list then is
+// the word of one member, so it may only say which replica has which of the keys that the operator has named.
 func (s *Signing) joinKeys(id *identity, members []*pb.Member) error {
 	id.Keys = map[process.ID]keys.Public{id.Replica: keys.Of(s.Key)}
-	var missing []string
+	unused := s.others(id.Name)
+	named := len(unused)
+	var unknown []string
 	for _, m := range members {
-		listed, ok := keyIn(m.PeerURLs)
+		k, listed := keyIn(m.PeerURLs)
 		if m.ID == id.Member {
-			if own := keys.Of(s.Key); !ok || listed != own {
+			if own := keys.Of(s.Key); !listed || k != own {
 				return fmt.Errorf("this member's signing key has the public key %s, but it was added with another "+
 					"one: remove it, and add it again with the peer URL http://%[1]s@HOST:PORT", own)
 			}
 			continue
 		}
-		if k, named := s.Members[m.Name]; named {
-			id.Keys[replicaOf(m.ID)] = k
-		} else if ok && m.Name == "" {
-			id.Keys[replicaOf(m.ID)] = listed
+		if !listed {
+			k = s.Members[m.Name]
+		}
+		if i := slices.Index(unused, k); i >= 0 && id.Keys[replicaOf(m.ID)] == (keys.Public{}) {
+			id.Keys[replicaOf(m.ID)], unused = k, slices.Delete(unused, i, i+1)
 		} else {
-			missing = append(missing, m.Name)
+			unknown = append(unknown, cmp.Or(m.Name, hostOf(m.PeerURLs)))
 		}
 	}
-	if len(missing) > 0 {
-		return fmt.Errorf("the public keys of %s are not known: add them to --member-keys", strings.Join(missing, ", "))
+	current, need := len(id.Keys)-1, witnesses(max(named+1, len(members)))
+	if len(unknown) == 0 && witnesses(current+1) >= need {
+		return nil
 	}
-	return nil
+	what := "the public keys of " + strings.Join(unknown, ", ") + " are not in --member-keys"
+	if len(unknown) == 0 {
+		what = fmt.Sprintf("--member-keys has %d keys that are not in the member list", len(unused))
+	}
+	const wayOut = "start this member with --member-keys of exactly the current members, which althing keys show " +
+		"prints on each of them"
+	if current < need {
+		return fmt.Errorf("%s, and only %d of its keys belong to current members, where %d must confirm the others: %s",
+			what, current, need, wayOut)
+	}
+	return fmt.Errorf("%s, and %w (%d must run this release and answer): %s", what, errUnconfirmed, need, wayOut)
 }
 
 // learnKeys takes in the keys of members that have joined. A key belongs to a member for good.
@@ -111,23 +139,32 @@ func (m *Member) learnKeys() {
 	}
 	m.idMu.Lock()
 	defer m.idMu.Unlock()
-	all := maps.Clone(m.id.Keys)
+	added := make(map[process.ID]keys.Public)
 	for _, r := range m.store.Members() {
 		k, ok := keyIn(r.PeerURLs)
-		if _, known := all[process.ID(r.Replica)]; known || !ok {
-			continue
+		if _, known := m.id.Keys[process.ID(r.Replica)]; ok && !known {
+			added[process.ID(r.Replica)] = k
 		}
-		if err := m.ring.Learn(process.ID(r.Replica), k); err != nil {
+	}
+	if len(added) > 0 {
+		m.saveKeys(maps.Clone(m.id.Keys), added)
+	}
+}
+
+// saveKeys adds keys to all, and makes that the keys of the identity. The caller holds idMu.
+func (m *Member) saveKeys(all, added map[process.ID]keys.Public) {
+	for id, k := range added {
+		if err := m.ring.Learn(id, k); err != nil {
 			m.log.Warn("an added member has no valid key", "error", err)
 			continue
 		}
-		all[process.ID(r.Replica)] = k
+		all[id] = k
 	}
-	if len(all) == len(m.id.Keys) {
+	if maps.Equal(all, m.id.Keys) {
 		return
 	}
 	m.id.Keys = all
-	if err := m.id.save(m.c.Dir); err != nil { // after a start they are taken from the store again
+	if err := m.id.save(m.c.Dir); err != nil { // After a restart they are learned again.
 		m.log.Error("could not save the keys of added members in the data directory", "file", identityFile,
 			"error", err)
 	}

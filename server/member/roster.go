@@ -1,0 +1,196 @@
+package member
+
+import (
+	"context"
+	"crypto/ed25519"
+	"encoding/json"
+	"maps"
+	"slices"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"althing/process"
+	"althing/quorum"
+	"althing/server/keys"
+	"althing/server/node/link"
+)
+
+// A roster is the member list of a Byzantine fault-tolerant cluster, with the public keys. A member that lacks keys,
+// because it joins or has missed a change, accepts a roster that f+1 members whose keys it has have signed.
+type roster struct {
+	Cluster  uint64                     `json:"cluster"`
+	Protocol string                     `json:"protocol"`
+	Members  []*pb.Member               `json:"members"`
+	Keys     map[process.ID]keys.Public `json:"keys"`
+}
+
+// A signedRoster is one member's statement of the roster.
+type signedRoster struct {
+	Roster    []byte      `json:"roster"` // JSON
+	Signer    keys.Public `json:"signer"`
+	Signature []byte      `json:"signature"`
+}
+
+const (
+	// rosterContext keeps the signature of a roster from being valid for anything else.
+	rosterContext = "althing roster\x00"
+	// maxPolled bounds the addresses that are asked for a roster, since an unverified member list may supply them.
+	maxPolled = 256
+	// refreshPause is the shortest time between two polls, which a Byzantine member can cause at will.
+	refreshPause = 2 * time.Second
+)
+
+func (r *roster) sign(k ed25519.PrivateKey) (*signedRoster, error) {
+	b, err := json.Marshal(r)
+	return &signedRoster{b, keys.Of(k), ed25519.Sign(k, append([]byte(rosterContext), b...))}, err
+}
+
+// open returns the roster; nil if s is nil or forged.
+func (s *signedRoster) open() *roster {
+	r := new(roster)
+	if s == nil || !ed25519.Verify(s.Signer[:], append([]byte(rosterContext), s.Roster...), s.Signature) ||
+		json.Unmarshal(s.Roster, r) != nil {
+		return nil
+	}
+	return r
+}
+
+// A tally counts the signatures that trusted members have given to each roster.
+type tally struct {
+	trusted []keys.Public
+	need    int
+	grows   bool                     // a roster of a larger group needs the signatures of f+1 of that group
+	signers map[string][]keys.Public // by roster
+}
+
+// joinTally returns the tally of a joiner, whose operator has named the keys of the others.
+func joinTally(others []keys.Public) *tally {
+	return &tally{trusted: others, need: witnesses(len(others) + 1), grows: true}
+}
+
+// witnesses returns f+1: among so many members of a group of n, one is honest.
+func witnesses(n int) int { return quorum.MostFaults(n, quorum.Byzantine) + 1 }
+
+// add counts a signature, and returns its roster once that has enough.
+func (t *tally) add(s *signedRoster) *roster {
+	r := s.open()
+	if r == nil || !slices.Contains(t.trusted, s.Signer) {
+		return nil
+	}
+	b, err := json.Marshal(r) // Other releases may have signed more fields.
+	if err != nil {
+		return nil
+	}
+	if t.signers == nil {
+		t.signers = make(map[string][]keys.Public)
+	}
+	if !slices.Contains(t.signers[string(b)], s.Signer) {
+		t.signers[string(b)] = append(t.signers[string(b)], s.Signer)
+	}
+	if n := len(t.signers[string(b)]); n < t.need || t.grows && n < witnesses(len(r.Members)) {
+		return nil
+	}
+	return r
+}
+
+// poll asks all addresses at once, and returns the first roster that enough of the trusted members have signed and
+// that is wanted: an old one can be replayed. It returns nil if there is none.
+func (m *Member) poll(ctx context.Context, addresses []string, t *tally, wanted func(*roster) bool) *roster {
+	config, err := m.c.PeerTLS.server()
+	if err != nil {
+		return nil // Opening the links reports it.
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	answers, asked := make(chan *signedRoster, maxPolled), make(map[string]bool)
+	for _, address := range addresses {
+		if address == "" || asked[address] || len(asked) == maxPolled {
+			continue
+		}
+		asked[address] = true
+		go func() {
+			var r roll
+			if b, err := link.Ask(ctx, address, config); err != nil || json.Unmarshal(b, &r) != nil {
+				r.Signed = nil
+			}
+			answers <- r.Signed
+		}()
+	}
+	for range asked {
+		if r := t.add(<-answers); r != nil && wanted(r) {
+			return r
+		}
+	}
+	return nil
+}
+
+// signRoster returns this member's statement of the roster that has these members.
+func (m *Member) signRoster(members []*pb.Member) (*signedRoster, error) {
+	m.idMu.Lock()
+	r := roster{m.id.Cluster, m.id.protocol(), members, make(map[process.ID]keys.Public)}
+	for _, member := range members {
+		if k, ok := m.id.Keys[replicaOf(member.ID)]; ok {
+			r.Keys[replicaOf(member.ID)] = k
+		}
+	}
+	m.idMu.Unlock()
+	return r.sign(m.c.Signing.Key)
+}
+
+// watchKeys polls the other members for their keys whenever a signature did not verify. A member that has missed a
+// change needs the new members' keys to verify the state that contains them.
+func (m *Member) watchKeys(ctx context.Context) {
+	if m.ring == nil {
+		return
+	}
+	var seen uint64
+	for pause := watchInterval; ; {
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return
+		}
+		pause = watchInterval
+		if failures := m.ring.Failures(); failures != seen {
+			seen, pause = failures, refreshPause
+			m.refreshKeys(ctx)
+		}
+	}
+}
+
+// refreshKeys adds the keys that this member lacks, and corrects those that it was given in error.
+func (m *Member) refreshKeys(ctx context.Context) {
+	m.idMu.Lock()
+	known, addresses := m.id.Keys, slices.Collect(maps.Values(m.id.Peers))
+	m.idMu.Unlock()
+	group := slices.Collect(maps.Keys(known))
+	if members := m.store.Members(); len(members) > 0 { // The keys of removed members are kept, but not trusted.
+		group = nil
+		for _, r := range members {
+			group, addresses = append(group, process.ID(r.Replica)), append(addresses, hostOf(r.PeerURLs))
+		}
+	}
+	t := &tally{need: witnesses(len(group))}
+	for _, id := range group {
+		if k, ok := known[id]; ok && id != m.id.Replica {
+			t.trusted = append(t.trusted, k)
+		}
+	}
+	r := m.poll(ctx, addresses, t, func(r *roster) bool {
+		differs := func(id process.ID) bool { return r.Keys[id] != known[id] }
+		return r.Cluster == m.id.Cluster && r.Keys[m.id.Replica] == known[m.id.Replica] &&
+			slices.ContainsFunc(slices.Collect(maps.Keys(r.Keys)), differs)
+	})
+	if r == nil {
+		return
+	}
+	m.log.Info("learned the public keys of the current members from the others", "members", len(r.Keys))
+	m.idMu.Lock()
+	defer m.idMu.Unlock()
+	all := maps.Clone(m.id.Keys)
+	if len(m.store.Members()) == 0 { // A joiner trusts all whose keys it has saved.
+		clear(all)
+	}
+	m.saveKeys(all, r.Keys)
+}
