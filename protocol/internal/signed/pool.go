@@ -54,14 +54,6 @@ const (
 // NewPool returns the empty pool of a replica.
 func NewPool(c *process.Config) Pool { return Pool{Self: c.Self, Limits: LimitsOf(c)} }
 
-// Submit is Accept for a caller that sends one bundle. Repeat returns the others.
-func (p *Pool) Submit(reqs []process.Request, g Group, out *process.Output) *Bundle {
-	if bundles := p.Accept(reqs, g, out); len(bundles) > 0 {
-		return bundles[0]
-	}
-	return nil
-}
-
 // Accept takes the requests of this replica's clients, and returns them in bundles that each fit in a batch. The caller
 // sends the bundles to all replicas, so that each can see whether the leader orders them.
 func (p *Pool) Accept(reqs []process.Request, g Group, out *process.Output) (bundles []*Bundle) {
