@@ -36,7 +36,7 @@ func (r *HotStuff) Explain(now time.Duration) string {
 	case b == nil:
 		why = fmt.Sprintf("waits for a block of replica %d", r.leader())
 	case r.collects(b):
-		why = fmt.Sprintf("has %d of %d Votes", len(r.count(b.vote(r.cfg.Self)).Votes), r.group.Quorum())
+		why = fmt.Sprintf("has %d of %d Votes", len(b.vote(r.cfg.Self).Collect(r.votes).Votes), r.group.Quorum())
 	default:
 		why = fmt.Sprintf("waits for replica %d to collect the Votes", r.turn(b, round+1, 0))
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"althing/process"
-	"althing/protocol/internal/signed"
 )
 
 // raise takes in certificates that ended a round; see ends. It returns those that are news.
@@ -187,7 +186,7 @@ func (r *HotStuff) onVote(v *Vote, out *process.Output) {
 		r.evidence.Compare(r.votes[i], v)
 		return
 	}
-	c := r.count(v)
+	c := v.Collect(r.votes)
 	if len(c.Votes) < r.group.Quorum() {
 		return
 	}
@@ -196,17 +195,6 @@ func (r *HotStuff) onVote(v *Vote, out *process.Output) {
 	if r.high == c && r.voted <= c.View {
 		r.toOthers(r.advance(), out)
 	}
-}
-
-// count returns the votes that equal v but for the voter, as a certificate.
-func (r *HotStuff) count(v *Vote) *Certificate {
-	c := &Certificate{Phase: signed.Endorse, View: v.View, N: v.N, Digest: v.Digest}
-	for _, o := range r.votes {
-		if o.View == v.View && o.N == v.N && o.Digest == v.Digest {
-			c.Votes = append(c.Votes, signed.Voter{By: o.By, Sig: o.Sig})
-		}
-	}
-	return c
 }
 
 func (r *HotStuff) advance() *Advance {

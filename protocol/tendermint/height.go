@@ -122,7 +122,7 @@ func (r *Tendermint) acceptable(batch []*Bundle) bool {
 // certificate returns the equal votes of a quorum in a round of the present height; nil: there are none.
 func (r *Tendermint) certificate(p signed.Phase, round uint64) *Certificate {
 	v, n := r.leading(p, round), 0
-	equal := func(o *Vote) bool { return o != nil && o.View == round && o.Digest == v.Digest }
+	equal := func(o *Vote) bool { return o != nil && v.Agrees(o) }
 	for i := range r.heights[0] {
 		if v != nil && equal(*r.heights[0][i].vote(p)) {
 			n++
@@ -131,13 +131,13 @@ func (r *Tendermint) certificate(p signed.Phase, round uint64) *Certificate {
 	if n < r.group.Quorum() {
 		return nil
 	}
-	c := &Certificate{Phase: p, View: round, N: v.N, Digest: v.Digest}
+	votes := make([]*Vote, 0, n)
 	for i := range r.heights[0] {
 		if o := *r.heights[0][i].vote(p); equal(o) {
-			c.Votes = append(c.Votes, signed.Voter{By: o.By, Sig: o.Sig})
+			votes = append(votes, o)
 		}
 	}
-	return c
+	return v.Collect(votes)
 }
 
 // leading returns a vote that equals more than half of the votes in a round, if there is one; else any, or nil. Each
