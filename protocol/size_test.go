@@ -29,7 +29,7 @@ func fillFrame(by process.ID, build func(*signed.Bundle) process.Msg) process.Ms
 
 // No proposal can carry a bundle that fills a frame by itself.
 func TestBundleThatFillsAFrame(t *testing.T) {
-	for _, p := range []process.Protocol{hotstuff.Protocol, tendermint.Protocol} {
+	for _, p := range bftLogs {
 		t.Run(p.Name, func(t *testing.T) {
 			c := newCluster(t, p, 4, smallFrames)
 			c.byzantine, c.replicas[4].down = 4, true
@@ -119,4 +119,31 @@ func TestVoteForADistantRound(t *testing.T) {
 		t.Errorf("honest replicas sent %d Prevotes without a request", c.sent["Prevote"])
 	}
 	c.mustCommit(1, 1)
+}
+
+// An overlong signature does not decode in a message, but a log that holds one still opens.
+func TestOverlongSignatures(t *testing.T) {
+	for _, length := range []int{process.MaxSignatureBytes, process.MaxSignatureBytes + 1} {
+		sig := make(signed.Signature, length)
+		batch, c := []*signed.Bundle{{Sig: sig}}, &signed.Certificate{Votes: []signed.Voter{{Sig: sig}}}
+		for _, x := range []struct {
+			p      process.Protocol
+			m      process.Msg
+			record bool
+		}{
+			{hotstuff.Protocol, batch[0], false},
+			{hotstuff.Protocol, &signed.Vote{Sig: sig}, false},
+			{hotstuff.Protocol, &hotstuff.Proposal{Block: &hotstuff.Block{Parent: c}}, false},
+			{hotstuff.Protocol, &hotstuff.Timeout{High: c}, false},
+			{hotstuff.Protocol, &hotstuff.Kept{Block: &hotstuff.Block{Parent: c, Batch: batch}}, true},
+			{hotstuff.Protocol, c, true},
+			{tendermint.Protocol, &tendermint.Proposal{Batch: batch}, false},
+			{tendermint.Protocol, &tendermint.Certified{Proof: c, Batch: batch, Sig: sig}, true},
+		} {
+			wire, _ := x.m.AppendBinary(nil)
+			if _, err := x.p.Decode(wire); (err == nil) != (x.record || length <= process.MaxSignatureBytes) {
+				t.Errorf("%s: %T with a signature of %d bytes: %v", x.p.Name, x.m, length, err)
+			}
+		}
+	}
 }

@@ -32,7 +32,7 @@ func appendTimeouts(b []byte, t *TimeoutCertificate) []byte {
 
 func (d *decoder) timeouts() *TimeoutCertificate {
 	return &TimeoutCertificate{Round: d.Uint(), Votes: signed.List(d.Decoder, func() TimeoutVote {
-		return TimeoutVote{By: d.ID(), High: d.Uint(), Sig: d.Bytes()}
+		return TimeoutVote{By: d.ID(), High: d.Uint(), Sig: d.Signature()}
 	})}
 }
 
@@ -116,20 +116,22 @@ func Decode(b []byte) (process.Msg, error) {
 }
 
 func (d *decoder) message(tag byte) process.Msg {
+	// Blocks is left out, because it carries blocks from the log.
+	d.Transient = tag == tagProposal || tag == tagTimeout || tag == tagAdvance || tag == tagStatus
 	switch tag {
 	case tagProposal:
-		return &Proposal{By: d.ID(), Block: d.block(), Sig: d.Bytes()}
+		return &Proposal{By: d.ID(), Block: d.block(), Sig: d.Signature()}
 	case tagTimeout:
 		return &Timeout{By: d.ID(), Round: d.Uint(), High: d.Certificate(),
-			Timeouts: signed.Optional(d.Decoder, d.timeouts), Sig: d.Bytes()}
+			Timeouts: signed.Optional(d.Decoder, d.timeouts), Sig: d.Signature()}
 	case tagAdvance:
 		return &Advance{By: d.ID(), High: d.Certificate(), Timeouts: signed.Optional(d.Decoder, d.timeouts),
-			Sig: d.Bytes()}
+			Sig: d.Signature()}
 	case tagStatus:
 		return &Status{By: d.ID(), Round: d.Uint(), High: d.Uint(), Voted: d.Uint(), Executed: d.Uint(),
-			N: d.Uint(), Lacks: d.Digest(), Sig: d.Bytes()}
+			N: d.Uint(), Lacks: d.Digest(), Sig: d.Signature()}
 	case tagBlocks:
-		return &Blocks{By: d.ID(), Blocks: signed.List(d.Decoder, d.block), Sig: d.Bytes()}
+		return &Blocks{By: d.ID(), Blocks: signed.List(d.Decoder, d.block), Sig: d.Signature()}
 	case tagPosition:
 		p := d.position()
 		return &p

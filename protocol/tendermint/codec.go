@@ -25,7 +25,7 @@ func (m *Certified) Append(b []byte) []byte {
 }
 
 func (d *decoder) certified() *Certified {
-	return &Certified{By: d.ID(), Proof: d.Certificate(), Batch: d.Batch(), Sig: d.Bytes()}
+	return &Certified{By: d.ID(), Proof: d.Certificate(), Batch: d.Batch(), Sig: d.Signature()}
 }
 
 func (c *Cast) append(b []byte) []byte {
@@ -75,14 +75,16 @@ func Decode(b []byte) (process.Msg, error) {
 }
 
 func (d *decoder) message(tag byte) process.Msg {
+	d.Transient = tag == tagProposal || tag == tagStatus
 	switch tag {
 	case tagProposal:
 		return &Proposal{By: d.ID(), N: d.Uint(), Round: d.Uint(), Batch: d.Batch(),
-			Lock: signed.Optional(d.Decoder, d.Certificate), Sig: d.Bytes()}
+			Lock: signed.Optional(d.Decoder, d.Certificate), Sig: d.Signature()}
 	case tagCertified:
 		return d.certified()
 	case tagStatus:
-		return &Status{By: d.ID(), N: d.Uint(), Round: d.Uint(), Lock: d.Uint(), Proposed: d.Flag(), Sig: d.Bytes()}
+		return &Status{By: d.ID(), N: d.Uint(), Round: d.Uint(), Lock: d.Uint(), Proposed: d.Flag(),
+			Sig: d.Signature()}
 	case tagStarted:
 		return &Started{Life: d.Uint()}
 	case tagSnapshot:

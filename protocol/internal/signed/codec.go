@@ -7,12 +7,18 @@ import (
 )
 
 // A Decoder reads the parts that messages share.
-type Decoder struct{ oplog.Decoder }
+type Decoder struct {
+	oplog.Decoder
+
+	// Transient says that the message is never a record. A record may quote a signature of any length: a log must open
+	// whatever an earlier release has accepted. Such a signature does not verify.
+	Transient bool
+}
 
 // Open returns the tag of a message, and a decoder of the rest.
 func Open(b []byte) (tag byte, d *Decoder) {
 	tag, o := oplog.Open(b)
-	return tag, &Decoder{o}
+	return tag, &Decoder{Decoder: o}
 }
 
 // Close returns m, or an error if the bytes were not those of one message.
@@ -29,6 +35,13 @@ func (d *Decoder) Digest() (x Digest) {
 	return x
 }
 
+// Signature reads a signature. In a transient message it has process.MaxSignatureBytes at most.
+func (d *Decoder) Signature() Signature {
+	s := d.Bytes()
+	d.Require(!d.Transient || len(s) <= process.MaxSignatureBytes)
+	return s
+}
+
 // Flag reads one byte that is 0 or 1.
 func (d *Decoder) Flag() bool { return d.Flags(1) != 0 }
 
@@ -43,7 +56,7 @@ func (d *Decoder) Phase() Phase {
 
 // Vote reads a vote.
 func (d *Decoder) Vote() *Vote {
-	return &Vote{Phase: d.Phase(), By: d.ID(), View: d.Uint(), N: d.Uint(), Digest: d.Digest(), Sig: d.Bytes()}
+	return &Vote{Phase: d.Phase(), By: d.ID(), View: d.Uint(), N: d.Uint(), Digest: d.Digest(), Sig: d.Signature()}
 }
 
 // Certificate reads a certificate.
@@ -54,7 +67,7 @@ func (d *Decoder) Certificate() *Certificate {
 }
 
 // Voter reads one of the replicas in a certificate.
-func (d *Decoder) Voter() Voter { return Voter{By: d.ID(), Sig: d.Bytes()} }
+func (d *Decoder) Voter() Voter { return Voter{By: d.ID(), Sig: d.Signature()} }
 
 // Bundle reads a bundle.
 func (d *Decoder) Bundle() *Bundle {
@@ -63,7 +76,7 @@ func (d *Decoder) Bundle() *Bundle {
 	if !d.Bad {
 		b.sum = b.hash()
 	}
-	b.Sig = d.Bytes()
+	b.Sig = d.Signature()
 	return b
 }
 
@@ -84,7 +97,7 @@ func (d *Decoder) Checkpoint() Checkpoint {
 
 // State reads a checkpoint with its proof.
 func (d *Decoder) State() *State {
-	return &State{By: d.ID(), Proof: d.Certificate(), Checkpoint: d.Checkpoint(), Sig: d.Bytes()}
+	return &State{By: d.ID(), Proof: d.Certificate(), Checkpoint: d.Checkpoint(), Sig: d.Signature()}
 }
 
 // List reads items behind their number, each of one byte or more.
@@ -172,6 +185,7 @@ func (m *Contradiction) AppendBinary(b []byte) ([]byte, error) {
 
 // Shared reads a message that the protocols share; it is nil if the tag is of none.
 func (d *Decoder) Shared(tag byte) process.Msg {
+	d.Transient = tag == tagBundle || tag == tagVote // a replica saves only its own votes
 	switch tag {
 	case tagBundle:
 		return d.Bundle()
