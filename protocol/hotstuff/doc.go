@@ -38,6 +38,7 @@
 //	Timeout      replica, all              the round brought nothing, or f+1 others say so
 //	Status       replica, all              regularly: how far it is, and which block it has lacked for a heartbeat
 //	Blocks       replica, one that lacks   the block, and some before it
+//	Blocks       replica, leader           another replica's bundle has waited a heartbeat for a proposal: a relay
 //	Checkpoint   replica, all              each 16 slots, or if one is far behind: the digest of its state
 //	State        replica, one far behind   the last stable checkpoint, with the application's state
 //
@@ -91,6 +92,9 @@
 // lied; see process.Accuser.
 //
 // # Limits
+//
+// A replica votes only for a block whose batch leaves room in a frame for certificates; see signed.Limits. Each
+// proposer has its own share of the spare blocks.
 //
 // The group of an instance is fixed: package eras founds another one for each new group. A leader may use all
 // the time until the timer ends for each of its blocks, and keeps its turn.

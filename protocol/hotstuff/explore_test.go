@@ -16,10 +16,10 @@ func TestCounts(t *testing.T) {
 		depth               int
 	}{
 		{group.Bounds{Replicas: 1, Elections: 2, Requests: 2, Crashes: 1, SlowDisks: true}, 155, 119, 13},
-		{group.Bounds{Replicas: 2, Elections: 1, Requests: 1, Ordered: true}, 88, 64, 9},
+		{group.Bounds{Replicas: 2, Elections: 1, Requests: 1, Ordered: true}, 89, 66, 10},
 		{group.Bounds{Replicas: 3, Requests: 1, Ordered: true}, 471, 278, 12},
 		{group.Bounds{Replicas: 2, Elections: 2, Requests: 1, Crashes: 1, Ordered: true, SlowDisks: true},
-			83_174, 37_278, 43},
+			86_023, 38_703, 43},
 	} {
 		if testing.Short() && c.distinct > 100_000 {
 			continue

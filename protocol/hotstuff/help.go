@@ -20,11 +20,21 @@ func (r *HotStuff) tell(out *process.Output) {
 	if b := r.current(); b != nil {
 		out.Send(r.turn(b, b.Round+1, 0), b.vote(r.cfg.Self))
 	}
+	r.relay(out)
 	for _, b := range r.pool.Repeat(maxHelp) {
 		r.toAll(b, out)
 	}
 	for _, v := range r.led.Votes(r.cfg.Self) {
 		r.toAll(v, out)
+	}
+}
+
+// relay sends the leader a bundle that waits here, if no proposal has come for a heartbeat.
+func (r *HotStuff) relay(out *process.Output) {
+	round, leader := r.round(), r.leader()
+	b := r.overdue.Tick(&r.pool, 0, round)
+	if b != nil && r.voted < round && r.waits == nil && leader != 0 && leader != r.cfg.Self {
+		out.Send(leader, &Blocks{By: r.cfg.Self, Blocks: []*Block{{Parent: first, Batch: []*Bundle{b}}}})
 	}
 }
 
@@ -157,6 +167,9 @@ func (r *HotStuff) sendBlocks(m *Status, out *process.Output) {
 
 // onBlocks takes in blocks that this replica lacks, and asks for those before them.
 func (r *HotStuff) onBlocks(m *Blocks, out *process.Output) {
+	for _, b := range m.relayed() {
+		r.pool.Add(b, &r.led.At, r.group)
+	}
 	news := false
 	for _, b := range m.Blocks {
 		if b.N > r.last() && r.hasCertificate(b) || r.lacks(b) {

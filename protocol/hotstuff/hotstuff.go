@@ -65,6 +65,7 @@ type HotStuff struct {
 	timed   uint64     // the round for which roundTimer is set; 0: it is not
 	epoch   uint64     // that of the highest block with a certificate
 	told    told
+	overdue signed.Overdue
 
 	led    signed.Ledger
 	pool   signed.Pool
@@ -253,7 +254,7 @@ func (r *HotStuff) Clone() process.Process {
 // AppendState implements process.Process.
 func (r *HotStuff) AppendState(b []byte) []byte {
 	b = wire.AppendUints(b, uint64(r.cfg.Self), r.timed, r.epoch, r.told.round, r.told.executed)
-	b = append(b, r.told.lacks[:]...)
+	b = r.overdue.AppendState(append(b, r.told.lacks[:]...))
 	b = append(b, wire.Flag(r.told.stalled, 1)|wire.Flag(r.told.moved, 2)|wire.Flag(r.told.asked, 4))
 	b, _ = r.snapshot().AppendBinary(b) // never fails, by its contract
 	b = signed.AppendList(appendMsgs(appendMsgs(b, r.votes), r.endings), r.spare, appendBlock)
