@@ -33,6 +33,7 @@
 //	Checkpoint   replica, all              each 16 heights, or if a replica is far behind: the digest of its state
 //	Status       replica, all              regularly: how far it is
 //	Locked       replica, one that lacks   the valid batch with its Prevotes
+//	Locked       replica, proposer         another replica's bundle has waited a heartbeat for a proposal: a relay
 //	Decided      replica, one that lacks   the batch of a height with its Precommits
 //	State        replica, one far behind   the last stable checkpoint, with the application's state
 //
@@ -77,6 +78,8 @@
 //
 // A replica that compares two votes of another one for the same height and round, and finds different digests, has a
 // proof that the other one lied; see process.Accuser.
+//
+// A replica ignores the proposal of a new batch that leaves no room in a frame for a certificate; see signed.Limits.
 //
 // The group of an instance is fixed. Package eras founds another instance for each new group.
 package tendermint

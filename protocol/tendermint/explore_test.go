@@ -16,10 +16,10 @@ func TestCounts(t *testing.T) {
 		depth               int
 	}{
 		{group.Bounds{Replicas: 1, Elections: 2, Requests: 2, Crashes: 1, SlowDisks: true}, 187, 137, 15},
-		{group.Bounds{Replicas: 2, Elections: 1, Requests: 1, Ordered: true}, 198, 135, 12},
+		{group.Bounds{Replicas: 2, Elections: 1, Requests: 1, Ordered: true}, 222, 152, 12},
 		{group.Bounds{Replicas: 3, Requests: 1, Ordered: true}, 15_004, 4_108, 18},
 		{group.Bounds{Replicas: 2, Elections: 2, Requests: 1, Crashes: 1, Ordered: true, SlowDisks: true},
-			107_796, 41_547, 30},
+			125_049, 48_129, 30},
 	} {
 		r, g := visit(t, c.bounds, 0)
 		if r.Generated != c.generated || r.Distinct != c.distinct || r.Depth != c.depth || r.Stopped != "" ||

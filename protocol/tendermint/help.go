@@ -69,11 +69,20 @@ func (r *Tendermint) tell(out *process.Output) {
 			out.Send(id, m)
 		}
 	}
+	r.relay(out)
 	for _, b := range r.pool.Repeat(maxRepeated) {
 		r.toAll(b, out)
 	}
 	for _, v := range r.led.Votes(r.cfg.Self) {
 		r.toAll(v, out)
+	}
+}
+
+// relay sends the proposer a bundle that waits here, if no proposal has come for a heartbeat.
+func (r *Tendermint) relay(out *process.Output) {
+	b := r.overdue.Tick(&r.pool, r.height(), r.round)
+	if b != nil && r.proposal() == nil && r.proposer() != r.cfg.Self {
+		out.Send(r.proposer(), &Certified{By: r.cfg.Self, Proof: &Certificate{}, Batch: []*Bundle{b}})
 	}
 }
 
@@ -157,6 +166,9 @@ func (r *Tendermint) repeat(to []process.ID, out *process.Output) {
 // for the next decision immediately.
 func (r *Tendermint) onCertified(m *Certified, out *process.Output) {
 	c := m.Proof
+	if c.N == 0 && len(m.Batch) == 1 { // a relay
+		r.pool.Add(m.Batch[0], &r.led.At, r.group)
+	}
 	if c.N != r.height() || c.Digest != signed.DigestOf(m.Batch) || !r.group.Valid(c, c.Phase) {
 		return
 	}

@@ -35,6 +35,9 @@ type Proposal struct {
 
 // Certified sends a batch with the Prevotes of a quorum, or with the Precommits that decided it. It
 // is also a record. A decision that is saved has no batch if the Prevotes before it have it.
+//
+// With a Proof for height 0, which does not exist, it relays one bundle to the proposer. Release 0.2 ignores that, and
+// would close the connection on a message of a new kind.
 type Certified struct {
 	By    process.ID
 	Proof *Certificate

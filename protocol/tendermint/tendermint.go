@@ -51,6 +51,7 @@ type Tendermint struct {
 	running [statusTimer]bool      // timers of the round
 	heights [heightsAhead][]member // what others said about the present height and those after it
 	told    []uint64               // of each replica: the height of its last Status; 0: it was sent what it lacked
+	overdue signed.Overdue
 
 	led    signed.Ledger
 	pool   signed.Pool
@@ -214,7 +215,7 @@ func (r *Tendermint) AppendState(b []byte) []byte {
 	for _, ms := range r.heights {
 		b = signed.AppendList(b, ms, func(b []byte, m member) []byte { return m.append(b) })
 	}
-	b = wire.AppendUints(b, r.told...)
+	b = r.overdue.AppendState(wire.AppendUints(b, r.told...))
 	return r.images.AppendState(r.pool.AppendState(r.led.AppendState(b)))
 }
 
