@@ -433,6 +433,9 @@ type Facts struct {
 	Rounds   int                          // one-way message delays from submit to commit, leader known
 	Messages func(n int) (perCommand int) // messages per command among n replicas
 
+	// StableLeader: a correct leader stays in office while the network is timely, whatever Byzantine replicas do.
+	StableLeader bool
+
 	// Seals: its processes send Sealed messages to themselves.
 	Seals bool
 
