@@ -278,7 +278,8 @@ func TestStateFillsTheGap(t *testing.T) {
 	}
 	c := signed.Checkpoint{Summary: sum}
 	proof := &Certificate{Phase: signed.Stable, N: sum.N, Digest: c.Digest(), Votes: certificate(chain[1]).Votes}
-	receive(r, 2, &State{By: 2, Proof: proof, Checkpoint: c})
+	r.Step(process.Input{Kind: process.Receive, From: 2, Msg: &State{By: 2, Proof: proof, Checkpoint: c},
+		State: &process.State{}}, new(process.Output))
 	if r.last() != 19 || r.led.At.N != 19 {
 		t.Errorf("%d blocks are decided, and %d executed", r.last(), r.led.At.N)
 	}
