@@ -14,6 +14,9 @@ type Keys interface {
 	Together(n int) (s process.Signer, done func())
 }
 
+// A keyring is Keys that may lack the key of a member that joined recently.
+type keyring interface{ Has(process.ID) bool }
+
 // A checker also knows which requests the application could ever apply.
 type checker struct {
 	Keys
@@ -31,6 +34,9 @@ type signer struct {
 	ended   chan struct{}
 	forged  map[process.ID]uint64 // messages dropped, by sender
 
+	ring      keyring               // nil: keys has all
+	unchecked map[process.ID]uint64 // messages dropped for lack of a key, by sender
+
 	sent []hold // in this turn of the group; the loop's own
 
 	bulk      map[process.ID]*bulk // by sender
@@ -38,11 +44,12 @@ type signer struct {
 }
 
 func (g *Group) startSigner(k Keys) {
+	ring, _ := k.(keyring)
 	if c, ok := g.machine.(process.Checker); ok {
 		k = checker{k, c}
 	}
 	s := &signer{keys: k, ended: make(chan struct{}), forged: make(map[process.ID]uint64),
-		bulk: make(map[process.ID]*bulk)}
+		ring: ring, unchecked: make(map[process.ID]uint64), bulk: make(map[process.ID]*bulk)}
 	s.more.L = &s.mu
 	g.signer = s
 	go s.run(g)

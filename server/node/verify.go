@@ -98,20 +98,55 @@ func (g *Group) accept(from process.ID, m process.Msg, size int) (took time.Dura
 	return took
 }
 
-// authentic reports whether a message may be given to the process. It drops one with a signature that
-// does not hold: the sender lies, or has another key than this member knows.
+// authentic reports whether a message may be given to the process. It drops one with an invalid signature, and one
+// with a signature whose key this member lacks, which is no fault of the sender.
 func (g *Group) authentic(from process.ID, m process.Msg) bool {
 	s := g.signer
 	if s == nil || process.Authentic(m, from, s.keys) {
 		return true
 	}
+	cause := &missingKey{signer: s}
+	if process.Authentic(m, from, cause) {
+		return true // The key has just arrived.
+	}
+	dropped := s.forged
+	if cause.id != 0 {
+		dropped = s.unchecked
+	}
 	s.mu.Lock()
-	s.forged[from]++
-	n := s.forged[from]
+	dropped[from]++
+	n := dropped[from]
 	s.mu.Unlock()
-	if bits.OnesCount64(n) == 1 { // 1, 2, 4, …: a liar cannot fill the log
+	switch {
+	case bits.OnesCount64(n) != 1: // Only numbers 1, 2, 4, … are logged, so that no sender can fill the log.
+	case cause.id != 0:
+		g.n.o.Log.Warn("dropped messages with the signature of a member whose key this one does not have yet, and "+
+			"asks the others for: if that lasts, too few of the members that it knows remain, and it has to be replaced",
+			"group", g.id, "from", from, "signer", cause.id, "kind", m.Kind(), "dropped", n)
+	default:
 		g.n.o.Log.Warn("dropped messages that are forged or make no sense: the member lies, or uses another key "+
 			"than this member knows", "group", g.id, "from", from, "kind", m.Kind(), "dropped", n)
 	}
 	return false
+}
+
+// A missingKey is a verifier that finds the first signer whose key this member lacks.
+type missingKey struct {
+	signer *signer
+	id     process.ID
+}
+
+// Verify implements process.Verifier.
+func (k *missingKey) Verify(by process.ID, digest, signature []byte) bool {
+	if ring := k.signer.ring; ring != nil && !ring.Has(by) {
+		k.id = by
+		return false
+	}
+	return k.signer.keys.Verify(by, digest, signature)
+}
+
+// Sensible implements process.Checker.
+func (k *missingKey) Sensible(reqs []process.Request) bool {
+	c, ok := k.signer.keys.(process.Checker)
+	return !ok || c.Sensible(reqs)
 }
