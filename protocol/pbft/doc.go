@@ -33,12 +33,14 @@
 //	Status       replica, all              regularly: how far it is, and what it lacks
 //	Decided      replica, one that lacks   it knows the slot to be decided; f+1 of these are enough
 //	Batch        replica, one that lacks   the content of a slot
+//	Batch        backup, primary           its timer expired once: the bundles for which it waits
 //	State        replica, one far behind   the last stable checkpoint, with the application's state
+//	State        replica, one that is late it repeats a Checkpoint that is stable here: only the certificate
 //
 // # Steps
 //
-//  1. A replica that is asked something tells all. Each starts a timer, which ends when the
-//     oldest request is executed. (§4.1, §4.4)
+//  1. A replica that is asked something tells all. Each starts a timer, which ends when a request
+//     of that replica is executed. (§4.1, §4.4)
 //  2. The primary puts all requests that wait into a batch, saves its slot and digest, and
 //     proposes it in a PrePrepare. Several proposals may be on their way. (§4.2)
 //  3. A replica accepts the first PrePrepare for a slot, saves it, and sends Prepare to all. (§4.2)
@@ -62,9 +64,16 @@
 // The paper's replicas execute at most once what is in their log. Here the application's sessions
 // see to that when a client asks two replicas; see process.Request.
 //
-// The paper's timer ends a view whose oldest request is not executed in time. Under load a request may
-// wait for long although the primary does its work. So here the timer begins anew with each of the first
-// slots that pass the request.
+// The paper's timer ends a view whose oldest request is not executed in time. Here it waits for any bundle of one
+// origin, and then of the next, because a Byzantine origin can make the primary's pool differ from a backup's. Under
+// load a request may wait for long although the primary does its work, so the timer also begins anew with each of the
+// first slots that pass the request.
+//
+// The paper's backups relay every request that they get from a client. Here a backup relays only when its timer expires
+// while the primary is alive, and then waits once more.
+//
+// A replica that lacks the state of a checkpoint signs it if f+1 others keep voting for it without a quorum. They
+// then send it the state.
 //
 // A read waits until a bundle that was sent after it is executed. So it sees all that any client
 // was told before.

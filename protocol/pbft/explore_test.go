@@ -15,11 +15,11 @@ func TestCounts(t *testing.T) {
 		generated, distinct uint64
 		depth               int
 	}{
-		{group.Bounds{Replicas: 1, Elections: 2, Requests: 2, Crashes: 1, SlowDisks: true}, 171, 129, 12},
+		{group.Bounds{Replicas: 1, Elections: 2, Requests: 2, Crashes: 1, SlowDisks: true}, 170, 128, 12},
 		{group.Bounds{Replicas: 2, Elections: 1, Requests: 1, Ordered: true}, 174, 129, 15},
 		{group.Bounds{Replicas: 3, Requests: 1, Ordered: true}, 12_832, 3_750, 16},
 		{group.Bounds{Replicas: 2, Elections: 2, Requests: 1, Crashes: 1, Ordered: true, SlowDisks: true},
-			244_526, 113_527, 43},
+			254_394, 119_017, 43},
 	} {
 		if testing.Short() && c.distinct > 100_000 {
 			continue

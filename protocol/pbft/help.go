@@ -75,6 +75,7 @@ func (s *slot) complete(view uint64) bool {
 // only the votes, and asks for the batch the next time, unless the slot was executed here long ago.
 func (r *PBFT) onStatus(m *Status, now time.Duration, out *process.Output) {
 	r.noteStay(m)
+	r.heard = r.heard || r.timed && m.By == r.group.Turn(r.view)
 	r.reach(m.By, m.Executed, out)
 	if r.leads() && r.newView != nil && (m.View < r.view || m.View == r.view && !m.Active) {
 		out.Send(m.By, r.newView)

@@ -59,7 +59,7 @@ type Status struct {
 	Sig      Signature
 }
 
-// Batch sends the batch of slot N to a replica that knows its digest.
+// Batch sends the batch of slot N to a replica that knows its digest. With N = 0 it relays bundles to the primary.
 type Batch struct {
 	By    process.ID
 	N     uint64

@@ -56,12 +56,20 @@ func (r *PBFT) keep(m *Accepted) {
 // onBundle takes in what another replica was asked, or this one.
 func (r *PBFT) onBundle(b *Bundle, out *process.Output) {
 	if r.pool.Add(b, &r.led.At, r.group) {
-		r.markProposed()
-		if r.active { // else the timer is that of the next view, and a quorum must want that first
-			r.watch(out)
-		}
-		r.propose(out)
+		r.pooled(out)
 	}
+}
+
+// pooled acts on new bundles in the pool.
+func (r *PBFT) pooled(out *process.Output) {
+	r.markProposed()
+	if r.demand.By == 0 {
+		r.renewDemand()
+	}
+	if r.active { // else the timer is that of the next view, and a quorum must want that first
+		r.watch(out)
+	}
+	r.propose(out)
 }
 
 // markProposed notes which bundles are in slots of this view.
@@ -255,18 +263,18 @@ func (r *PBFT) calm(slots uint64) {
 	}
 }
 
-// settle drops the bundles that are done with, and asks again for those of this replica that
-// were skipped. The timer begins anew when the oldest request is executed, and with each of the next slots after which
-// it still waits: under load a request may wait for long although the primary does its work.
+// settle drops the bundles that are done with, and asks again for those of this replica that were skipped. The timer
+// begins anew when the demand is met, and with each of the first slots that pass it: under load a request may wait for
+// long although the primary does its work.
 func (r *PBFT) settle(out *process.Output) {
-	oldest := r.pool.Oldest()
 	for _, b := range r.pool.Settle(&r.led.At) {
 		r.toAll(b, out)
 	}
-	if r.passed = min(r.passed+1, maxPassed+1); !r.pool.Waits() || r.pool.Oldest() != oldest {
-		r.passed = 0
+	if r.demand.By != 0 {
+		r.demand.passed = min(r.demand.passed+1, maxPassed+1)
 	}
-	if r.active && r.timed && r.passed <= maxPassed {
+	r.renewDemand()
+	if r.active && r.timed && r.demand.passed <= maxPassed {
 		r.timed = false
 		out.StopTimer(progressTimer)
 		r.watch(out)

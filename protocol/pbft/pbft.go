@@ -27,7 +27,7 @@ var Protocol = eras.Of(process.Protocol{
 })
 
 const (
-	// progressTimer: the oldest request waits, or a new view; else the primary is replaced.
+	// progressTimer: a request waits, or a new view; else the primary is replaced.
 	progressTimer process.Timer = iota + 1
 	// statusTimer: time to tell the others what this replica lacks.
 	statusTimer
@@ -71,7 +71,8 @@ type PBFT struct {
 	timed   bool          // progressTimer is set
 	patient uint          // how often its span is doubled
 	steady  uint64        // slots executed since patient was changed; 0 if that is 0
-	passed  uint64        // slots executed while the oldest request waited; see settle
+	demand  demand        // see relay.go
+	heard   bool          // a Status of the primary came since progressTimer was set
 	stays   []stay        // see aside.go; replaced, never changed
 	reached []uint64      // last slot that each replica is known to have executed
 	helped  uint64        // last slot that others send when they hear its last Status
@@ -225,7 +226,11 @@ func (r *PBFT) onReceive(in *process.Input, out *process.Output) {
 	case *Status:
 		r.onStatus(m, in.Now, out)
 	case *Batch:
-		r.offer(m.N, m.Batch, out)
+		if m.N == relaySlot {
+			r.onRelay(m, out)
+		} else {
+			r.offer(m.N, m.Batch, out)
+		}
 	case *State:
 		r.onState(m, in.State, out)
 	}
@@ -276,7 +281,9 @@ func (r *PBFT) AppendState(b []byte) []byte {
 		}
 	}
 	b = appendMsgs(r.pool.AppendState(r.led.AppendState(b)), r.changes)
-	b = wire.AppendUints(b, uint64(r.patient), r.steady, r.passed, r.told, r.helped)
+	b = wire.AppendUints(b, uint64(r.patient), r.steady, r.told, r.helped)
+	b = wire.AppendUints(b, uint64(r.demand.By), r.demand.Life, r.demand.Number, r.demand.passed)
+	b = append(b, wire.Flag(r.demand.relayed, 1)|wire.Flag(r.heard, 2))
 	b = wire.AppendUints(b, r.reached...)
 	b = signed.AppendList(b, r.stays, func(b []byte, s stay) []byte {
 		return wire.AppendUints(b, uint64(s.by), s.view, s.ticks)
