@@ -103,3 +103,25 @@ func TestCheckpointVoteWithAView(t *testing.T) {
 		}
 	}
 }
+
+// A Byzantine endorsement depends on a transaction whose outcome replicas 1 and 2 remember, and replica 4 does not.
+// If only the first two accepted the certificate, the transaction could be neither kept nor dropped.
+func TestCertificateThatNamesAForgottenTransaction(t *testing.T) {
+	c := newCluster(t, 4, process.Config{Trailing: 4})
+	c.down[4] = true
+	c.passBarriers(1)
+	c.down[4] = false
+	c.tick(2)
+	old, id := NewID(1, 1), NewID(3, c.replicas[3].number+1)
+	if c.replicas[1].outcome(old) != done || c.replicas[4].outcome(old) != forgotten {
+		t.Fatal("the replicas remember the same")
+	}
+	c.down[3] = true
+	x := &Transaction{ID: id, Ops: []Op{{Set, "k", []byte("one")}}}
+	c.send(3, x, 1, 2)
+	c.send(3, &Transaction{ID: id, Ops: []Op{{Set, "k", []byte("other")}}}, 4)
+	c.send(3, &Endorsement{By: 3, ID: id, Digest: x.Digest(), Deps: IDs{old}}, 1, 2)
+	c.submit(1, "put k honest")
+	c.tick(8 * patience)
+	c.agree("k", "honest")
+}

@@ -98,8 +98,7 @@ func (r *Replica) onProposal(m *Proposal) {
 	}
 }
 
-// onDecision takes in what others know to be decided. With f+1 that have done a transaction, one honest replica
-// found its certificate settled.
+// onDecision takes in what others know to be decided.
 func (r *Replica) onDecision(d *Decision) {
 	r.consider(d.Case)
 	m, p, want := r.accept(d.ID), d.Proof, drop
@@ -110,14 +109,7 @@ func (r *Replica) onDecision(d *Decision) {
 		p.Phase != signed.Precommit && (p.Phase != signed.Pledge || d.Case == nil) || !r.group.Valid(p, p.Phase) {
 		return
 	}
-	if m.decided = p; d.Case == nil || m.certificate != nil || slices.Contains(m.witnesses, d.By) {
-		return
-	}
-	if c := r.certified(d.Case.Transaction, d.Case.Endorsements, true); c != nil {
-		if m.witnesses = append(m.witnesses, d.By); len(m.witnesses) > r.group.Faults() {
-			m.transaction, m.certificate = c.Transaction, c
-		}
-	}
+	m.decided = p
 }
 
 // decide finishes a transaction once a quorum has locked it, or the decision about it has been made. It reports

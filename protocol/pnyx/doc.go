@@ -19,7 +19,8 @@
 //	endorsement  the signed word of a replica that it accepts a transaction, once only
 //	condition    of an endorsement: a junior transaction that must be dropped
 //	dependency   of an endorsement: a transaction that is done before
-//	settled      an endorsement whose conditions are dropped here, and whose dependencies are done here
+//	settled      an endorsement whose conditions are dropped here, and whose dependencies are done here;
+//	             those that the last barrier covers do not count
 //	certificate  settled endorsements of a quorum, which also meet the policies
 //	lock         the promise of a replica to keep to a certificate
 //	barrier      a transaction that conflicts with all others: directly after it, all replicas have the same data
@@ -79,9 +80,8 @@
 //
 // After some transactions a replica submits a barrier. Once a quorum has signed the data after it, the decisions
 // before it are forgotten. Of each submitter a replica knows up to which number all is finished, and takes in only
-// a window beyond: so nothing is done twice. A replica that is behind a barrier is sent the data. It may lack what
-// became of an earlier transaction that another one depends on: then it believes f+1 replicas that have done that
-// one.
+// a window beyond: so nothing is done twice. A replica that is behind a barrier is sent the data. It does not learn what
+// became of the transactions that the barrier covers, and need not: the barrier orders them before all later ones.
 //
 // # State transfer
 //

@@ -135,10 +135,10 @@ func (r *Replica) dependencies(t *Transaction) (deps []ID) {
 // lock notes the certificate of a transaction, and promises to keep to it, unless this replica promised the contrary.
 func (r *Replica) lock(m *matter, out *process.Output) {
 	if m.certificate == nil && m.transaction != nil {
-		m.certificate = r.certified(m.transaction, m.said, false)
+		m.certificate = r.certified(m.transaction, m.said)
 	}
 	if m.certificate == nil && m.offer != nil {
-		if m.certificate = r.certified(m.offer.Transaction, m.offer.Endorsements, false); m.certificate != nil {
+		if m.certificate = r.certified(m.offer.Transaction, m.offer.Endorsements); m.certificate != nil {
 			m.transaction = m.offer.Transaction // its submitter may have signed two
 		}
 	}

@@ -21,13 +21,12 @@ type matter struct {
 	offer       *Case          // the last that somebody sent
 	pledges     []*signed.Vote // of each replica: to lock it, or never to do so
 	decided     *signed.Certificate
-	witnesses   []process.ID // have done it, after nothing that is unfinished here
-	refusals    []*Refusal   // ascending, of a transaction of this replica
-	age         uint64       // ticks, since something that conflicts with it was finished
-	after       ID           // this replica does not endorse it before that is finished
-	why         string       // this replica does not endorse it yet
-	told        *Refusal     // the last that the submitter was told
-	news        bool         // something was said of it in this step, or something else was finished
+	refusals    []*Refusal // ascending, of a transaction of this replica
+	age         uint64     // ticks, since something that conflicts with it was finished
+	after       ID         // this replica does not endorse it before that is finished
+	why         string     // this replica does not endorse it yet
+	told        *Refusal   // the last that the submitter was told
+	news        bool       // something was said of it in this step, or something else was finished
 
 	// Saved.
 	own         *Transaction // as this replica submitted it
@@ -119,7 +118,7 @@ func (m *matter) pledged(d signed.Digest) *signed.Certificate {
 func (m *matter) clone() *matter {
 	c := *m
 	c.said, c.pledges, c.refusals = slices.Clone(m.said), slices.Clone(m.pledges), slices.Clone(m.refusals)
-	c.vote, c.witnesses = m.vote.Clone(), slices.Clone(m.witnesses)
+	c.vote = m.vote.Clone()
 	return &c
 }
 
@@ -128,9 +127,6 @@ func (m *matter) append(b []byte) []byte {
 	b = signed.AppendOptional(wire.AppendUints(b, uint64(m.id), m.age), m.transaction, signed.Append)
 	b = signed.AppendOptional(signed.AppendList(b, m.said, signed.Append), m.offer, signed.Append)
 	b = signed.AppendOptional(signed.AppendList(b, m.pledges, signed.Append), m.decided, signed.Append)
-	for _, id := range m.witnesses {
-		b = wire.AppendUints(b, uint64(id))
-	}
 	b = signed.AppendOptional(signed.AppendList(b, m.refusals, signed.Append), m.told, signed.Append)
 	b = wire.AppendString(wire.AppendUints(b, uint64(m.after)), m.why)
 	b = signed.AppendOptional(b, m.certificate, signed.Append)
@@ -166,12 +162,15 @@ func (r *Replica) consider(c *Case) {
 }
 
 // settled reports whether all of an endorsement's conditions are dropped here, and all that the transaction comes
-// after is done. A condition is junior to the transaction: so conditions form no circle. What became of old ones
-// may be forgotten here: then only witnesses help.
-func (r *Replica) settled(t *Transaction, e *Endorsement, witnessed bool) bool {
+// after is done. A condition is junior to the transaction: so conditions form no circle.
+//
+// The outcome of what the last barrier covers does not matter, because that barrier orders the two transactions. Some
+// replicas have forgotten it, and what is settled at one honest replica must become settled at all.
+func (r *Replica) settled(t *Transaction, e *Endorsement) bool {
+	last := r.latest()
 	is := func(id ID, want outcome) bool {
 		o := r.outcome(id)
-		return o == want || o == forgotten && witnessed
+		return o == want || o == forgotten || last != nil && covered(id, last.Upto)
 	}
 	return !slices.ContainsFunc(e.Conds, func(id ID) bool { return id <= t.ID || !is(id, dropped) }) &&
 		!slices.ContainsFunc(e.Deps, func(id ID) bool { return !is(id, done) }) &&
@@ -180,13 +179,13 @@ func (r *Replica) settled(t *Transaction, e *Endorsement, witnessed bool) bool {
 
 // certified returns the certificate of a transaction, if a quorum endorsed it and their endorsements are settled
 // here.
-func (r *Replica) certified(t *Transaction, es []*Endorsement, witnessed bool) *Case {
+func (r *Replica) certified(t *Transaction, es []*Endorsement) *Case {
 	d := t.Digest()
 	c := &Case{Transaction: t}
 	var by []process.ID
 	for _, e := range es {
 		if (len(by) == 0 || by[len(by)-1] < e.By) && r.group.Has(e.By) && e.ID == t.ID && e.Digest == d &&
-			r.settled(t, e, witnessed) {
+			r.settled(t, e) {
 			c.Endorsements, by = append(c.Endorsements, e), append(by, e.By)
 		}
 	}
