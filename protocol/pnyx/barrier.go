@@ -20,7 +20,7 @@ func covered(id ID, upto []ID) bool {
 
 // raise submits a barrier when one is due. The replicas take turns; if one does not do it, the next will.
 func (r *Replica) raise(out *process.Output) {
-	if uint64(len(r.since)) < r.cfg.Trailing {
+	if !r.due(1) {
 		r.overdue = 0
 		return
 	}
@@ -66,7 +66,7 @@ func (r *Replica) pass(t *Transaction) {
 	r.barriers++
 	r.mark = &Image{Barriers: r.barriers, Barrier: t.ID, Upto: upto, Beyond: beyond, Data: maps.Clone(r.data)}
 	r.markDigest = r.mark.digest()
-	r.barrier, r.since = t.ID, nil
+	r.barrier, r.since, r.sinceSize, r.drops = t.ID, nil, 0, 0
 }
 
 // precedesImage reports whether a certified transaction was done before the stable image, so that the data contain

@@ -1,6 +1,8 @@
 package pnyx
 
 import (
+	"slices"
+
 	"althing/internal/wire"
 	"althing/process"
 	"althing/protocol/internal/signed"
@@ -24,7 +26,37 @@ const (
 )
 
 // A decoder reads the parts that messages share.
-type decoder struct{ *signed.Decoder }
+type decoder struct {
+	*signed.Decoder
+	size int // of the message
+}
+
+// maxShared is the size of the largest message whose small parts share its bytes. A replica may keep a part and discard
+// the rest, and the part must not hold on to that memory.
+const maxShared = 16 << 10
+
+func (d *decoder) detach(b []byte) []byte {
+	if d.size > maxShared {
+		return slices.Clone(b)
+	}
+	return b
+}
+
+// Vote reads a vote.
+func (d *decoder) Vote() *signed.Vote {
+	v := d.Decoder.Vote()
+	v.Sig = d.detach(v.Sig)
+	return v
+}
+
+// Certificate reads a certificate.
+func (d *decoder) Certificate() *signed.Certificate {
+	c := d.Decoder.Certificate()
+	for i := range c.Votes {
+		c.Votes[i].Sig = d.detach(c.Votes[i].Sig)
+	}
+	return c
+}
 
 // Append appends the form on the wire.
 func (e *Endorsement) Append(b []byte) []byte {
@@ -33,7 +65,8 @@ func (e *Endorsement) Append(b []byte) []byte {
 }
 
 func (d *decoder) endorsement() *Endorsement {
-	return &Endorsement{By: d.ID(), ID: ID(d.Uint()), Digest: d.Digest(), Conds: d.ids(), Deps: d.ids(), Sig: d.Bytes()}
+	return &Endorsement{By: d.ID(), ID: ID(d.Uint()), Digest: d.Digest(), Conds: d.ids(), Deps: d.ids(),
+		Sig: d.detach(d.Bytes())}
 }
 
 // Append appends the form on the wire.
@@ -42,7 +75,14 @@ func (c *Case) Append(b []byte) []byte {
 }
 
 func (d *decoder) theCase() *Case {
-	return &Case{Transaction: d.transaction(), Endorsements: signed.List(d.Decoder, d.endorsement)}
+	t := d.transaction()
+	if t.size() < d.size/2 { // the rest may be padding
+		t.Sig = d.detach(t.Sig)
+		for i := range t.Ops {
+			t.Ops[i].Value = d.detach(t.Ops[i].Value)
+		}
+	}
+	return &Case{Transaction: t, Endorsements: signed.List(d.Decoder, d.endorsement)}
 }
 
 // Append appends the form on the wire.
@@ -113,7 +153,7 @@ func (m *Stored) AppendBinary(b []byte) ([]byte, error) {
 // Decode reads what AppendBinary wrote. Values share b, which must not change from then on.
 func Decode(b []byte) (process.Msg, error) {
 	tag, o := signed.Open(b)
-	d := decoder{o}
+	d := decoder{o, len(b)}
 	return d.Close("pnyx", d.message(tag))
 }
 
@@ -131,7 +171,8 @@ func (d *decoder) message(tag byte) process.Msg {
 	case tagDecision:
 		return d.decision()
 	case tagRefusal:
-		return &Refusal{By: d.ID(), ID: ID(d.Uint()), After: ID(d.Uint()), Why: string(d.Bytes()), Sig: d.Bytes()}
+		return &Refusal{By: d.ID(), ID: ID(d.Uint()), After: ID(d.Uint()), Why: string(d.Bytes()),
+			Sig: d.detach(d.Bytes())}
 	case tagStatus:
 		return &Status{By: d.ID(), Upto: d.ids(), Beyond: d.ids(), Barriers: d.Uint(), Sig: d.Bytes()}
 	case tagFetch:

@@ -79,6 +79,9 @@ func (r *Replica) onVote(v *signed.Vote, lock *signed.Certificate) {
 }
 
 func (r *Replica) onReport(m *Report) {
+	if len(m.Votes) > maxReported {
+		return
+	}
 	r.consider(m.Case)
 	for _, v := range m.Votes {
 		if v.N == uint64(m.Case.Transaction.ID) && v.Phase != signed.Propose {
@@ -88,7 +91,7 @@ func (r *Replica) onReport(m *Report) {
 }
 
 func (r *Replica) onProposal(m *Proposal) {
-	if r.consider(m.Case); m.Promises != nil && m.Promises.N == m.Vote.N && m.Promises.Phase == signed.Pledge {
+	if r.consider(m.Case); m.Promises != nil && m.Promises.N == m.Vote.N && r.group.Valid(m.Promises, signed.Pledge) {
 		for _, v := range m.Promises.Votes {
 			r.onVote(m.Promises.Vote(v.By), nil)
 		}
@@ -148,7 +151,7 @@ func (r *Replica) decide(m *matter, out *process.Output) bool {
 // or so many others take part that one of them is honest.
 func (r *Replica) begins(m *matter) bool {
 	few := r.group.Faults()
-	return m.vote.Began() || m.transaction != nil && r.expired(m) || len(m.pledged(drop).Votes) > few ||
+	return m.vote.Began() || m.known() && r.expired(m) || len(m.pledged(drop).Votes) > few ||
 		m.vote.Others() > few
 }
 
@@ -157,7 +160,7 @@ func (r *Replica) begins(m *matter) bool {
 func (r *Replica) expired(m *matter) bool {
 	limit := uint64(patience)
 	for _, o := range r.open {
-		if o != m && o.transaction != nil && o.transaction.Conflicts(m.transaction) {
+		if o != m && m.transaction != nil && o.transaction != nil && o.transaction.Conflicts(m.transaction) {
 			if o.id < m.id {
 				return m.age >= haste
 			}
@@ -219,6 +222,7 @@ func (r *Replica) conclude(d *Decision) (held bool) {
 	}
 	r.line(d.ID.By()).finish(d.ID.Number(), d.Case == nil)
 	if d.Case == nil {
+		r.drops++
 		return false
 	}
 	t := d.Case.Transaction
@@ -229,6 +233,9 @@ func (r *Replica) conclude(d *Decision) (held bool) {
 		r.pass(t)
 		return true
 	}
-	r.since = append(r.since, d.ID)
-	return r.data.apply(t)
+	r.since, r.sinceSize = append(r.since, d.ID), r.sinceSize+t.size()
+	r.size -= r.data.sizeOf(t)
+	held = r.data.apply(t)
+	r.size += r.data.sizeOf(t)
+	return held
 }

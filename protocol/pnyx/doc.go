@@ -83,6 +83,9 @@
 // a window beyond: so nothing is done twice. A replica that is behind a barrier is sent the data. It does not learn what
 // became of the transactions that the barrier covers, and need not: the barrier orders them before all later ones.
 //
+// Bytes are bounded too: a transaction has at most a quarter of a frame, and a submitter's unfinished transactions half
+// a frame. Dropped and large transactions bring the next barrier sooner. A barrier that covers too little is refused.
+//
 // # State transfer
 //
 // An image names every transaction that was done before its barrier. If it exceeds a frame, the receiver fetches it in

@@ -65,19 +65,28 @@ func (r *Replica) tell(m *matter, out *process.Output) {
 	}
 }
 
+// storeFull is the objection to every transaction once the data exceed maxSize.
+const storeFull = "the store is full: export its data, and found a consortium with less"
+
 // objection says why this replica may not endorse a transaction now, and whether it never may.
 func (r *Replica) objection(t *Transaction) (why string, never bool) {
 	if t.Upto != nil {
-		if uint64(len(r.since)) < r.cfg.Trailing/2 {
+		if !r.due(2) {
 			return "no barrier is due", true
 		}
 		if slices.ContainsFunc(t.Upto, func(id ID) bool { return r.line(id.By()).upto < id.Number() }) {
 			return "what comes before the barrier is not finished", false
 		}
+		if r.stale(t) {
+			return "the barrier covers too little", true
+		}
 		return "", false
 	}
-	if len(r.since) >= maxDeps-1 {
+	if len(r.since) >= maxDeps-1 || r.sinceSize > r.maxHistory() {
 		return "no barrier was done for long", false
+	}
+	if r.size > maxSize {
+		return storeFull, true
 	}
 	if r.rules != nil {
 		if why := r.rules.Refuses(t); why != "" {

@@ -2,6 +2,7 @@ package pnyx
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -65,12 +66,19 @@ type failure struct {
 	refusals    []*Refusal
 }
 
-// maxFailures bounds the failures that a replica keeps in memory.
+// maxFailures bounds the failures that a replica keeps in memory. Their bytes are bounded by one share.
 const maxFailures = 64
 
 func (r *Replica) noteFailure(m *matter) {
 	kept := r.failures[max(0, len(r.failures)-maxFailures+1):]
 	r.failures = append(kept, failure{m.id, m.transaction, m.said, m.refusals})
+	size := 0
+	for i, f := range slices.Backward(r.failures) {
+		if size += f.transaction.size(); size > r.share() {
+			r.failures = slices.Clone(r.failures[i+1:])
+			return
+		}
+	}
 }
 
 // Troubled returns the last transactions that changed nothing, and then those that are not finished.

@@ -18,8 +18,8 @@ func TestCounts(t *testing.T) {
 		{group.Bounds{Replicas: 1, Elections: 1, Requests: 2, Crashes: 1, SlowDisks: true}, 302, 149, 13},
 		{group.Bounds{Replicas: 2, Requests: 2, Ordered: true}, 149, 97, 13},
 		{group.Bounds{Replicas: 3, Requests: 1, Ordered: true}, 33_424, 11_206, 16},
-		{group.Bounds{Replicas: 2, Elections: 1, Requests: 1, Crashes: 1, Ordered: true}, 2055, 1083, 12},
-		{group.Bounds{Replicas: 2, Elections: 4, Requests: 2, Ordered: true}, 149_737, 65_590, 31},
+		{group.Bounds{Replicas: 2, Elections: 1, Requests: 1, Crashes: 1, Ordered: true}, 2035, 1069, 12},
+		{group.Bounds{Replicas: 2, Elections: 4, Requests: 2, Ordered: true}, 148_705, 64_950, 31},
 	} {
 		r, g := visit(t, c.bounds, 0)
 		if r.Generated != c.generated || r.Distinct != c.distinct || r.Depth != c.depth || r.Stopped != "" ||

@@ -39,6 +39,7 @@ func Founded(p process.Protocol, items []Item) (process.Protocol, error) {
 	p.New = func(c process.Config) process.Process {
 		r := blank(c).(*Replica)
 		r.data = maps.Clone(data) // a replica that has run before replaces them with its Snapshot
+		r.size = data.size()
 		return r
 	}
 	return p, nil

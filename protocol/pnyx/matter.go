@@ -3,6 +3,7 @@ package pnyx
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"althing/internal/wire"
 	"althing/process"
@@ -17,8 +18,9 @@ var drop = signed.Hash("drop", nil)
 type matter struct {
 	id          ID
 	transaction *Transaction   // nil: it was only heard of
+	noRoom      bool           // it came, but its submitter had used up its share
 	said        []*Endorsement // the first of each replica, ascending
-	offer       *Case          // the last that somebody sent
+	offer       *Case          // the last with the endorsements of a quorum that somebody sent
 	pledges     []*signed.Vote // of each replica: to lock it, or never to do so
 	decided     *signed.Certificate
 	refusals    []*Refusal // ascending, of a transaction of this replica
@@ -73,16 +75,22 @@ func (e *Endorsement) of(by process.ID) int { return cmp.Compare(e.By, by) }
 
 func (m *Refusal) of(by process.ID) int { return cmp.Compare(m.By, by) }
 
+// known reports whether the submitter has signed a transaction with this ID, so that it has to be decided.
+func (m *matter) known() bool { return m.transaction != nil || m.noRoom }
+
 // hear keeps the first endorsement of each replica.
 func (m *matter) hear(e *Endorsement) {
 	i, found := slices.BinarySearchFunc(m.said, e.By, (*Endorsement).of)
-	if !found && len(e.Conds) <= maxDeps && len(e.Deps) <= maxDeps {
+	if !found && e.wellFormed() {
 		m.said = slices.Insert(m.said, i, e)
 	}
 }
 
 // refused keeps the last refusal of each replica.
 func (m *matter) refused(f *Refusal) {
+	if len(f.Why) > maxWhy {
+		f = &Refusal{By: f.By, ID: f.ID, After: f.After, Why: strings.Clone(f.Why[:maxWhy])}
+	}
 	i, found := slices.BinarySearchFunc(m.refusals, f.By, (*Refusal).of)
 	if found {
 		m.refusals = slices.Clone(m.refusals)
@@ -128,18 +136,21 @@ func (m *matter) append(b []byte) []byte {
 	b = signed.AppendOptional(signed.AppendList(b, m.said, signed.Append), m.offer, signed.Append)
 	b = signed.AppendOptional(signed.AppendList(b, m.pledges, signed.Append), m.decided, signed.Append)
 	b = signed.AppendOptional(signed.AppendList(b, m.refusals, signed.Append), m.told, signed.Append)
-	b = wire.AppendString(wire.AppendUints(b, uint64(m.after)), m.why)
+	b = append(wire.AppendString(wire.AppendUints(b, uint64(m.after)), m.why), wire.Flag(m.noRoom, 1))
 	b = signed.AppendOptional(b, m.certificate, signed.Append)
 	return m.vote.AppendState(b)
 }
 
-// hearOf takes in a transaction: the first with its ID.
+// hearOf takes in a transaction: the first with its ID. One for which there is no room still expires here, or
+// the replicas that hold it might be too few to drop it.
 func (r *Replica) hearOf(t *Transaction) {
 	if !t.sensible(r.group) {
 		return
 	}
 	if m := r.accept(t.ID); m != nil && m.transaction == nil {
-		m.transaction = t
+		if m.noRoom = !r.hasRoom(t); !m.noRoom {
+			m.transaction = t
+		}
 	}
 }
 
@@ -156,7 +167,7 @@ func (r *Replica) consider(c *Case) {
 			}
 		}
 		if m.certificate == nil {
-			m.offer = c
+			m.offer = cmp.Or(c.quorate(r.group), m.offer)
 		}
 	}
 }

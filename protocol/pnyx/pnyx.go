@@ -84,12 +84,16 @@ type Replica struct {
 	stable   *State // after the last barrier whose image a quorum signed; nil: none
 	mark     *Image // after the last barrier, until it is stable
 
-	markDigest signed.Digest // of mark: hashing it reads all data
+	// Derived from what is saved.
+	markDigest signed.Digest // of mark
+	size       int           // of data
+	sinceSize  int           // of the transactions in since
 
 	// Volatile, but for what the records of open say.
 	open     []*matter // ascending by ID
 	records  int       // since the last snapshot
 	marks    []*signed.Vote
+	drops    uint64 // transactions dropped since the last barrier
 	overdue  uint64 // ticks since a barrier is due
 	clients  []client
 	answers  []answer
@@ -315,7 +319,7 @@ func (r *Replica) Clone() process.Process {
 // AppendState implements process.Process.
 func (r *Replica) AppendState(b []byte) []byte {
 	b, _ = r.snapshot().AppendBinary(wire.AppendUints(b, uint64(r.cfg.Self))) // never fails, by its contract
-	b = wire.AppendUints(b, uint64(r.records), r.overdue, r.answered, r.stored)
+	b = wire.AppendUints(b, uint64(r.records), r.drops, r.overdue, r.answered, r.stored)
 	b = signed.AppendList(b, r.open, func(b []byte, m *matter) []byte { return m.append(b) })
 	b = signed.AppendList(b, r.marks, signed.Append)
 	b = signed.AppendList(b, r.clients, func(b []byte, c client) []byte {

@@ -181,22 +181,24 @@ func (r *Replica) change(q process.Request, out *process.Output) {
 		return
 	}
 	c := client{req: q, wanted: Transaction{ID: NewID(r.cfg.Self, 0), Ops: ops}}
-	if why, never := r.objection(&c.wanted); never {
+	switch why, never := r.objection(&c.wanted); {
+	case c.wanted.size() > r.maxTransaction():
+		out.RefuseOne(q, process.Invalid, 0, fmt.Sprintf("the transaction has %d bytes: expected at most %d",
+			c.wanted.size(), r.maxTransaction()))
+	case r.size > maxSize:
+		out.RefuseOne(q, process.Busy, 0, storeFull)
+	case never:
 		out.RefuseOne(q, process.Invalid, 0, why)
-		return
+	default:
+		r.clients = append(r.clients, c)
 	}
-	if r.data.size() > maxSize {
-		out.Refuse([]process.Request{q}, process.Busy, 0)
-		return
-	}
-	r.clients = append(r.clients, c)
 }
 
 // issueWaiting submits what clients wait for, as soon as nothing is known that conflicts with it.
 func (r *Replica) issueWaiting(out *process.Output) {
 	for i := range r.clients {
 		c := &r.clients[i]
-		if c.id != 0 || c.pause > 0 || r.number >= r.line(r.cfg.Self).upto+window ||
+		if c.id != 0 || c.pause > 0 || r.number >= r.line(r.cfg.Self).upto+window || !r.hasRoom(&c.wanted) ||
 			slices.ContainsFunc(r.open, func(m *matter) bool {
 				return m.transaction != nil && m.transaction.Conflicts(&c.wanted) ||
 					m.own != nil && m.own.Conflicts(&c.wanted)

@@ -18,7 +18,7 @@ const (
 // onTick lets time pass: it repeats what may have been lost, and tells the others what is finished here.
 func (r *Replica) onTick(out *process.Output) {
 	for _, m := range r.open {
-		if m.transaction != nil && m.age < 4*patience {
+		if m.known() && m.age < 4*patience {
 			m.age++
 		}
 		m.vote.Tick(seat{r, m, out})
@@ -92,11 +92,11 @@ func (r *Replica) onStatus(m *Status, now time.Duration, out *process.Output) {
 		_, finished := slices.BinarySearch(beyond, id)
 		return !finished
 	}
-	sent := 0
+	sent, size := 0, 0
 	for _, id := range r.history { // in this order, the receiver can finish each decision when it arrives
-		if sent < maxHelp && lacks(id) {
-			sent++
+		if sent < maxHelp && size < r.maxTransaction() && lacks(id) {
 			d := *r.decided[id]
+			sent, size = sent+1, size+d.size()
 			d.By = r.cfg.Self
 			out.Send(m.By, &d)
 		}

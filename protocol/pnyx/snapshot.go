@@ -36,7 +36,7 @@ func decodeImage(b []byte, digest signed.Digest) *Image {
 	if signed.Hash("image", b) != digest {
 		return nil
 	}
-	d := decoder{&signed.Decoder{}}
+	d := decoder{Decoder: &signed.Decoder{}}
 	d.B = b
 	if m := d.image(); d.Done() {
 		return m
@@ -163,6 +163,10 @@ func (r *Replica) restore(m *Snapshot) {
 		r.decided[d.ID], r.history = d, append(r.history, d.ID)
 	}
 	r.orderHistory()
+	r.size, r.sinceSize, r.drops = r.data.size(), 0, 0
+	for _, id := range r.since {
+		r.sinceSize += r.decided[id].size()
+	}
 	for _, o := range m.Open {
 		r.recover(o)
 	}

@@ -219,6 +219,7 @@ func (r *Replica) tickTransfers(out *process.Output) {
 func (r *Replica) load(m *State, out *process.Output) {
 	i := m.Image
 	r.data, r.barriers, r.barrier, r.since = maps.Clone(i.Data), i.Barriers, i.Barrier, nil
+	r.size, r.sinceSize, r.drops = r.data.size(), 0, 0
 	r.stable, r.mark = m, nil
 	if len(m.Proof.Votes) == 0 { // this replica's own vote may complete a certificate
 		r.mark, r.markDigest = i, m.Proof.Digest
