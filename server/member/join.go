@@ -115,9 +115,7 @@ func (m *Member) confirmJoin(ctx context.Context, r *roll) *roster {
 	}
 	if r != nil {
 		for _, member := range r.Members {
-			if !sameURLs(member.PeerURLs, c.PeerURLs) {
-				addresses = append(addresses, hostOf(member.PeerURLs))
-			}
+			addresses = append(addresses, hostOf(member.PeerURLs))
 		}
 	}
 	return m.poll(ctx, addresses, joinTally(c.Signing.others(c.Name)), func(r *roster) bool {
@@ -198,6 +196,9 @@ func (m *Member) askPeers(ctx context.Context, urls []string) (*roll, error) {
 			return r, nil
 		}
 		failed = errors.Join(failed, fmt.Errorf("ask %s: %w", u, err))
+	}
+	if errors.Is(failed, errUnlinearized) {
+		return nil, failed
 	}
 	return nil, fmt.Errorf("%w: if these members are running an earlier release, add --join=http://HOST:2379 "+
 		"with the client URL of one", failed)

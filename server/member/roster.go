@@ -46,11 +46,11 @@ func (r *roster) sign(k ed25519.PrivateKey) (*signedRoster, error) {
 	return &signedRoster{b, keys.Of(k), ed25519.Sign(k, append([]byte(rosterContext), b...))}, err
 }
 
-// open returns the roster; nil if s is nil or forged.
+// open returns the roster; nil if s is nil, forged or malformed.
 func (s *signedRoster) open() *roster {
 	r := new(roster)
 	if s == nil || !ed25519.Verify(s.Signer[:], append([]byte(rosterContext), s.Roster...), s.Signature) ||
-		json.Unmarshal(s.Roster, r) != nil {
+		json.Unmarshal(s.Roster, r) != nil || slices.Contains(r.Members, nil) {
 		return nil
 	}
 	return r
@@ -72,30 +72,24 @@ func joinTally(others []keys.Public) *tally {
 // witnesses returns f+1: among so many members of a group of n, one is honest.
 func witnesses(n int) int { return quorum.MostFaults(n, quorum.Byzantine) + 1 }
 
-// add counts a signature, and returns its roster once that has enough.
-func (t *tally) add(s *signedRoster) *roster {
-	r := s.open()
-	if r == nil || !slices.Contains(t.trusted, s.Signer) {
-		return nil
-	}
+// add counts the signature of a roster, and reports whether that has enough.
+func (t *tally) add(r *roster, signer keys.Public) bool {
 	b, err := json.Marshal(r) // Other releases may have signed more fields.
-	if err != nil {
-		return nil
+	if err != nil || !slices.Contains(t.trusted, signer) {
+		return false
 	}
 	if t.signers == nil {
 		t.signers = make(map[string][]keys.Public)
 	}
-	if !slices.Contains(t.signers[string(b)], s.Signer) {
-		t.signers[string(b)] = append(t.signers[string(b)], s.Signer)
+	if !slices.Contains(t.signers[string(b)], signer) {
+		t.signers[string(b)] = append(t.signers[string(b)], signer)
 	}
-	if n := len(t.signers[string(b)]); n < t.need || t.grows && n < witnesses(len(r.Members)) {
-		return nil
-	}
-	return r
+	n := len(t.signers[string(b)])
+	return n >= t.need && (!t.grows || n >= witnesses(len(r.Members)))
 }
 
-// poll asks all addresses at once, and returns the first roster that enough of the trusted members have signed and
-// that is wanted: an old one can be replayed. It returns nil if there is none.
+// poll asks all addresses at once, and those that the answers name. It returns the first roster that enough of the
+// trusted members have signed and that is wanted, since an old one can be replayed; nil if there is none.
 func (m *Member) poll(ctx context.Context, addresses []string, t *tally, wanted func(*roster) bool) *roster {
 	config, err := m.c.PeerTLS.server()
 	if err != nil {
@@ -104,11 +98,14 @@ func (m *Member) poll(ctx context.Context, addresses []string, t *tally, wanted 
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	answers, asked := make(chan *signedRoster, maxPolled), make(map[string]bool)
-	for _, address := range addresses {
+	asked[hostOf(m.c.PeerURLs)] = true
+	pending := 0
+	ask := func(address string) {
 		if address == "" || asked[address] || len(asked) == maxPolled {
-			continue
+			return
 		}
 		asked[address] = true
+		pending++
 		go func() {
 			var r roll
 			if b, err := link.Ask(ctx, address, config); err != nil || json.Unmarshal(b, &r) != nil {
@@ -117,9 +114,20 @@ func (m *Member) poll(ctx context.Context, addresses []string, t *tally, wanted 
 			answers <- r.Signed
 		}()
 	}
-	for range asked {
-		if r := t.add(<-answers); r != nil && wanted(r) {
+	for _, address := range addresses {
+		ask(address)
+	}
+	for ; pending > 0; pending-- {
+		s := <-answers
+		r := s.open()
+		if r == nil {
+			continue
+		}
+		if t.add(r, s.Signer) && wanted(r) {
 			return r
+		}
+		for _, member := range r.Members {
+			ask(hostOf(member.PeerURLs))
 		}
 	}
 	return nil
