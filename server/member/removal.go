@@ -18,6 +18,7 @@ const lonely = 5
 // watchRemoval finds out that the member was removed, if its log does not say
 // so: a leader sends nothing more to one that it has removed, not even that.
 func (m *Member) watchRemoval(ctx context.Context) {
+	m.work.Go(func() { m.watchKeys(ctx) }) // A member that has missed a change may lack keys instead.
 	tick := time.NewTicker(watchInterval)
 	defer tick.Stop()
 	led, said := m.now(), false
