@@ -27,7 +27,8 @@
 //  4. It answers messages of the era before, until the application has the end on the disk. So a replica
 //     that is a few slots late needs no state from others.
 //  5. A replica that is further behind, or new, says what it lacks. It is sent the latest link, and the
-//     application's state: that at the end, or that of a checkpoint in the present era.
+//     application's state: that of a stable checkpoint, or that at the end, or one that f+1 replicas offer.
+//     The last two need no quorum, so a joiner can complete one.
 //
 // # Safety
 //
@@ -37,5 +38,8 @@
 //
 // A signature counts in its era only. A replica that is further behind than one era believes a link that f+1
 // of its own group signed, and a new one what f+1 of those signed that its operator named: process.Config has
-// them. One of these is honest.
+// them. One of these is honest. f is that of the whole group, which includes the joiner. A replica that sends a
+// link as its latest counts like one that signed it, so a link needs no votes whose keys the receiver lacks.
+// Only links that are believed are stored and relayed. A group can therefore grow only so far in one change that
+// f+1 of the new group were in the old one.
 package eras
