@@ -50,7 +50,9 @@ func TestJoinerNeedsOneHonestSignature(t *testing.T) {
 				vouched := r.(*eras.Replica).Vouched(m, l.Index)
 				r.Step(process.Input{Kind: process.Receive, From: from, Msg: m,
 					State: &process.State{Index: l.Index, Digest: l.Content}}, &out)
-				loads := slices.ContainsFunc(out.Effects, func(e process.Effect) bool { return e.Kind == process.LoadState })
+				loads := slices.ContainsFunc(out.Effects, func(e process.Effect) bool {
+					return e.Kind == process.LoadState
+				})
 				if want := votes == c.needs; vouched != want || loads != want {
 					t.Errorf("vouched is %t and loaded is %t, want %t", vouched, loads, want)
 				}
@@ -170,7 +172,8 @@ func TestOnlyBelievedLinksAreStored(t *testing.T) {
 	forged, genuine := linkSignedBy(2, signed.Group{2}, 2), linkSignedBy(3, four, 2, 3, 2, 2, 9, 3)
 	genuine.Former = four
 	c := newCluster(t, pbft.Protocol, 4, process.Config{})
-	c.step(1, process.Input{Kind: process.Receive, From: 2, Msg: &eras.News{By: 2, Links: []*eras.Link{forged, genuine}}})
+	c.step(1, process.Input{Kind: process.Receive, From: 2,
+		Msg: &eras.News{By: 2, Links: []*eras.Link{forged, genuine}}})
 	var stored []string
 	for _, record := range c.replicas[1].records {
 		if l, ok := record.(*eras.Link); ok {

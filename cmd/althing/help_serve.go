@@ -81,7 +81,8 @@ var serveHelp = terminal.Help{
 		"signing-key": "File with this member's private key, for protocols that survive members that lie (default: " +
 			"signing.key in the data directory); see althing keys.",
 		"member-keys": "Public keys of all founding members: NAME=KEY, with commas between them. A member that joins " +
-			"takes these or the current members' keys, and learns the rest if enough of them remain. Later starts know them.",
+			"takes these or the current members' keys, and learns the rest if enough of them remain. " +
+			"Later starts know them.",
 		"operator-keys": "Public keys of those who may add and remove members, for protocols that survive members " +
 			"that lie, with commas between them; see althing proxy --operator-key.",
 		"backup-dir": "Write backups to this directory regularly. One member that does so is enough. With dynamo and " +

@@ -41,7 +41,8 @@ func TestJoinerGetsOnlyLinksItCanVerify(t *testing.T) {
 			t.Errorf("the joiner does not accept the latest link: %+v", news.Links)
 		}
 	}
-	if late := r.news(&Lacks{By: 4, Era: 1, Knows: signed.Group{1, 2, 3, 4, 5}}, true); len(late.Links) != len(r.links) {
+	late := r.news(&Lacks{By: 4, Era: 1, Knows: signed.Group{1, 2, 3, 4, 5}}, true)
+	if len(late.Links) != len(r.links) {
 		t.Errorf("a founder that is late gets %d of %d links", len(late.Links), len(r.links))
 	}
 }

@@ -468,6 +468,8 @@ func (r *Replica) AppendState(b []byte) []byte {
 	b = signed.AppendList(b, r.askers, func(b []byte, a asker) []byte {
 		return wire.AppendUints(b, uint64(a.by), a.era, uint64(a.since))
 	})
-	b = signed.AppendList(b, r.certified, func(b []byte, s *process.State) []byte { return wire.AppendUints(b, s.Index) })
+	b = signed.AppendList(b, r.certified, func(b []byte, s *process.State) []byte {
+		return wire.AppendUints(b, s.Index)
+	})
 	return r.images.AppendState(r.told.AppendState(b))
 }

@@ -79,8 +79,8 @@ func (r *Replica) onState(m *signed.State, in *process.Input, out *process.Outpu
 	}
 	c := offered(m)
 	r.claims = r.claims.with(c)
-	if s != nil && s.Index == m.Summary.Index && bytes.Equal(s.Digest, m.Content) && s.Index > max(r.applied, l.Index) &&
-		r.claims.prove(l.Voters, c.digest, nil) {
+	if s != nil && s.Index == m.Summary.Index && bytes.Equal(s.Digest, m.Content) &&
+		s.Index > max(r.applied, l.Index) && r.claims.prove(l.Voters, c.digest, nil) {
 		r.load(in, out)
 	}
 }
