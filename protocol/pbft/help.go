@@ -173,6 +173,7 @@ func (r *PBFT) adopt(m *ViewChange, out *process.Output) {
 // slide moves the window to a new stable checkpoint.
 func (r *PBFT) slide(out *process.Output) {
 	r.trim()
+	r.resume(out)
 	r.propose(out)
 }
 
@@ -235,6 +236,7 @@ func (r *PBFT) onState(m *State, s *process.State, out *process.Output) {
 		r.trim()
 		out.Checkpoint(r.snapshot())
 		r.settle(out)
+		r.resume(out)
 		r.execute(out)
 	}
 }
