@@ -144,7 +144,7 @@ func (r *PBFT) offer(n uint64, batch []*Bundle, out *process.Output) {
 	}
 	s, d := r.slot(n), signed.DigestOf(batch)
 	_, known := s.batch(d)
-	if known || !(s.Decided && s.Decision == d || s.View > 0 && s.Digest == d) {
+	if known || !(s.Decided && s.Decision == d || !s.Decided && s.View > 0 && s.Digest == d) {
 		return
 	}
 	m := &Accepted{N: n, Digest: d, Batch: batch}

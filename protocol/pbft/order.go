@@ -133,7 +133,7 @@ func (r *PBFT) onPrePrepare(m *PrePrepare, out *process.Output) {
 	case s == nil || !r.proposed(m.N, vote.Digest):
 		return
 	case s.View < r.view:
-		if !signed.Sensible(m.Batch, r.group) {
+		if !signed.Sensible(m.Batch, r.group) || !r.admits(m.N, m.Batch) || s.Decided && s.Decision != vote.Digest {
 			return
 		}
 		r.accept(m.N, vote.Digest, m.Batch, out)
@@ -242,6 +242,7 @@ func (r *PBFT) execute(out *process.Output) {
 			break
 		}
 		out.Save(&Vote{Phase: signed.Decided, By: r.cfg.Self, N: r.led.At.N + 1, Digest: s.Decision})
+		s.dropUndecided()
 		r.led.Execute(batch, &r.pool, out)
 	}
 	if r.led.At.N == began {
