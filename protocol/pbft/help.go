@@ -77,7 +77,8 @@ func (r *PBFT) onStatus(m *Status, now time.Duration, out *process.Output) {
 	r.noteStay(m)
 	r.heard = r.heard || r.timed && m.By == r.group.Turn(r.view)
 	r.reach(m.By, m.Executed, out)
-	if r.leads() && r.newView != nil && (m.View < r.view || m.View == r.view && !m.Active) {
+	if r.leads() && r.newView != nil && (m.View < r.view || m.View == r.view && !m.Active) &&
+		r.afford(m.By, now, func() int { return len(appendNewView(nil, r.newView)) }) {
 		out.Send(m.By, r.newView)
 	}
 	if m.Executed < r.low || r.led.Cosigned(m.By, m.Executed) {
@@ -86,17 +87,18 @@ func (r *PBFT) onStatus(m *Status, now time.Duration, out *process.Output) {
 	if m.Executed < r.low || m.Executed >= r.last() {
 		return
 	}
+	lacks := m.Lacks[:min(len(m.Lacks), maxHelp)]
 	for n := m.Executed + 1; n <= min(r.last(), m.Executed+maxHelp); n++ {
-		s := &r.slots[n-r.low-1]
-		if slices.Contains(m.Lacks, n) || n > m.Last && n+lateBy < r.led.At.N {
-			r.sendBatch(m.By, n, s, out)
+		if slices.Contains(lacks, n) || n > m.Last && n+lateBy < r.led.At.N {
+			r.sendBatch(m.By, n, now, out)
 		}
 		r.repeatVotes([]process.ID{m.By}, n, out)
 	}
 }
 
 // sendBatch sends the batch of a slot: the primary as its proposal.
-func (r *PBFT) sendBatch(to process.ID, n uint64, s *slot, out *process.Output) {
+func (r *PBFT) sendBatch(to process.ID, n uint64, now time.Duration, out *process.Output) {
+	s := r.slot(n)
 	d := s.Digest
 	if s.Decided {
 		d = s.Decision
@@ -104,6 +106,7 @@ func (r *PBFT) sendBatch(to process.ID, n uint64, s *slot, out *process.Output) 
 	batch, known := s.batch(d)
 	switch {
 	case !known || !s.Decided && s.View == 0:
+	case !r.afford(to, now, func() int { return signed.EncodedSize(batch) }):
 	case r.leads() && s.View == r.view && d == s.Digest:
 		out.Send(to, &PrePrepare{By: r.cfg.Self, View: r.view, N: n, Batch: batch})
 	case len(batch) > 0:

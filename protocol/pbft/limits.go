@@ -2,7 +2,10 @@ package pbft
 
 import (
 	"slices"
+	"time"
 
+	"althing/internal/wire"
+	"althing/process"
 	"althing/protocol/internal/signed"
 )
 
@@ -33,4 +36,31 @@ func (s *slot) dropUndecided() {
 	case len(s.digests) > 1:
 		s.Batches, s.digests = [][]*Bundle{s.Batches[i]}, []Digest{s.Decision}
 	}
+}
+
+// A quota bounds the large messages that each replica gets in answer to its Status: one frame's worth in a heartbeat,
+// and one message more. A Status is small, and the answer must be hashed and signed.
+type quota struct {
+	since time.Duration
+	used  []int // bytes, in the order of the group; replaced, never changed
+}
+
+// afford reports whether a replica may be sent a message now. If so, it charges the result of size.
+func (r *PBFT) afford(to process.ID, now time.Duration, size func() int) bool {
+	q, i := &r.quota, slices.Index(r.group, to)
+	if q.used == nil || now-q.since >= r.cfg.Heartbeat {
+		*q = quota{since: now, used: make([]int, len(r.group))}
+	}
+	if q.used[i] >= r.pool.Limits.Frame() {
+		return false
+	}
+	q.used = slices.Clone(q.used)
+	q.used[i] += size()
+	return true
+}
+
+func (q *quota) appendState(b []byte) []byte {
+	return signed.AppendList(wire.AppendUints(b, uint64(q.since)), q.used, func(b []byte, n int) []byte {
+		return wire.AppendUints(b, uint64(n))
+	})
 }

@@ -81,6 +81,7 @@ type PBFT struct {
 	led    signed.Ledger
 	pool   signed.Pool
 	images signed.Images
+	quota  quota
 
 	evidence signed.Evidence
 	contacts signed.Contacts
@@ -284,7 +285,7 @@ func (r *PBFT) AppendState(b []byte) []byte {
 	b = wire.AppendUints(b, uint64(r.patient), r.steady, r.told, r.helped)
 	b = wire.AppendUints(b, uint64(r.demand.By), r.demand.Life, r.demand.Number, r.demand.passed)
 	b = append(b, wire.Flag(r.demand.relayed, 1)|wire.Flag(r.heard, 2))
-	b = wire.AppendUints(b, r.reached...)
+	b = r.quota.appendState(wire.AppendUints(b, r.reached...))
 	b = signed.AppendList(b, r.stays, func(b []byte, s stay) []byte {
 		return wire.AppendUints(b, uint64(s.by), s.view, s.ticks)
 	})
