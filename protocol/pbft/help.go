@@ -39,7 +39,7 @@ func (r *PBFT) reach(by process.ID, n uint64, out *process.Output) {
 // catchUp asks for more help when all that was asked for has come: or a replica that was away would never
 // come up with others that are under load.
 func (r *PBFT) catchUp(out *process.Output) {
-	if r.led.At.N >= r.helped && r.behind(lateBy) {
+	if r.led.At.N >= r.helped && r.ahead(lateBy) > r.group.Faults() {
 		r.tellWhere(out)
 	}
 }
