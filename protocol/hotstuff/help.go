@@ -24,9 +24,7 @@ func (r *HotStuff) tell(out *process.Output) {
 	for _, b := range r.pool.Repeat(maxHelp) {
 		r.toAll(b, out)
 	}
-	for _, v := range r.led.Votes(r.cfg.Self) {
-		r.toAll(v, out)
-	}
+	r.led.Heartbeat(r.cfg.Self, out)
 }
 
 // relay sends the leader a bundle that waits here, if no proposal has come for a heartbeat.
@@ -183,8 +181,7 @@ func (r *HotStuff) onBlocks(m *Blocks, out *process.Output) {
 
 // onStable counts the replicas that have the same state after a slot.
 func (r *HotStuff) onStable(v *Vote, out *process.Output) {
-	if v.N <= r.led.At.N+maxOpen && r.led.Count(v, r.group, r.cfg.Self) {
-		out.Save(r.led.Stable)
+	if r.led.OnVote(v, r.cfg.Self, out) {
 		r.trim()
 	}
 }
@@ -219,8 +216,12 @@ func (r *HotStuff) snapshot() *Snapshot {
 		Decided: slices.Clone(r.decided), Open: slices.Clone(r.open)}
 }
 
-// onState takes in the application's state, if this replica is behind the checkpoint.
+// onState takes in a stable checkpoint, with the application's state if this replica is behind it.
 func (r *HotStuff) onState(m *State, s *process.State, out *process.Output) {
+	if r.led.Adopt(m, r.cfg.Self, out) {
+		r.trim()
+		return
+	}
 	if r.led.Load(m, s, r.group, &r.pool, out) {
 		r.trim()
 		out.Checkpoint(r.snapshot())

@@ -11,8 +11,6 @@ import (
 const (
 	// maxRepeated bounds the requests of this replica that are sent again with one Status.
 	maxRepeated = 16
-	// checkpointsAhead bounds the votes for checkpoints that are kept.
-	checkpointsAhead = 4 * signed.CheckpointEvery
 )
 
 // end saves and executes the decision for the present height, and begins the next one.
@@ -73,9 +71,7 @@ func (r *Tendermint) tell(out *process.Output) {
 	for _, b := range r.pool.Repeat(maxRepeated) {
 		r.toAll(b, out)
 	}
-	for _, v := range r.led.Votes(r.cfg.Self) {
-		r.toAll(v, out)
-	}
+	r.led.Heartbeat(r.cfg.Self, out)
 }
 
 // relay sends the proposer a bundle that waits here, if no proposal has come for a heartbeat.
@@ -190,8 +186,7 @@ func (r *Tendermint) onCertified(m *Certified, out *process.Output) {
 
 // onStable counts the replicas that have the same state after a height.
 func (r *Tendermint) onStable(v *Vote, out *process.Output) {
-	if v.N <= max(r.led.StableN(), r.led.At.N)+checkpointsAhead && r.led.Count(v, r.group, r.cfg.Self) {
-		out.Save(r.led.Stable)
+	if r.led.OnVote(v, r.cfg.Self, out) {
 		r.trim()
 	}
 }
@@ -217,8 +212,12 @@ func (r *Tendermint) snapshot() *Snapshot {
 		Stable: r.led.Stable, Marks: slices.Clone(r.led.Marks), Log: slices.Clone(r.log)}
 }
 
-// onState takes in the application's state, if this replica is behind the checkpoint.
+// onState takes in a stable checkpoint, with the application's state if this replica is behind it.
 func (r *Tendermint) onState(m *State, s *process.State, out *process.Output) {
+	if r.led.Adopt(m, r.cfg.Self, out) {
+		r.trim()
+		return
+	}
 	began := r.height()
 	if !r.led.Load(m, s, r.group, &r.pool, out) {
 		return
