@@ -20,10 +20,11 @@ type Pool struct {
 	Life   uint64 // how often this replica was started
 	Limits Limits
 
-	number  uint64    // of the last bundle of this replica
-	usual   uint64    // how long the last executed one waited, in calls of Repeat
-	waiting []waiting // bundles of all replicas, in the order received
-	own     []asked   // those of this replica
+	number  uint64     // of the last bundle of this replica
+	usual   uint64     // how long the last executed one waited, in calls of Repeat
+	waiting []waiting  // bundles of all replicas, in the order received
+	own     []asked    // those of this replica
+	turn    process.ID // the origin whose bundle did not fit in the last full batch: it begins the next ones
 	closed  bool
 }
 
@@ -183,18 +184,15 @@ func (p *Pool) Unproposed() (n int) {
 	return n
 }
 
-// Next takes the oldest bundles that have no slot, and notes that they get one. Those of one replica
+// Next takes bundles that have no slot, and notes that they get one. Those of one replica
 // are in the order of their numbers. The batch fits the Limits, and has maxBytes of commands at most unless it is one
 // bundle.
 func (p *Pool) Next(maxBytes int) (batch []*Bundle) {
 	size, encoded := 0, 0
-	for i := range p.waiting {
-		w := &p.waiting[i]
-		if w.proposed {
-			continue
-		}
+	for _, w := range p.inTurn() {
 		size, encoded = size+w.size(), encoded+w.encoded
 		if len(batch) > 0 && (size > maxBytes || encoded > p.Limits.Batch()) {
+			p.turn = w.By
 			break
 		}
 		w.proposed = true
@@ -204,6 +202,32 @@ func (p *Pool) Next(maxBytes int) (batch []*Bundle) {
 		return cmp.Or(cmp.Compare(a.By, b.By), cmp.Compare(a.Life, b.Life), cmp.Compare(a.Number, b.Number))
 	})
 	return batch
+}
+
+// inTurn returns the bundles that have no slot: the oldest of each origin, then the second oldest, and so on. So the
+// backlog of one origin delays those of another by one batch at most.
+func (p *Pool) inTurn() (order []*waiting) {
+	var queues [][]*waiting
+	for i := range p.waiting {
+		w := &p.waiting[i]
+		if w.proposed {
+			continue
+		}
+		k, found := slices.BinarySearchFunc(queues, w.By-p.turn, func(q []*waiting, after process.ID) int {
+			return cmp.Compare(q[0].By-p.turn, after) // IDs wrap around.
+		})
+		if !found {
+			queues = slices.Insert(queues, k, nil)
+		}
+		queues[k] = append(queues[k], w)
+	}
+	for len(queues) > 0 {
+		for k, q := range queues {
+			order, queues[k] = append(order, q[0]), q[1:]
+		}
+		queues = slices.DeleteFunc(queues, func(q []*waiting) bool { return len(q) == 0 })
+	}
+	return order
 }
 
 // Waits reports whether any bundle waits to be executed.
@@ -290,7 +314,7 @@ func (p *Pool) Clone() Pool {
 
 // AppendState appends all of the pool in one canonical form.
 func (p *Pool) AppendState(b []byte) []byte {
-	b = wire.AppendUints(b, p.Life, p.number, p.usual, uint64(len(p.waiting)))
+	b = wire.AppendUints(b, p.Life, p.number, p.usual, uint64(p.turn), uint64(len(p.waiting)))
 	for _, w := range p.waiting {
 		b = append(w.Append(b), wire.Flag(w.proposed, 1))
 	}

@@ -37,3 +37,16 @@ func TestRepeat(t *testing.T) {
 		t.Error("when bundles are executed soon again, a lost one is not repeated soon")
 	}
 }
+
+func TestNextServesOriginsInTurn(t *testing.T) {
+	var p Pool
+	for _, by := range []process.ID{4, 4, 4, 4, 1, 1, 3} {
+		b := &Bundle{By: by, Number: uint64(len(p.waiting)), Reqs: []process.Request{{Cmd: make([]byte, 10)}}}
+		p.Add(b, new(Summary), Group{1, 2, 3, 4})
+	}
+	for i, want := range []process.ID{1, 3, 4, 1, 4, 4, 4} {
+		if batch := p.Next(10); len(batch) != 1 || batch[0].By != want {
+			t.Fatalf("batch %d is %+v, want a bundle of %d", i, batch[0], want)
+		}
+	}
+}
