@@ -165,9 +165,7 @@ func (r *HotStuff) sendBlocks(m *Status, out *process.Output) {
 
 // onBlocks takes in blocks that this replica lacks, and asks for those before them.
 func (r *HotStuff) onBlocks(m *Blocks, out *process.Output) {
-	for _, b := range m.relayed() {
-		r.pool.Add(b, &r.led.At, r.group)
-	}
+	r.pool.AddRelayed(m.relayed(), &r.led.At, r.group)
 	news := false
 	for _, b := range m.Blocks {
 		if b.N > r.last() && r.hasCertificate(b) || r.lacks(b) {

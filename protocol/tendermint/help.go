@@ -162,8 +162,8 @@ func (r *Tendermint) repeat(to []process.ID, out *process.Output) {
 // for the next decision immediately.
 func (r *Tendermint) onCertified(m *Certified, out *process.Output) {
 	c := m.Proof
-	if c.N == 0 && len(m.Batch) == 1 { // a relay
-		r.pool.Add(m.Batch[0], &r.led.At, r.group)
+	if c.N == 0 {
+		r.pool.AddRelayed(m.Batch, &r.led.At, r.group)
 	}
 	if c.N != r.height() || c.Digest != signed.DigestOf(m.Batch) || !r.group.Valid(c, c.Phase) {
 		return
