@@ -121,8 +121,8 @@ func (g *Group) authentic(from process.ID, m process.Msg) bool {
 	case bits.OnesCount64(n) != 1: // Only numbers 1, 2, 4, … are logged, so that no sender can fill the log.
 	case cause.id != 0:
 		g.n.o.Log.Warn("dropped messages with the signature of a member whose key this one does not have yet, and "+
-			"asks the others for: if that lasts, too few of the members that it knows remain, and it has to be replaced",
-			"group", g.id, "from", from, "signer", cause.id, "kind", m.Kind(), "dropped", n)
+			"asks the others for: if that lasts, too few of the members that it knows remain, and it has to be "+
+			"replaced", "group", g.id, "from", from, "signer", cause.id, "kind", m.Kind(), "dropped", n)
 	default:
 		g.n.o.Log.Warn("dropped messages that are forged or make no sense: the member lies, or uses another key "+
 			"than this member knows", "group", g.id, "from", from, "kind", m.Kind(), "dropped", n)
