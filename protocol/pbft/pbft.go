@@ -23,6 +23,8 @@ var Protocol = eras.Of(process.Protocol{
 		Replicas: func(f int) int { return 3*f + 1 },
 		Rounds:   3,                                          // PrePrepare, signed.Prepare, Commit
 		Messages: func(n int) int { return 2 * n * (n - 1) }, // request, PrePrepare, and all to all twice
+
+		StableLeader: true,
 	},
 })
 
