@@ -29,7 +29,7 @@ type testCluster struct {
 	now      time.Duration
 
 	byzantine process.ID                                     // messages from and to it overtake all others
-	tamper    func(to process.ID, m process.Msg) process.Msg // changes its messages before they are signed; nil omits one
+	tamper    func(to process.ID, m process.Msg) process.Msg // changes its messages before signing; nil omits one
 	drop      func(p *packet) bool                           // reports whether the network loses a packet
 
 	// Messages of honest replicas to others, by kind.
@@ -203,7 +203,8 @@ func (c *testCluster) settle() {
 			next()
 			continue
 		}
-		i := max(0, slices.IndexFunc(c.queue, func(p packet) bool { return p.from == c.byzantine || p.to == c.byzantine }))
+		overtakes := func(p packet) bool { return p.from == c.byzantine || p.to == c.byzantine }
+		i := max(0, slices.IndexFunc(c.queue, overtakes))
 		p := c.queue[i]
 		c.queue = slices.Delete(c.queue, i, i+1)
 		if !seal.Holds(p.msg, p.from) {

@@ -79,7 +79,7 @@ func spoil(c *testCluster, id process.ID) (spoiled int) {
 // Replica 2 has left an unverifiable certificate in the logs of all that voted with it, and is silent from then on.
 // Where the last replica was down, it needs a state, and the honest voters alone are no quorum for a new certificate.
 func TestUnverifiableCertificateOnDisk(t *testing.T) {
-	for _, p := range bftLogs[:1] {
+	for _, p := range bftLogs {
 		for _, s := range []struct {
 			replicas, commands int
 			lagging            bool
@@ -115,7 +115,7 @@ func TestUnverifiableCertificateOnDisk(t *testing.T) {
 // A host loses the snapshots of its checkpoints when it restarts. With f replicas down, a new checkpoint needs the vote
 // of the very replica that waits for a snapshot.
 func TestStateTransferAfterRestarts(t *testing.T) {
-	for _, p := range bftLogs[:1] {
+	for _, p := range bftLogs {
 		for _, commands := range []int{16, 20} {
 			t.Run(fmt.Sprint(p.Name, "/", commands), func(t *testing.T) {
 				c := newCluster(t, p, 4, process.Config{})

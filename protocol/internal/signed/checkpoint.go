@@ -151,11 +151,6 @@ func (l *Ledger) progress() {
 // needs reports whether a certificate for the checkpoint after slot n would replace Stable.
 func (l *Ledger) needs(n uint64) bool { return n > l.StableN() || n == l.StableN() && l.recovered }
 
-// Count is OnVote for a caller that sends no answers, and saves Stable itself.
-func (l *Ledger) Count(v *Vote, _ Group, self process.ID) bool {
-	return l.OnVote(v, self, new(process.Output))
-}
-
 // OnVote counts the Checkpoint vote of a replica of the group. It reports whether Stable has changed: then the slots
 // up to Low can go.
 func (l *Ledger) OnVote(v *Vote, self process.ID, out *process.Output) bool {
