@@ -91,22 +91,11 @@ func (r *Replica) vouch() *signed.Vote {
 
 // vouchers returns the votes for an image.
 func (r *Replica) vouchers(barriers uint64, d signed.Digest) *signed.Certificate {
-	c := checkpoint(barriers, d)
-	for _, id := range r.group {
-		for _, o := range r.marks {
-			if o.By == id && o.N == c.N && o.Digest == c.Digest {
-				c.Votes = append(c.Votes, signed.Voter{By: id, Sig: o.Sig})
-			}
-		}
-	}
-	return c
+	return (&signed.Vote{Phase: signed.Stable, N: barriers, Digest: d}).Collect(r.marks)
 }
 
 // onStable counts the replicas that had the same data after a barrier. With a quorum, what came before it may go.
 func (r *Replica) onStable(v *signed.Vote, out *process.Output) {
-	if v.View != 0 {
-		return // the signature covers it, so the vote would spoil a certificate
-	}
 	i := slices.IndexFunc(r.marks, func(o *signed.Vote) bool { return o.By == v.By })
 	switch {
 	case i < 0:

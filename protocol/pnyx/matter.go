@@ -114,13 +114,7 @@ func (m *matter) promise(v *signed.Vote, e *signed.Evidence) {
 
 // pledged returns the equal pledges of replicas.
 func (m *matter) pledged(d signed.Digest) *signed.Certificate {
-	c := &signed.Certificate{Phase: signed.Pledge, N: uint64(m.id), Digest: d}
-	for _, v := range m.pledges {
-		if v.Digest == d {
-			c.Votes = append(c.Votes, signed.Voter{By: v.By, Sig: v.Sig})
-		}
-	}
-	return c
+	return (&signed.Vote{Phase: signed.Pledge, N: uint64(m.id), Digest: d}).Collect(m.pledges)
 }
 
 func (m *matter) clone() *matter {

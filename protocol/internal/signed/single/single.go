@@ -293,18 +293,14 @@ func (m *member) vote(p signed.Phase) *signed.Vote {
 
 // certificate returns the equal votes of a quorum in a round; nil: there are none.
 func (x *Instance) certificate(p signed.Phase, round uint64, g signed.Group) *signed.Certificate {
+	var votes []*signed.Vote
 	for i := range x.said {
-		v := x.said[i].vote(p)
-		if v == nil || v.View != round {
-			continue
+		if v := x.said[i].vote(p); v != nil && v.View == round {
+			votes = append(votes, v)
 		}
-		c := &signed.Certificate{Phase: p, View: round, N: x.N, Digest: v.Digest}
-		for j := range x.said {
-			if o := x.said[j].vote(p); o != nil && o.View == round && o.Digest == v.Digest {
-				c.Votes = append(c.Votes, signed.Voter{By: o.By, Sig: o.Sig})
-			}
-		}
-		if len(c.Votes) >= g.Quorum() {
+	}
+	for _, v := range votes {
+		if c := v.Collect(votes); len(c.Votes) >= g.Quorum() {
 			return c
 		}
 	}
