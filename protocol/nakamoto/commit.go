@@ -25,6 +25,8 @@ const (
 // know to have committed.
 func (r *Nakamoto) settle(out *process.Output) {
 	switch height := uint64(len(r.chain)); {
+	case r.adrift != nil && height >= r.settled.Height+uint64(r.cfg.Depth) && r.returning():
+		r.rejoin(out)
 	case r.adrift != nil:
 		r.seek(out)
 	case !r.has(r.settled):
@@ -203,6 +205,8 @@ func (r *Nakamoto) onState(from process.ID, m *State, s *process.State, out *pro
 func (r *Nakamoto) load(c *Checkpoint) {
 	r.settled, r.adrift = c.Place, nil
 	r.given, r.points, r.asked = nil, nil, nil
+	// Only states on the way to what the application holds are kept: locate relies on that.
+	r.marks = slices.DeleteFunc(r.marks, func(m Checkpoint) bool { return m.Height > c.Height || !r.has(m.Place) })
 	if !r.has(r.base.Place) || r.base.Height < r.low().Height || r.base.Height > c.Height {
 		r.base = c.Ledger
 	}

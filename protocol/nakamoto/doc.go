@@ -17,6 +17,7 @@
 //	depth         how many blocks of the chain confirm a transaction, its own block among them
 //	settled       so deep that the application may have it: Config.Depth
 //	adrift        a chain with more work lacks blocks that were settled here
+//	stranded      adrift, and without an earlier state of its own
 //	checkpoint    the application's state after each 16th block
 //
 // # Messages
@@ -49,6 +50,8 @@
 //  7. If a chain with more work lacks what is settled, the replica reports what is undone, and stops its
 //     application. It goes on from an earlier state of its own, or from one for which most of the last miners voted
 //     in their blocks. (Need, State)
+//  8. A stranded replica stops mining. If the chain then stands still, nobody has a state for it, and the replica
+//     extends its own branch. The first whose branch has the most work goes on, and votes for states for the others.
 //
 // # Depth and time
 //

@@ -46,8 +46,9 @@ func (r *Nakamoto) Explain(time.Duration) string {
 		v, ok := r.voted()
 		if !ok {
 			return fmt.Sprintf("a chain with more work, up to block %v, has replaced what was committed here; no "+
-				"state to go on from has enough votes in the last blocks yet. If all members say so, none will: "+
-				"restore a new cluster from a snapshot of one of them", tip.Place)
+				"state to go on from has enough votes in the last blocks yet. If all members say so, they mine on "+
+				"their own branches until one has the most work; to go on sooner, restore a new cluster from a "+
+				"snapshot of one of them", tip.Place)
 		}
 		return fmt.Sprintf("a chain with more work, up to block %v, has replaced what was committed here; no member "+
 			"has sent the state at block %d yet", tip.Place, v.Height)

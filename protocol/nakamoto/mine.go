@@ -46,7 +46,11 @@ func (r *Nakamoto) setDate(in *process.Input) {
 
 // mine has a block sealed after the last one of the chain, with what waits.
 func (r *Nakamoto) mine(out *process.Output) {
-	tip := r.tip()
+	tip, ok := r.parent()
+	if !ok {
+		r.mining, r.stale = false, false
+		return
+	}
 	r.lag = max(0, min(r.lag, r.date-int64(tip.header.Time))) // others may have gone on meanwhile
 	time := max(int64(r.median(tip))+1, r.date-r.lag)
 	if r.mining, r.stale = false, false; r.date != 0 && time > r.latest(r.date) || time > math.MaxUint32 {

@@ -40,6 +40,8 @@ const (
 // tickTimer: time to repeat what may have been lost.
 const tickTimer process.Timer = 1
 
+const ticksPerInterval = 4
+
 // A Nakamoto is one replica.
 type Nakamoto struct {
 	cfg   process.Config
@@ -68,6 +70,7 @@ type Nakamoto struct {
 	opened  int   // the blocks of path that were asked for
 	turn    int   // of the peer to ask next
 	silent  int   // ticks since another replica was heard
+	stalled int   // ticks since the chain last got another end, while this replica is adrift
 	missed  int   // ticks since the last content came that was asked for
 	moved   bool  // the chain has another end, in this Step
 	stale   bool  // the block that is sealed lacks transactions that wait
@@ -212,6 +215,7 @@ func (r *Nakamoto) resume(s *process.State, out *process.Output) {
 	if a := r.adrift; a != nil {
 		if s.Index > a.Index || !r.has(a.Fork) || !r.has(r.base.Place) {
 			out.Save(a)
+			r.locate(s)
 			return
 		}
 		r.settled, r.adrift = a.Fork, nil
@@ -224,7 +228,7 @@ func (r *Nakamoto) resume(s *process.State, out *process.Output) {
 }
 
 func (r *Nakamoto) setTimer(out *process.Output) {
-	d := r.cfg.Interval / 4
+	d := r.cfg.Interval / ticksPerInterval
 	out.SetTimer(tickTimer, process.Span{Min: d, Max: d})
 }
 
@@ -236,6 +240,7 @@ func (r *Nakamoto) tick(out *process.Output) {
 	r.repeat(out)
 	r.retry(out)
 	if r.adrift != nil {
+		r.stalled = min(r.stalled+1, r.stallLimit())
 		r.seek(out)
 	}
 	if r.stale || !r.mining {
@@ -296,7 +301,7 @@ func (r *Nakamoto) receive(in *process.Input, out *process.Output) {
 
 // follow does what follows from a new end of the chain.
 func (r *Nakamoto) follow(out *process.Output) {
-	r.moved, r.mining = false, false
+	r.moved, r.mining, r.stalled = false, false, 0
 	r.settle(out)
 	r.renumber(out)
 	r.last = r.recent().Index
@@ -336,7 +341,7 @@ func (r *Nakamoto) AppendState(b []byte) []byte {
 	b = r.tree.appendState(wire.AppendUints(b, uint64(r.cfg.Self), r.life))
 	b = r.settled.append(r.base.append(b))
 	b = wire.AppendUints(r.ledger.append(b), r.applied, uint64(r.opened), uint64(r.turn))
-	b = wire.AppendUints(b, uint64(r.missed), uint64(r.silent), uint64(r.lag))
+	b = wire.AppendUints(b, uint64(r.missed), uint64(r.silent), uint64(r.stalled), uint64(r.lag))
 	b = signed.AppendOptional(b, r.adrift, signed.Append)
 	b = append(b, wire.Flag(r.stale, 2)|wire.Flag(r.mining, 4)|wire.Flag(r.lone, 8))
 	b = signed.AppendList(b, r.points, func(b []byte, l Ledger) []byte { return l.append(b) })
