@@ -51,6 +51,8 @@ type check struct {
 	seen      map[submission]struct{} // not total: those in chosen
 	accused   []process.ID            // with a proof, by any replica
 	monitor   process.Monitor
+
+	compromised set // these may invent commands
 }
 
 type submission struct {
@@ -130,6 +132,9 @@ func (c *check) undo(r *replica, e *process.Entry) error {
 
 // valid checks that somebody asked for e.
 func (c *check) valid(r *replica, e *process.Entry) error {
+	if e.By != 0 && c.compromised.has(e.By) {
+		return nil
+	}
 	if e.Req.Kind == process.Command || e.Req.Kind == process.Session {
 		if _, ok := c.submitted[submissionOf(&e.Req)]; !ok {
 			return violation("Validity", "replica %d commits %s, which nobody submitted", r.id, trace.Entry(e))

@@ -19,6 +19,9 @@ func (c *Config) String() string {
 	if p.Interval != 0 || p.Effort != 0 || p.Depth != 0 {
 		remember += fmt.Sprintf(" interval=%v effort=%d depth=%d", p.Interval, p.Effort, p.Depth)
 	}
+	if p.FrameBytes != 0 {
+		remember += fmt.Sprintf(" frame=%d", p.FrameBytes)
+	}
 	if c.Uncertified {
 		remember += " uncertified=true"
 	}
@@ -74,6 +77,8 @@ func (c *Config) set(key, value string) (err error) {
 		p.Trailing, err = strconv.ParseUint(value, 10, 64)
 	case "batch":
 		p.BatchBytes, err = strconv.Atoi(value)
+	case "frame":
+		p.FrameBytes, err = strconv.Atoi(value)
 	case "window":
 		p.Window, err = strconv.Atoi(value)
 	case "interval":

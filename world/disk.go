@@ -50,6 +50,7 @@ type record struct {
 	msg        process.Msg
 	image      *Machine
 	checkpoint bool
+	decoded    bool // msg has passed through its bytes, so a later restart need not repeat that
 	records    []process.Record
 	erase      *process.Range
 }

@@ -4,7 +4,8 @@
 // next.
 //
 //	the network   Deliver Drop Duplicate Cut Mend Heal
-//	a replica     Timeout Submit Seal Pause Resume Crash Restart Join Twin
+//	a replica     Timeout Submit Seal Pause Resume Crash Restart Join
+//	an adversary  Twin Compromise Forge
 //	its disk      Sync Fetch Flush Compact FailFlush LoseDisk Corrupt
 //	its clock     Advance (all clocks) SetClock
 //
@@ -23,8 +24,8 @@
 //     SendState gets the application's state at the time when it leaves, or the one that a
 //     Certify named. That of a replica that lies is forged.
 //   - A process.Signed is signed when it leaves, also one to the replica itself. Signatures
-//     are ideal: a message with a forged one, or signed by another replica than its sender,
-//     is lost on delivery.
+//     are ideal: a Byzantine replica's message with a forged one, or signed by another replica
+//     than its sender, is lost on delivery.
 //   - A process.Sealed that left waits until Seal, and is lost by a crash. The seal is real, but the caller decides how
 //     long it took.
 //   - All clocks show about the same date, whatever they show otherwise.
@@ -60,6 +61,11 @@
 //	Evidence    who is accused of a lie has lied, and the proof can be verified
 //	Contract    its effects are valid: a known timer, a span, an existing addressee
 //	Panic       Step returned
+//
+// Of each message that an honest replica sends, it checks:
+//
+//	Authenticity  it verifies at its receiver, with all signatures that it quotes
+//	Frame         it fits in a frame; for Byzantine fault-tolerant protocols, or if the Config has a limit
 //
 // Then it asks the protocol's own Monitor.
 package world

@@ -28,17 +28,15 @@ func (w *World) Twin(id process.ID) error {
 		return errFull
 	}
 	t := w.add(process.Group{})
-	t.name, t.lies, r.lies, w.twins = r.name, true, true, true
+	t.name, t.lies, w.twins = r.name, true, true
+	w.distrust(r)
 	t.disk = r.disk.clone()
 	t.disk.crash(0)
 	t.other = t.disk.clone()
-	if m, ok := w.check.monitor.(interface{ Lies(process.ID) }); ok {
-		m.Lies(r.name)
-	}
 	return w.boot(t, "twin")
 }
 
-// Lies reports whether the replica has a twin, or is one.
+// Lies reports whether the replica is Byzantine: it is compromised, has a twin, or is one.
 func (w *World) Lies(id process.ID) bool { r := w.replica(id); return r != nil && r.lies }
 
 // Name returns the ID that the others know a replica by: its own, or that of its twin.

@@ -85,7 +85,9 @@ func (w *World) Sync(id process.ID, n int) error {
 			}
 			w.ev.Effects = append(w.ev.Effects, trace.NewEffect(&e, false))
 		}
-		w.post(r, h)
+		if err := w.post(r, h); err != nil {
+			return w.end(err)
+		}
 	}
 	return w.end(nil)
 }
@@ -181,15 +183,18 @@ func (w *World) boot(r *replica, kind string) error {
 	}
 	r.proc, r.app, r.proofs, r.data = w.protocol.New(c), r.disk.kept.clone(), 0, maps.Clone(r.disk.data)
 	for i := range r.disk.records {
-		m := r.disk.records[i].msg
-		if m == nil {
+		rec := &r.disk.records[i]
+		if rec.msg == nil {
 			continue // an image that was loaded: it is in the application
 		}
-		m, err := w.decoded(m)
-		if err != nil {
-			return w.end(err)
+		if !rec.decoded {
+			m, err := w.decoded(rec.msg)
+			if err != nil {
+				return w.end(err)
+			}
+			rec.msg, rec.decoded = m, true
 		}
-		w.in = process.Input{Kind: process.Recover, Msg: m}
+		w.in = process.Input{Kind: process.Recover, Msg: rec.msg}
 		if err := w.replay(r); err != nil {
 			return w.end(err)
 		}

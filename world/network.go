@@ -3,6 +3,7 @@ package world
 import (
 	"slices"
 
+	"althing/internal/seal"
 	"althing/process"
 	"althing/trace"
 )
@@ -16,7 +17,7 @@ type Flight struct {
 	From, To process.ID
 	Msg      process.Msg
 
-	forged bool     // a signature in it
+	forged bool     // the receiver's host rejects it
 	since  uint64   // the number of the event in which it left
 	image  *Machine // the application state that travels with it
 	order  uint64   // number among all that were sent
@@ -109,6 +110,9 @@ func (w *World) Deliver(id FlightID) error {
 		var err error
 		if w.in.Msg, err = w.decoded(m); err != nil {
 			return err
+		}
+		if !seal.Holds(w.in.Msg, w.in.From) {
+			return violation("Authenticity", "%s of replica %d does not verify after decoding", m.Kind(), from)
 		}
 	}
 	if w.Observe != nil {
@@ -208,6 +212,14 @@ func (s *set) flip(id process.ID) {
 	copy(next, *s)
 	next[word] ^= 1 << ((id - 1) % 64)
 	*s = next
+}
+
+// StateIndex returns the index of the application state that travels with the message, or 0.
+func (f *Flight) StateIndex() uint64 {
+	if f.image == nil {
+		return 0
+	}
+	return f.image.state.Index
 }
 
 // Large reports whether an application state travels with the message.

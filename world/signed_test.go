@@ -1,13 +1,15 @@
 package world
 
 import (
+	"errors"
 	"testing"
 
 	"althing/internal/seal/sealtest"
 	"althing/process"
 )
 
-// A signed message arrives with the signatures of all that it quotes, or not at all.
+// A signed message arrives with the signatures of all that it quotes, or not at all. If an honest replica sends one
+// that would be lost, that is a violation.
 func TestSignatures(t *testing.T) {
 	for _, c := range []struct {
 		name            string
@@ -20,19 +22,9 @@ func TestSignatures(t *testing.T) {
 		{"an invented quote", sealtest.Invents, false, 1, 0},
 		{"another one's name", sealtest.Poses, false, 0, 0},
 	} {
-		w := New(sealtest.Protocol(c.lie), Config{Replicas: 3, Wire: c.wire})
-		for id := process.ID(1); id <= 3; id++ {
-			if err := w.Restart(id); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if err := w.Submit(1, []process.Request{{Cmd: []byte("claim")}}); err != nil {
-			t.Fatal(err)
-		}
-		for fs := w.Flights(); len(fs) > 0; fs = w.Flights() {
-			if err := w.Deliver(fs[0].ID); err != nil {
-				t.Fatalf("%s: %v", c.name, err)
-			}
+		w, err := claim(t, c.lie, Config{Replicas: 3, Wire: c.wire}, true)
+		if err != nil {
+			t.Fatalf("%s: %v", c.name, err)
 		}
 		for id := process.ID(1); id <= 3; id++ {
 			if s := w.Status(id); s.Epoch != c.claims || s.Last != c.reports {
@@ -40,5 +32,70 @@ func TestSignatures(t *testing.T) {
 					c.name, id, s.Epoch, s.Last, c.claims, c.reports)
 			}
 		}
+		_, err = claim(t, c.lie, Config{Replicas: 3, Wire: c.wire}, false)
+		if got := violated(err); (got == "Authenticity") != (c.lie != sealtest.None) {
+			t.Errorf("%s, from an honest replica: %v", c.name, err)
+		}
 	}
+}
+
+func TestMessageMustFitInAFrame(t *testing.T) {
+	c := Config{Replicas: 3, Process: process.Config{FrameBytes: 4}}
+	if _, err := claim(t, sealtest.None, c, false); violated(err) != "Frame" {
+		t.Errorf("from an honest replica: %v", err)
+	}
+	if w, err := claim(t, sealtest.None, c, true); err != nil || w.Status(2).Epoch != 0 {
+		t.Errorf("from a Byzantine replica: %v, and replica 2 heard %d claims", err, w.Status(2).Epoch)
+	}
+}
+
+// Forge sends what a compromised replica can sign, and nothing in the name of another.
+func TestForge(t *testing.T) {
+	w := New(sealtest.Protocol(sealtest.None), Config{Replicas: 3})
+	err := errors.Join(w.Restart(1), w.Restart(2), w.Restart(3), w.Submit(1, []process.Request{{Cmd: []byte("x")}}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	data, _ := w.Flights()[0].Msg.AppendBinary(nil)
+	if err := w.Forge(1, 2, data, 0); err != errHonest {
+		t.Errorf("an honest replica: %v", err)
+	}
+	for _, from := range []process.ID{3, 1} {
+		w.News.Reset()
+		if err := errors.Join(w.Compromise(from), w.Forge(from, 2, data, 0)); err != nil {
+			t.Fatal(err)
+		}
+		if err := w.Deliver(w.News.Sent[0]); err != nil || (w.Status(2).Epoch == 1) != (from == 1) {
+			t.Errorf("from replica %d: %v, and replica 2 heard %d claims", from, err, w.Status(2).Epoch)
+		}
+	}
+	if err := w.Forge(1, 2, nil, 0); err != errMalformed {
+		t.Errorf("no bytes: %v", err)
+	}
+}
+
+// claim has replica 1 make a claim, and delivers all messages.
+func claim(t *testing.T, lie sealtest.Lie, c Config, byzantine bool) (*World, error) {
+	w := New(sealtest.Protocol(lie), c)
+	for id := process.ID(1); id <= 3; id++ {
+		err := w.Restart(id)
+		if byzantine {
+			err = errors.Join(err, w.Compromise(id))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	err := w.Submit(1, []process.Request{{Cmd: []byte("claim")}})
+	for fs := w.Flights(); len(fs) > 0 && err == nil; fs = w.Flights() {
+		err = w.Deliver(fs[0].ID)
+	}
+	return w, err
+}
+
+func violated(err error) string {
+	if v, ok := errors.AsType[*Violation](err); ok {
+		return v.Name
+	}
+	return ""
 }

@@ -171,29 +171,58 @@ func (w *World) send(r *replica, e *process.Effect) error {
 		r.disk.hold(h)
 		return nil
 	}
-	w.post(r, h)
-	return nil
+	return w.post(r, h)
 }
 
 // post signs a message and puts it on its way. What goes to nobody is lost.
-func (w *World) post(r *replica, h held) {
+func (w *World) post(r *replica, h held) error {
 	if m, ok := h.msg.(process.Sealed); ok {
 		r.mines, w.News.Mines = m, append(w.News.Mines, r.id)
-		return
+		return nil
 	}
 	var image *Machine
 	if h.state {
 		if image = r.image(h.at); image == nil {
-			return
+			return nil
 		}
 	}
-	if w.twins {
-		for _, id := range w.receivers(r, h.to) {
-			w.launch(r, id, h.msg, image)
-		}
-	} else if w.replica(h.to) != nil {
-		w.launch(r, h.to, h.msg, image)
+	if w.replica(h.to) == nil {
+		return nil
 	}
+	if err := w.sign(r, &h); err != nil {
+		return err
+	}
+	if !w.twins {
+		w.launch(r, h.to, image)
+		return nil
+	}
+	for _, id := range w.receivers(r, h.to) {
+		w.launch(r, id, image)
+	}
+	return nil
+}
+
+// sign puts the signed message in w.signed, and checks that the receiver's host would accept it from an honest replica.
+func (w *World) sign(r *replica, h *held) error {
+	s := &w.signed
+	if s.asked != h.msg || s.by != r.name { // A broadcast is signed once.
+		*s = signed{asked: h.msg, by: r.name, msg: seal.Sign(h.msg, r.name)}
+		s.forged = !seal.Holds(s.msg, r.name)
+		if w.framed {
+			w.encoded, _ = s.msg.AppendBinary(w.encoded[:0]) // It never fails, by its contract.
+			s.size = len(w.encoded)
+		}
+	}
+	switch {
+	case r.lies:
+	case s.forged:
+		return violation("Authenticity", "replica %d sends %s with a signature that replica %d cannot verify",
+			r.id, s.msg.Kind(), h.to)
+	case s.size > w.config.Frame() && h.to != r.name:
+		return violation("Frame", "replica %d sends %s of %d bytes, but a frame holds %d",
+			r.id, s.msg.Kind(), s.size, w.config.Frame())
+	}
+	return nil
 }
 
 // image returns the application's state at an index, or as it is now if that is 0; nil if there is none.
@@ -215,12 +244,11 @@ func (r *replica) image(at uint64) *Machine {
 	return image.clone()
 }
 
-func (w *World) launch(r *replica, to process.ID, m process.Msg, image *Machine) {
-	if s := &w.signed; s.asked != m || s.by != r.name { // else it goes to another replica, too
-		*s = signed{asked: m, by: r.name, msg: seal.Sign(m, r.name)}
-		s.forged = !seal.Holds(s.msg, r.name)
-	}
-	f := Flight{From: r.id, To: to, Msg: w.signed.msg, forged: w.signed.forged, since: w.events + 1, image: image}
+// launch puts the message that was signed last in transit. That of a Byzantine replica may be lost at the receiver.
+func (w *World) launch(r *replica, to process.ID, image *Machine) {
+	s := &w.signed
+	lost := s.forged || s.size > w.config.Frame() && to != r.id
+	f := Flight{From: r.id, To: to, Msg: s.msg, forged: lost, since: w.events + 1, image: image}
 	w.News.Sent = append(w.News.Sent, w.net.add(f))
 }
 

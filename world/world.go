@@ -58,6 +58,9 @@ type World struct {
 	twins       bool             // there are some
 	certified   []*process.State // that the process is to be told next
 	signed      signed
+	forgery     forgery
+	framed      bool   // messages are checked against the frame limit
+	encoded     []byte // scratch space for that
 	check       check
 
 	in       process.Input // of the Step under way: here, so that none is allocated
@@ -136,13 +139,14 @@ type signed struct {
 	asked, msg process.Msg
 	by         process.ID
 	forged     bool
+	size       int // encoded, if the World checks frames
 }
 
 // replica is one process with all that surrounds it.
 type replica struct {
 	id      process.ID
 	name    process.ID      // that others know it by: its own ID, but for a twin
-	lies    bool            // see Twin
+	lies    bool            // see Twin and Compromise
 	proc    process.Process // nil while down
 	lived   bool            // it has started before
 	paused  bool
@@ -207,6 +211,7 @@ func New(p process.Protocol, c Config) *World {
 	w := &World{protocol: p, config: c.Process, wire: c.Wire, remember: c.Remember,
 		slowReads: c.SlowReads, uncertified: c.Uncertified, seed: c.Seed}
 	w.check.total, w.check.loses = p.Facts.Order.One(), p.Facts.Loses
+	w.framed = p.Facts.Faults == process.Byzantine || c.Process.FrameBytes != 0
 	w.check.likely = p.Facts.Order == process.Probabilistic
 	w.check.submitted, w.check.seen = map[submission]struct{}{}, map[submission]struct{}{}
 	w.check.committed = map[place]submission{}
@@ -273,6 +278,9 @@ func (w *World) Replicas() int { return len(w.replicas) }
 
 // Now returns the true time, which differs from the replicas' clocks.
 func (w *World) Now() time.Duration { return w.now }
+
+// Clock returns what a replica's clock shows.
+func (w *World) Clock(id process.ID) time.Duration { return w.replica(id).clock.read(w.now) }
 
 // Up reports whether the replica runs; a paused one does.
 func (w *World) Up(id process.ID) bool { r := w.replica(id); return r != nil && r.proc != nil }
@@ -440,7 +448,7 @@ func (w *World) sameDelivered(ids []process.ID) bool {
 // none.
 func (w *World) Clone() *World {
 	c := *w
-	c.Choose = nil
+	c.Choose, c.encoded = nil, nil
 	c.News, c.Observe, c.in, c.out, c.stepping = News{}, nil, process.Input{}, process.Output{}, nil
 	c.out.Chooser = c.choose
 	c.net.slots, c.net.free = slices.Clone(w.net.slots), slices.Clone(w.net.free)

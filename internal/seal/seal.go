@@ -8,8 +8,8 @@
 package seal
 
 import (
+	"bytes"
 	"crypto/sha256"
-	"crypto/subtle"
 	"encoding/binary"
 
 	"althing/process"
@@ -21,16 +21,23 @@ const secret = "only hosts know this"
 // size is the length of a signature in bytes: short, because explored states contain many.
 const size = 8
 
-func sign(by process.ID, digest []byte) []byte {
-	b := binary.BigEndian.AppendUint16([]byte(secret), uint16(by))
-	sum := sha256.Sum256(append(b, digest...))
-	return sum[:size:size]
+// Signature returns the signature of a replica for a digest.
+func Signature(by process.ID, digest []byte) []byte {
+	s := sum(by, digest)
+	return s[:]
+}
+
+func sum(by process.ID, digest []byte) [size]byte {
+	var room [64]byte
+	b := binary.BigEndian.AppendUint16(append(room[:0], secret...), uint16(by))
+	s := sha256.Sum256(append(b, digest...))
+	return [size]byte(s[:size])
 }
 
 type signer process.ID
 
 // Sign implements process.Signer.
-func (s signer) Sign(digest []byte) []byte { return sign(process.ID(s), digest) }
+func (s signer) Sign(digest []byte) []byte { return Signature(process.ID(s), digest) }
 
 // Sign returns m as it leaves the replica by: signed, if it is a process.Signed.
 func Sign(m process.Msg, by process.ID) process.Msg {
@@ -44,7 +51,8 @@ type verifier struct{}
 
 // Verify implements process.Verifier.
 func (verifier) Verify(by process.ID, digest, signature []byte) bool {
-	return subtle.ConstantTimeCompare(sign(by, digest), signature) == 1
+	s := sum(by, digest)
+	return bytes.Equal(s[:], signature)
 }
 
 // Holds reports whether a host may deliver m as a message of from; see process.Authentic.
