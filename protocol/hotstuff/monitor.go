@@ -14,6 +14,7 @@ import (
 //
 //	One Certificate  of each round there is one at most
 //	One Chain        a slot is decided with one block
+//	No Late Fork     a block that is certified in a later round than a decided one is higher in the chain
 //	One State        checkpoints of one slot are equal
 //	No Second Vote   no replica votes for two blocks of a round, in any of its lives
 //	No Oblivion      a replica that ends a round names no lower certificate than when it ended an earlier one
@@ -22,18 +23,20 @@ type monitor struct {
 	ended   map[process.ID]ending
 	liars   []process.ID
 	checked map[process.ID]uint64 // the last decided slot of each replica: nothing that AppendState lacks
+	slots   map[uint64]uint64     // by round, of the certified block; it follows from the digest in the Witness
 }
 
 // ending is the last Timeout of a replica.
 type ending struct{ round, high uint64 }
 
 func newMonitor() process.Monitor {
-	return &monitor{Witness: signed.NewWitness(), ended: map[process.ID]ending{}, checked: map[process.ID]uint64{}}
+	return &monitor{Witness: signed.NewWitness(), ended: map[process.ID]ending{}, checked: map[process.ID]uint64{},
+		slots: map[uint64]uint64{}}
 }
 
 // Clone returns an independent copy.
 func (m *monitor) Clone() process.Monitor {
-	return &monitor{m.Copy(), maps.Clone(m.ended), slices.Clone(m.liars), maps.Clone(m.checked)}
+	return &monitor{m.Copy(), maps.Clone(m.ended), slices.Clone(m.liars), maps.Clone(m.checked), maps.Clone(m.slots)}
 }
 
 // AppendState appends all that m remembers in one canonical form.
@@ -65,8 +68,11 @@ func (m *monitor) Stepped(id process.ID, p process.Process, in *process.Input, _
 			}
 		}
 		m.checked[id] = r.last()
+		if err := m.unforked(r); err != nil {
+			return err
+		}
 	}
-	if in.Kind != process.Receive {
+	if in.Kind != process.Receive || slices.Contains(m.liars, in.From) {
 		return nil
 	}
 	switch x := in.Msg.(type) {
@@ -95,7 +101,23 @@ func (m *monitor) vote(v *Vote) error {
 	return m.Alone("no second vote", &Vote{Phase: v.Phase, By: v.By, View: v.View, Digest: v.Digest})
 }
 
+// unforked checks the invariant of the commit rule, which fails long before two replicas decide different blocks.
+func (m *monitor) unforked(r *HotStuff) error {
+	head := r.head()
+	if len(head.Line) == 0 { // The replica has only the digest of this block.
+		return nil
+	}
+	for round := head.Round + 1; round <= min(r.round(), head.Round+maxOpen); round++ {
+		if n, ok := m.slots[round]; ok && n <= head.N {
+			return fmt.Errorf("no late fork: slot %d was decided in round %d, but round %d certified a block for slot %d",
+				head.N, head.Round, round, n)
+		}
+	}
+	return nil
+}
+
 func (m *monitor) certificate(c *Certificate) error {
+	m.slots[c.View] = c.N
 	return m.Alike("one certificate", &Vote{Phase: c.Phase, View: c.View, Digest: c.Digest})
 }
 
