@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"althing/process"
@@ -13,20 +14,24 @@ import (
 // view, and some over several.
 const liePeriod = 200 * time.Millisecond
 
-// startLiars gives some replicas a twin.
+// startLiars chooses the Byzantine replicas, and gives them twins, an adversary, or both.
 func (s *sim) startLiars() {
 	d := dice.New(s.opt.Seed, liarStream)
-	for n := s.plan.liars; n > 0 && s.violation == nil; {
+	var liars []process.ID
+	for len(liars) < s.plan.liars && s.violation == nil {
 		id := process.ID(1 + d.Below(s.plan.nodes))
-		if s.w.Lies(id) {
+		if slices.Contains(liars, id) {
 			continue
 		}
-		s.grow()
-		s.do(&schedule.Action{Kind: schedule.Twin, Node: process.ID(len(s.nodes)), Peer: id})
+		liars = append(liars, id)
 		s.counts["liar"]++
-		n--
-		s.relapseLater(process.ID(len(s.nodes)), &d)
+		if s.plan.attack.twins {
+			s.grow()
+			s.do(&schedule.Action{Kind: schedule.Twin, Node: process.ID(len(s.nodes)), Peer: id})
+			s.relapseLater(process.ID(len(s.nodes)), &d)
+		}
 	}
+	s.startAdversary(liars)
 }
 
 // relapseEvery is the mean time between two restarts of a twin.
@@ -51,7 +56,7 @@ func (s *sim) relapse(twin process.ID) {
 // twins at a time, or with both, or with neither: then the liar is silent to it alone. This
 // goes on when all other faults have ended.
 func (s *sim) meet(a, b process.ID) bool {
-	if s.plan.liars == 0 || s.w.Lies(a) == s.w.Lies(b) {
+	if s.plan.liars == 0 || !s.plan.attack.twins || s.w.Lies(a) == s.w.Lies(b) {
 		return true
 	}
 	if s.w.Lies(b) {

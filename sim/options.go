@@ -43,9 +43,12 @@ type Options struct {
 	// Whole heals all in the second phase, for protocols that need one particular
 	// replica, to recover or mend others: elsewhere a majority may have to do.
 	Whole bool
-	// Liars is how many replicas lie, each as a pair of twins: see world.World.Twin. There
-	// are at most as many as the protocol claims to survive.
+	// Liars is the number of Byzantine replicas, at most as many as the protocol claims to tolerate. A mutating
+	// adversary controls them, and in some seeds each also has a twin: see world.World.Forge and Twin. If Nodes is 0,
+	// the group has 3f+1 or 3f+2 replicas.
 	Liars int
+	// TwinsOnly leaves out the adversary: each Byzantine replica is a pair of twins that run the honest code.
+	TwinsOnly bool
 
 	Trace io.Writer // if set, gets a trace: see package trace
 
@@ -113,6 +116,7 @@ type plan struct {
 	volatile            bool          // replicas lose their memory in a crash
 	block, perTry       time.Duration // between two blocks, and for a try to seal one with all power
 	liars               int
+	attack              attack
 }
 
 // bear takes out what the protocol does not claim to survive: replicas that are gone for good where
@@ -142,7 +146,9 @@ func (p *plan) bear(of *process.Protocol, drift, liars int) {
 
 func planned(o *Options) plan {
 	if o.meter != nil {
-		return o.meter.trial.plan()
+		p := o.meter.trial.plan()
+		p.drawAttack(o)
+		return p
 	}
 	return draw(o)
 }
@@ -187,6 +193,7 @@ func draw(o *Options) plan {
 	}
 	m := dice.New(o.Seed, moodStream)
 	p.drawMood(&m, o)
+	p.drawAttack(o)
 	override(&p.nodes, o.Nodes)
 	override(&p.clients, o.Clients)
 	override(&p.keys, o.Keys)
@@ -249,6 +256,9 @@ func (o *Options) String() string {
 		p.trailing, p.batch, p.window)
 	if o.Liars > 0 {
 		s += fmt.Sprintf(" liars=%d", o.Liars)
+	}
+	if p.attack.mutates {
+		s += p.attack.String()
 	}
 	for i, name := range fault.Names {
 		if p.faults&(1<<i) == 0 {

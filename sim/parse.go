@@ -54,6 +54,7 @@ func ParseOptions(text string) (Options, error) {
 			return Options{}, fmt.Errorf("parse options: %q: %w", word, err)
 		}
 	}
+	o.TwinsOnly = o.Liars > 0 && !strings.Contains(text, " adversary=")
 	if o.Nodes < 1 || o.Nodes > MaxNodes || o.Liars < 0 || o.Clients < 1 || o.Clients > MaxClients || o.Duration <= 0 ||
 		o.Duration > 24*time.Hour || o.Settle <= 0 || o.Settle > 24*time.Hour || o.Keys < 1 || o.Rate < 1 ||
 		o.Rate > 100_000 || o.Keys > 1000 {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"althing/world/worldtest"
+	"althing/protocol/pbft"
 )
 
 // What String prints is enough to simulate the same again, byte for byte.
@@ -16,6 +16,7 @@ func TestParseOptions(t *testing.T) {
 		o := Options{Seed: seed, Faults: All, Duration: time.Second}
 		if seed%2 == 0 {
 			o.Nodes, o.Liars, o.Clients, o.Faults = 4, 1, 5, Loss|Duplicate|Delay|Skew
+			o.TwinsOnly = seed%4 == 0
 		}
 		got, err := ParseOptions(o.String())
 		if err != nil || got.String() != o.String() {
@@ -27,7 +28,7 @@ func TestParseOptions(t *testing.T) {
 		var files [2]bytes.Buffer
 		for i, o := range []Options{o, got} {
 			o.Trace = &files[i]
-			if _, err := Run(worldtest.Protocol(worldtest.NoBug), o); err != nil {
+			if _, err := Run(pbft.Protocol, o); err != nil {
 				t.Fatal(err)
 			}
 		}

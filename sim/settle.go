@@ -50,6 +50,7 @@ func (s *sim) settleDown() {
 	for i := range s.clients { // two may have the same session after a chain was replaced, and one hears nothing then
 		quiet = quiet && (s.clients[i].quiet || s.w.Overtaken())
 	}
+	s.endAttack(quiet)
 	switch {
 	case s.violation != nil:
 	case quiet && s.converged() && s.w.Unsaid() == nil:

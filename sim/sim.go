@@ -8,6 +8,7 @@ import (
 
 	"althing/history"
 	"althing/process"
+	"althing/sim/adversary"
 	"althing/sim/agenda"
 	"althing/sim/dice"
 	"althing/sim/guest"
@@ -60,6 +61,9 @@ type sim struct {
 	heap    agenda.Agenda
 	now     time.Duration
 
+	protocol  process.Protocol
+	adversary *adversary.Adversary // nil if there is none, or no longer
+
 	nodes    []node
 	clients  []client
 	calls    agenda.Pool[schedule.Call]
@@ -100,6 +104,7 @@ type node struct {
 	inbox            []schedule.Call // requests that wait for the next Submit
 	draining         bool
 	epoch            uint64 // as last shown
+	leads            bool   // it led in that epoch
 	first            uint64 // leading: what it had committed when it began, until it commits more
 }
 
@@ -110,6 +115,7 @@ type deadline struct{ at, queued time.Duration }
 
 func run(p process.Protocol, o Options) (*sim, error) {
 	o.defaults()
+	o.TwinsOnly = o.TwinsOnly || p.Facts.Faults != process.Byzantine || o.meter != nil
 	s := newSim(p, o)
 	var t *trace.Writer
 	if o.Trace != nil {
@@ -129,7 +135,7 @@ func run(p process.Protocol, o Options) (*sim, error) {
 }
 
 func newSim(p process.Protocol, o Options) *sim {
-	s := &sim{opt: o, plan: planned(&o), total: p.Facts.Serves(), ends: p.Facts.Decrees > 0,
+	s := &sim{protocol: p, opt: o, plan: planned(&o), total: p.Facts.Serves(), ends: p.Facts.Decrees > 0,
 		store: p.Facts.Stores, keeps: process.Keeps(p), choosy: p.Facts.Quorums,
 		part:  p.Facts.Stores && p.Facts.Order == process.Partial,
 		lying: p.Facts.Faults == process.Byzantine, mines: p.Facts.Seals, counts: map[string]int{}, started: time.Now()}
@@ -158,6 +164,9 @@ func (s *sim) config() world.Config {
 	set(&c.Process.BatchBytes, s.plan.batch)
 	set(&c.Process.Window, s.plan.window)
 	c.Process.Lease = s.plan.lease
+	if s.plan.attack.mutates {
+		set(&c.Process.FrameBytes, adversary.FrameBytes)
+	}
 	if s.mines {
 		s.drawMining(&c.Process)
 	}
@@ -243,6 +252,10 @@ func (s *sim) happen(e *agenda.Event) {
 		}
 	case evRelapse:
 		s.relapse(process.ID(e.Node))
+	case evImprovise:
+		s.improvise()
+	case evFlood:
+		s.flood()
 	case evScript:
 		s.script(int(e.Arg))
 	case evSettle:
@@ -281,9 +294,10 @@ func (s *sim) absorb(id process.ID) {
 	for _, t := range news.Timers {
 		s.setTimer(&t)
 	}
-	for i := 0; i < len(news.Sent); i++ { // route may add a duplicate
-		s.route(news.Sent[i])
+	if s.adversary != nil {
+		s.adversary.Intercept()
 	}
+	s.routeAll()
 	for _, id := range news.Mines {
 		s.mine(id)
 	}
@@ -296,6 +310,7 @@ func (s *sim) absorb(id process.ID) {
 	}
 	s.startSync(id)
 	s.startFetch(id)
+	s.checkStability(id)
 	s.turn(id)
 }
 
@@ -355,58 +370,6 @@ func (s *sim) putOff(e *agenda.Event) bool {
 	e.At = n.resume
 	s.heap.Push(*e)
 	return true
-}
-
-func (s *sim) deliver(e *agenda.Event) {
-	if !s.putOff(e) {
-		s.do(&schedule.Action{Kind: schedule.Deliver, Flight: world.FlightID(e.Arg), Node: process.ID(e.Node)})
-	}
-}
-
-// route decides what becomes of a message on its way.
-func (s *sim) route(id world.FlightID) {
-	f, _ := s.w.Flight(id)
-	e := agenda.Event{Kind: evDeliver, Node: uint16(f.To), Arg: uint64(id), At: s.now}
-	if f.From == f.To {
-		s.heap.Push(e) // in order: ties are broken by who was first
-		return
-	}
-	s.opt.meter.note(f.Msg)
-	n := s.node(f.From)
-	if !s.meet(f.From, f.To) {
-		s.enact(&schedule.Action{Kind: schedule.Drop, Flight: id})
-		return
-	}
-	if n.net.Chance(s.plan.loss) {
-		s.counts["loss"]++
-		s.enact(&schedule.Action{Kind: schedule.Drop, Flight: id})
-		return
-	}
-	if n.net.Chance(s.plan.duplicate) {
-		s.counts["duplicate"]++
-		s.enact(&schedule.Action{Kind: schedule.Duplicate, Flight: id})
-	}
-	e.At += s.travel(f.From, f.To, &n.net)
-	if f.Large() {
-		e.At += n.net.Around(s.plan.large)
-	}
-	if n.net.Chance(s.plan.tail) {
-		s.counts["delay"]++
-		e.At += n.net.Between(0, 2*time.Second)
-	} else if !s.plan.faults.Has(Reorder) {
-		last := n.lastTo(f.To)
-		e.At = max(e.At, *last+1)
-		*last = e.At
-	}
-	s.heap.Push(e)
-}
-
-// lastTo returns when the last message to a replica arrives.
-func (n *node) lastTo(id process.ID) *time.Duration {
-	for len(n.arrivals) < int(id) {
-		n.arrivals = append(n.arrivals, 0)
-	}
-	return &n.arrivals[id-1]
 }
 
 // startSync begins a flush of all that is not durable, unless one is under way.
@@ -473,28 +436,31 @@ const (
 	memoryStream = 7 << 10
 	liarStream   = 8 << 10
 	miningStream = 9 << 10
+	attackStream = 1 << 32
 )
 
 // What happens.
 const (
-	evDeliver  agenda.Kind = iota + 1 // arg: FlightID
-	evTimer                           // arg: timer
-	evSync                            // arg: life
-	evFetch                           // arg: life
-	evSeal                            // arg: what is sealed; see mine
-	evArrive                          // arg: call
-	evDrain                           // arg: life
-	evAnswer                          // arg: reply
-	evClient                          // arg: wake
-	evFlush                           // arg: life
-	evFault                           // arg: number of the fault
-	evRestart                         // arg: life
-	evResume                          // arg: life
-	evMend                            // a partition ends
-	evOperator                        // the operator looks at the group
-	evHurry                           // the operator asks for much at once
-	evStrike                          // a replica crashes; arg: life
-	evRelapse                         // a twin goes on from an older state
-	evScript                          // what a trial is about; arg: 0 it begins or goes on, 1 it ends
-	evSettle                          // the second phase: begins, is looked at
+	evDeliver   agenda.Kind = iota + 1 // arg: FlightID
+	evTimer                            // arg: timer
+	evSync                             // arg: life
+	evFetch                            // arg: life
+	evSeal                             // arg: what is sealed; see mine
+	evArrive                           // arg: call
+	evDrain                            // arg: life
+	evAnswer                           // arg: reply
+	evClient                           // arg: wake
+	evFlush                            // arg: life
+	evFault                            // arg: number of the fault
+	evRestart                          // arg: life
+	evResume                           // arg: life
+	evMend                             // a partition ends
+	evOperator                         // the operator looks at the group
+	evHurry                            // the operator asks for much at once
+	evStrike                           // a replica crashes; arg: life
+	evRelapse                          // a twin goes on from an older state
+	evImprovise                        // the adversary sends a message of its own accord
+	evFlood                            // the adversary floods a copy of an honest replica
+	evScript                           // what a trial is about; arg: 0 it begins or goes on, 1 it ends
+	evSettle                           // the second phase: begins, is looked at
 )

@@ -24,23 +24,24 @@ import (
 type simCommand struct {
 	Protocol string `arg:"" default:"raft"`
 
-	Seed     uint64        `default:"1"`
-	Seeds    int           `default:"1" placeholder:"N"`
-	Part     campaign.Part `placeholder:"I/N"`
-	Nodes    positive      `placeholder:"N"`
-	Quorums  quorums       `placeholder:"Q1,Q2"`
-	Faults   string        `default:"all" placeholder:"LIST"`
-	Duration time.Duration `default:"10s"`
-	Liars    int           `placeholder:"N"`
-	Clients  positive      `placeholder:"N"`
-	Rate     int           `placeholder:"N"`
-	Trace    string        `placeholder:"FILE"`
-	Short    string        `placeholder:"FILE"`
-	Replay   string        `placeholder:"FILE"`
-	TLA      string        `name:"tla" placeholder:"DIR"`
-	List     bool
-	KeepOn   bool
-	NoShrink bool
+	Seed      uint64        `default:"1"`
+	Seeds     int           `default:"1" placeholder:"N"`
+	Part      campaign.Part `placeholder:"I/N"`
+	Nodes     positive      `placeholder:"N"`
+	Quorums   quorums       `placeholder:"Q1,Q2"`
+	Faults    string        `default:"all" placeholder:"LIST"`
+	Duration  time.Duration `default:"10s"`
+	Liars     int           `placeholder:"N"`
+	TwinsOnly bool
+	Clients   positive `placeholder:"N"`
+	Rate      int      `placeholder:"N"`
+	Trace     string   `placeholder:"FILE"`
+	Short     string   `placeholder:"FILE"`
+	Replay    string   `placeholder:"FILE"`
+	TLA       string   `name:"tla" placeholder:"DIR"`
+	List      bool
+	KeepOn    bool
+	NoShrink  bool
 
 	mining.Race
 	mining.Network
@@ -115,7 +116,7 @@ func (s *simCommand) options() (p process.Protocol, o sim.Options, err error) {
 		p, err = s.Quorums.of(p, int(s.Nodes))
 	}
 	o = sim.Options{Seed: s.Seed, Nodes: int(s.Nodes), Duration: s.Duration, Clients: int(s.Clients), Rate: s.Rate,
-		Faults: faults, Liars: s.Liars}
+		Faults: faults, Liars: s.Liars, TwinsOnly: s.TwinsOnly || s.TLA != ""} // The specifications model twins.
 	return p, o, err
 }
 
@@ -296,6 +297,9 @@ func (s *simCommand) line(p process.Protocol, o sim.Options) string {
 	}
 	if o.Liars != 0 {
 		again += fmt.Sprintf(" --liars %d", o.Liars)
+	}
+	if o.TwinsOnly && o.Liars != 0 {
+		again += " --twins-only"
 	}
 	if s.Quorums != nil {
 		again += " --quorums " + s.Quorums.String()

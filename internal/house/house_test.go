@@ -35,7 +35,7 @@ var levels = map[string]int{
 	"history": 2, "history/judge": 3, "spec": 2, "trace": 2, "trace/shiviz": 3, "trace/diagram": 3, "trace/itf": 3,
 	"trace/refine": 3, "trace/refine/steps": 2, "trace/refine/refinetest": 5, "trace/replay": 4,
 	"world": 3, "script": 4, "sim": 4, "sim/dice": 1, "sim/agenda": 1, "sim/fault": 1, "sim/guest": 3, "sim/race": 2,
-	"sim/schedule": 4, "sim/wide": 4,
+	"sim/adversary": 4, "sim/schedule": 4, "sim/wide": 4,
 	"explore": 2, "explore/valence": 3, "explore/group": 4, "explore/models": 4, "explore/flp": 5,
 	"plan": 3, "plan/prove": 6,
 	// An oracle network.

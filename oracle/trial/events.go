@@ -18,6 +18,7 @@ const (
 	evTimer                          // arg: process.Timer
 	evSync
 	evRestart
+	evImprovise
 )
 
 // fadingRounds pass after the first phase, until its late messages have arrived and all operators are up.
@@ -65,6 +66,9 @@ func (r *run) happen(e *agenda.Event) {
 	switch e.Kind {
 	case evRound:
 		r.prepare(e.Arg)
+		return
+	case evImprovise:
+		r.improvise()
 		return
 	case evObserve:
 		round := number(int(e.Arg))
@@ -117,10 +121,10 @@ func (r *run) follow(id process.ID) {
 		r.nodes[t.Node].timers[t.Timer] = r.w.Now() + t.Span.Min
 		r.after(t.Span.Min, evTimer, t.Node, uint64(t.Timer))
 	}
-	for i := 0; i < len(news.Sent); i++ { // a duplicate is appended
-		r.route(news.Sent[i])
+	if r.adversary != nil {
+		r.adversary.Intercept()
 	}
-	news.Reset()
+	r.routeAll()
 	if r.fault("crash", r.crash) {
 		r.did(r.w.Crash(id, r.dice.Below(1+r.w.Unsynced(id))))
 		r.after(r.dice.Span(period/10_000, 3*period), evRestart, id, 0)
@@ -128,6 +132,15 @@ func (r *run) follow(id process.ID) {
 		n.syncing = true
 		r.after(r.dice.Between(0, period/100), evSync, id, 0)
 	}
+}
+
+// routeAll routes the messages in the News, and resets it.
+func (r *run) routeAll() {
+	news := &r.w.News
+	for i := 0; i < len(news.Sent); i++ { // a duplicate is appended
+		r.route(news.Sent[i])
+	}
+	news.Reset()
 }
 
 func (r *run) route(id world.FlightID) {

@@ -8,7 +8,10 @@
 //	Liveness      in the second phase, each round with an honest leader brings its report to all honest operators
 //	CatchUp       in the end, each honest operator has a report of each feed that is as new as its heartbeat asks
 //
-// A lying operator is a Liar with a twin (world.World.Twin). A lying source tells each operator something else: a
+// A lying operator is a Liar with a twin (world.World.Twin). During the first phase, the adversary of package
+// sim/adversary also mutates its messages.
+//
+// A lying source tells each operator something else: a
 // value that is far off, one just outside the honest ones, or nothing.
 package trial
 
@@ -24,6 +27,7 @@ import (
 	"althing/process"
 	"althing/protocol/ocr"
 	"althing/quorum"
+	"althing/sim/adversary"
 	"althing/sim/agenda"
 	"althing/sim/dice"
 	"althing/trace"
@@ -71,6 +75,8 @@ type run struct {
 	market *market
 	liars  []process.ID
 
+	adversary *adversary.Adversary // nil after the first phase, or if all operators are honest
+
 	weather
 	nodes   []node                    // by ID, from 1; twins follow the operators
 	votes   map[[2]uint64]oracle.Head // of honest operators, by operator and round
@@ -113,7 +119,8 @@ func newRun(o *Options) *run {
 	r.Rounds = r.faultyRounds + fadingRounds + 2*r.Operators
 	r.market = newMarket(dice.New(o.Seed, 1), r.Sources, r.LyingSources)
 	r.nodes = make([]node, 1+r.Operators+r.Liars)
-	r.w = world.New(r.protocol(), world.Config{Replicas: r.Operators, Seed: o.Seed, Wire: r.dice.Below(8) == 0})
+	r.w = world.New(r.protocol(), world.Config{Replicas: r.Operators, Seed: o.Seed, Wire: r.dice.Below(8) == 0,
+		Process: process.Config{FrameBytes: adversary.FrameBytes}})
 	return r
 }
 
@@ -138,6 +145,7 @@ func (r *run) play() {
 	for id := range process.ID(r.Operators) {
 		r.did(r.w.Restart(id + 1))
 	}
+	r.startAdversary()
 	r.agenda.Push(agenda.Event{Kind: evRound, Arg: 1})
 	for r.Violation == nil {
 		e := r.agenda.Pop()

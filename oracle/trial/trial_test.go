@@ -36,7 +36,7 @@ func TestSeeds(t *testing.T) {
 		}
 		return r.Violation == nil
 	})
-	if !t.Failed() && (len(faults) != 7 || len(deviations) != 10) {
+	if !t.Failed() && (len(faults) != 9 || len(deviations) != 10) {
 		t.Errorf("not all kinds happened: %v, %v", faults, deviations)
 	}
 }

@@ -18,11 +18,12 @@ type Action struct {
 	Kind  Kind
 	Timer process.Timer
 	Node  process.ID
-	Peer  process.ID // the sender of a message; the far end of a link
-	N     int        // records; parts per million
+	Peer  process.ID // the sender of a message, or the receiver of a forged one; the far end of a link
+	N     int        // records; parts per million; the index of a forged state
 	At    time.Duration
 	Jump  time.Duration
 	Reqs  []process.Request
+	Data  []byte // a forged message
 
 	Flight world.FlightID // the message, in the World where it was done
 	Msg    string         // its kind, and
@@ -69,6 +70,8 @@ const (
 	Twin
 	Fetch
 	Seal
+	Compromise
+	Forge
 )
 
 // Do does a to w. It returns the violation that this showed, and whether it was
@@ -118,6 +121,10 @@ func do(w *world.World, a *Action) error {
 		return w.Heal()
 	case Twin:
 		return w.Twin(a.Peer)
+	case Compromise:
+		return w.Compromise(a.Node)
+	case Forge:
+		return w.Forge(a.Node, a.Peer, a.Data, uint64(a.N))
 	case Fetch:
 		return w.Fetch(a.Node, a.N)
 	case Seal:

@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"encoding/base64"
 	"bytes"
 	"encoding/json"
 	"errors"
@@ -192,6 +193,14 @@ func (r *player) do(e *trace.Event) error {
 		return err
 	case "twin":
 		return w.Twin(e.From)
+	case "compromise":
+		return w.Compromise(e.Node)
+	case "forge":
+		data, err := base64.StdEncoding.DecodeString(e.Note)
+		if err != nil {
+			return fmt.Errorf("decode a forged message: %w", err)
+		}
+		return w.Forge(e.Node, e.To, data, uint64(e.N))
 	case "timeout":
 		return w.Timeout(e.Node, e.Timer)
 	case "submit":

@@ -141,7 +141,7 @@ func Past(events []trace.Event, roots ...int) []trace.Event {
 	}
 	var past []trace.Event
 	for i := range events {
-		if in[i] {
+		if in[i] || events[i].Kind == "compromise" { // Others may commit what a compromised replica invents.
 			past = append(past, events[i])
 		}
 	}

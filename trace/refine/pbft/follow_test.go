@@ -19,9 +19,9 @@ const faults = sim.All &^ sim.Members
 // TestRuns follows runs under all these faults, most of them with a liar.
 func TestRuns(t *testing.T) {
 	// In the first one, a view change has certificates of several views for one slot.
-	all := []sim.Options{{Seed: 23, Nodes: 4, Liars: 1, Faults: faults, Duration: 2 * time.Second}}
+	all := []sim.Options{{Seed: 23, Nodes: 4, Liars: 1, TwinsOnly: true, Faults: faults, Duration: 2 * time.Second}}
 	for seed := uint64(1); seed <= testsuite.Size[uint64](2, 10); seed++ {
-		all = append(all, sim.Options{Seed: seed, Nodes: 4 + int(seed%4), Liars: min(1, int(seed%3)),
+		all = append(all, sim.Options{Seed: seed, Nodes: 4 + int(seed%4), Liars: min(1, int(seed%3)), TwinsOnly: true,
 			Faults: faults, Duration: time.Second})
 	}
 	for _, o := range all {
@@ -35,7 +35,7 @@ func TestRuns(t *testing.T) {
 func long(t testing.TB, liars int) []byte {
 	t.Helper()
 	return refinetest.Record(t, pbft.Protocol,
-		sim.Options{Seed: 3, Nodes: 4, Liars: liars, Faults: faults, Duration: time.Second})
+		sim.Options{Seed: 3, Nodes: 4, Liars: liars, TwinsOnly: true, Faults: faults, Duration: time.Second})
 }
 
 // lies have one change of a run for each thing that is compared, and a part of the message.
