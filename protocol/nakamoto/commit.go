@@ -188,7 +188,7 @@ func (r *Nakamoto) onState(from process.ID, m *State, s *process.State, out *pro
 		m.Height < r.low().Height {
 		return
 	}
-	if v, _ := r.voted(); from != r.cfg.Self && v != (Vote{m.Height, m.Digest()}) {
+	if v, ok := r.voted(); from != r.cfg.Self && (!ok || v != Vote{m.Height, m.Digest()}) {
 		return
 	}
 	out.LoadState()
