@@ -181,14 +181,16 @@ func (r *Nakamoto) low() Place {
 	return r.at(min(height, uint64(len(r.chain))-1)).Place
 }
 
-// onContent takes in a block whose header is known, if it was asked for or goes on from a linked one.
+// onContent takes in a block whose header is known, if it was asked for or becomes the end of the chain. Others
+// may have cost next to no work.
 func (r *Nakamoto) onContent(from process.ID, b *Block, out *process.Output) {
 	n, known := r.nodes[b.Header.Hash()]
 	if !known || n.linked || n.block != nil {
 		return
 	}
 	asked := slices.Contains(r.path[:min(len(r.path), maxOpen)], n.Hash)
-	if root, err := b.root(); err != nil || root != b.Header.Root || !asked && !r.nodes[b.Header.Previous].linked {
+	leads := r.nodes[b.Header.Previous].linked && r.tip().work.Less(n.work)
+	if root, err := b.root(); err != nil || root != b.Header.Root || !asked && !leads || !r.fits(b) {
 		return
 	}
 	if asked {

@@ -84,7 +84,7 @@ func (r *Nakamoto) pick() (txs []*Transaction) {
 	l, size := r.recent(), 0
 	for i := range all {
 		w := &all[(first+i)%len(all)]
-		if len(txs) > 0 && size+w.size > max(r.cfg.BatchBytes, leastBlock) {
+		if len(txs) > 0 && size+w.size > min(max(r.cfg.BatchBytes, leastBlock), r.maxBatch()) {
 			break
 		}
 		if l.take(w.Transaction, r.has) {

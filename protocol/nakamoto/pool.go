@@ -2,6 +2,7 @@ package nakamoto
 
 import (
 	"bytes"
+	"fmt"
 	"math/bits"
 	"slices"
 
@@ -12,9 +13,8 @@ import (
 )
 
 const (
-	// maxWaiting bounds the transactions of one replica that wait, and maxPool the bytes of all: others may be lying.
+	// maxWaiting bounds the transactions of one replica that wait; hasRoom bounds their bytes.
 	maxWaiting = 1 << 12
-	maxPool    = 64 << 20
 	// maxRepeat bounds the transactions that are told again at one time.
 	maxRepeat = 64
 )
@@ -38,14 +38,18 @@ type asked struct {
 	number uint64
 	reqs   []process.Request
 	reads  []process.Request
+	size   int  // of reqs, at most
 	waited uint // ticks
 }
 
 // submit makes a transaction of what clients ask. It comes back signed.
 func (r *Nakamoto) submit(reqs []process.Request, out *process.Output) {
-	a := asked{}
+	a, own, most := asked{}, 0, r.maxBatch()-transactionOverhead
+	for i := range r.pool.own {
+		own += r.pool.own[i].size
+	}
 	for _, q := range reqs {
-		one := []process.Request{q}
+		one, size := []process.Request{q}, requestOverhead+len(q.Cmd)
 		switch {
 		case !r.group.Has(r.cfg.Self):
 			out.Refuse(one, process.NotLeader, 0)
@@ -58,8 +62,17 @@ func (r *Nakamoto) submit(reqs []process.Request, out *process.Output) {
 		case r.pool.waits(&q):
 		case q.Kind == process.Read:
 			a.reads = append(a.reads, q)
+		case size > most:
+			out.RefuseOne(q, process.Invalid, 0, fmt.Sprintf("the request has %d bytes: expected at most %d",
+				len(q.Cmd), most-requestOverhead))
+		case own > r.cfg.Frame():
+			out.Refuse(one, process.Busy, 0)
 		default:
-			a.reqs = append(a.reqs, q)
+			if a.size+size > most {
+				r.ask(a, out)
+				a = asked{}
+			}
+			a.reqs, a.size, own = append(a.reqs, q), a.size+size, own+size
 		}
 	}
 	if len(a.reqs)+len(a.reads) > 0 {
@@ -87,34 +100,43 @@ func (p *pool) waits(q *process.Request) bool {
 
 // offer takes in transactions, and passes on those that are news.
 func (r *Nakamoto) offer(from process.ID, txs []*Transaction, out *process.Output) {
-	var news []*Transaction
+	var news []waiting
 	for _, t := range txs {
-		if r.group.Has(t.By) && !r.ledger.account(t.By).passed(t) && r.pool.add(t, r.cfg.Self) {
-			news = append(news, t)
+		if r.group.Has(t.By) && !r.ledger.account(t.By).passed(t) && r.admit(t, len(txs) > 1) {
+			news = append(news, r.pool.txs[len(r.pool.txs)-1])
 		}
 	}
 	if len(news) == 0 {
 		return
 	}
-	r.toPeers(from, &Relay{By: r.cfg.Self, Txs: news}, out)
+	r.relay(from, news, out)
 	if r.stale = true; r.lone {
 		r.mine(out) // else with the next tick: each change of a block costs as much as the block is large
 	}
 }
 
-// add returns false if t is known, or makes no sense, or there is no room.
-func (p *pool) add(t *Transaction, self process.ID) bool {
-	theirs := 0
+// admit adds t to the pool, unless it is known or there is no room. If t came with others it is copied, or it would
+// keep the whole message in memory.
+func (r *Nakamoto) admit(t *Transaction, shared bool) bool {
+	p, count, theirs := &r.pool, 0, 0
 	for _, o := range p.txs {
 		if o.By == t.By {
-			if theirs++; o.Life == t.Life && o.Number == t.Number {
+			if count, theirs = count+1, theirs+o.size; o.Life == t.Life && o.Number == t.Number {
 				return false
 			}
 		}
 	}
-	size := len(t.Append(nil))
-	if t.By != self && (theirs >= maxWaiting || p.size+size > maxPool) {
+	b := t.Append([]byte{tagTransaction})
+	size := len(b) - 1
+	if t.By != r.cfg.Self && (count >= maxWaiting || !r.hasRoom(theirs, size)) {
 		return false
+	}
+	if shared {
+		m, err := Decode(b)
+		if err != nil {
+			return false
+		}
+		t = m.(*Transaction)
 	}
 	p.txs, p.size = append(p.txs, waiting{t, size}), p.size+size
 	return true
@@ -166,21 +188,19 @@ func (r *Nakamoto) renumber(out *process.Output) {
 
 // repeat tells peers again of transactions of this replica that wait for long: less and less often.
 func (r *Nakamoto) repeat(out *process.Output) {
-	m := &Relay{By: r.cfg.Self}
+	var again []waiting
 	for i := range r.pool.own {
 		a := &r.pool.own[i]
-		if a.waited++; a.waited < 4 || bits.OnesCount(a.waited) > 1 || len(m.Txs) == maxRepeat {
+		if a.waited++; a.waited < 4 || bits.OnesCount(a.waited) > 1 || len(again) == maxRepeat {
 			continue
 		}
 		for _, t := range r.pool.txs {
 			if t.By == r.cfg.Self && t.Life == r.life && t.Number == a.number {
-				m.Txs = append(m.Txs, t.Transaction)
+				again = append(again, t)
 			}
 		}
 	}
-	if len(m.Txs) > 0 {
-		r.toPeers(0, m, out)
-	}
+	r.relay(0, again, out)
 }
 
 func (p *pool) clone() pool {
