@@ -14,6 +14,9 @@ func (o *Operator) onObservation(m *Observation, out *process.Output) {
 	if m.Leader != o.self || m.Round <= max(o.settled, o.voted) {
 		return
 	}
+	if len(appendObservation(nil, m)) > o.batch/len(o.group) {
+		return // the Proposal quotes it. With the default frame, even oracle.MaxFeeds readings fit.
+	}
 	i, found := slices.BinarySearchFunc(o.heard, m.By, func(x *Observation, by process.ID) int {
 		return cmp.Compare(x.By, by)
 	})

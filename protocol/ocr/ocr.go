@@ -33,7 +33,8 @@ func New(o Options) process.Protocol {
 		Name:  Name,
 		Paper: "Breidenbach, Cachin, Coventry, Juels and Miller, Chainlink Off-chain Reporting Protocol, 2021",
 		New: func(c process.Config) process.Process {
-			return &Operator{self: c.Self, options: &o, voted: o.After, latest: make([]*oracle.Report, len(o.Feeds))}
+			return &Operator{self: c.Self, options: &o, batch: signed.LimitsOf(&c).Batch(), voted: o.After,
+				latest: make([]*oracle.Report, len(o.Feeds))}
 		},
 		Decode:  decode,
 		Monitor: newMonitor,
@@ -59,6 +60,7 @@ const (
 type Operator struct {
 	self    process.ID
 	options *Options
+	batch   int // bytes that the observations of a Proposal may have together
 	group   signed.Group
 	applied uint64 // index of the host's application, which stays as it is
 
