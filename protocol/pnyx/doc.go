@@ -80,8 +80,8 @@
 //
 // After some transactions a replica submits a barrier. Once a quorum has signed the data after it, the decisions
 // before it are forgotten. Of each submitter a replica knows up to which number all is finished, and takes in only
-// a window beyond: so nothing is done twice. A replica that is behind a barrier is sent the data. It does not learn what
-// became of the transactions that the barrier covers, and need not: the barrier orders them before all later ones.
+// a window beyond: so nothing is done twice. A replica that is behind a barrier is sent the data. It does not learn
+// what became of the transactions that the barrier covers, and need not: the barrier orders them before all later ones.
 //
 // Bytes are bounded too: a transaction has at most a quarter of a frame, and a submitter's unfinished transactions half
 // a frame. Dropped and large transactions bring the next barrier sooner. A barrier that covers too little is refused.

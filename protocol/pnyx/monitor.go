@@ -64,7 +64,8 @@ func (m *monitor) Stepped(id process.ID, p process.Process, in *process.Input, e
 				}
 			}
 		case *Snapshot:
-			if m.passed[id] = x.Barriers; x.Stable != nil && x.Stable.Image.Barriers == x.Barriers && len(x.Since) == 0 {
+			m.passed[id] = x.Barriers
+			if x.Stable != nil && x.Stable.Image.Barriers == x.Barriers && len(x.Since) == 0 {
 				m.lanes[id] = nil // it may have been sent the data
 			}
 		}
