@@ -33,6 +33,9 @@ func (s *Server) compactOrRaise(ctx context.Context, revision int64) (*kv.Result
 	if err := s.knownByAll(levelRaise, "how to raise the revision", ""); err != nil {
 		return nil, err
 	}
+	if err := s.awaitClusterVersion(ctx); err != nil {
+		return nil, err
+	}
 	if !s.Store.Divided() {
 		if r, err = s.propose(ctx, raise); !s.Store.Divided() {
 			return r, err

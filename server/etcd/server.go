@@ -232,6 +232,7 @@ func New(o Options) (*Server, error) {
 		s.catchUp,
 		s.compareAll,
 		s.keepTrust,
+		s.keepVoting,
 	} {
 		s.work.Go(f)
 	}

@@ -294,8 +294,7 @@ func (w *writer) do(c Command, r *slot) (Reply, error) {
 		w.onPromote()
 		return nil, nil
 	case *Vouch:
-		w.onVouch(c)
-		return nil, nil
+		return nil, w.onVouch(c)
 	}
 	if w.alarmed(Corrupt) {
 		return nil, ErrCorrupt

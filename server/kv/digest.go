@@ -227,8 +227,10 @@ func (s *Store) keepDigest(e *disk.State, in *inventory) error {
 	if !s.opts.Digest {
 		return s.dropDigest(e)
 	}
-	if err := s.place.SetVersion(digestVersion); err != nil { // before there are records that others would not know
-		return err
+	if !s.pinned.Load() {
+		if err := s.place.SetVersion(digestVersion); err != nil { // before there are records that others would not know
+			return err
+		}
 	}
 	in.content, in.removed = newContent(), new(lthash.Hash)
 	var hash lthash.Hash
@@ -263,6 +265,9 @@ func (s *Store) dropDigest(e *disk.State) error {
 	if err := errors.Join(e.DB().Delete(keyRecords, pebble.NoSync), e.DB().Delete(keyRemoved, pebble.NoSync),
 		e.DB().Flush()); err != nil {
 		return fmt.Errorf("drop the digest: %w", err)
+	}
+	if s.pinned.Load() {
+		return nil
 	}
 	return s.place.SetVersion(formatVersion)
 }

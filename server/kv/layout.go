@@ -52,6 +52,9 @@ const (
 	digestVersion = 3
 	// partVersion is that of the directory and the meta record of a store whose cluster is divided into ranges.
 	partVersion = 4
+	// pinnedVersion is that of the meta record of a store with a cluster version, and of the directory of a store that
+	// may get one: see Store.Pin.
+	pinnedVersion = 5
 	// suffixSize is what a data key ends with: revision and tombstone flag.
 	suffixSize = 9
 	// versionOverhead is what a version takes besides key and value, about:
@@ -250,6 +253,8 @@ type meta struct {
 	reign     uint64 // Index of the last LeasePromote
 	seq       uint64 // of the last LeaseCheckpoint in this reign
 	replica   uint64 // the highest ID that any replica of the group ever had
+	version   uint64 // see ClusterVersion
+	clock     uint64 // the latest time that the members have agreed on, in ns since 1970; 0: none
 	access    *access.Table
 	alarms    []Alarm
 	part      *Part // nil: the store is whole
@@ -271,6 +276,9 @@ func (m *meta) append(b []byte) []byte {
 	if m.part != nil {
 		version = partVersion
 	}
+	if m.version > 0 { // A Byzantine fault-tolerant cluster is never sharded.
+		version = pinnedVersion
+	}
 	b = binary.AppendUvarint(b, version)
 	b = binary.AppendUvarint(b, m.state.Index)
 	b = binary.AppendUvarint(b, m.state.Epoch)
@@ -287,6 +295,9 @@ func (m *meta) append(b []byte) []byte {
 	if version == partVersion {
 		b = m.part.append(b)
 	}
+	if version == pinnedVersion {
+		b = wire.AppendUints(b, m.version, m.clock)
+	}
 	for _, a := range m.alarms {
 		b = binary.AppendUvarint(append(b, byte(a.Kind)), a.Member)
 	}
@@ -296,7 +307,7 @@ func (m *meta) append(b []byte) []byte {
 func cutMeta(b []byte) (meta, error) {
 	d := wire.Decoder{B: b}
 	version := d.Uint()
-	if version != formatVersion && version != accessVersion && version != partVersion {
+	if version != formatVersion && version != accessVersion && version != partVersion && version != pinnedVersion {
 		return meta{}, fmt.Errorf("store of version %d: %w", version, ErrFormat)
 	}
 	m := meta{access: access.New()}
@@ -312,10 +323,16 @@ func cutMeta(b []byte) (meta, error) {
 	if version != formatVersion {
 		m.access.On, m.access.Revision = d.Flags(1) != 0, d.Uint()
 		m.access.Secret = slices.Clone(d.Bytes())
-		d.Require(m.access.Used() || version == partVersion)
+		d.Require(m.access.Used() || version != accessVersion)
 	}
 	if version == partVersion {
 		m.part = cutPart(&d)
+	}
+	if version == pinnedVersion {
+		if m.version, m.clock = d.Uint(), d.Uint(); m.version > ClusterVersion {
+			return meta{}, fmt.Errorf("store of cluster version %d: %w", m.version, ErrFormat)
+		}
+		d.Require(m.version > 0)
 	}
 	for len(d.B) > 0 {
 		m.alarms = append(m.alarms, Alarm{Kind: AlarmKind(d.Byte()), Member: d.Uint()})

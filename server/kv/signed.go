@@ -76,6 +76,11 @@ func (s *Store) Sensible(reqs []process.Request) bool {
 		if _, divides := c.(partCommand); err != nil || divides {
 			return false
 		}
+		// Release 0.2 refuses a Raise, so a Byzantine member could leave its members behind with one. Every honest
+		// member is pinned before the cluster version changes, however far it lags.
+		if s.opts.Liars && raises(c) && !s.pinned.Load() {
+			return false
+		}
 		if c, ok := c.(*Signed); ok {
 			if _, err := c.inner(); err != nil {
 				return false
@@ -164,19 +169,8 @@ func signerKey(c keys.Public) []byte { return append([]byte{tableSigner}, c[:]..
 
 // onSigned does a signed command, unless that was done.
 func (w *writer) onSigned(c *Signed, r *slot) (Reply, error) {
-	all := w.s.signers
-	n := all[c.Client]
-	if n == nil {
-		n = &numbers{low: all[keys.Public{}].floor()}
-		all[c.Client] = n
-	}
-	if !n.take(c.Number) {
-		return nil, ErrDuplicate
-	}
-	n.used = w.index
-	w.replace(signerKey(c.Client), n.append(nil))
-	if len(all) > maxSigners {
-		w.forgetSigner()
+	if err := w.useNumber(c); err != nil {
+		return nil, err
 	}
 	w.signed = append(w.signed, caller{c.Client, c.Number})
 	w.results = append(w.results, &r.Result)
@@ -194,6 +188,29 @@ func (w *writer) onSigned(c *Signed, r *slot) (Reply, error) {
 		}
 	}
 	return w.do(i, r)
+}
+
+// useNumber records the number of a signed command, unless it was used before.
+func (w *writer) useNumber(c *Signed) error {
+	w.s.clients.Lock()
+	defer w.s.clients.Unlock()
+	all := w.s.signers
+	n := all[c.Client]
+	if n == nil {
+		n = &numbers{low: all[keys.Public{}].floor()}
+		if w.s.meta.version == 0 { // Release 0.2 counts a refused signer until it restarts.
+			all[c.Client] = n
+		}
+	}
+	if !n.take(c.Number) {
+		return ErrDuplicate
+	}
+	n.used, all[c.Client] = w.index, n
+	w.replace(signerKey(c.Client), n.append(nil))
+	if len(all) > w.s.limits.signers {
+		w.forgetSigner()
+	}
+	return nil
 }
 
 // floor is the highest number of all clients that are forgotten: it is kept as that of no client.

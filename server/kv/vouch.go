@@ -87,24 +87,44 @@ func cutStanding(b []byte) (*standing, error) {
 
 func standingKey(c keys.Public) []byte { return append([]byte{tableStanding}, c[:]...) }
 
-func (w *writer) onVouch(c *Vouch) {
-	all := w.s.standings
+func (w *writer) onVouch(c *Vouch) error {
+	w.s.clients.Lock()
+	defer w.s.clients.Unlock()
+	if w.s.meta.version > 0 && isBallot(c.Client) {
+		return w.onVote(c)
+	}
+	w.addVouch(c)
+	if all := w.s.standings; len(all) > w.s.limits.standings {
+		proven := func(k keys.Public) byte { return wire.Flag(all[k].identity(w.liars()).User != "", 1) }
+		w.setStanding(slices.MinFunc(slices.Collect(maps.Keys(all)), func(a, b keys.Public) int {
+			return cmp.Or(cmp.Compare(proven(a), proven(b)), cmp.Compare(all[a].used, all[b].used))
+		}), nil)
+	}
+	if c.Client == versionBallot {
+		w.raiseVersion()
+	}
+	return nil
+}
+
+// addVouch replaces what the member of the entry has said of a client.
+func (w *writer) addVouch(c *Vouch) {
 	next := &standing{used: w.index}
-	if v := all[c.Client]; v != nil {
+	if v := w.s.standings[c.Client]; v != nil {
 		next.says = slices.DeleteFunc(slices.Clone(v.says), func(o word) bool { return o.by == w.by })
 	}
 	next.says = append(next.says, word{w.by, c.Who})
-	all[c.Client] = next
-	w.replace(standingKey(c.Client), next.append(nil))
-	if len(all) <= maxStandings {
+	w.setStanding(c.Client, next)
+}
+
+// setStanding replaces the standing of a client. Nil, or one without words, removes it.
+func (w *writer) setStanding(client keys.Public, v *standing) {
+	if v == nil || len(v.says) == 0 {
+		delete(w.s.standings, client)
+		w.replace(standingKey(client), nil)
 		return
 	}
-	proven := func(k keys.Public) byte { return wire.Flag(all[k].identity(w.liars()).User != "", 1) }
-	first := slices.MinFunc(slices.Collect(maps.Keys(all)), func(a, b keys.Public) int {
-		return cmp.Or(cmp.Compare(proven(a), proven(b)), cmp.Compare(all[a].used, all[b].used))
-	})
-	delete(all, first)
-	w.replace(standingKey(first), nil)
+	w.s.standings[client] = v
+	w.replace(standingKey(client), v.append(nil))
 }
 
 // permitSigned returns an error unless the client who has signed may do a command.

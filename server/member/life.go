@@ -8,6 +8,7 @@ import (
 
 	"althing/process"
 	"althing/server/capability"
+	"althing/server/etcd"
 	"althing/server/node/link"
 )
 
@@ -21,6 +22,9 @@ func (m *Member) meet(id process.ID, life uint64) error {
 	switch known := m.id.Lives[id]; {
 	case m.wasRemoved(id):
 		return fmt.Errorf("replica %d was %w", id, link.ErrRemoved)
+	case m.tooOld(id):
+		return fmt.Errorf("replica %d runs an earlier release, which does not support cluster version %d: upgrade it",
+			id, m.store.ClusterVersion())
 	case life == 0:
 		return fmt.Errorf("replica %d does not identify its data", id)
 	case known == life:
@@ -39,6 +43,15 @@ func (m *Member) meet(id process.ID, life uint64) error {
 		return err
 	}
 	return nil
+}
+
+// tooOld reports whether a member's release does not support the cluster version. m.idMu is held.
+func (m *Member) tooOld(id process.ID) bool {
+	if m.linked == nil || m.store.ClusterVersion() == 0 {
+		return false
+	}
+	level := m.linked.Level(id)
+	return level >= 0 && level < etcd.LevelClusterVersion
 }
 
 // A logEnd is the durable end of a member's log, as its process reported it.

@@ -283,7 +283,7 @@ func (m *Member) begin(ctx context.Context) error {
 	}
 	m.id = id
 	o.Cluster, o.Liars, o.Digest = m.id.Cluster, signs(c.Protocol), signs(c.Protocol)
-	o.Operators = c.Signing.Operators
+	o.Operators, o.Negotiate = c.Signing.Operators, true
 	m.metrics = telemetry.NewMetrics(c.Version, hex(id.Member), m.sample)
 	m.ranges = m.newRanges()
 	o.Metrics, o.Child = m.metrics.Store, m.ranges.Child

@@ -131,6 +131,10 @@ func (m *Member) sample() (s telemetry.Sample) {
 	s.DiskFree, s.DiskReserve = m.room.now()
 	s.ReceivedBytes, s.SentBytes = m.front.Traffic()
 	s.Ranges, s.Leaderless = m.ranges.Count()
+	s.ClusterVersion = m.store.ClusterVersion()
+	for _, r := range m.store.MissingVotes() {
+		s.MissingVotes = append(s.MissingVotes, hex(r.ID))
+	}
 	s.Peers = m.peers()
 	return s
 }

@@ -27,6 +27,9 @@ type Sample struct {
 
 	Ranges, Leaderless int // of the cluster, if it is divided; the sequencer may be among the second
 
+	ClusterVersion uint64
+	MissingVotes   []string // IDs of the members that have not voted for the next cluster version
+
 	ReceivedBytes, SentBytes uint64 // from and to clients
 
 	Peers []Peer
@@ -59,7 +62,7 @@ type sampler struct {
 	gauges []gauge
 	peers  []peerNumber
 
-	alarms, known, active *prometheus.Desc
+	alarms, known, active, votes *prometheus.Desc
 }
 
 // A peerNumber is one number of a Peer.
@@ -107,6 +110,7 @@ func newSampler(self string, sample func() Sample) *sampler {
 	number(count, "etcd_network_client_grpc_sent_bytes_total", "Bytes sent to clients.",
 		func(s *Sample) float64 { return float64(s.SentBytes) })
 	addRanges(add)
+	s.addClusterVersion(add)
 	add("althing_leases", "Number of active leases.", func(s *Sample) float64 { return float64(s.Leases) })
 	add("etcd_debugging_mvcc_slow_watcher_total", "Watchers that have not been sent all events yet.",
 		func(s *Sample) float64 { return float64(s.SlowWatchers) })
@@ -153,6 +157,7 @@ func (s *sampler) Describe(c chan<- *prometheus.Desc) {
 		c <- s.peers[i].desc
 	}
 	c <- s.alarms
+	c <- s.votes
 	c <- s.known
 	c <- s.active
 }
@@ -175,6 +180,9 @@ func (s *sampler) Collect(c chan<- prometheus.Metric) {
 		level(s.known, 1, s.self, p.ID)
 		level(s.active, one(p.Connected), s.self, p.ID)
 	}
+	for _, id := range sample.MissingVotes {
+		level(s.votes, 1, id)
+	}
 	for i := range sample.Peers {
 		for j := range s.peers {
 			n, p := &s.peers[j], &sample.Peers[i]
@@ -189,4 +197,11 @@ func addRanges(add func(name, help string, of func(*Sample) float64)) {
 	add("althing_ranges_without_leader", "Ranges of whose leader this member has not heard for three election "+
 		"timeouts.",
 		func(s *Sample) float64 { return float64(s.Leaderless) })
+}
+
+func (s *sampler) addClusterVersion(add func(name, help string, of func(*Sample) float64)) {
+	add("althing_cluster_version", "Cluster version of a Byzantine fault-tolerant cluster; 0 in all others.",
+		func(s *Sample) float64 { return float64(s.ClusterVersion) })
+	s.votes = prometheus.NewDesc("althing_cluster_version_missing_votes",
+		"1 for each member that has not voted for the cluster version of this release.", []string{"server_id"}, nil)
 }

@@ -203,8 +203,10 @@ func (s *State) Wait() error {
 // A Place is a directory that holds states, and the marker that says which of
 // them is the present one.
 type Place struct {
-	fs      vfs.FS
-	dir     string
+	fs  vfs.FS
+	dir string
+
+	mu      sync.Mutex // of what follows: the version may be set while a state is loaded
 	marker  *atomicfs.Marker
 	version uint64
 	number  uint64 // of the present state; 0: there is none
@@ -270,27 +272,42 @@ func (p *Place) Path(number uint64) string {
 
 // Move makes a state the present one, durably and at once.
 func (p *Place) Move(number uint64) error {
-	if err := p.marker.Move(fmt.Sprintf("%d-%d", p.version, number)); err != nil {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.mark(p.version, number)
+}
+
+func (p *Place) mark(version, number uint64) error {
+	if err := p.marker.Move(fmt.Sprintf("%d-%d", version, number)); err != nil {
 		return fmt.Errorf("move the marker of %s: %w", p.dir, err)
 	}
-	p.number = number
+	p.version, p.number = version, number
 	return nil
 }
 
 // Version returns the version of the states.
-func (p *Place) Version() uint64 { return p.version }
+func (p *Place) Version() uint64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.version
+}
 
 // SetVersion changes the version, durably and at once.
 func (p *Place) SetVersion(version uint64) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	if version == p.version {
 		return nil
 	}
-	p.version = version
-	return p.Move(p.number)
+	return p.mark(version, p.number)
 }
 
 // Number returns which state is the present one; 0: there is none.
-func (p *Place) Number() uint64 { return p.number }
+func (p *Place) Number() uint64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.number
+}
 
 // Sync makes durable which states there are.
 func (p *Place) Sync() error { return syncDir(p.fs, p.dir) }

@@ -1,0 +1,65 @@
+package kv
+
+import (
+	"cmp"
+	"slices"
+
+	"althing/process"
+	"althing/server/keys"
+	"althing/server/kv/access"
+)
+
+// A ballot holds the latest vote of each member on one question. It is the standing of a reserved client key, and a
+// vote is a Vouch for that key. Release 0.2 stores such an entry as this release does and takes no action on it, so
+// members can vote while some of them run 0.2.
+//
+// The reserved keys are not points of the curve. No client can prove that it has one, and so no client can make a
+// member of any release vote.
+var (
+	versionBallot = keys.Public{2} // the highest cluster version that the member supports
+)
+
+// maxVoteBytes bounds the text of a vote: a SHA-256 digest.
+const maxVoteBytes = 32
+
+func isBallot(k keys.Public) bool { return k == versionBallot }
+
+// vote returns the command that casts a number in a ballot. The name makes a ballot with f+1 votes one of the last
+// standings that cluster version 0 evicts.
+func vote(ballot keys.Public, number uint64) *Vouch {
+	return &Vouch{Client: ballot, Who: access.Identity{User: "vote", Revision: number}}
+}
+
+// voteOf returns the number that a member has cast, or 0.
+func (v *standing) voteOf(member process.ID) uint64 {
+	if v != nil {
+		for _, w := range v.says {
+			if w.by == member {
+				return w.who.Revision
+			}
+		}
+	}
+	return 0
+}
+
+// tally returns the votes of some members, the highest first. A member that has not voted counts as 0.
+func (v *standing) tally(members []process.ID) []uint64 {
+	votes := make([]uint64, len(members))
+	for i, id := range members {
+		votes[i] = v.voteOf(id)
+	}
+	slices.SortFunc(votes, func(a, b uint64) int { return cmp.Compare(b, a) })
+	return votes
+}
+
+// onVote records a vote, and acts on the ballot.
+func (w *writer) onVote(c *Vouch) error {
+	if len(c.Who.User) > maxVoteBytes {
+		return ErrCommand
+	}
+	if c.Client == versionBallot && c.Who.Revision > w.s.meta.version {
+		w.addVouch(c)
+		w.raiseVersion()
+	}
+	return nil
+}

@@ -1,0 +1,107 @@
+package kv
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"slices"
+
+	"althing/process"
+	"althing/server/keys"
+)
+
+// ClusterVersion is the highest cluster version that this release supports. The cluster version selects the rules of
+// Apply in a Byzantine fault-tolerant group; other groups stay at 0. It is part of the meta record, and so of the
+// digest and of snapshots. It never decreases.
+//
+//	0  the rules of release 0.2, with their faults, so that its logs replay to the same state
+//	1  a refused signer leaves no trace in memory
+//
+// The version rises at the entry with which the last member votes for it. A Byzantine member therefore cannot raise it
+// while an honest member runs an earlier release. It can withhold its vote, as a dead member does, until the operator
+// removes it.
+const ClusterVersion = 1
+
+// ClusterVersion returns the cluster version in force.
+func (s *Store) ClusterVersion() uint64 {
+	if p := s.pub.Load(); p != nil {
+		return p.meta.version
+	}
+	return 0
+}
+
+// Pin makes earlier releases refuse the directory. A member must call it before it votes for ClusterVersion: the vote
+// may take effect at any later time, and an earlier release would not notice that.
+func (s *Store) Pin() error {
+	if s.pinned.Load() {
+		return nil
+	}
+	if err := s.place.SetVersion(pinnedVersion); err != nil {
+		return fmt.Errorf("mark the store as needing cluster version %d: %w", ClusterVersion, err)
+	}
+	s.pinned.Store(true)
+	return nil
+}
+
+// VersionVotes returns what a member has to submit, in order, for the cluster to reach ClusterVersion. It returns
+// nothing while only the votes of others are missing.
+func (s *Store) VersionVotes(self process.ID) (cs []Command) {
+	p := s.pub.Load()
+	if p == nil || !s.opts.Liars || p.meta.version >= ClusterVersion || !p.meta.state.Group.Has(self) {
+		return nil
+	}
+	s.clients.RLock()
+	defer s.clients.RUnlock()
+	ballot := s.standings[versionBallot]
+	// After the removal of the last member without a vote, any vote completes the ballot.
+	if ballot.voteOf(self) >= ClusterVersion && ballot.supported(&p.meta.state.Group) < ClusterVersion {
+		return nil
+	}
+	if ballot == nil && len(s.standings) >= s.limits.standings {
+		// Version 0 evicts a new standing at once if all others are proven. So all members withdraw from the same one.
+		first := slices.MinFunc(slices.Collect(maps.Keys(s.standings)), func(a, b keys.Public) int {
+			return bytes.Compare(a[:], b[:])
+		})
+		cs = append(cs, &Vouch{Client: first})
+	}
+	return append(cs, vote(versionBallot, ClusterVersion))
+}
+
+// MissingVotes returns the members that keep a Byzantine fault-tolerant cluster below ClusterVersion.
+func (s *Store) MissingVotes() []Member {
+	if !s.opts.Liars || s.ClusterVersion() >= ClusterVersion {
+		return nil
+	}
+	members := s.Members()
+	s.clients.RLock()
+	defer s.clients.RUnlock()
+	return slices.DeleteFunc(members, func(m Member) bool {
+		return s.standings[versionBallot].voteOf(process.ID(m.Replica)) >= ClusterVersion
+	})
+}
+
+// supported returns the highest version for which all members of a group have voted.
+func (v *standing) supported(g *process.Group) uint64 {
+	votes := v.tally(g.Members())
+	if len(votes) == 0 {
+		return 0
+	}
+	return votes[len(votes)-1]
+}
+
+// raiseVersion moves to the version that all members support.
+func (w *writer) raiseVersion() {
+	m := &w.s.meta
+	next := w.s.standings[versionBallot].supported(&m.state.Group)
+	if !w.s.opts.Liars || next <= m.version {
+		return
+	}
+	if next > ClusterVersion {
+		panic(fmt.Errorf("the log moves to cluster version %d: %w", next, ErrNewer))
+	}
+	must(w.s.Pin())
+	m.version = next
+	w.setStanding(versionBallot, nil)
+	// Version 0 keeps refused signers in memory only, so they differ between replicas.
+	maps.DeleteFunc(w.s.signers, func(k keys.Public, n *numbers) bool { return n.used == 0 && k != keys.Public{} })
+}
