@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"sync"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -185,12 +186,20 @@ func (t *talk) submit(cmd []byte) error {
 		refuse(err, true)
 		return nil
 	}
+	if err := t.Store.MaySubmit(t.Self, c, time.Now()); err != nil {
+		refuse(err, false)
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(t.ctx, t.timeout())
 	t.Group.Submit(ctx, process.Command, cmd, func(v any, err error) {
 		cancel()
+		r, ok := v.(*kv.Result)
+		if ok && errors.Is(r.Err, kv.ErrTooManySigners) { // That is no result: another member may still submit it.
+			err = r.Err
+		}
 		if err != nil {
 			refuse(err, false)
-		} else if r, ok := v.(*kv.Result); ok && r.Err != nil && t.Store.Known(c.Client, c.Number) == nil {
+		} else if ok && r.Err != nil && t.Store.Known(c.Client, c.Number) == nil {
 			t.tell(told{number: c.Number, result: r}) // it was done before, and nobody knows what came of it
 		}
 	})

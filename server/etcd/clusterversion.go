@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -20,6 +21,9 @@ var errVersionPending = status.Error(codes.FailedPrecondition, "etcdserver: this
 func (s *Server) keepVoting() {
 	for was := s.Store.ClusterVersion(); s.Signs && pause(s.life, upkeepInterval); {
 		s.voteForVersion()
+		if vote := s.Store.ClockVote(s.Self, time.Now()); vote != nil {
+			s.cast(vote)
+		}
 		if now := s.Store.ClusterVersion(); now != was {
 			s.Log.Info("the cluster version has changed: earlier releases can no longer be members", "version", now)
 			was = now

@@ -52,6 +52,8 @@ var translations = []struct{ ours, theirs error }{
 	{kv.ErrCorrupt, rpctypes.ErrGRPCCorrupt},
 	{kv.ErrReplyTooLarge, status.Error(codes.ResourceExhausted, "etcdserver: "+kv.ErrReplyTooLarge.Error())},
 	{kv.ErrReplyDropped, status.Error(codes.ResourceExhausted, "etcdserver: "+kv.ErrReplyDropped.Error())},
+	{kv.ErrTooManySigners, status.Error(codes.Unavailable, "etcdserver: "+kv.ErrTooManySigners.Error())},
+	{kv.ErrClockAhead, status.Error(codes.FailedPrecondition, "etcdserver: "+kv.ErrClockAhead.Error())},
 	{access.ErrNoRoot, rpctypes.ErrGRPCRootUserNotExist},
 	{access.ErrRootWithout, rpctypes.ErrGRPCRootRoleNotExist},
 	{access.ErrNoName, rpctypes.ErrGRPCUserEmpty},

@@ -86,6 +86,9 @@ func (s *Server) doSigned(ctx context.Context, cmd []byte) (*kv.Result, error) {
 	if err != nil || !s.Store.Holds(c) {
 		return nil, errForged
 	}
+	if err := s.Store.MaySubmit(s.Self, c, time.Now()); err != nil {
+		return nil, clientError(ctx, err)
+	}
 	bounded, cancel := s.bound(ctx)
 	defer cancel()
 	submit := func() { s.Group.Submit(bounded, process.Command, kv.Encode(c), func(any, error) {}) }

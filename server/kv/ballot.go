@@ -17,12 +17,13 @@ import (
 // member of any release vote.
 var (
 	versionBallot = keys.Public{2} // the highest cluster version that the member supports
+	clockBallot   = keys.Public{7} // the time by its clock: see advanceClock
 )
 
 // maxVoteBytes bounds the text of a vote: a SHA-256 digest.
 const maxVoteBytes = 32
 
-func isBallot(k keys.Public) bool { return k == versionBallot }
+func isBallot(k keys.Public) bool { return k == versionBallot || k == clockBallot }
 
 // vote returns the command that casts a number in a ballot. The name makes a ballot with f+1 votes one of the last
 // standings that cluster version 0 evicts.
@@ -57,7 +58,11 @@ func (w *writer) onVote(c *Vouch) error {
 	if len(c.Who.User) > maxVoteBytes {
 		return ErrCommand
 	}
-	if c.Client == versionBallot && c.Who.Revision > w.s.meta.version {
+	switch {
+	case c.Client == clockBallot:
+		w.addVouch(c)
+		w.advanceClock()
+	case c.Client == versionBallot && c.Who.Revision > w.s.meta.version:
 		w.addVouch(c)
 		w.raiseVersion()
 	}

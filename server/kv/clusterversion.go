@@ -15,7 +15,8 @@ import (
 // digest and of snapshots. It never decreases.
 //
 //	0  the rules of release 0.2, with their faults, so that its logs replay to the same state
-//	1  a refused signer leaves no trace in memory
+//	1  a refused signer leaves no trace in memory; each member has a bounded share of the signers and the
+//	   standings; the votes of removed members do not count
 //
 // The version rises at the entry with which the last member votes for it. A Byzantine member therefore cannot raise it
 // while an honest member runs an earlier release. It can withhold its vote, as a dead member does, until the operator
@@ -89,6 +90,10 @@ func (v *standing) supported(g *process.Group) uint64 {
 	return votes[len(votes)-1]
 }
 
+// counts reports whether what a member has said is one of the f+1 votes that a decision needs. A removed member and
+// a current one may both be Byzantine.
+func (m *meta) counts(member process.ID) bool { return m.version == 0 || m.state.Group.Votes(member) }
+
 // raiseVersion moves to the version that all members support.
 func (w *writer) raiseVersion() {
 	m := &w.s.meta
@@ -101,7 +106,14 @@ func (w *writer) raiseVersion() {
 	}
 	must(w.s.Pin())
 	m.version = next
-	w.setStanding(versionBallot, nil)
+	for k, v := range w.s.standings {
+		if isBallot(k) {
+			w.setStanding(k, nil)
+		} else if slices.ContainsFunc(v.says, w.oversized) {
+			w.setStanding(k, v.without(w.oversized))
+		}
+	}
 	// Version 0 keeps refused signers in memory only, so they differ between replicas.
-	maps.DeleteFunc(w.s.signers, func(k keys.Public, n *numbers) bool { return n.used == 0 && k != keys.Public{} })
+	maps.DeleteFunc(w.s.signers, func(k keys.Public, n *numbers) bool { return n.used == 0 && k != floorKey })
+	w.s.countShares()
 }

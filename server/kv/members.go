@@ -13,7 +13,7 @@ import (
 func (w *writer) alarmed(k AlarmKind) bool {
 	n := 0
 	for _, a := range w.s.meta.alarms {
-		if a.Kind == k {
+		if a.Kind == k && w.s.meta.counts(process.ID(w.s.members[a.Member].Replica)) {
 			n++
 		}
 	}
@@ -24,9 +24,10 @@ func (w *writer) alarmed(k AlarmKind) bool {
 }
 
 // liars is how many members of the group may lie.
-func (w *writer) liars() int {
-	return quorum.MostFaults(len(w.s.meta.state.Group.Voters), quorum.Byzantine)
-}
+func (w *writer) liars() int { return w.s.meta.faults() }
+
+// faults is f, the number of Byzantine members that the group tolerates.
+func (m *meta) faults() int { return quorum.MostFaults(len(m.state.Group.Voters), quorum.Byzantine) }
 
 // speaksFor reports whether the entry may say something of a member.
 func (w *writer) speaksFor(member uint64) bool {
@@ -52,10 +53,16 @@ func (w *writer) onAlarm(c *SetAlarm) Reply {
 	return &AlarmReply{Changed: []Alarm{c.Alarm}}
 }
 
+// maxListingBytes bounds a member's name and client URLs from cluster version 1 on: every client reads them.
+const maxListingBytes = 16 << 10
+
 func (w *writer) onUpdateMember(c *UpdateMember) error {
 	m, ok := w.s.members[c.ID]
 	if !ok || !w.speaksFor(c.ID) {
 		return ErrMemberNotFound
+	}
+	if w.s.meta.version > 0 && len(Encode(c)) > maxListingBytes {
+		return ErrCommand
 	}
 	m.Name, m.ClientURLs = c.Name, c.ClientURLs
 	w.setMember(m)

@@ -1,9 +1,7 @@
 package kv
 
 import (
-	"cmp"
 	"encoding/binary"
-	"maps"
 	"slices"
 
 	"althing/internal/wire"
@@ -97,19 +95,23 @@ func (s *Store) Holds(c *Signed) bool { return s.signatures.hold(s.opts.Cluster,
 // numbers says which commands of a client are done: all up to Low, and those of Runs.
 type numbers struct {
 	low  uint64
-	runs []stretch // above low, ascending, with gaps between
-	used uint64    // index of the last entry of the client
+	runs []stretch  // above low, ascending, with gaps between
+	used uint64     // index of the last entry of the client
+	by   process.ID // whose share it counts towards; 0: it is from cluster version 0
 }
 
 type stretch struct{ first, last uint64 }
 
-const (
-	// maxSigners bounds the clients that are remembered. Of the one longest silent only the highest
-	// number is kept: a client that comes anew must begin above it, as one does that counts from the time.
-	maxSigners = 4096
-	// maxRuns bounds the gaps: older numbers than these leave are refused.
-	maxRuns = 256
-)
+// maxRuns bounds the gaps: older numbers than these leave are refused.
+const maxRuns = 256
+
+// highest returns the highest number that cannot be used any more.
+func (n *numbers) highest() uint64 {
+	if len(n.runs) > 0 {
+		return n.runs[len(n.runs)-1].last
+	}
+	return n.low
+}
 
 // take notes that a number is used, and returns false if it was before.
 func (n *numbers) take(number uint64) bool {
@@ -146,6 +148,9 @@ func (n *numbers) append(b []byte) []byte {
 	for _, r := range n.runs {
 		b = wire.AppendUints(b, r.first, r.last-r.first)
 	}
+	if n.by != 0 {
+		b = wire.AppendUints(b, uint64(n.by))
+	}
 	return b
 }
 
@@ -154,6 +159,11 @@ func cutNumbers(b []byte) (*numbers, error) {
 	n := &numbers{low: d.Uint(), used: d.Uint()}
 	for after := n.low; len(d.B) > 0 && !d.Bad; {
 		r := stretch{first: d.Uint()}
+		if len(d.B) == 0 { // An odd number at the end is the member.
+			n.by = process.ID(r.first)
+			d.Require(n.by != 0 && uint64(n.by) == r.first)
+			break
+		}
 		r.last = r.first + d.Uint()
 		d.Require(r.first > after && r.last >= r.first)
 		after = r.last
@@ -164,8 +174,6 @@ func cutNumbers(b []byte) (*numbers, error) {
 	}
 	return n, nil
 }
-
-func signerKey(c keys.Public) []byte { return append([]byte{tableSigner}, c[:]...) }
 
 // onSigned does a signed command, unless that was done.
 func (w *writer) onSigned(c *Signed, r *slot) (Reply, error) {
@@ -188,54 +196,4 @@ func (w *writer) onSigned(c *Signed, r *slot) (Reply, error) {
 		}
 	}
 	return w.do(i, r)
-}
-
-// useNumber records the number of a signed command, unless it was used before.
-func (w *writer) useNumber(c *Signed) error {
-	w.s.clients.Lock()
-	defer w.s.clients.Unlock()
-	all := w.s.signers
-	n := all[c.Client]
-	if n == nil {
-		n = &numbers{low: all[keys.Public{}].floor()}
-		if w.s.meta.version == 0 { // Release 0.2 counts a refused signer until it restarts.
-			all[c.Client] = n
-		}
-	}
-	if !n.take(c.Number) {
-		return ErrDuplicate
-	}
-	n.used, all[c.Client] = w.index, n
-	w.replace(signerKey(c.Client), n.append(nil))
-	if len(all) > w.s.limits.signers {
-		w.forgetSigner()
-	}
-	return nil
-}
-
-// floor is the highest number of all clients that are forgotten: it is kept as that of no client.
-func (n *numbers) floor() uint64 {
-	if n == nil {
-		return 0
-	}
-	return n.low
-}
-
-// forgetSigner forgets the client that is longest silent.
-func (w *writer) forgetSigner() {
-	all := w.s.signers
-	none := keys.Public{}
-	oldest := slices.MinFunc(slices.Collect(maps.Keys(all)), func(a, b keys.Public) int {
-		return cmp.Or(cmp.Compare(wire.Flag(a == none, 1), wire.Flag(b == none, 1)),
-			cmp.Compare(all[a].used, all[b].used))
-	})
-	n := all[oldest]
-	last := n.low
-	if len(n.runs) > 0 {
-		last = n.runs[len(n.runs)-1].last
-	}
-	delete(all, oldest)
-	w.replace(signerKey(oldest), nil)
-	all[none] = &numbers{low: max(all[none].floor(), last)}
-	w.replace(signerKey(none), all[none].append(nil))
 }

@@ -39,19 +39,23 @@ type word struct {
 	who access.Identity
 }
 
-// maxStandings bounds the clients that are users. Those of whom too few members say so go first: a liar
-// cannot put out the others.
-const maxStandings = 4096
+const (
+	// maxStandings bounds the clients that one member vouches for, and at cluster version 0 those of all members.
+	maxStandings = 4096
+	// maxUnknownName bounds the name in a vouch, unless a user has it.
+	maxUnknownName = 256
+)
 
 // identity returns who a client is, as more members say than may lie; nobody if they do not.
-func (v *standing) identity(liars int) access.Identity {
+func (v *standing) identity(m *meta) access.Identity {
 	if v == nil {
 		return access.Identity{}
 	}
+	liars := m.faults()
 	for _, w := range v.says {
 		var same []uint64 // revisions, the highest first
 		for _, o := range v.says {
-			if o.who.User == w.who.User {
+			if o.who.User == w.who.User && m.counts(o.by) {
 				same = append(same, o.who.Revision)
 			}
 		}
@@ -90,12 +94,45 @@ func standingKey(c keys.Public) []byte { return append([]byte{tableStanding}, c[
 func (w *writer) onVouch(c *Vouch) error {
 	w.s.clients.Lock()
 	defer w.s.clients.Unlock()
-	if w.s.meta.version > 0 && isBallot(c.Client) {
+	switch {
+	case w.s.meta.version == 0:
+		w.vouchV0(c)
+		return nil
+	case isBallot(c.Client):
 		return w.onVote(c)
+	case w.oversized(word{who: c.Who}):
+		return access.ErrUserNotFound
 	}
+	if w.addVouch(c); w.s.vouchShares[w.by] > w.s.limits.standings {
+		w.withdrawOldest()
+	}
+	return nil
+}
+
+func (w *writer) oversized(x word) bool {
+	return len(x.who.User) > maxUnknownName && w.s.meta.access.User(x.who.User) == nil
+}
+
+// isOwn reports whether a word is of the member that submitted the entry.
+func (w *writer) isOwn(x word) bool { return x.by == w.by }
+
+// withdrawOldest removes the oldest word of the member that submitted the entry, and none of another member.
+func (w *writer) withdrawOldest() {
+	var client keys.Public
+	var oldest *standing
+	for k, v := range w.s.standings {
+		if (oldest == nil || v.used < oldest.used) && !isBallot(k) && slices.ContainsFunc(v.says, w.isOwn) {
+			client, oldest = k, v
+		}
+	}
+	w.setStanding(client, oldest.without(w.isOwn))
+}
+
+// vouchV0 applies a vouch as release 0.2 does, where all members share one limit, and then counts the version ballot.
+func (w *writer) vouchV0(c *Vouch) {
 	w.addVouch(c)
 	if all := w.s.standings; len(all) > w.s.limits.standings {
-		proven := func(k keys.Public) byte { return wire.Flag(all[k].identity(w.liars()).User != "", 1) }
+		proven := func(k keys.Public) byte { return wire.Flag(all[k].identity(&w.s.meta).User != "", 1) }
 		w.setStanding(slices.MinFunc(slices.Collect(maps.Keys(all)), func(a, b keys.Public) int {
 			return cmp.Or(cmp.Compare(proven(a), proven(b)), cmp.Compare(all[a].used, all[b].used))
 		}), nil)
@@ -103,27 +140,33 @@ func (w *writer) onVouch(c *Vouch) error {
 	if c.Client == versionBallot {
 		w.raiseVersion()
 	}
-	return nil
 }
 
-// addVouch replaces what the member of the entry has said of a client.
-func (w *writer) addVouch(c *Vouch) {
-	next := &standing{used: w.index}
-	if v := w.s.standings[c.Client]; v != nil {
-		next.says = slices.DeleteFunc(slices.Clone(v.says), func(o word) bool { return o.by == w.by })
+// without returns a copy that lacks some words.
+func (v *standing) without(drop func(word) bool) *standing {
+	if v == nil {
+		return new(standing)
 	}
-	next.says = append(next.says, word{w.by, c.Who})
+	return &standing{used: v.used, says: slices.DeleteFunc(slices.Clone(v.says), drop)}
+}
+
+// addVouch replaces what the member that submitted the entry has said of a client.
+func (w *writer) addVouch(c *Vouch) {
+	next := w.s.standings[c.Client].without(w.isOwn)
+	next.used, next.says = w.index, append(next.says, word{w.by, c.Who})
 	w.setStanding(c.Client, next)
 }
 
 // setStanding replaces the standing of a client. Nil, or one without words, removes it.
 func (w *writer) setStanding(client keys.Public, v *standing) {
+	w.s.countStanding(client, -1)
 	if v == nil || len(v.says) == 0 {
 		delete(w.s.standings, client)
 		w.replace(standingKey(client), nil)
 		return
 	}
 	w.s.standings[client] = v
+	w.s.countStanding(client, 1)
 	w.replace(standingKey(client), v.append(nil))
 }
 
@@ -132,5 +175,5 @@ func (w *writer) permitSigned(c Command) error {
 	if !w.s.meta.access.On {
 		return nil
 	}
-	return w.permit(w.s.standings[w.signer].identity(w.liars()), c)
+	return w.permit(w.s.standings[w.signer].identity(&w.s.meta), c)
 }

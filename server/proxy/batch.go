@@ -31,6 +31,7 @@ type batch struct {
 
 	said  []*batches.Answer // by each member: the results
 	never map[int]bool      // members that say that they will never submit it
+	busy  *status.Status    // why the last member that was asked did not submit it, for the log
 	why   *status.Status    // what one of them said; not nil: signed is an empty batch with the same number
 }
 
@@ -164,6 +165,9 @@ func (s *signer) retire(b *batch, now time.Time) {
 func (s *signer) refuse(b *batch, from int, a *batches.Answer) (void bool) {
 	if b.sent.IsZero() {
 		return false
+	}
+	if !a.Never && from == b.to {
+		b.busy = a.Why
 	}
 	if b.refused = b.refused || from == b.to; !a.Never || b.why != nil {
 		return false

@@ -74,7 +74,7 @@ func (l *link) talk(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	first := l.number.Load()
+	first := l.taken.Load()
 	l.said.Store(0)
 	for heard := uint64(0); ; heard++ {
 		b, err := batches.Receive(stream)
@@ -86,7 +86,7 @@ func (l *link) talk(ctx context.Context) error {
 			return err
 		}
 		switch {
-		case heard > l.number.Load()-first+l.said.Load()+slack:
+		case heard > l.taken.Load()-first+l.said.Load()+slack:
 			return errEndless
 		case a.Number != 0:
 			l.hear(l.from, &a)

@@ -57,7 +57,7 @@ func (p *pen) write() {
 		}
 		many = len(batch) > 1
 		p.waiting = p.waiting[len(batch):]
-		first := p.number.Add(uint64(len(batch))) - uint64(len(batch)) + 1
+		first := p.takeNumbers(uint64(len(batch)), time.Now())
 		p.mu.Unlock()
 		cmds := make([][]byte, len(batch))
 		for i, u := range batch {

@@ -23,6 +23,7 @@ type signer struct {
 	key    ed25519.PrivateKey
 	client string        // its public key
 	number atomic.Uint64 // of the last command
+	taken  atomic.Uint64 // how many numbers were used
 	links  []*link
 	end    context.CancelFunc // closes the links
 
@@ -85,6 +86,19 @@ func (p *Proxy) newSigner() (*signer, error) {
 	s.number.Store(uint64(time.Now().UnixNano())) // members forget clients, but for how far they had counted
 	s.pen.signer = s
 	return s, nil
+}
+
+// maxNumberLag is how far the numbers of a signer may fall behind its clock. Members forget signers whose numbers are a
+// minute old, and refuse those numbers from then on. Each jump leaves a gap that members must remember.
+const maxNumberLag = uint64(10 * time.Second)
+
+// takeNumbers returns the first of n unused numbers.
+func (s *signer) takeNumbers(n uint64, now time.Time) uint64 {
+	s.taken.Add(n)
+	if last, clock := s.number.Load(), uint64(now.UnixNano()); clock > last+maxNumberLag {
+		s.number.CompareAndSwap(last, clock) // If it fails, the next call jumps.
+	}
+	return s.number.Add(n) - n + 1
 }
 
 // start opens the streams to the members.
@@ -163,7 +177,7 @@ func (s *signer) cut(now time.Time) *batch {
 			break
 		}
 	}
-	b := &batch{number: s.number.Add(1), calls: s.waiting[:n:n], said: make([]*batches.Answer, len(s.links))}
+	b := &batch{number: s.takeNumbers(1, now), calls: s.waiting[:n:n], said: make([]*batches.Answer, len(s.links))}
 	if s.waiting = s.waiting[n:]; len(s.waiting) == 0 {
 		s.waiting = nil
 	}
@@ -249,6 +263,9 @@ func (s *signer) sweep(now time.Time) (again []*batch) {
 			c.over(now)
 		}
 		if s.overdue(b, now) {
+			if b.busy != nil && b.tries == len(s.links) {
+				s.log.Warn("no member has submitted a request", "last refusal", b.busy.Message())
+			}
 			b.again()
 			s.prefer = (b.to + 1) % len(s.links)
 			again = append(again, b)
