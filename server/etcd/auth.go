@@ -2,12 +2,12 @@ package etcd
 
 import (
 	"context"
+	"crypto/ed25519"
 	"crypto/rand"
 
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"golang.org/x/crypto/bcrypt"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
@@ -35,10 +35,13 @@ func (s *auth) change(ctx context.Context, r proto.Message) (*pb.ResponseHeader,
 		return nil, err
 	}
 	c, err := ChangeOf(r, s.PasswordCost)
+	if err == nil && s.Signs {
+		err = AddPasswordKey(&c, r)
+	}
 	if err != nil {
 		return nil, err
 	}
-	result, err := s.propose(ctx, &kv.ChangeAccess{Change: c})
+	result, err := s.administer(ctx, &kv.ChangeAccess{Change: c})
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +76,13 @@ func (s *auth) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*pb
 		return nil, rpctypes.ErrGRPCAuthNotEnabled
 	}
 	u := t.User(r.GetName())
-	if u == nil || u.NoPassword || bcrypt.CompareHashAndPassword(u.Hash, []byte(r.GetPassword())) != nil {
+	if s.Signs && headerOf(ctx, HeaderSalt) != "" {
+		if u == nil || u.PasswordKey() == nil || s.Store.ClusterVersion() == 0 { // Then not all members take proofs.
+			return nil, rpctypes.ErrGRPCAuthFailed
+		}
+		return &pb.AuthenticateResponse{Header: s.headerNow(), Token: string(u.Hash[:saltBytes])}, nil
+	}
+	if !s.knowsPassword(ctx, u, r.GetPassword()) {
 		s.Log.Warn("a client gave a wrong user name or password", "user", r.GetName())
 		return nil, rpctypes.ErrGRPCAuthFailed
 	}
@@ -92,7 +101,11 @@ func (s *auth) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*pb
 		secret = now.Secret
 	}
 	// The revision is the one at which the password was right.
-	text, err := s.Tokens.Issue(secret, token.Claims{User: u.Name, Revision: t.Revision})
+	claims := token.Claims{User: u.Name, Revision: t.Revision}
+	if s.Signs && u.Has(access.Root) && !signed(ctx) {
+		claims.Password = sealPassword(secret, r.GetPassword())
+	}
+	text, err := s.Tokens.Issue(secret, claims)
 	if err != nil {
 		return nil, clientError(ctx, err)
 	}
@@ -102,6 +115,17 @@ func (s *auth) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*pb
 		}
 	}
 	return &pb.AuthenticateResponse{Header: s.headerNow(), Token: text}, nil
+}
+
+// knowsPassword reports whether the client of a call has a user's password, or a proof by its key.
+func (s *auth) knowsPassword(ctx context.Context, u *access.User, password string) bool {
+	proof := headerOf(ctx, HeaderProof)
+	if proof == "" {
+		return hasPassword(u, password)
+	}
+	client, err := (&batched{s.Server}).client(ctx)
+	return err == nil && u != nil && u.PasswordKey() != nil &&
+		ed25519.Verify(u.PasswordKey(), SignInText(s.Cluster, client), []byte(proof))
 }
 
 // vouch tells the other members that the client of a call, which signs its commands, is a user.

@@ -54,6 +54,7 @@ var translations = []struct{ ours, theirs error }{
 	{kv.ErrReplyDropped, status.Error(codes.ResourceExhausted, "etcdserver: "+kv.ErrReplyDropped.Error())},
 	{kv.ErrTooManySigners, status.Error(codes.Unavailable, "etcdserver: "+kv.ErrTooManySigners.Error())},
 	{kv.ErrClockAhead, status.Error(codes.FailedPrecondition, "etcdserver: "+kv.ErrClockAhead.Error())},
+	{kv.ErrUnconfirmed, status.Error(codes.FailedPrecondition, "etcdserver: "+kv.ErrUnconfirmed.Error())},
 	{access.ErrNoRoot, rpctypes.ErrGRPCRootUserNotExist},
 	{access.ErrRootWithout, rpctypes.ErrGRPCRootRoleNotExist},
 	{access.ErrNoName, rpctypes.ErrGRPCUserEmpty},

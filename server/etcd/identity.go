@@ -28,14 +28,22 @@ func identityOf(ctx context.Context) (who access.Identity, named bool) {
 	return who, named
 }
 
-// identify finds out whose call it is: by its token, or by the certificate of its connection.
-func (s *Server) identify(ctx context.Context, t *access.Table) (access.Identity, error) {
+// tokenOf returns the token of a call.
+func tokenOf(ctx context.Context) (text string, given bool) {
 	tokens := metadata.ValueFromIncomingContext(ctx, rpctypes.TokenFieldNameGRPC)
 	if len(tokens) == 0 {
 		tokens = metadata.ValueFromIncomingContext(ctx, rpctypes.TokenFieldNameSwagger)
 	}
-	if len(tokens) > 0 {
-		c, err := s.Tokens.Read(t.Secret, strings.TrimPrefix(tokens[0], "Bearer "))
+	if len(tokens) == 0 {
+		return "", false
+	}
+	return strings.TrimPrefix(tokens[0], "Bearer "), true
+}
+
+// identify finds out whose call it is: by its token, or by the certificate of its connection.
+func (s *Server) identify(ctx context.Context, t *access.Table) (access.Identity, error) {
+	if text, given := tokenOf(ctx); given {
+		c, err := s.Tokens.Read(t.Secret, text)
 		who := access.Identity{User: c.User, Revision: c.Revision}
 		if err == nil {
 			_, err = t.Know(who)

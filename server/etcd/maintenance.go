@@ -42,6 +42,11 @@ func (s *maintenance) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmR
 	if err := kv.Validate(set, 0); err != nil {
 		return nil, clientError(ctx, err)
 	}
+	if set.Raise { // With a forged token, one Byzantine member could have f+1 members stop all writes.
+		if _, err := s.rootLogin(ctx); err != nil {
+			return nil, err
+		}
+	}
 	result, err := s.propose(ctx, set)
 	if err != nil {
 		return nil, err

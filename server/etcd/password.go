@@ -7,10 +7,9 @@ import (
 	"golang.org/x/crypto/bcrypt"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-)
 
-// bcryptBytes is the length of a bcrypt hash.
-const bcryptBytes = 60
+	"althing/server/kv/access"
+)
 
 var errInvalidHash = status.Error(codes.InvalidArgument,
 	"etcdserver: hashedPassword is not a bcrypt hash in base64: send such a hash, or send password instead")
@@ -28,7 +27,7 @@ func passwordHash(password, hashed string, cost int) ([]byte, error) {
 	if err == nil {
 		_, err = bcrypt.Cost(h)
 	}
-	if err != nil || len(h) > bcryptBytes {
+	if err != nil || len(h) > access.HashBytes {
 		return nil, errInvalidHash
 	}
 	return h, nil

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -189,6 +190,7 @@ type Server struct {
 
 	recording sync.Mutex // see recordLeases
 	quota     quota
+	number    atomic.Uint64 // see nextNumber
 
 	backups  chan struct{} // holds one: a backup is being written
 	caughtUp chan struct{} // see CaughtUp

@@ -16,7 +16,7 @@ import (
 //
 //	0  the rules of release 0.2, with their faults, so that its logs replay to the same state
 //	1  a refused signer leaves no trace in memory; each member has a bounded share of the signers and the
-//	   standings; the votes of removed members do not count
+//	   standings; the votes of removed members do not count; no single member can change users and roles
 //
 // The version rises at the entry with which the last member votes for it. A Byzantine member therefore cannot raise it
 // while an honest member runs an earlier release. It can withhold its vote, as a dead member does, until the operator

@@ -20,7 +20,11 @@ func (w *writer) permitted(c Command) (Command, error) {
 	case w.s.opts.Liars && raises(c): // A Byzantine member could use up the revisions, in any user's name.
 		return nil, access.ErrDenied
 	case named:
-		return as.Command, w.permit(as.Who, as.Command)
+		err := w.permit(as.Who, as.Command)
+		if _, changes := as.Command.(*ChangeAccess); err == nil && changes && w.s.meta.version > 0 {
+			err = w.confirm(as)
+		}
+		return as.Command, err
 	}
 	switch c := c.(type) {
 	case Op, *LeaseGrant, *LeaseRevoke, *Batch:
@@ -28,6 +32,9 @@ func (w *writer) permitted(c Command) (Command, error) {
 	case *ChangeAccess:
 		if c.Verb != access.SetSecret {
 			return nil, access.ErrNoName
+		}
+		if w.s.meta.version > 0 && len(c.Secret) > maxSecretBytes {
+			return nil, ErrCommand
 		}
 	}
 	return c, nil // of a member itself, or checked by it; for one that is signed, see permitSigned

@@ -180,6 +180,9 @@ func (s *Store) ClockVote(self process.ID, now time.Time) Command {
 
 // MaySubmit returns an error unless a member should submit a client's command, at the cost of its own share.
 func (s *Store) MaySubmit(self process.ID, c *Signed, now time.Time) error {
+	if _, err := c.inner(); err != nil { // The other members would refuse the whole bundle.
+		return err
+	}
 	if c.Number > uint64(now.Add(MaxClockAhead).UnixNano()) {
 		return ErrClockAhead
 	}

@@ -37,7 +37,7 @@ func TestByzantineMemberCannotRaiseTheFloor(t *testing.T) {
 	s.check(s.sign(1, 2, numberAt(time.Hour)))
 	// It cannot fill the share of an honest member with signers that are never forgotten.
 	s.want(s.sign(byzantine, 2, math.MaxUint64), ErrTooManySigners)
-	s.want(s.MaySubmit(1, &Signed{Number: numberAt(MaxClockAhead + 1)}, noon), ErrClockAhead)
+	s.want(s.MaySubmit(1, signedBy(clientKey(2), bftCluster, numberAt(MaxClockAhead+1), &Batch{}), noon), ErrClockAhead)
 	if len(s.signers) != 10 {
 		t.Errorf("%d signers, want a full share and two more", len(s.signers))
 	}

@@ -175,5 +175,8 @@ func (w *writer) permitSigned(c Command) error {
 	if !w.s.meta.access.On {
 		return nil
 	}
+	if _, changes := c.(*ChangeAccess); changes && w.s.meta.version > 0 && w.s.meta.access.IsRootKey(w.signer[:]) {
+		return nil
+	}
 	return w.permit(w.s.standings[w.signer].identity(&w.s.meta), c)
 }

@@ -2,7 +2,9 @@ package proxy
 
 import (
 	"context"
+	"crypto/ed25519"
 	"crypto/rand"
+	"errors"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -21,9 +23,9 @@ import (
 	"althing/server/kv"
 )
 
-// A session is what a signer knows of its user. All members are shown the password, and each that finds it right
-// tells the others that the signer's key is the user's: see kv.Vouch. So what the user does is allowed or refused
-// by all alike. A member that lies learns the password.
+// A session is what a signer knows of its user. All members are shown a proof of the password, and each that
+// finds it right tells the others that the signer's key is the user's: see kv.Vouch. So what the user does is allowed
+// or refused by all alike.
 type session struct {
 	user   string
 	token  string                   // that the user's clients have from the proxy
@@ -126,6 +128,10 @@ func (a *authService) Authenticate(ctx context.Context, r *pb.AuthenticateReques
 		}
 		s.user = r.GetName()
 	}
+	r, credentials, err := a.credentials(ctx, s, r)
+	if err != nil {
+		return nil, err
+	}
 	var mu sync.Mutex
 	tokens := make([]string, len(a.members))
 	response, err := askAs(ctx, a.nobody, question[*pb.AuthenticateResponse]{
@@ -141,10 +147,7 @@ func (a *authService) Authenticate(ctx context.Context, r *pb.AuthenticateReques
 			at(r, 0)
 			r.Token = ""
 		},
-		header: func(int) metadata.MD {
-			return metadata.Pairs(keys.HeaderClient, s.client,
-				keys.HeaderSignature, string(keys.Prove(s.key, a.cluster)))
-		}})
+		header: func(int) metadata.MD { return credentials }})
 	if err != nil {
 		return nil, err
 	}
@@ -155,6 +158,34 @@ func (a *authService) Authenticate(ctx context.Context, r *pb.AuthenticateReques
 	a.sessions.open(s)
 	response.Token = s.token
 	return response, nil
+}
+
+// credentials returns the request and the headers with which a signer signs in. The request has the password only if
+// f+1 members say that the user has no password key: a Byzantine member then learns it.
+func (a *authService) credentials(
+	ctx context.Context, s *signer, r *pb.AuthenticateRequest,
+) (*pb.AuthenticateRequest, metadata.MD, error) {
+	md := metadata.Pairs(keys.HeaderClient, s.client, keys.HeaderSignature, string(keys.Prove(s.key, a.cluster)))
+	blank := &pb.AuthenticateRequest{Name: r.GetName(), Password: rand.Text()} // Release 0.2 finds it wrong.
+	salt, err := askAs(ctx, a.nobody, question[*pb.AuthenticateResponse]{
+		method: pb.Auth_Authenticate_FullMethodName, request: blank, new: fresh[pb.AuthenticateResponse],
+		same: func(r *pb.AuthenticateResponse) {
+			sameHeader(r)
+			at(r, 0)
+		},
+		header: func(int) metadata.MD { return metadata.Pairs(etcd.HeaderSalt, "1") }})
+	if errors.Is(err, rpctypes.ErrGRPCAuthFailed) {
+		return r, md, nil
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	key, err := etcd.PasswordKey(r.GetPassword(), []byte(salt.GetToken()))
+	if err != nil {
+		return nil, nil, err
+	}
+	md.Set(etcd.HeaderProof, string(ed25519.Sign(key, etcd.SignInText(a.cluster, keys.Of(s.key)))))
+	return blank, md, nil
 }
 
 // errNotListening is told while members of an earlier release are in the cluster, or too few are up.
@@ -168,6 +199,9 @@ func change[R headed](ctx context.Context, a *authService, r proto.Message, resp
 		return none, err
 	}
 	c, err := etcd.ChangeOf(r, bcrypt.DefaultCost)
+	if err == nil {
+		err = etcd.AddPasswordKey(&c, r)
+	}
 	if err != nil {
 		return none, err
 	}

@@ -34,6 +34,7 @@ var (
 type Claims struct {
 	User     string
 	Revision uint64
+	Password string // encrypted; only of administrators of a Byzantine fault-tolerant cluster
 }
 
 // An Issuer makes and reads tokens.
@@ -57,6 +58,7 @@ type seen struct {
 type onWire struct {
 	User     string `json:"username"`
 	Revision uint64 `json:"revision"`
+	Password string `json:"althing_password,omitempty"`
 	jwt.RegisteredClaims
 }
 
@@ -77,13 +79,16 @@ func (i *Issuer) Issue(secret []byte, c Claims) (string, error) {
 	case key == nil:
 		return "", ErrVerifyOnly
 	}
-	text, err := jwt.NewWithClaims(i.method, &onWire{User: c.User, Revision: c.Revision,
+	text, err := jwt.NewWithClaims(i.method, &onWire{User: c.User, Revision: c.Revision, Password: c.Password,
 		RegisteredClaims: jwt.RegisteredClaims{ExpiresAt: jwt.NewNumericDate(i.now().Add(i.life))}}).SignedString(key)
 	if err != nil {
 		return "", fmt.Errorf("sign a token: %w", err)
 	}
 	return text, nil
 }
+
+// VerifiesOnly reports whether tokens are issued elsewhere.
+func (i *Issuer) VerifiesOnly() bool { return i.verify != nil && i.sign == nil }
 
 // Read returns what a token says.
 func (i *Issuer) Read(secret []byte, text string) (Claims, error) {
@@ -122,7 +127,7 @@ func (i *Issuer) parse(secret []byte, text string) (seen, error) {
 	if err != nil || c.User == "" {
 		return seen{}, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	return seen{Claims{c.User, c.Revision}, c.ExpiresAt.Time}, nil
+	return seen{Claims{c.User, c.Revision, c.Password}, c.ExpiresAt.Time}, nil
 }
 
 func (i *Issuer) remember(text string, s seen) {

@@ -45,7 +45,7 @@ type Table struct {
 // A User is who may send requests.
 type User struct {
 	Name       string
-	Hash       []byte // of the password, by bcrypt
+	Hash       []byte // of the password, by bcrypt; see also PasswordKey
 	NoPassword bool   // known by a certificate alone
 	Roles      []string
 	Since      uint64 // revision of the table that gave the user this password

@@ -1,0 +1,55 @@
+package kv
+
+import (
+	"crypto/sha256"
+	"errors"
+	"slices"
+
+	"althing/server/keys"
+	"althing/server/kv/access"
+)
+
+// From cluster version 1 on, and while authentication is on, no single member can change users and roles. A change
+// needs one of these:
+//
+//   - the signature of the password key of a user with the role root: see access.User.PasswordKey
+//   - the signature of a client for which f+1 members vouch as such a user
+//   - the same As from f+1 members, each of which has authenticated the user by other means than a password
+
+// ErrUnconfirmed says that a change of users and roles has been recorded, and waits for more members to submit it.
+var ErrUnconfirmed = errors.New("without a password, a change of users or roles takes effect only when f+1 members " +
+	"have received it: repeat the same command at another member, or sign in with a password")
+
+// maxSecretBytes bounds the secret of tokens, which any member may set and every batch rewrites.
+const maxSecretBytes = 64
+
+// confirm counts a member's word that a user asks for a change, and returns nil once f+1 members have given it.
+func (w *writer) confirm(c *As) error {
+	m := &w.s.meta
+	// The revision voids a vote as soon as any other change is made.
+	sum := sha256.Sum256(Encode(&As{access.Identity{User: c.Who.User, Revision: m.access.Revision}, c.Command}))
+	text := string(sum[:])
+	w.s.clients.Lock()
+	defer w.s.clients.Unlock()
+	w.addVouch(&Vouch{Client: changeBallot, Who: access.Identity{User: text}})
+	same := slices.DeleteFunc(slices.Clone(w.s.standings[changeBallot].says), func(x word) bool {
+		return x.who.User != text || !m.counts(x.by)
+	})
+	if len(same) <= m.faults() {
+		return ErrUnconfirmed
+	}
+	w.setStanding(changeBallot, nil)
+	return nil
+}
+
+// MayAdminister reports whether a change of users and roles that a key has signed would be permitted now.
+func (s *Store) MayAdminister(client keys.Public) bool {
+	p := s.pub.Load()
+	if p == nil {
+		return false
+	}
+	s.clients.RLock()
+	defer s.clients.RUnlock()
+	t := p.meta.access
+	return t.IsRootKey(client[:]) || t.Rules(s.standings[client].identity(&p.meta)) == nil
+}

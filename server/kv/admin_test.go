@@ -1,0 +1,72 @@
+package kv
+
+import (
+	"testing"
+
+	"althing/server/keys"
+	"althing/server/kv/access"
+)
+
+// The clients whose keys are the password keys of root and of ann, who has no role.
+const rootClient, annClient = 50, 51
+
+func addUser(name string, client int) *ChangeAccess {
+	key := keys.Of(clientKey(client))
+	return &ChangeAccess{access.Change{Verb: access.AddUser, User: name,
+		Secret: append(make([]byte, access.HashBytes), key[:]...)}}
+}
+
+func addRole(name string) *ChangeAccess {
+	return &ChangeAccess{access.Change{Verb: access.AddRole, Role: name}}
+}
+
+func (s *bftRig) enableAuth() {
+	s.check(s.by(1, addUser("root", rootClient), addUser("ann", annClient),
+		&ChangeAccess{access.Change{Verb: access.GrantRole, User: "root", Role: "root"}},
+		&ChangeAccess{access.Change{Verb: access.Enable}}))
+}
+
+func TestOneMemberCannotChangeUsers(t *testing.T) {
+	s := newBFT(t, 0, 8)
+	s.enableAuth()
+	s.check(s.by(byzantine, s.Own(addRole("as in 0.2"))))
+	s.upgrade(1, 2, 3, 4)
+	before := s.Access()
+	disable := &ChangeAccess{access.Change{Verb: access.Disable}}
+	for i, c := range []Command{addUser("eve", 1), disable, disable} {
+		s.want(s.by(byzantine, c), access.ErrNoName)
+		s.want(s.by(byzantine, s.Own(c)), ErrUnconfirmed)
+		s.vouch(1, "root", byzantine)
+		s.want(s.by(byzantine, signedBy(clientKey(1), bftCluster, uint64(i+1), c)), access.ErrNoName)
+		s.want(s.by(byzantine, signedBy(clientKey(annClient), bftCluster, uint64(i+1), c)), access.ErrNoName)
+	}
+	secret := access.Change{Verb: access.SetSecret, Secret: make([]byte, maxSecretBytes+1)}
+	s.want(s.by(byzantine, &ChangeAccess{secret}), ErrCommand)
+	if s.Access() != before {
+		t.Error("users or roles have changed")
+	}
+}
+
+func TestWaysToChangeUsers(t *testing.T) {
+	s := newBFT(t, ClusterVersion, 8)
+	s.enableAuth()
+	s.check(s.by(1, signedBy(clientKey(rootClient), bftCluster, 1, addRole("by the password key"))))
+	s.vouch(1, "root", 1, 2)
+	s.check(s.by(1, signedBy(clientKey(1), bftCluster, 1, addRole("by a proxy"))))
+	s.want(s.by(1, s.Own(addRole("by two members"))), ErrUnconfirmed)
+	s.want(s.by(byzantine, s.Own(addRole("something else"))), ErrUnconfirmed)
+	s.reopen()
+	s.check(s.by(2, s.Own(addRole("by two members"))))
+	s.want(s.by(byzantine, s.Own(addRole("by two members"))), ErrUnconfirmed)
+
+	// A vote is void after any other change.
+	s.want(s.by(1, s.Own(addRole("stale"))), ErrUnconfirmed)
+	s.check(s.by(1, signedBy(clientKey(rootClient), bftCluster, 2, addRole("in between"))))
+	s.want(s.by(byzantine, s.Own(addRole("stale"))), ErrUnconfirmed)
+}
+
+// A client must not make an honest member submit a bundle that the others refuse.
+func TestMemberSubmitsOnlySensibleCommands(t *testing.T) {
+	s := newBFT(t, ClusterVersion, 8)
+	s.want(s.MaySubmit(1, signedBy(clientKey(1), bftCluster, 1, &LeasePromote{}), noon), ErrCommand)
+}
