@@ -69,7 +69,7 @@ func askAs[R proto.Message](ctx context.Context, s *signer, q question[R]) (R, e
 func agree[R proto.Message](
 	ctx context.Context, p *Proxy, need int, answers <-chan answer[R], same func(R),
 ) (none R, err error) {
-	votes := make(map[string]int)
+	votes := make(map[string][]int)
 	var failed error
 	for range p.members {
 		var a answer[R]
@@ -84,7 +84,7 @@ func agree[R proto.Message](
 			p.log.Debug("a member did not answer", "member", p.members[a.from].name, "error", a.err)
 			continue
 		}
-		if votes[vote]++; votes[vote] >= need {
+		if votes[vote] = p.distinct(append(votes[vote], a.from)); len(votes[vote]) >= need {
 			return a.response, a.err
 		}
 	}

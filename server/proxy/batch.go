@@ -5,6 +5,8 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -122,6 +124,7 @@ func (s *signer) hear(from int, a *batches.Answer) {
 			alike = append(alike, i)
 		}
 	}
+	alike = s.distinct(alike)
 	if len(alike) <= s.faults {
 		s.mu.Unlock()
 		return
@@ -175,7 +178,7 @@ func (s *signer) refuse(b *batch, from int, a *batches.Answer) (void bool) {
 	if b.never == nil {
 		b.never = make(map[int]bool)
 	}
-	if b.never[from] = true; len(b.never) <= s.faults {
+	if b.never[from] = true; len(s.distinct(slices.Collect(maps.Keys(b.never)))) <= s.faults {
 		return false
 	}
 	b.why = a.Why

@@ -31,7 +31,7 @@ func (w *watchStream) follow(ctx context.Context, x *watch, q *pb.WatchCreateReq
 	defer cancel()
 	steps := make(chan step)
 	m := merger{need: w.faults + 1, ahead: make([]chan struct{}, len(w.members)), taken: make([]int, len(w.members)),
-		claims: make([]claim, len(w.members))}
+		claims: make([]claim, len(w.members)), distinct: w.distinct}
 	for i := range w.members {
 		m.ahead[i] = make(chan struct{}, maxAhead)
 		r := &reader{from: i, next: q.GetStartRevision(), ctx: w.outgoing(ctx, i), to: steps, ahead: m.ahead[i],
@@ -123,6 +123,9 @@ func (r *reader) askProgress(ctx context.Context, to pb.Watch_WatchClient) {
 }
 
 func (r *reader) read(m *member, q *pb.WatchCreateRequest) error {
+	if err := m.identify(r.ctx); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithCancel(r.ctx)
 	defer cancel()
 	stream, err := pb.NewWatchClient(m.conn).Watch(ctx)
@@ -201,13 +204,22 @@ func (r *reader) pass(s step) error {
 
 // A merger finds out which steps members agree on.
 type merger struct {
-	need   int
-	ahead  []chan struct{}   // of each member: steps that are not agreed on yet
-	taken  []int             // of each member: all its steps
-	done   int               // steps agreed on
-	chain  [sha256.Size]byte // of the last of them
-	claims []claim           // of each member: the last
-	open   []map[[sha256.Size]byte][]*step
+	need     int
+	distinct func([]int) []int // see Proxy.distinct; nil: all endpoints are
+	ahead    []chan struct{}   // of each member: steps that are not agreed on yet
+	taken    []int             // of each member: all its steps
+	done     int               // steps agreed on
+	chain    [sha256.Size]byte // of the last of them
+	claims   []claim           // of each member: the last
+	open     []map[[sha256.Size]byte][]*step
+}
+
+// enough reports whether some endpoints are f+1 members.
+func (m *merger) enough(endpoints []int) bool {
+	if m.distinct != nil {
+		endpoints = m.distinct(endpoints)
+	}
+	return len(endpoints) >= m.need
 }
 
 // add takes in the next step of a member, and returns those that are agreed on now.
@@ -226,7 +238,11 @@ func (m *merger) add(s *step) (agreed []*step) {
 		m.open = append(m.open, make(map[[sha256.Size]byte][]*step))
 	}
 	m.open[at][s.chain] = append(m.open[at][s.chain], s)
-	if len(m.open[at][s.chain]) < m.need {
+	var from []int
+	for _, o := range m.open[at][s.chain] {
+		from = append(from, o.from)
+	}
+	if !m.enough(from) {
 		return nil
 	}
 	// Whoever agrees on a step has agreed on all before it: they are there.

@@ -68,6 +68,9 @@ func (l *link) run(ctx context.Context) {
 }
 
 func (l *link) talk(ctx context.Context) error {
+	if err := l.members[l.from].identify(ctx); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithCancel(l.identity(ctx))
 	defer cancel()
 	stream, err := batches.OpenTalk(ctx, l.conn)

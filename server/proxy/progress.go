@@ -21,17 +21,19 @@ type claim struct {
 // reached returns up to which revision there is nothing but the steps agreed on: more members than may lie say
 // so. It is 0 if that is not known.
 func (m *merger) reached() int64 {
-	var told []int64
-	for _, c := range m.claims {
+	var told []int
+	for i, c := range m.claims {
 		if c.steps == m.done && c.chain == m.chain && c.revision > 0 {
-			told = append(told, c.revision)
+			told = append(told, i)
 		}
 	}
-	if len(told) < m.need {
-		return 0
+	slices.SortFunc(told, func(a, b int) int { return cmp.Compare(m.claims[b].revision, m.claims[a].revision) })
+	for n, i := range told {
+		if m.enough(told[:n+1]) {
+			return m.claims[i].revision
+		}
 	}
-	slices.SortFunc(told, func(a, b int64) int { return cmp.Compare(b, a) })
-	return told[m.need-1]
+	return 0
 }
 
 // ask has all members say how far they are.

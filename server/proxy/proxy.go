@@ -42,6 +42,7 @@ import (
 	"log/slog"
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -92,6 +93,7 @@ type Proxy struct {
 type member struct {
 	name string
 	conn *grpc.ClientConn
+	id   atomic.Uint64 // see learnID; 0: not known yet
 }
 
 // defaultProgress is etcd's.
@@ -115,7 +117,10 @@ func New(ctx context.Context, o Options) (*Proxy, error) {
 		return nil, fmt.Errorf("of %d members, none may lie: name one address of each member of a cluster of four "+
 			"or more", len(o.Endpoints))
 	}
-	var err error
+	err := checkEndpoints(ctx, &o)
+	if err != nil {
+		return nil, err
+	}
 	if p.nobody, err = p.newSigner(); err != nil {
 		return nil, err
 	}
@@ -124,12 +129,14 @@ func New(ctx context.Context, o Options) (*Proxy, error) {
 		secure = credentials.NewTLS(o.TLS)
 	}
 	for _, e := range o.Endpoints {
-		conn, err := grpc.NewClient("passthrough:///"+e, grpc.WithTransportCredentials(secure),
+		m := &member{name: e}
+		m.conn, err = grpc.NewClient("passthrough:///"+e, grpc.WithTransportCredentials(secure),
+			grpc.WithUnaryInterceptor(p.learnsID(m)),
 			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)))
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("member %s: %w", e, err), p.Close())
 		}
-		p.members = append(p.members, &member{e, conn})
+		p.members = append(p.members, m)
 	}
 	if err := p.join(ctx); err != nil {
 		return nil, errors.Join(err, p.Close())
