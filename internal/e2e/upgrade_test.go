@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -107,9 +108,32 @@ func TestUpgradeEachMode(t *testing.T) {
 				if name != "ranges" { // Its members hold different keys.
 					d.sameHash()
 				}
+				if d.signs {
+					d.awaitClusterVersion(h, i == len(d.members)-1)
+				}
 			}
 		})
 	}
+}
+
+// awaitClusterVersion checks that an upgraded member of a Byzantine fault-tolerant cluster has the cluster version
+// only after the last upgrade, and that root can then still change roles with the password that 0.2 has stored.
+func (d *deployment) awaitClusterVersion(h *host, last bool) {
+	d.t.Helper()
+	want := map[bool]string{false: "\nalthing_cluster_version 0\n", true: "\nalthing_cluster_version 1\n"}[last]
+	eventually(d.t, func(ctx context.Context) string {
+		_, body, err := d.request(ctx, http.MethodGet, "http://"+h.address(metricsPort)+"/metrics", "")
+		if !strings.Contains(body, want) {
+			return fmt.Sprintf("the metrics of %s lack %q: %v", h.name, want, err)
+		}
+		return ""
+	})
+	d.ask(h, func(ctx context.Context, c *clientv3.Client) error {
+		if _, err := c.RoleAdd(ctx, h.name); !errors.Is(err, rpctypes.ErrRoleAlreadyExist) {
+			return err
+		}
+		return nil
+	})
 }
 
 // sameHash fails the test unless all members have the same hash of the keys at the current revision.

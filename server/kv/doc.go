@@ -111,6 +111,11 @@
 //  4. Stage hashes what it reads. An image has no garbage: it would be in no digest, and the event log of a liar could
 //     have the sweeper remove anything.
 //
+// # Cluster version
+//
+// In a Byzantine fault-tolerant group, a change to the rules of Apply takes effect at the entry with which the last
+// member votes for it: see ClusterVersion. The directory of a member that has voted has version 5.
+//
 // # Images
 //
 // Image writes the records as of one moment, with checksums. Stage reads them
@@ -130,6 +135,8 @@
 //	apply.go, write.go, versions.go, heads.go       entries change the store
 //	readahead.go                                    heads for a whole batch
 //	members.go                                      records and alarms of members
+//	clusterversion.go, ballot.go, admin.go          what members vote on, and who may change users
+//	signed.go, signers.go, vouch.go, clients.go     commands that clients sign, replays, and which users they are
 //	read.go, scan.go, select.go, recent.go          ranges, and reads of one key
 //	watch.go, sweep.go, lessor.go                   events, compaction, deadlines of leases
 //	layout.go, records.go, table.go                 keys and values of the database

@@ -1,6 +1,8 @@
 // Package proxy serves the etcd API on behalf of clients that trust no single member of a cluster. It
 // asks all members, and passes on only what f+1 of them answer alike: at least one of these is honest.
 //
+// A member counts once, however many endpoints reach it: see Proxy.distinct.
+//
 // # Writes
 //
 // The proxy signs all commands that wait at one time together, so no member can change them, and members do
