@@ -19,12 +19,14 @@ var (
 	versionBallot = keys.Public{2} // the highest cluster version that the member supports
 	clockBallot   = keys.Public{7} // the time by its clock: see advanceClock
 	changeBallot  = keys.Public{8} // the change of users and roles that it asks for: see confirm
+
+	ballots = []keys.Public{versionBallot, clockBallot, changeBallot}
 )
 
 // maxVoteBytes bounds the text of a vote: a SHA-256 digest.
 const maxVoteBytes = 32
 
-func isBallot(k keys.Public) bool { return k == versionBallot || k == clockBallot || k == changeBallot }
+func isBallot(k keys.Public) bool { return slices.Contains(ballots, k) }
 
 // vote returns the command that casts a number in a ballot. The name makes a ballot with f+1 votes one of the last
 // standings that cluster version 0 evicts.

@@ -54,3 +54,14 @@ func (t *clientTables) countStanding(k keys.Public, sign int) {
 		}
 	}
 }
+
+// vouchedClients returns how many standings are not ballots.
+func (t *clientTables) vouchedClients() int {
+	n := len(t.standings)
+	for _, k := range ballots {
+		if t.standings[k] != nil {
+			n--
+		}
+	}
+	return n
+}

@@ -99,7 +99,9 @@ func generators() map[byte]func(*workload) Command {
 		tagSetAlarm: func(w *workload) Command {
 			return &SetAlarm{Alarm{1 + w.Uint64N(4), oneOf(w, NoSpace, Corrupt)}, w.IntN(3) == 0}
 		},
-		tagUpdateMember: func(w *workload) Command { return &UpdateMember{ID: 1 + w.Uint64N(4), Name: string(w.key())} },
+		tagUpdateMember: func(w *workload) Command {
+			return &UpdateMember{ID: 1 + w.Uint64N(4), Name: string(w.key())}
+		},
 		tagAs:           func(w *workload) Command { return &As{w.user(), w.request()} },
 		tagChangeAccess: (*workload).change,
 		tagSigned:       (*workload).signed,
@@ -163,7 +165,7 @@ func TestSameLogSameState(t *testing.T) {
 	for seed := range uint64(testsuite.Size(12, 200)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { compareStores(t, seed, tags, reached) })
 	}
-	for _, want := range []string{"a full share of signers", "a full share of vouches", "a forgotten signer",
+	for _, want := range []string{"a full share of signers", "a full table of vouches", "a forgotten signer",
 		"authentication"} {
 		if !reached[want] && !t.Failed() {
 			t.Errorf("no run has reached %s", want)
@@ -187,7 +189,8 @@ func compareStores(t *testing.T, seed uint64, tags []byte, reached map[string]bo
 	for _, s := range []*bftRig{a, b} {
 		s.upgrade(1, 2, 3, 4, 5, 1, 2, 3, 4, 5)
 		if s.wantVersion(ClusterVersion); seed%2 == 1 {
-			s.by(1, addUser("root", 0), &ChangeAccess{access.Change{Verb: access.GrantRole, User: "root", Role: "root"}},
+			s.by(1, addUser("root", 0),
+				&ChangeAccess{access.Change{Verb: access.GrantRole, User: "root", Role: "root"}},
 				&ChangeAccess{access.Change{Verb: access.Enable}})
 		}
 	}
@@ -202,7 +205,7 @@ func compareStores(t *testing.T, seed uint64, tags []byte, reached map[string]bo
 		if !bytes.Equal(a.stateDigest(), b.stateDigest()) {
 			t.Fatalf("the digests differ after entry %d", a.State().Index)
 		}
-		for what, is := range map[string]bool{"a full share of vouches": a.vouchShares[1] == smallLimit,
+		for what, is := range map[string]bool{"a full table of vouches": a.vouchedClients() == smallLimit,
 			"a forgotten signer": a.floor() > floor, "authentication": a.Access().On} {
 			reached[what] = reached[what] || is
 		}

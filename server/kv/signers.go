@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"maps"
@@ -35,7 +36,7 @@ const (
 
 // Why a signed command is not applied now. Its number remains unused.
 var (
-	ErrTooManySigners = errors.New("this member has submitted for too many new proxies and users: try again in a minute")
+	ErrTooManySigners = errors.New("this member has too many new proxies and users: try again in a minute")
 	ErrClockAhead     = errors.New("the clock of the proxy is more than " + MaxClockAhead.String() +
 		" ahead of this member's: synchronize them, and restart the proxy")
 )
@@ -121,7 +122,7 @@ func (w *writer) useNumberV0(c *Signed) error {
 	if len(all) > w.s.limits.signers {
 		w.forgetSigner(slices.MinFunc(slices.Collect(maps.Keys(all)), func(a, b keys.Public) int {
 			return cmp.Or(cmp.Compare(wire.Flag(a == floorKey, 1), wire.Flag(b == floorKey, 1)),
-				cmp.Compare(all[a].used, all[b].used))
+				cmp.Compare(all[a].used, all[b].used), bytes.Compare(a[:], b[:])) // Refused signers tie.
 		}))
 	}
 	return nil

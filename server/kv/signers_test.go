@@ -104,8 +104,8 @@ func TestVouchesHaveShares(t *testing.T) {
 			t.Fatalf("sign-in %d was evicted", i)
 		}
 	}
-	if len(s.standings) != 8 {
-		t.Errorf("%d standings, want two full shares", len(s.standings))
+	if len(s.standings) != 4 {
+		t.Errorf("%d standings, want a full table", len(s.standings))
 	}
 	long := access.Identity{User: strings.Repeat("x", maxUnknownName+1)}
 	s.want(s.by(byzantine, &Vouch{Who: long}), access.ErrUserNotFound)

@@ -40,7 +40,7 @@ type word struct {
 }
 
 const (
-	// maxStandings bounds the clients that one member vouches for, and at cluster version 0 those of all members.
+	// maxStandings bounds the clients that members vouch for.
 	maxStandings = 4096
 	// maxUnknownName bounds the name in a vouch, unless a user has it.
 	maxUnknownName = 256
@@ -103,7 +103,7 @@ func (w *writer) onVouch(c *Vouch) error {
 	case w.oversized(word{who: c.Who}):
 		return access.ErrUserNotFound
 	}
-	if w.addVouch(c); w.s.vouchShares[w.by] > w.s.limits.standings {
+	for w.addVouch(c); w.s.vouchedClients() > w.s.limits.standings; {
 		w.withdrawOldest()
 	}
 	return nil
@@ -116,19 +116,25 @@ func (w *writer) oversized(x word) bool {
 // isOwn reports whether a word is of the member that submitted the entry.
 func (w *writer) isOwn(x word) bool { return x.by == w.by }
 
-// withdrawOldest removes the oldest word of the member that submitted the entry, and none of another member.
+// withdrawOldest removes the oldest word of the member that has the most. So each of n members keeps its latest
+// maxStandings/n, whatever the others add.
 func (w *writer) withdrawOldest() {
+	shares := w.s.vouchShares
+	most := slices.MaxFunc(slices.Collect(maps.Keys(shares)), func(a, b process.ID) int {
+		return cmp.Or(cmp.Compare(shares[a], shares[b]), cmp.Compare(a, b))
+	})
+	its := func(x word) bool { return x.by == most }
 	var client keys.Public
 	var oldest *standing
 	for k, v := range w.s.standings {
-		if (oldest == nil || v.used < oldest.used) && !isBallot(k) && slices.ContainsFunc(v.says, w.isOwn) {
+		if (oldest == nil || v.used < oldest.used) && !isBallot(k) && slices.ContainsFunc(v.says, its) {
 			client, oldest = k, v
 		}
 	}
-	w.setStanding(client, oldest.without(w.isOwn))
+	w.setStanding(client, oldest.without(its))
 }
 
-// vouchV0 applies a vouch as release 0.2 does, where all members share one limit, and then counts the version ballot.
+// vouchV0 applies a vouch as release 0.2 does, which evicts unproven standings first, and then counts the version ballot.
 func (w *writer) vouchV0(c *Vouch) {
 	w.addVouch(c)
 	if all := w.s.standings; len(all) > w.s.limits.standings {

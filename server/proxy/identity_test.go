@@ -44,7 +44,8 @@ func TestMemberCountsOnce(t *testing.T) {
 		m.ahead[i] <- struct{}{}
 		agreed := m.add(&step{from: i, end: &pb.WatchResponse{}})
 		if (len(s.pending) == 0) != want || (len(agreed) > 0) != want {
-			t.Errorf("after %d endpoints, %d batches wait and %d events are passed on", i+1, len(s.pending), len(agreed))
+			t.Errorf("after %d endpoints, %d batches wait and %d events are passed on",
+				i+1, len(s.pending), len(agreed))
 		}
 	}
 }
