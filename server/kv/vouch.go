@@ -134,7 +134,7 @@ func (w *writer) withdrawOldest() {
 	w.setStanding(client, oldest.without(its))
 }
 
-// vouchV0 applies a vouch as release 0.2 does, which evicts unproven standings first, and then counts the version ballot.
+// vouchV0 applies a vouch as release 0.2 does, evicting unproven standings first, and counts the version ballot.
 func (w *writer) vouchV0(c *Vouch) {
 	w.addVouch(c)
 	if all := w.s.standings; len(all) > w.s.limits.standings {
