@@ -120,6 +120,7 @@ func (l *Ledger) Votes(self process.ID) (votes []*Vote) {
 
 // Heartbeat repeats this replica's votes, and begins a checkpoint that is overdue.
 func (l *Ledger) Heartbeat(self process.ID, out *process.Output) {
+	l.late = slices.DeleteFunc(slices.Clone(l.late), func(id process.ID) bool { return occurrences(l.late, id) == 2 })
 	for _, v := range l.Votes(self) {
 		for _, id := range l.group {
 			out.Send(id, v)
@@ -213,20 +214,28 @@ func (l *Ledger) cosign(v *Vote, self process.ID, out *process.Output) {
 	}
 }
 
-// answer sends the stable checkpoint to a replica whose vote is outdated. It answers every second vote only: the last
-// vote for a checkpoint is always late, and two replicas must not answer each other forever.
+// answer sends the stable checkpoint to a replica whose vote is outdated. The last vote for a checkpoint is always late,
+// so it answers the second one. It then ignores that replica until the next heartbeat: the answer contains a vote, and
+// two replicas must not answer each other forever, even if the network duplicates messages.
 func (l *Ledger) answer(to, self process.ID, out *process.Output) {
-	if l.Stable == nil || to == self {
+	n := occurrences(l.late, to)
+	if l.Stable == nil || to == self || n == 2 {
 		return
 	}
-	i := slices.Index(l.late, to)
-	if i < 0 {
-		l.late = append(l.late, to)
+	if l.late = append(l.late, to); n == 0 {
 		return
 	}
-	l.late = slices.Delete(l.late, i, i+1)
 	out.Send(to, l.Stable.from(self))
 	out.Send(to, l.Stable.vote(self)) // Release 0.2 counts votes, but ignores a certificate for what it has executed.
+}
+
+func occurrences(ids []process.ID, id process.ID) (n int) {
+	for _, o := range ids {
+		if o == id {
+			n++
+		}
+	}
+	return n
 }
 
 // Adopt makes the checkpoint of m stable, if this replica has executed its slot. The result is that of OnVote.

@@ -84,7 +84,7 @@ type Ledger struct {
 
 	// See checkpoint.go.
 	votes []heldVote   // for checkpoints that are not stable, in the order received
-	late  []process.ID // who has sent one outdated vote since it was last answered
+	late  []process.ID // once: it has sent an outdated vote; twice: it was answered since the last heartbeat
 	asked []Summary    // whose Certified is to come
 	kept  []uint64     // indexes of the states that the host has for others
 	idle  uint64       // heartbeats for which a checkpoint at At has been needed, up to stallBeats
