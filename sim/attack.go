@@ -35,9 +35,11 @@ const (
 	selective
 	// timely has no faults, so every delay and every change of leader is the adversary's doing.
 	timely
+	// churning has few faults, and an operator who keeps replacing members, so that joiners must choose whom to believe.
+	churning
 )
 
-func (w weather) String() string { return [...]string{"faulty", "selective", "timely"}[w] }
+func (w weather) String() string { return [...]string{"faulty", "selective", "timely", "churning"}[w] }
 
 func (a *attack) String() string {
 	return fmt.Sprintf(" adversary=mutating twins=%t network=%v", a.twins, a.network)
@@ -54,7 +56,7 @@ func (p *plan) drawAttack(o *Options) {
 	p.rate = min(p.rate, d.Scale(10, 80)) // The time of a run goes to the attack, not to more of the same requests.
 	a.mutates, a.twins = true, d.Below(3) == 0
 	a.silent = !a.twins || d.Below(2) == 0
-	switch a.network = dice.Pick(&d, []weather{faulty, faulty, selective, selective, timely}); {
+	switch a.network = dice.Pick(&d, []weather{faulty, faulty, selective, selective, selective, timely, churning}); {
 	case a.network == timely:
 		p.faults &= Compact
 		p.loss, p.duplicate, p.tail, p.ppm, p.strikes = 0, 0, 0, 0, strikes{}
@@ -68,6 +70,9 @@ func (p *plan) drawAttack(o *Options) {
 		p.hasten(&d)
 		p.delayMean, p.sync = p.election.Min/40, p.election.Min/40
 		a.window, a.blocked = d.Span(p.election.Max, 4*p.election.Max), d.Scale(300_000, 700_000)
+	case a.network == churning && (o.Faults &^ o.off).Has(Members):
+		p.faults = p.faults&(Compact|Reorder|Duplicate) | Members
+		p.loss, p.tail, p.strikes, p.mood = 0, 0, strikes{}, calm
 	default:
 		a.network = faulty
 	}
@@ -159,4 +164,15 @@ func (s *sim) checkStability(id process.ID) {
 			Detail: fmt.Sprintf("replica %d, a correct leader, was deposed in epoch %d on a timely network", id, n.epoch)}
 	}
 	n.leads = st.Leader == id
+}
+
+// maxUnderWay bounds the pending events of a run with an adversary. Such runs have few requests, and stay far below.
+const maxUnderWay = 100_000
+
+// checkStorm reports replicas whose answers to each other multiply. Such a run would never end.
+func (s *sim) checkStorm() {
+	if s.plan.attack.mutates && s.violation == nil && s.heap.Len() > maxUnderWay {
+		s.violation = &world.Violation{Name: "Storm",
+			Detail: fmt.Sprintf("more than %d messages are in transit, and replicas keep answering them", maxUnderWay)}
+	}
 }

@@ -47,7 +47,12 @@ func (s *sim) operate() {
 		return
 	}
 	s.heap.Push(agenda.Event{At: s.now + o.Between(200*time.Millisecond, 800*time.Millisecond), Kind: evOperator})
+	s.startAwaited()
 	g := s.w.Members()
+	if s.plan.attack.network == churning {
+		s.replace(&g)
+		return
+	}
 	if s.random() && o.Chance(500_000) {
 		s.hurry()
 		return
@@ -56,6 +61,33 @@ func (s *sim) operate() {
 		return
 	}
 	s.request(&g, s.somebody(&o.Dice), 0)
+}
+
+// maxReplacements bounds the cost of a run: replicas that were replaced keep running.
+const maxReplacements = 5
+
+// replace asks to exchange an honest voter for one that does not run yet, as "althing member replace" does. The new
+// one then knows the group that it is part of.
+func (s *sim) replace(g *process.Group) {
+	o, out := &s.operator, dice.Pick(&s.operator.Dice, g.Voters)
+	if s.settling.on || o.waits && s.now < o.until || s.w.Lies(out) || s.counts["replacement"] == maxReplacements {
+		return
+	}
+	remove(g, out)
+	g.Voters = insert(g.Voters, process.ID(s.w.Replicas()+1))
+	s.request(g, s.somebody(&o.Dice), 0)
+}
+
+// startAwaited starts the replica that a replacement has added to the group, if there is one.
+func (s *sim) startAwaited() {
+	if s.plan.attack.network != churning {
+		return
+	}
+	if g, id := s.w.Members(), process.ID(s.w.Replicas()+1); g.Votes(id) {
+		s.grow()
+		s.counts["replacement"]++
+		s.do(&schedule.Action{Kind: schedule.Join, Node: id})
+	}
 }
 
 // request asks replica to for the group g, after a while.

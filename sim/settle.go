@@ -46,6 +46,7 @@ func (s *sim) settleDown() {
 		t.on, t.since = true, s.now
 		s.endFaults()
 	}
+	s.startAwaited()
 	quiet := true
 	for i := range s.clients { // two may have the same session after a chain was replaced, and one hears nothing then
 		quiet = quiet && (s.clients[i].quiet || s.w.Overtaken())

@@ -197,6 +197,7 @@ func (s *sim) live() {
 		s.now = e.At
 		s.w.Advance(e.At)
 		s.happen(&e)
+		s.checkStorm()
 	}
 	switch {
 	case s.violation != nil:

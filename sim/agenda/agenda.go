@@ -27,6 +27,9 @@ type Agenda struct {
 	seq    uint64
 }
 
+// Len returns the number of events.
+func (a *Agenda) Len() int { return len(a.events) }
+
 // Push takes in an event.
 func (a *Agenda) Push(e Event) {
 	a.seq++
