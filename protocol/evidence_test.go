@@ -57,7 +57,8 @@ func TestLiarsAreAccused(t *testing.T) {
 			for seed := range uint64(60) {
 				l := &listener{map[ballot]signed.Digest{}, map[process.ID]bool{}}
 				p.Monitor = func() process.Monitor { return l }
-				o := sim.Options{Seed: seed, Nodes: 4, Liars: 1, TwinsOnly: true, Faults: sim.All, Duration: 3 * time.Second}
+				o := sim.Options{Seed: seed, Nodes: 4, Liars: 1, TwinsOnly: true, Faults: sim.All,
+					Duration: 3 * time.Second}
 				r, err := sim.Run(p, o)
 				if err != nil || r.Violation != nil {
 					t.Fatalf("seed %d: %v, %v", seed, r.Violation, err)

@@ -39,7 +39,9 @@ const (
 	churning
 )
 
-func (w weather) String() string { return [...]string{"faulty", "selective", "timely", "churning"}[w] }
+func (w weather) String() string {
+	return [...]string{"faulty", "selective", "timely", "churning"}[w]
+}
 
 func (a *attack) String() string {
 	return fmt.Sprintf(" adversary=mutating twins=%t network=%v", a.twins, a.network)
@@ -83,14 +85,25 @@ func (s *sim) startAdversary(replicas []process.ID) {
 	if !s.plan.attack.mutates || len(replicas) == 0 {
 		return
 	}
+	for _, id := range replicas {
+		s.enact(&schedule.Action{Kind: schedule.Compromise, Node: id})
+	}
 	c := s.config()
 	s.adversary = adversary.New(adversary.Config{Decode: s.protocol.Decode, World: s.w, Replicas: replicas,
-		Frame: c.Process.Frame(), Seed: s.opt.Seed, Do: func(a *schedule.Action) bool {
-			return s.violation == nil && s.enact(a)
-		}})
+		Frame: c.Process.Frame(), Seed: s.opt.Seed, Network: tap{s}})
 	s.heap.Push(agenda.Event{Kind: evImprovise})
 	s.heap.Push(agenda.Event{At: s.adversary.Span(s.opt.Duration/16+1, s.opt.Duration+1), Kind: evFlood})
 }
+
+// A tap is the adversary's access to the network. Its actions are part of the schedule.
+type tap struct{ s *sim }
+
+func (t tap) Forge(from, to process.ID, data []byte, state uint64) bool {
+	return t.s.violation == nil &&
+		t.s.enact(&schedule.Action{Kind: schedule.Forge, Node: from, Peer: to, Data: data, N: int(state)})
+}
+
+func (t tap) Drop(id world.FlightID) { t.s.enact(&schedule.Action{Kind: schedule.Drop, Flight: id}) }
 
 // improvise lets the adversary send a message of its own accord.
 func (s *sim) improvise() {
@@ -161,7 +174,7 @@ func (s *sim) checkStability(id process.ID) {
 	st, n := s.w.Status(id), s.node(id)
 	if n.leads && st.Epoch > n.epoch && s.violation == nil {
 		s.violation = &world.Violation{Name: "Stability",
-			Detail: fmt.Sprintf("replica %d, a correct leader, was deposed in epoch %d on a timely network", id, n.epoch)}
+			Detail: fmt.Sprintf("the correct leader %d was deposed in epoch %d on a timely network", id, n.epoch)}
 	}
 	n.leads = st.Leader == id
 }

@@ -46,7 +46,7 @@ var testingHelp = terminal.Help{
 			"their messages.",
 		"twins-only": "Leave out the adversary: each Byzantine replica is only a pair of twins that run honest code.",
 		"quorums":    "Quorum sizes of multipaxos' two phases among --nodes voters, or Q1,Q2,N (default: majorities).",
-		"faults":     "Faults to inject: none, net, disk, clock, crash, ops, all, or single kinds, separated by commas.",
+		"faults":     "Faults to inject, separated by commas: none, net, disk, clock, crash, ops, all, or one kind.",
 		"duration":   "Virtual time with faults. Afterwards all faults end, and the group must make progress.",
 		"clients":    "Number of clients (default: drawn from the seed).",
 		"rate":       "Requests per second of virtual time (default: drawn from the seed).",

@@ -39,7 +39,7 @@ var levels = map[string]int{
 	"explore": 2, "explore/valence": 3, "explore/group": 4, "explore/models": 4, "explore/flp": 5,
 	"plan": 3, "plan/prove": 6,
 	// An oracle network.
-	"oracle": 2, "oracle/feeds": 3, "oracle/trial": 4, "server/operator": 5,
+	"oracle": 2, "oracle/feeds": 3, "oracle/trial": 5, "server/operator": 5,
 	// A running member.
 	"server/front": 2, "server/telemetry": 2, "server/node/wal": 2, "server/node/link": 2, "server/node": 3,
 	"server/kv/access": 2, "server/keys": 1, "server/evidence": 2,

@@ -1,11 +1,10 @@
 package trial
 
 import (
-	"cmp"
-
+	"althing/process"
 	"althing/protocol/ocr"
 	"althing/sim/adversary"
-	"althing/sim/schedule"
+	"althing/world"
 )
 
 const (
@@ -20,14 +19,24 @@ func (r *run) startAdversary() {
 	if len(r.liars) == 0 {
 		return
 	}
+	for _, id := range r.liars {
+		r.did(r.w.Compromise(id))
+	}
 	r.adversary = adversary.New(adversary.Config{Decode: ocr.Manual.Decode, World: r.w, Replicas: r.liars,
-		Frame: adversary.FrameBytes, Seed: r.Seed, Do: func(a *schedule.Action) bool {
-			done, v := schedule.Do(r.w, a)
-			r.Violation = cmp.Or(r.Violation, v)
-			return done
-		}})
+		Frame: adversary.FrameBytes, Seed: r.Seed, Network: tap{r}})
 	r.after(period, evImprovise, 0, 0)
 }
+
+// A tap is the adversary's access to the network.
+type tap struct{ r *run }
+
+func (t tap) Forge(from, to process.ID, data []byte, state uint64) bool {
+	err := t.r.w.Forge(from, to, data, state)
+	t.r.did(err)
+	return err == nil
+}
+
+func (t tap) Drop(id world.FlightID) { t.r.did(t.r.w.Drop(id)) }
 
 // improvise lets the adversary act, or stops it when the first phase is over.
 func (r *run) improvise() {

@@ -109,7 +109,7 @@ func (m *monitor) unforked(r *HotStuff) error {
 	}
 	for round := head.Round + 1; round <= min(r.round(), head.Round+maxOpen); round++ {
 		if n, ok := m.slots[round]; ok && n <= head.N {
-			return fmt.Errorf("no late fork: slot %d was decided in round %d, but round %d certified a block for slot %d",
+			return fmt.Errorf("no late fork: slot %d was decided in round %d, but round %d certified slot %d",
 				head.N, head.Round, round, n)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 
 	"althing/process"
 	"althing/sim/dice"
-	"althing/sim/schedule"
 	"althing/world"
 )
 
@@ -30,8 +29,15 @@ type Config struct {
 	Replicas []process.ID // that are compromised
 	Frame    int          // the frame limit of the World
 	Seed     uint64
-	// Do applies an action to the World, and reports whether that was possible.
-	Do func(*schedule.Action) bool
+	Network  Network
+}
+
+// A Network carries out the adversary's decisions in the World, and handles the violations that they cause.
+type Network interface {
+	// Forge is world.World.Forge. It reports whether the message is in transit.
+	Forge(from, to process.ID, data []byte, state uint64) bool
+	// Drop is world.World.Drop.
+	Drop(world.FlightID)
 }
 
 // An Adversary decides what the compromised replicas send. Its choices depend only on the seed and the run.
@@ -70,16 +76,13 @@ type forgery struct {
 // stream separates the adversary's random numbers from those of the simulation.
 const stream = 1 << 40
 
-// New compromises the replicas, and returns their adversary.
+// New returns the adversary of replicas that the caller has compromised.
 func New(c Config) *Adversary {
 	a := &Adversary{Config: c, mutator: mutator{Dice: dice.New(c.Seed, stream), corpus: newCorpus()},
 		tactics: map[string]*tactic{}}
 	a.phase = a.Span(300*time.Millisecond, 5*time.Second)
 	if a.Below(3) == 0 {
 		a.inflated = inflatedPerRun
-	}
-	for _, id := range c.Replicas {
-		c.Do(&schedule.Action{Kind: schedule.Compromise, Node: id})
 	}
 	return a
 }
@@ -103,7 +106,7 @@ func (a *Adversary) Intercept() {
 		}
 		if w.Lies(f.From) && !w.Lies(f.To) && a.divert(&f) {
 			a.Omitted++
-			a.Do(&schedule.Action{Kind: schedule.Drop, Flight: id})
+			a.Network.Drop(id)
 		} else {
 			w.News.Sent = append(w.News.Sent, id)
 		}
@@ -163,7 +166,7 @@ func (a *Adversary) divert(f *world.Flight) bool {
 }
 
 func (a *Adversary) send(from, to process.ID, f *forgery) bool {
-	if f == nil || !a.Do(&schedule.Action{Kind: schedule.Forge, Node: from, Peer: to, Data: f.data, N: int(f.state)}) {
+	if f == nil || !a.Network.Forge(from, to, f.data, f.state) {
 		return false
 	}
 	a.Forged++

@@ -119,8 +119,8 @@ func confine(owner reflect.Value) {
 			e := list.Index(j)
 			if q, ok := reflect.TypeAssert[*process.Request](e.Addr()); ok {
 				confineRequest(q)
-			} else if key := e.FieldByName("Key"); key.Kind() == reflect.String && !strings.HasPrefix(key.String(), noise) {
-				key.SetString(noise + key.String())
+			} else if key := e.FieldByName("Key"); key.Kind() == reflect.String {
+				key.SetString(noise + strings.TrimPrefix(key.String(), noise))
 			}
 		}
 	}

@@ -214,9 +214,9 @@ func (l *Ledger) cosign(v *Vote, self process.ID, out *process.Output) {
 	}
 }
 
-// answer sends the stable checkpoint to a replica whose vote is outdated. The last vote for a checkpoint is always late,
-// so it answers the second one. It then ignores that replica until the next heartbeat: the answer contains a vote, and
-// two replicas must not answer each other forever, even if the network duplicates messages.
+// answer sends the stable checkpoint to a replica whose vote is outdated. The last vote for a checkpoint is always
+// late, so it answers the second one. It then ignores that replica until the next heartbeat: the answer contains a
+// vote, and two replicas must not answer each other forever, even if the network duplicates messages.
 func (l *Ledger) answer(to, self process.ID, out *process.Output) {
 	n := occurrences(l.late, to)
 	if l.Stable == nil || to == self || n == 2 {
