@@ -73,7 +73,8 @@
 // while the primary is alive, and then waits once more.
 //
 // A replica that lacks the state of a checkpoint signs it if f+1 others keep voting for it without a quorum. They
-// then send it the state.
+// then send it the state. It does not sign while they offer its next slot and no stable checkpoint covers that slot:
+// only one honest replica may have executed it, and a view change must be able to propose it again.
 //
 // A read waits until a bundle that was sent after it is executed. So it sees all that any client
 // was told before.

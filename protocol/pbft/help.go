@@ -168,8 +168,23 @@ func (r *PBFT) onStable(v *Vote, out *process.Output) {
 
 // adopt takes the stable checkpoint that a ViewChange quotes. (§4.4)
 func (r *PBFT) adopt(m *ViewChange, out *process.Output) {
+	r.noteStable(m.Stable)
 	if r.led.AdoptCertificate(m.Stable, r.cfg.Self, out) {
 		r.slide(out)
+	}
+}
+
+// noteStable remembers that a checkpoint is stable elsewhere. c may be nil.
+func (r *PBFT) noteStable(c *Certificate) {
+	if c != nil && c.N > max(r.covered, r.led.At.N) && r.group.Valid(c, signed.Stable) {
+		r.covered = c.N
+	}
+}
+
+// noteOffer keeps this replica from co-signing a checkpoint while a view change could still decide the next slot.
+func (r *PBFT) noteOffer(v *Vote) {
+	if v.Phase == signed.Decided && v.N == r.led.At.N+1 && v.N > r.covered {
+		r.led.Offered(v.By)
 	}
 }
 
@@ -228,11 +243,13 @@ func (r *PBFT) sendState(to process.ID, now time.Duration, out *process.Output) 
 	if !r.images.Due(to, now, r.cfg.Election.Max) {
 		return
 	}
+	r.led.Announce(to, r.cfg.Self, out)
 	r.led.Send(to, r.cfg.Self, out)
 }
 
 // onState takes in a stable checkpoint, with the application's state if this replica is behind it.
 func (r *PBFT) onState(m *State, s *process.State, out *process.Output) {
+	r.noteStable(m.Proof)
 	if r.led.Adopt(m, r.cfg.Self, out) {
 		r.slide(out)
 	} else if r.led.Load(m, s, r.group, &r.pool, out) {

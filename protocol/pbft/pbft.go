@@ -77,6 +77,7 @@ type PBFT struct {
 	heard   bool          // a Status of the primary came since progressTimer was set
 	stays   []stay        // see aside.go; replaced, never changed
 	reached []uint64      // last slot that each replica is known to have executed
+	covered uint64        // last slot of a stable checkpoint that was seen before this replica had executed it
 	excused uint64        // the slot that was next when excuse last returned true
 	helped  uint64        // last slot that others send when they hear its last Status
 	told    uint64        // last slot in its last Status: what it lacks up to there is not just on its way
@@ -221,6 +222,7 @@ func (r *PBFT) onReceive(in *process.Input, out *process.Output) {
 		case m.Phase == signed.Stable:
 			r.onStable(m, out)
 		case m.Phase < signed.Stable: // else of another protocol
+			r.noteOffer(m)
 			r.onVote(m, out)
 		}
 	case *ViewChange:
@@ -285,7 +287,7 @@ func (r *PBFT) AppendState(b []byte) []byte {
 		}
 	}
 	b = appendMsgs(r.pool.AppendState(r.led.AppendState(b)), r.changes)
-	b = wire.AppendUints(b, uint64(r.patient), r.steady, r.told, r.helped, r.excused)
+	b = wire.AppendUints(b, uint64(r.patient), r.steady, r.told, r.helped, r.excused, r.covered)
 	b = wire.AppendUints(b, uint64(r.demand.By), r.demand.Life, r.demand.Number, r.demand.passed)
 	b = append(b, wire.Flag(r.demand.relayed, 1)|wire.Flag(r.heard, 2))
 	b = r.quota.appendState(wire.AppendUints(b, r.reached...))
