@@ -23,7 +23,8 @@ func (m *Member) meet(id process.ID, life uint64) error {
 	case m.wasRemoved(id):
 		return fmt.Errorf("replica %d was %w", id, link.ErrRemoved)
 	case m.tooOld(id):
-		return fmt.Errorf("replica %d runs an earlier release, which does not support cluster version %d: upgrade it",
+		return fmt.Errorf("replica %d runs an earlier release, which does not support cluster version %d: upgrade "+
+			"it, and if it has just joined, first empty its data directory except for its signing key",
 			id, m.store.ClusterVersion())
 	case life == 0:
 		return fmt.Errorf("replica %d does not identify its data", id)
