@@ -84,10 +84,23 @@ func (s *sim) startAwaited() {
 		return
 	}
 	if g, id := s.w.Members(), process.ID(s.w.Replicas()+1); g.Votes(id) {
-		s.grow()
 		s.counts["replacement"]++
-		s.do(&schedule.Action{Kind: schedule.Join, Node: id})
+		s.join(id)
 	}
+}
+
+// join starts the next replica, which is blank.
+func (s *sim) join(id process.ID) bool {
+	s.grow()
+	if !s.do(&schedule.Action{Kind: schedule.Join, Node: id}) || s.violation != nil {
+		return false
+	}
+	if s.adversary != nil {
+		s.adversary.Greet(id)
+		s.routeAll()
+		s.w.News.Reset()
+	}
+	return true
 }
 
 // request asks replica to for the group g, after a while.
@@ -262,8 +275,7 @@ func (s *sim) admit(g *process.Group) bool {
 		return false
 	}
 	id := process.ID(s.w.Replicas() + 1)
-	s.grow()
-	if !s.do(&schedule.Action{Kind: schedule.Join, Node: id}) || s.violation != nil {
+	if !s.join(id) {
 		return false
 	}
 	s.add(g, id)

@@ -54,7 +54,7 @@
 //
 //	Agreement   no two replicas commit different requests at one index
 //	Order       each replica commits without gaps, and each index once
-//	Validity    every committed request was submitted, or is the protocol's own
+//	Validity    every committed request was submitted, or is the protocol's own; no forged state is loaded
 //	Staleness   no LoadState takes an application back, unless the protocol Loses
 //	Status      a process's Commit is what it has handed to the application
 //	Undone      every commit that a replica reports as undone was committed once

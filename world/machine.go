@@ -25,6 +25,7 @@ type Machine struct {
 	registers []register // ascending by key
 	sessions  session.Table
 
+	fake bool            // a Byzantine replica has changed the registers
 	line []process.Entry // all that it applied, if the order is total almost surely; no part of its state
 }
 
@@ -125,7 +126,8 @@ func (m *Machine) apply(e *process.Entry) (result []byte, v session.Verdict, err
 
 // clone returns an independent copy.
 func (m *Machine) clone() *Machine {
-	c := &Machine{state: m.state, registers: slices.Clone(m.registers), sessions: m.sessions.Clone()}
+	c := &Machine{state: m.state, registers: slices.Clone(m.registers), sessions: m.sessions.Clone(),
+		fake: m.fake}
 	c.state.Group, c.line = m.state.Group.Clone(), slices.Clip(m.line)
 	return c
 }
@@ -143,7 +145,7 @@ func (m *Machine) digested() *process.State {
 func (m *Machine) forged() *Machine {
 	c := m.clone()
 	for i := range c.registers {
-		c.registers[i].value = []byte("forged")
+		c.registers[i].value, c.fake = []byte("forged"), true
 	}
 	return c
 }

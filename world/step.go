@@ -257,6 +257,9 @@ func (w *World) load(r *replica, image *Machine) error {
 	if image == nil {
 		return violation("Contract", "replica %d loads a state, but none came with the input", r.id)
 	}
+	if image.fake && !r.lies && !w.check.likely {
+		return violation("Validity", "replica %d loads a state that a Byzantine replica has forged", r.id)
+	}
 	if w.check.likely && !r.lies {
 		for i := range image.line {
 			if err := w.check.replace(r, &image.line[i]); err != nil {

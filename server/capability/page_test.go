@@ -44,7 +44,7 @@ var cells = []struct {
 }{
 	{capability.Yes, "yes", "works"},
 	{capability.Signed, "signed", "works through [a proxy with an operator's key]" +
-		"(operations.md#change-members-that-may-lie)"},
+		"(byzantine.md#change-the-membership)"},
 	{capability.Export, "+ export", "covers users and the etcd API's keys; the consortium's data need " +
 		"[`althing tx export`](consortium.md#back-up-and-change-members-or-policies)"},
 	{capability.NoData, "no data", "covers users, bucket properties and the etcd API's keys, and **none of the " +

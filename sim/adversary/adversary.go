@@ -196,6 +196,19 @@ func (a *Adversary) Improvise() {
 	}
 }
 
+// Greet sends a replica that has just joined one forgery of each kind of message, with an application state, before
+// it has heard from anybody else. The forgeries are in the World's News.
+func (a *Adversary) Greet(to process.ID) {
+	from := dice.Pick(&a.Dice, a.Replicas)
+	if !a.World.Up(from) {
+		return
+	}
+	state := a.World.App(from).State().Index
+	for _, kind := range a.corpus.kinds {
+		a.send(from, to, a.forge(from, a.corpus.messages[kind].pick(&a.Dice), state))
+	}
+}
+
 // forge returns a changed copy of m as a message of from, or nil if the changes left nothing that can be encoded.
 // state is the index of the application state that came with m.
 func (a *Adversary) forge(from process.ID, m process.Msg, state uint64) *forgery {
