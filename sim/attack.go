@@ -35,7 +35,7 @@ const (
 	selective
 	// timely has no faults, so every delay and every change of leader is the adversary's doing.
 	timely
-	// churning has few faults, and an operator who keeps replacing members, so that joiners must choose whom to believe.
+	// churning has few faults, and an operator who keeps replacing members, so joiners must choose whom to believe.
 	churning
 )
 

@@ -117,6 +117,7 @@ type plan struct {
 	block, perTry       time.Duration // between two blocks, and for a try to seal one with all power
 	liars               int
 	attack              attack
+	absent              process.ID // see drawOutage; 0: nobody
 }
 
 // bear takes out what the protocol does not claim to survive: replicas that are gone for good where

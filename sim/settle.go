@@ -114,6 +114,10 @@ func (s *sim) endFaults() {
 // of its members: of another one it is not known who holds a quorum of it.
 func (s *sim) core() (how int) {
 	d := &s.settle
+	if s.plan.absent != 0 {
+		s.endOutage()
+		return 0
+	}
 	if s.opt.Whole || s.plan.whole || s.operator.asked > 0 || s.operator.lost > 0 || d.Chance(500_000) {
 		return 0
 	}

@@ -143,6 +143,7 @@ func newSim(p process.Protocol, o Options) *sim {
 		s.opt.Settle *= 3 // each answer waits for several blocks
 	}
 	s.plan.bear(&p, int(o.Process.Drift*1e6), o.Liars)
+	s.drawOutage()
 	s.w = world.New(p, s.config())
 	s.settle, s.mood = dice.New(o.Seed, settleStream), dice.New(o.Seed, strikeStream)
 	s.operator.Dice = dice.New(o.Seed, operatorStream)
@@ -191,6 +192,9 @@ func (s *sim) live() {
 	s.startClients()
 	s.startFaults()
 	s.startTrial()
+	if s.plan.absent != 0 {
+		s.heap.Push(agenda.Event{At: s.opt.Duration / 4, Kind: evOutage})
+	}
 	s.heap.Push(agenda.Event{At: s.opt.Duration, Kind: evSettle})
 	for s.violation == nil && !s.settling.over {
 		e := s.heap.Pop()
@@ -255,6 +259,8 @@ func (s *sim) happen(e *agenda.Event) {
 		s.relapse(process.ID(e.Node))
 	case evImprovise:
 		s.improvise()
+	case evOutage:
+		s.beginOutage()
 	case evFlood:
 		s.flood()
 	case evScript:
@@ -437,6 +443,7 @@ const (
 	memoryStream = 7 << 10
 	liarStream   = 8 << 10
 	miningStream = 9 << 10
+	outageStream = 10 << 10
 	attackStream = 1 << 32
 )
 
@@ -462,6 +469,7 @@ const (
 	evRelapse                          // a twin goes on from an older state
 	evImprovise                        // the adversary sends a message of its own accord
 	evFlood                            // the adversary floods a copy of an honest replica
+	evOutage                           // a replica stops until the faults end
 	evScript                           // what a trial is about; arg: 0 it begins or goes on, 1 it ends
 	evSettle                           // the second phase: begins, is looked at
 )
