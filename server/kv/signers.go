@@ -75,7 +75,7 @@ func (w *writer) useNumber(c *Signed) error {
 		return ErrDuplicate
 	}
 	if moves {
-		if s.signerShares[w.by] >= s.limits.signers {
+		if s.signerShares[w.by] >= s.limits.signers || s.keepsOut(&s.meta, w.by, c.Client) {
 			return ErrTooManySigners
 		}
 		n.by = w.by
@@ -163,6 +163,15 @@ func (t *clientTables) crowded(member process.ID) bool {
 	return t.signerShares[member] > t.limits.signers/2
 }
 
+// keepsOut reports whether the rest of a member's share is kept for others than a client. With authentication, half
+// of it is for users. One member's vouch, or a place in another share, is something a Byzantine member can give itself.
+func (t *clientTables) keepsOut(m *meta, member process.ID, client keys.Public) bool {
+	if n := t.signers[client]; !m.access.On || !t.crowded(member) || n != nil && n.by == member {
+		return false
+	}
+	return t.standings[client].identity(m).User == "" && !m.access.IsRootKey(client[:])
+}
+
 // ClockVote returns a member's vote on the time, or nil if none is needed now.
 func (s *Store) ClockVote(self process.ID, now time.Time) Command {
 	p := s.pub.Load()
@@ -189,8 +198,7 @@ func (s *Store) MaySubmit(self process.ID, c *Signed, now time.Time) error {
 	}
 	s.clients.RLock()
 	defer s.clients.RUnlock()
-	// With authentication, half of the share is kept for users.
-	if s.crowded(self) && s.signers[c.Client] == nil && s.standings[c.Client] == nil && s.Access().On {
+	if p := s.pub.Load(); p != nil && s.keepsOut(&p.meta, self, c.Client) {
 		return ErrTooManySigners
 	}
 	return nil
