@@ -126,7 +126,8 @@ func (a *Adversary) tactic(kind string) *tactic {
 	case 1:
 		t.leader = true
 	case 2, 3, 4, 5:
-		t.victims, t.split = a.Uint64()|a.Uint64()|a.all(), a.Uint64()&a.all()
+		half := a.Uint64()
+		t.victims, t.split = half|a.Uint64()|a.all(), a.Uint64()&a.all()
 		t.chance, t.replace = dice.Pick(&a.Dice, []int{100_000, 500_000, 1_000_000}), a.Below(2) == 0
 		t.budget = int(forgeriesPerPhase * a.phase / time.Second)
 	}
