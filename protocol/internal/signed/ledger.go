@@ -106,6 +106,9 @@ func (l *Ledger) Low() uint64 { return min(l.StableN(), l.Base.N) }
 // Applied returns the last index handed to the application.
 func (l *Ledger) Applied() uint64 { return l.applied }
 
+// Durable returns the last index that the application has durably.
+func (l *Ledger) Durable() uint64 { return l.safe }
+
 // Start begins with what the application holds. What it has beyond Base, slots that are executed
 // again tell. On the first start of a replica, Base becomes the state that the group is founded with,
 // and is to be saved.

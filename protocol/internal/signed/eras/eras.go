@@ -306,10 +306,11 @@ func helps(x *process.Effect) bool {
 	return false
 }
 
-// loaded returns the index of the application's state that the instance has just taken in.
+// loaded returns the index of the application's state that the instance has just taken in. It may have executed more
+// slots in the same step, but those are not durable.
 func (e *era) loaded() uint64 {
 	led, _ := e.Parts()
-	return led.Applied()
+	return led.Durable()
 }
 
 // checkpoint appends the Checkpoint of an instance. While the application may lack entries of the era
