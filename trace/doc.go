@@ -46,6 +46,8 @@
 //	pause, resume            a replica gets nothing for a while
 //	cut, mend, heal          a link fails in one direction, works; all work
 //	clock                    a clock jumps or changes its rate
+//	twin, compromise         a replica becomes Byzantine
+//	forge                    it sends the message in note (base64), with the forged state of index n
 //	violation                a property no longer holds; the run ends
 //
 // The keys of an effect: kind (as process.EffectKind names it), to, msg,

@@ -16,6 +16,10 @@ import (
 // Fields describes a message: its own String if it has one, else its exported
 // fields that are not zero, as Name=value, in order.
 func Fields(m process.Msg) string {
+	return strings.ToValidUTF8(describe(m), "\uFFFD") // JSON would replace such bytes, and a replay would differ.
+}
+
+func describe(m process.Msg) string {
 	if s, ok := m.(fmt.Stringer); ok {
 		return s.String()
 	}
@@ -160,6 +164,8 @@ func (e *Event) String() string {
 		fmt.Fprintf(&b, "%d→%d %s", e.From, e.Node, message(e.Msg, e.Fields))
 	case "drop", "duplicate":
 		fmt.Fprintf(&b, "%s %d→%d %s", e.Kind, e.From, e.To, message(e.Msg, e.Fields))
+	case "forge": // The note has the bytes, which only a replay needs.
+		return fmt.Sprintf("forge %d→%d", e.Node, e.To)
 	case "cut", "mend":
 		fmt.Fprintf(&b, "%s %d→%d", e.Kind, e.From, e.To)
 	case "timeout":

@@ -79,7 +79,8 @@ func (w *World) Forge(from, to process.ID, data []byte, state uint64) error {
 		w.event(trace.Event{Kind: "forge", Node: from, To: to, N: int(state),
 			Note: base64.StdEncoding.EncodeToString(data)})
 		if err == nil {
-			w.ev.Msg = m.Kind()
+			sent := process.Effect{Kind: process.SendNow, To: to, Msg: m}
+			w.ev.Effects = []trace.Effect{trace.NewEffect(&sent, false)}
 		}
 	}
 	if err == nil {

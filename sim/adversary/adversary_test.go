@@ -2,15 +2,18 @@ package adversary_test
 
 import (
 	"bytes"
+	"io"
 	"slices"
 	"testing"
 	"time"
 
 	"althing/process"
-	"althing/protocol/pbft"
+	"althing/protocol/pnyx"
 	"althing/protocol/tendermint"
 	"althing/sim"
+	"althing/trace"
 	"althing/trace/replay"
+	"althing/trace/shiviz"
 )
 
 // flawed is a process with a planted bug, which sees each message that arrives.
@@ -71,21 +74,29 @@ func TestFindsPlantedBugs(t *testing.T) {
 	}
 }
 
-// A seed decides the whole attack, and its trace replays without the adversary.
+// A seed decides the whole attack, and its trace replays and exports without the adversary. The messages of pnyx have
+// text, which a mutation can turn into invalid UTF-8.
 func TestRunsRepeatAndReplay(t *testing.T) {
 	var file bytes.Buffer
-	o := sim.Options{Seed: 1, Liars: 1, Duration: time.Second}
-	again, _ := sim.Run(pbft.Protocol, o)
+	p, o := pnyx.Protocol, sim.Options{Seed: 3, Liars: 1, Faults: sim.All, Duration: 3 * time.Second}
+	again, _ := sim.Run(p, o)
 	o.Trace = &file
-	r, err := sim.Run(pbft.Protocol, o)
+	r, err := sim.Run(p, o)
 	if err != nil || r.Violation != nil || r.Faults["forgery"] == 0 || r.Digest != again.Digest {
 		t.Fatalf("%v, %v, %v; digests %x and %x", err, r.Violation, r.Faults, r.Digest, again.Digest)
 	}
-	recorded, err := replay.Read(&file)
+	recorded, err := replay.Read(bytes.NewReader(file.Bytes()))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if v, err := replay.Run(pbft.Protocol, recorded); v != nil || err != nil {
+	if v, err := replay.Run(p, recorded); v != nil || err != nil {
 		t.Errorf("replay: %v, %v", v, err)
+	}
+	events, err := trace.NewReader(&file)
+	if err == nil {
+		err = shiviz.Export(io.Discard, events)
+	}
+	if err != nil {
+		t.Errorf("export: %v", err)
 	}
 }

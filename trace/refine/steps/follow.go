@@ -205,7 +205,7 @@ func (f *follower[R, C]) follow(e *trace.Event, each func(*Step)) error {
 		f.nodes[e.Node] = n
 	}
 	err := f.explain(e, n)
-	if err != nil && !errors.Is(err, trace.ErrForm) {
+	if err != nil && !errors.Is(err, trace.ErrForm) && !errors.Is(err, errors.ErrUnsupported) {
 		err = &Deviation{*e, err}
 	}
 	if err == nil && each != nil {
@@ -224,6 +224,9 @@ func (f *follower[R, C]) explain(e *trace.Event, n *node[R, C]) error {
 			return err
 		}
 		return f.stepped(e, n)
+	case "compromise":
+		return fmt.Errorf("%w: the specifications do not model forged messages: simulate with --twins-only",
+			errors.ErrUnsupported)
 	case "sync":
 		return f.synced(e, n)
 	case "crash", "flushfail":
