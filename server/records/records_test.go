@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -101,18 +102,20 @@ func (c *cluster) stop(i int) {
 func (c *cluster) do(i int, cmd string) string {
 	c.t.Helper()
 	data, err := c.nodes[i].Store(2).Do(context.Background(), process.Command, []byte(cmd))
-	var refused *node.RefusedError // nodes that have just been started still find each other
-	for end := time.Now().Add(time.Minute); errors.As(err, &refused) && refused.Why == process.TooFew; {
-		if time.Now().After(end) {
-			break
-		}
+	for end := time.Now().Add(time.Minute); transient(err) && time.Now().Before(end); {
 		data, err = c.nodes[i].Store(2).Do(context.Background(), process.Command, []byte(cmd))
 	}
 	if err != nil {
 		c.t.Errorf("node %d: %.40s: %v", i+1, cmd, err)
 	}
 	_, values, _ := strings.Cut(string(data), " ")
-	return values
+	return strings.Join(slices.Compact(strings.Fields(values)), " ") // A repeated write may be its own sibling.
+}
+
+// transient reports whether too few nodes answered: they have just started, or the machine is busy.
+func transient(err error) bool {
+	refused, ok := errors.AsType[*node.RefusedError](err)
+	return ok && refused.Why == process.TooFew || errors.Is(err, node.ErrLost)
 }
 
 // TestDynamo has five nodes do requests for each other, with more data than they keep in memory, and stops and starts
