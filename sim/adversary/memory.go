@@ -20,6 +20,8 @@ const (
 	// A flood doubles from firstFlood messages to maxFlood, which is above every limit on a number of messages.
 	firstFlood = 32
 	maxFlood   = 16 << 10
+	// maxFloodSignatures bounds the cost of a flood, in which every message is signed and verified.
+	maxFloodSignatures = 256
 	// floodsPerProbe is the number of different series that Flood tries.
 	floodsPerProbe = 4
 )
@@ -100,7 +102,7 @@ func (f *flood) draw() {
 	counter, ok := a.choose(m, func(n *node) bool {
 		return n.CanUint() && n.Type().Size() >= 4 && n.owner != reflect.TypeFor[blocks.Header]()
 	})
-	if ok {
+	if ok && len(signatures(m)) <= maxFloodSignatures {
 		f.template, f.counter = m, counter
 	}
 }
