@@ -27,9 +27,9 @@ func (r *Nakamoto) settle(out *process.Output) {
 	switch height := uint64(len(r.chain)); {
 	case r.adrift != nil && height >= r.settled.Height+uint64(r.cfg.Depth) && r.returning():
 		r.rejoin(out)
-	case r.adrift != nil:
+	case r.adrift != nil && r.has(r.adrift.Fork):
 		r.seek(out)
-	case !r.has(r.settled):
+	case r.adrift != nil, !r.has(r.settled):
 		r.overtaken(out)
 	case r.alone():
 	case height >= r.settled.Height+1+uint64(r.cfg.Depth):
@@ -63,33 +63,6 @@ func (r *Nakamoto) deliver(height uint64, out *process.Output) {
 	r.pool.settle(&r.ledger, r.has)
 }
 
-// mark has the host keep the application's state.
-func (r *Nakamoto) mark(out *process.Output) {
-	r.asked = append(r.asked[max(0, len(r.asked)-process.CertifiedStates+1):], r.ledger)
-	out.Certify(r.ledger.Index)
-}
-
-// certified has the blocks of this replica vote for a checkpoint.
-func (r *Nakamoto) certified(s *process.State) {
-	i := slices.IndexFunc(r.asked, func(l Ledger) bool { return l.Index == s.Index })
-	if i < 0 {
-		return
-	}
-	r.marks = append(r.marks[max(0, len(r.marks)-process.CertifiedStates+1):], Checkpoint{r.asked[i], s.Digest})
-	r.asked = r.asked[i+1:]
-	r.stale = true
-}
-
-// vote returns what the next block says of the state.
-func (r *Nakamoto) vote() Vote {
-	for _, c := range slices.Backward(r.marks) {
-		if c.Height%checkpointEvery == 0 && c.Height > 0 && r.has(c.Place) {
-			return Vote{c.Height, c.Digest()}
-		}
-	}
-	return Vote{}
-}
-
 // overtaken stops the application: a chain with more work does not have the last blocks that were committed.
 func (r *Nakamoto) overtaken(out *process.Output) {
 	r.adrift = r.parting(out)
@@ -97,21 +70,25 @@ func (r *Nakamoto) overtaken(out *process.Output) {
 	r.seek(out)
 }
 
-// parting reports what is undone, and returns where the chain left what was settled. After a restart it is not sure
-// that the last entries were committed.
+// parting reports what is undone, and returns where the chain left what was settled. A replica that is adrift has
+// reported all after the earlier fork. After a restart it is not sure that the last entries were committed.
 func (r *Nakamoto) parting(out *process.Output) *Adrift {
-	if _, known := r.nodes[r.settled.Hash]; !known { // it left the chain before the oldest block whose content is kept
+	last := r.settled
+	if r.adrift != nil {
+		last = r.adrift.Fork
+	}
+	if _, known := r.nodes[last.Hash]; !known { // it left the chain before the oldest block whose content is kept
 		return &Adrift{Fork: r.at(0).Place}
 	}
 	best := r.tip()
-	a := &Adrift{Fork: r.at(r.fork(r.settled)).Place}
-	r.lead(r.nodes[r.settled.Hash]) // to see what is undone
+	a := &Adrift{Fork: r.at(r.fork(last)).Place}
+	r.lead(r.nodes[last.Hash]) // to see what is undone
 	var lost []process.Entry
 	l := r.base
 	if l.Height <= a.Fork.Height {
 		a.Index = l.Index
 	}
-	for l.Height < r.settled.Height {
+	for l.Height < last.Height {
 		next, es, _ := l.next(r.at(l.Height+1).block, r.has)
 		if l = next; l.Height <= a.Fork.Height {
 			a.Index = l.Index
@@ -152,16 +129,6 @@ func (r *Nakamoto) votes(checkpoint, height uint64) (v Vote, ok bool) {
 	return v, counts[v] >= votesNeeded && 2*counts[v] > all
 }
 
-// own returns the last state that the host of this replica keeps, and that is in the chain.
-func (r *Nakamoto) own() *Checkpoint {
-	for i := len(r.marks) - 1; i >= 0; i-- {
-		if c := &r.marks[i]; r.has(c.Place) && c.Height >= r.low().Height {
-			return c
-		}
-	}
-	return nil
-}
-
 // seek takes back a state that the application had. If there is none, it asks a peer for the one that miners voted for.
 func (r *Nakamoto) seek(out *process.Output) {
 	if c := r.own(); c != nil {
@@ -175,9 +142,9 @@ func (r *Nakamoto) seek(out *process.Output) {
 const statePause = time.Second
 
 func (r *Nakamoto) onNeed(from process.ID, m *Need, now time.Duration, out *process.Output) {
-	i := slices.IndexFunc(r.marks, func(c Checkpoint) bool { return c.Height == m.Height && r.has(c.Place) })
-	if i >= 0 && r.images.Due(from, now, statePause) {
-		out.SendStateAt(from, &State{By: r.cfg.Self, Checkpoint: r.marks[i]}, r.marks[i].Index)
+	c := r.lastState(func(height uint64) bool { return height == m.Height })
+	if c != nil && r.images.Due(from, now, statePause) {
+		out.SendStateAt(from, &State{By: r.cfg.Self, Checkpoint: *c}, c.Index)
 	}
 }
 
@@ -204,9 +171,8 @@ func (r *Nakamoto) onState(from process.ID, m *State, s *process.State, out *pro
 // load goes on from a checkpoint. What leads there from the last one that is in the chain stays known.
 func (r *Nakamoto) load(c *Checkpoint) {
 	r.settled, r.adrift = c.Place, nil
-	r.given, r.points, r.asked = nil, nil, nil
-	// Only states on the way to what the application holds are kept: locate relies on that.
-	r.marks = slices.DeleteFunc(r.marks, func(m Checkpoint) bool { return m.Height > c.Height || !r.has(m.Place) })
+	r.given, r.points = nil, nil
+	r.forgetStatesBeyond(c.Height)
 	if !r.has(r.base.Place) || r.base.Height < r.low().Height || r.base.Height > c.Height {
 		r.base = c.Ledger
 	}

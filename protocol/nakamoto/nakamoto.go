@@ -61,8 +61,7 @@ type Nakamoto struct {
 	last    uint64          // the index that the whole chain leads to
 	given   []process.Entry // since base
 	points  []Ledger        // checkpoints since base
-	asked   []Ledger        // those whose Certified is to come
-	marks   []Checkpoint    // those of which the host has the application's state for others
+	states  []keptState     // one for each state that the host keeps, the oldest first
 	images  signed.Images
 	pool    pool
 	date    int64
@@ -332,7 +331,7 @@ func (r *Nakamoto) Clone() process.Process {
 	c := *r
 	c.tree, c.pool = r.tree.clone(), r.pool.clone()
 	c.peers, c.given, c.points = slices.Clone(r.peers), slices.Clone(r.given), slices.Clone(r.points)
-	c.asked, c.marks, c.images = slices.Clone(r.asked), slices.Clone(r.marks), slices.Clone(r.images)
+	c.states, c.images = slices.Clone(r.states), slices.Clone(r.images)
 	return &c
 }
 
@@ -345,8 +344,9 @@ func (r *Nakamoto) AppendState(b []byte) []byte {
 	b = signed.AppendOptional(b, r.adrift, signed.Append)
 	b = append(b, wire.Flag(r.stale, 2)|wire.Flag(r.mining, 4)|wire.Flag(r.lone, 8))
 	b = signed.AppendList(b, r.points, func(b []byte, l Ledger) []byte { return l.append(b) })
-	b = signed.AppendList(b, r.asked, func(b []byte, l Ledger) []byte { return l.append(b) })
-	b = signed.AppendList(b, r.marks, func(b []byte, c Checkpoint) []byte { return c.append(b) })
+	b = signed.AppendList(b, r.states, func(b []byte, s keptState) []byte {
+		return append(s.append(b), wire.Flag(s.usable, 1))
+	})
 	for _, id := range r.peers {
 		b = wire.AppendUints(b, uint64(id))
 	}

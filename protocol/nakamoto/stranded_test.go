@@ -84,7 +84,7 @@ func (w *miners) isolateAll() {
 // commitAlone has an isolated replica commit a write on a branch of its own.
 func (w *miners) commitAlone(id process.ID, blocks int) {
 	before := w.Status(id).Commit
-	w.do(w.Submit(id, []process.Request{{Cmd: fmt.Appendf(nil, "append k %d,", id)}}))
+	w.do(w.Submit(id, []process.Request{{Cmd: fmt.Appendf(nil, "append k %d.%d,", id, before)}}))
 	w.deliver()
 	for range blocks {
 		w.seal(id)

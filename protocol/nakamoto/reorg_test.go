@@ -1,0 +1,66 @@
+package nakamoto
+
+import (
+	"slices"
+	"testing"
+
+	"althing/process"
+)
+
+// connect heals all links, and then partitions the given replicas from everyone.
+func (w *miners) connect(except ...process.ID) {
+	w.do(w.Heal())
+	for _, a := range except {
+		for _, b := range w.ids {
+			if a != b {
+				w.do(w.Cut(a, b))
+				w.do(w.Cut(b, a))
+			}
+		}
+	}
+}
+
+func (w *miners) announce(id process.ID) {
+	w.do(w.Timeout(id, tickTimer))
+	w.deliver()
+}
+
+// A replica that waits for a state can see a second reorganization, which forks before the first.
+func TestDeeperReorganizationWhileAdrift(t *testing.T) {
+	w := newMiners(t, 3)
+	w.connect(3)
+	w.commitAlone(1, 3) // shared with replica 2
+	w.isolateAll()
+	w.commitAlone(1, 3)
+	w.reboot(1)
+	w.commitAlone(2, 5)
+	w.commitAlone(3, 12)
+
+	w.connect(3)
+	w.announce(2)
+	if n := len(w.Undone()); n != 1 {
+		t.Fatalf("the first reorganization undid %d entries, want 1", n)
+	}
+	w.do(w.Crash(2, 0)) // It would report the shared entry itself.
+	w.connect()
+	w.announce(3)
+	if n := len(w.Undone()); n != 2 {
+		t.Fatalf("both reorganizations undid %d entries, want 2", n)
+	}
+	w.recovers([]process.ID{1, 3}, 400)
+}
+
+// The host drops its oldest state for each new one, even if the newer ones belong to abandoned branches.
+func TestOwnStateThatTheHostDropped(t *testing.T) {
+	w := newMiners(t, process.CertifiedStates+2)
+	w.isolateAll()
+	for i, id := range w.ids {
+		w.commitAlone(id, checkpointEvery+2+i) // Each branch has a checkpoint, and more work than the one before.
+	}
+	for _, id := range w.ids[1:] {
+		w.connect(slices.DeleteFunc(slices.Clone(w.ids), func(x process.ID) bool { return x == 1 || x == id })...)
+		w.announce(id)
+	}
+	w.connect()
+	w.recovers(w.ids, 400)
+}
