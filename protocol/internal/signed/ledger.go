@@ -189,13 +189,18 @@ func (l *Ledger) Compact(s *process.State, trailing uint64, batch func(n uint64)
 	return l.Base.N > began
 }
 
+// Describes reports whether s is the application's state at the checkpoint.
+func (c *Checkpoint) Describes(s *process.State) bool {
+	return s != nil && s.Index == c.Summary.Index && bytes.Equal(s.Digest, c.Content)
+}
+
 // Load takes in the application's state that came with m, if this replica is behind the checkpoint.
 // It returns true if it did: Base, Stable and Marks are to be saved, and all slots up to Low can go.
 func (l *Ledger) Load(m *State, s *process.State, g Group, p *Pool, out *process.Output) bool {
 	if s == nil || m.Summary.N <= l.At.N || !m.proven(g) {
 		return false
 	}
-	if s != nil && s.Index == m.Summary.Index && s.Index >= l.applied && bytes.Equal(s.Digest, m.Content) {
+	if m.Describes(s) && s.Index >= l.applied {
 		out.LoadState()
 		l.applied, l.safe = s.Index, s.Index
 	}

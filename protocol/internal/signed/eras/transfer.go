@@ -1,7 +1,6 @@
 package eras
 
 import (
-	"bytes"
 	"slices"
 
 	"althing/internal/wire"
@@ -79,8 +78,7 @@ func (r *Replica) onState(m *signed.State, in *process.Input, out *process.Outpu
 	}
 	c := offered(m)
 	r.claims = r.claims.with(c)
-	if s != nil && s.Index == m.Summary.Index && bytes.Equal(s.Digest, m.Content) &&
-		s.Index > max(r.applied, l.Index) && r.claims.prove(l.Voters, c.digest, nil) {
+	if m.Describes(s) && s.Index > max(r.applied, l.Index) && r.claims.prove(l.Voters, c.digest, nil) {
 		r.load(in, out)
 	}
 }
@@ -102,7 +100,8 @@ func (r *Replica) adopt(m *signed.State, in *process.Input, out *process.Output)
 	began := process.State{Index: r.link().Index, Group: voters}
 	e.Step(process.Input{Kind: process.Start, Now: in.Now, State: &began}, &scratch)
 	scratch.Reset()
-	if in.State.Index <= r.applied {
+	// The instance takes a checkpoint at the link's index without any state, so the comparison is not left to it.
+	if !m.Describes(in.State) || in.State.Index <= r.applied {
 		return
 	}
 	e.Step(process.Input{Kind: process.Receive, Now: in.Now, From: in.From, Msg: m, State: in.State}, &scratch)
