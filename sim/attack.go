@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"hash/fnv"
+	"slices"
 	"time"
 
 	"althing/process"
@@ -19,17 +20,18 @@ type attack struct {
 	twins   bool // each has a twin
 	mutates bool // an adversary changes their messages
 	silent  bool // they stop when the attack ends; otherwise the twins go on
-	network weather
+	network networkMode
 	window  time.Duration // of a selective network
+	idle    bool          // in a churning network, writes are rare and new members start late
 	blocked int           // ppm of message kinds that a selective network blocks in a window
 }
 
-// weather is how the network behaves during an attack.
-type weather uint8
+// networkMode is how the network behaves during an attack.
+type networkMode uint8
 
 const (
 	// faulty has the faults that the seed drew.
-	faulty weather = iota
+	faulty networkMode = iota
 	// selective also blocks whole kinds of messages on some links for a while. Replicas then hold certificates that
 	// others lack over several leader changes, which is where the locking rules matter.
 	selective
@@ -39,13 +41,16 @@ const (
 	churning
 )
 
-func (w weather) String() string {
-	return [...]string{"faulty", "selective", "timely", "churning"}[w]
+func (m networkMode) String() string {
+	return [...]string{"faulty", "selective", "timely", "churning"}[m]
 }
 
 func (a *attack) String() string {
 	return fmt.Sprintf(" adversary=mutating twins=%t network=%v", a.twins, a.network)
 }
+
+// idleRate is enough reads per second for a checkpoint before a new member starts.
+const idleRate = 80
 
 // drawAttack draws the behavior of the Byzantine replicas, and adapts the rest of the plan to it.
 func (p *plan) drawAttack(o *Options) {
@@ -58,7 +63,8 @@ func (p *plan) drawAttack(o *Options) {
 	p.rate = min(p.rate, d.Scale(10, 80)) // The time of a run goes to the attack, not to more of the same requests.
 	a.mutates, a.twins = true, d.Below(3) == 0
 	a.silent = !a.twins || d.Below(2) == 0
-	switch a.network = dice.Pick(&d, []weather{faulty, faulty, selective, selective, selective, timely, churning}); {
+	a.network = dice.Pick(&d, []networkMode{faulty, faulty, selective, selective, selective, timely, churning})
+	switch {
 	case a.network == timely:
 		p.faults &= Compact
 		p.loss, p.duplicate, p.tail, p.ppm, p.strikes = 0, 0, 0, 0, strikes{}
@@ -75,9 +81,18 @@ func (p *plan) drawAttack(o *Options) {
 	case a.network == churning && (o.Faults &^ o.off).Has(Members):
 		p.faults = p.faults&(Compact|Reorder|Duplicate) | Members
 		p.loss, p.tail, p.strikes, p.mood = 0, 0, strikes{}, calm
+		if a.idle = d.Below(2) == 0; a.idle {
+			p.rate = max(p.rate, idleRate)
+		}
 	default:
 		a.network = faulty
 	}
+}
+
+// idle reports whether a client only reads this time. Slots then pass without entries, so that a checkpoint can have
+// the index of the one before it, or of a membership change.
+func (s *sim) idle(d *dice.Dice) bool {
+	return s.plan.attack.idle && s.operator.asked > 0 && !s.settling.on && d.Below(25) != 0
 }
 
 // startAdversary hands the Byzantine replicas to the adversary.
@@ -131,8 +146,21 @@ func (s *sim) endAttack(answered bool) {
 	}
 	s.adversary, s.violation = nil, cmp.Or(s.violation, a.CheckMemory())
 	s.counts["forgery"], s.counts["omission"] = a.Forged, a.Omitted
+}
+
+// silence stops the Byzantine replicas after an attack. Twins may go on instead, unless a reorganization beyond the
+// confirmation depth has left no honest replica in service: the Byzantine miner then holds the only state of the best
+// chain, and progress is promised only once it is silent.
+func (s *sim) silence() {
+	if !s.plan.attack.mutates || s.adversary != nil {
+		return
+	}
+	serves := func(id process.ID) bool { return s.w.Status(id).Leader != 0 }
+	if !s.plan.attack.silent && (!s.w.Overtaken() || slices.ContainsFunc(s.agreeing(), serves)) {
+		return
+	}
 	for i := range s.nodes {
-		if id := process.ID(i + 1); s.plan.attack.silent && s.w.Lies(id) {
+		if id := process.ID(i + 1); s.w.Lies(id) && (s.w.Up(id) || !s.settling.excluded(id)) {
 			s.settling.out = append(s.settling.out, id)
 			s.leaveOut(id, 0)
 		}

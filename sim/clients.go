@@ -182,10 +182,10 @@ func (s *sim) begin(i int) {
 	key := c.Below(min(s.plan.keys, maxKeys))
 	o := history.Op{Client: i, Key: "k" + strconv.Itoa(key), Arg: fmt.Sprintf("%d.%d", i, c.seq)}
 	kind := process.Command
-	switch n := c.Below(100); {
-	case c.Below(100) < s.plan.reads || s.loyal(i):
+	switch n, idle := c.Below(100), s.idle(&c.Dice); {
+	case c.Below(100) < s.plan.reads || s.loyal(i) || idle:
 		o.Kind, o.Arg = history.Get, ""
-		if n < 85 || s.onlooker(i) { // the others go through the log
+		if n < 85 || s.onlooker(i) || idle { // the others go through the log
 			kind = process.Read
 		}
 	case n < 50 || s.opt.meter != nil:

@@ -47,6 +47,9 @@ func (s *sim) operate() {
 		return
 	}
 	s.heap.Push(agenda.Event{At: s.now + o.Between(200*time.Millisecond, 800*time.Millisecond), Kind: evOperator})
+	if s.plan.attack.idle && o.Chance(500_000) {
+		return
+	}
 	s.startAwaited()
 	g := s.w.Members()
 	if s.plan.attack.network == churning {

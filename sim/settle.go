@@ -52,6 +52,7 @@ func (s *sim) settleDown() {
 		quiet = quiet && (s.clients[i].quiet || s.w.Overtaken())
 	}
 	s.endAttack(quiet)
+	s.silence()
 	switch {
 	case s.violation != nil:
 	case quiet && s.converged() && s.w.Unsaid() == nil:
