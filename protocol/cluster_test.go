@@ -194,9 +194,15 @@ func (c *testCluster) count(kinds map[string]int, p *packet) {
 	}
 }
 
+// maxExchange bounds the messages that follow from one input, so that an endless exchange fails instead of hanging.
+const maxExchange = 50_000
+
 // settle delivers messages until none is in flight. No time passes.
 func (c *testCluster) settle() {
-	for len(c.queue)+len(c.pending) > 0 {
+	for delivered := 0; len(c.queue)+len(c.pending) > 0; delivered++ {
+		if delivered == maxExchange {
+			c.t.Fatalf("the replicas keep answering each other: %v", c)
+		}
 		if len(c.pending) > 0 {
 			next := c.pending[0]
 			c.pending = c.pending[1:]
