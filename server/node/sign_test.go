@@ -121,3 +121,14 @@ func TestImpostor(t *testing.T) {
 		t.Errorf("applied %q", got)
 	}
 }
+
+// A joiner saves nothing until it is sent a state, so its log may be empty when it restarts.
+func TestBlankJoinerRestarts(t *testing.T) {
+	keys, started := signing(t, 5, 0), false
+	c := newCluster(t, 0, func(o *node.Options) { keys(o); o.Started = started })
+	c.add(5)
+	c.open(5, process.Group{})
+	c.close(5)
+	started = true
+	c.open(5, process.Group{})
+}
