@@ -153,7 +153,8 @@ func (p *Proxy) join(ctx context.Context) error {
 	defer cancel()
 	r, err := ask(ctx, p, question[*pb.MemberListResponse]{method: pb.Cluster_MemberList_FullMethodName,
 		request: &pb.MemberListRequest{}, new: fresh[pb.MemberListResponse], same: sameMembers, wait: true})
-	if errors.Is(err, rpctypes.ErrGRPCUserEmpty) { // whoever does not say who he is may not count the members
+	if errors.Is(err, rpctypes.ErrGRPCUserEmpty) || errors.Is(err, rpctypes.ErrGRPCPermissionDenied) {
+		// With authentication, only users may list the members, and the proxy is none.
 		var s *pb.AuthStatusResponse
 		s, err = askStatus(ctx, p)
 		p.cluster = s.GetHeader().GetClusterId()
