@@ -9,6 +9,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"math/rand/v2"
+	"sync"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -136,13 +137,16 @@ func (s *Server) nextNumber() uint64 {
 
 // gatherVouches makes a key known as a user's, if the user's record lacks it: the password was set by an earlier
 // release or by etcd, or as a hash. That shows the password to other members, so it asks as few as possible.
+//
+// A round through the log can take seconds. The first two vouches therefore share one, and they still take effect if
+// the client gives up, so that its next attempt succeeds.
 func (s *Server) gatherVouches(ctx context.Context, login *pb.AuthenticateRequest, key keys.Public) error {
 	if s.Store.MayAdminister(key) {
 		return nil
 	}
-	if err := s.vouchForPassword(ctx, login); err != nil {
-		return err
-	}
+	own := make(chan error, 1)
+	go func() { own <- s.vouchForPassword(ctx, login) }()
+	awaitOwn := sync.OnceValue(func() error { return <-own })
 	voters := s.Store.State().Group.Voters
 	for _, i := range rand.Perm(len(voters)) {
 		if voters[i] == s.Self || s.Store.MayAdminister(key) {
@@ -151,9 +155,16 @@ func (s *Server) gatherVouches(ctx context.Context, login *pb.AuthenticateReques
 		asking, cancel := context.WithTimeout(ctx, answerPatience)
 		_ = (&linkConn{s.Group, voters[i]}).Invoke(asking, vouchMethod, login, new(pb.AuthenticateResponse))
 		cancel()
-		if err := s.barrier(ctx); err != nil { // Only the log tells whether it has vouched.
+		err := awaitOwn()
+		if err == nil && !s.Store.MayAdminister(key) {
+			err = s.barrier(ctx) // Only the log tells whether it has vouched.
+		}
+		if err != nil {
 			return err
 		}
+	}
+	if err := awaitOwn(); err != nil {
+		return err
 	}
 	if !s.Store.MayAdminister(key) {
 		return errNotVouched
@@ -163,14 +174,17 @@ func (s *Server) gatherVouches(ctx context.Context, login *pb.AuthenticateReques
 	return nil
 }
 
-// vouchForPassword vouches for the key of a password, if that is right.
+// vouchForPassword vouches for the key of a password, if that is right. It needs no barrier for that: a vouch names the
+// revision at which the password was right, and counts for nothing if the user has changed since.
 func (s *Server) vouchForPassword(ctx context.Context, login *pb.AuthenticateRequest) error {
-	if err := s.barrier(ctx); err != nil {
-		return err
-	}
 	t := s.Store.Access()
 	if !hasPassword(t.User(login.GetName()), login.GetPassword()) {
-		return rpctypes.ErrGRPCAuthFailed
+		if err := s.barrier(ctx); err != nil {
+			return err
+		}
+		if t = s.Store.Access(); !hasPassword(t.User(login.GetName()), login.GetPassword()) {
+			return rpctypes.ErrGRPCAuthFailed
+		}
 	}
 	key, err := keyOfLogin(t, login)
 	if err == nil {

@@ -18,7 +18,8 @@ import (
 
 // ErrUnconfirmed says that a change of users and roles has been recorded, and waits for more members to submit it.
 var ErrUnconfirmed = errors.New("without a password, a change of users or roles takes effect only when f+1 members " +
-	"have received it: repeat the same command at another member, or sign in with a password")
+	"have received it: repeat the same command at another member, giving any new password as a hash, or sign in " +
+	"with a password")
 
 // maxSecretBytes bounds the secret of tokens, which any member may set and every batch rewrites.
 const maxSecretBytes = 64
