@@ -2,6 +2,7 @@ package protocol_test
 
 import (
 	"cmp"
+	"context"
 	"flag"
 	"testing"
 	"time"
@@ -81,15 +82,17 @@ func shorten(t *testing.T, p process.Protocol, o sim.Options) {
 	if *shrink == 0 {
 		return
 	}
+	ctx, cancel := context.WithTimeout(t.Context(), shrinkLimit)
+	defer cancel()
 	short := make(chan sim.Shrunk, 1)
 	go func() {
-		s, _ := sim.Shrink(p, o, *shrink) // it failed before, so it fails again
+		s, _ := sim.ShrinkContext(ctx, p, o, *shrink) // it failed before, so it fails again
 		short <- s
 	}()
 	select {
 	case s := <-short:
 		t.Logf("shrunk from %d to %d events", s.Before, s.Length)
-	case <-time.After(shrinkLimit):
+	case <-ctx.Done():
 		t.Logf("not shrunk within %v", shrinkLimit)
 	}
 }

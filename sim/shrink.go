@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"errors"
 
 	"althing/process"
@@ -27,7 +28,7 @@ type Shrunk struct {
 var ErrPasses = errors.New("shrink: the run has no violation")
 
 // DefaultReplays is the number of schedules that Shrink tries at most. Replaying ten
-// thousand events takes some ten milliseconds, so the search takes up to a minute.
+// thousand events of Raft takes some ten milliseconds; a run with an adversary takes far longer.
 const DefaultReplays = 4000
 
 // Shrink searches for a short run of p that violates the same property as the run that o
@@ -36,6 +37,11 @@ const DefaultReplays = 4000
 // event, so only the first part applies to it. Shrink tries at most replays schedules; 0
 // means DefaultReplays.
 func Shrink(p process.Protocol, o Options, replays int) (Shrunk, error) {
+	return ShrinkContext(context.Background(), p, o, replays)
+}
+
+// ShrinkContext is Shrink, but returns the shortest run found so far soon after ctx ends.
+func ShrinkContext(ctx context.Context, p process.Protocol, o Options, replays int) (Shrunk, error) {
 	set(&replays, DefaultReplays)
 	o.Trace, o.record = nil, true
 	o.defaults()
@@ -44,21 +50,25 @@ func Shrink(p process.Protocol, o Options, replays int) (Shrunk, error) {
 		return Shrunk{}, ErrPasses
 	}
 	result := Shrunk{Before: len(s.schedule)}
-	if s = simpler(p, s); s.violation.Name == "Simulator" {
+	if s = simpler(ctx, p, s); s.violation.Name == "Simulator" {
 		result.Violation, result.Options = s.violation, s.opt.String()
 		return result, nil
 	}
 	// fails plays a schedule, and tells whether it still breaks the property.
 	fails := func(steps []schedule.Action) ([]schedule.Action, bool) {
+		if ctx.Err() != nil {
+			return nil, false
+		}
+		result.Replays++
 		r := schedule.Play(p, s.config(), steps, false)
 		return r.Done, r.Violation != nil && r.Violation.Name == s.violation.Name
 	}
-	steps, left := s.schedule, replays-1
+	steps := s.schedule
 	if _, ok := fails(steps); ok {
-		steps, left = minimize(steps, left, fails)
+		steps, _ = minimize(steps, replays-1, fails)
 	}
 	r := schedule.Play(p, s.config(), steps, true)
-	result.Violation, result.Options, result.Replays = s.violation, s.opt.String(), replays-left
+	result.Violation, result.Options = s.violation, s.opt.String()
 	result.Steps, result.Length, result.Events = r.Lines, len(r.Done), r.Events
 	c := s.config()
 	result.Header = trace.Header{Protocol: p.Name, Seed: o.Seed, Options: "shrunk from " + s.opt.String(),
@@ -71,8 +81,11 @@ func Shrink(p process.Protocol, o Options, replays int) (Shrunk, error) {
 
 // simpler returns the run with the fewest faults, clients and seconds that
 // still fails like s.
-func simpler(p process.Protocol, s *sim) *sim {
+func simpler(ctx context.Context, p process.Protocol, s *sim) *sim {
 	try := func(change func(*Options)) {
+		if ctx.Err() != nil {
+			return
+		}
 		o := s.opt
 		change(&o)
 		if t, _ := run(p, o); t.violation != nil && t.violation.Name == s.violation.Name {

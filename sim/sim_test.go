@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"strings"
 	"testing"
@@ -195,6 +196,12 @@ func TestShrinkKeepsTheViolationAndLittleElse(t *testing.T) {
 		if s.Length > most || s.Length == 0 {
 			t.Errorf("bug %d: %d steps remain of %d, want at most %d:\n%s", bug, s.Length, s.Before, most,
 				strings.Join(s.Steps, "\n"))
+		}
+		expired, cancel := context.WithCancel(t.Context())
+		cancel()
+		if s, err := ShrinkContext(expired, worldtest.Protocol(bug), o, 0); err != nil || s.Replays > 0 ||
+			s.Violation.Name != bad.Violation.Name {
+			t.Errorf("bug %d, without time: %v after %d replays, %v", bug, s.Violation, s.Replays, err)
 		}
 		t.Logf("bug %d: %d of %d steps after %d replays", bug, s.Length, s.Before, s.Replays)
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -108,23 +109,17 @@ func again(t *replay.Trace, p process.Protocol, file string, to *terminal.Output
 // step, and writes them to file, unless it is "". It returns ErrPasses if no single event
 // breaks the promise: then only the whole history does.
 func causes(p process.Protocol, t *replay.Trace, file string, to *terminal.Output) error {
-	s, err := replay.Shrink(p, t, 0)
+	ctx, cancel := context.WithTimeout(context.Background(), shrinkTime)
+	defer cancel()
+	s, err := replay.ShrinkContext(ctx, p, t, 0)
 	if err != nil {
 		return err
 	}
-	steps, err := s.Steps(p)
-	if err != nil {
+	if ctx.Err() != nil && len(s.Events) > maxExplained {
+		fmt.Fprintf(to.Out, "\nEvents that cause it: %v\nThe search ran out of time, and they are too many to list. "+
+			"--short FILE saves them for althing view.\n\n", s)
+	} else if err := explainSteps(p, s, to); err != nil {
 		return err
-	}
-	fmt.Fprintf(to.Out, "\nEvents that cause it: %v\n\n", s)
-	for i := range steps {
-		for j, line := range steps[i].Lines() {
-			if j == 0 {
-				fmt.Fprintf(to.Out, "  %2d. %s\n", i+1, line)
-			} else {
-				fmt.Fprintf(to.Out, "        %s\n", line)
-			}
-		}
 	}
 	for _, line := range s.Events[len(s.Events)-1].Lines()[1:] {
 		fmt.Fprintf(to.Out, "      %s\n", line)
@@ -145,6 +140,28 @@ func causes(p process.Protocol, t *replay.Trace, file string, to *terminal.Outpu
 	w.Write(violationEvent(s.Violation, uint64(len(s.Events)+1)))
 	fmt.Fprintf(to.Out, "Written to %s; to replay it: althing sim --replay %[1]s\n", file)
 	return w.Flush()
+}
+
+// maxExplained bounds the events of an unfinished search that are listed: each costs a replay of all.
+const maxExplained = 500
+
+// explainSteps prints each event of a short run, with what happens without it.
+func explainSteps(p process.Protocol, s *replay.Shrunk, to *terminal.Output) error {
+	steps, err := s.Steps(p)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(to.Out, "\nEvents that cause it: %v\n\n", s)
+	for i := range steps {
+		for j, line := range steps[i].Lines() {
+			if j == 0 {
+				fmt.Fprintf(to.Out, "  %2d. %s\n", i+1, line)
+			} else {
+				fmt.Fprintf(to.Out, "        %s\n", line)
+			}
+		}
+	}
+	return nil
 }
 
 func violationEvent(v error, seq uint64) *trace.Event {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -15,6 +16,7 @@ import (
 	"althing/internal/terminal"
 	"althing/internal/usable"
 	"althing/process"
+	"althing/quorum"
 	"althing/sim"
 	"althing/sim/fault"
 	"althing/trace/refine"
@@ -71,6 +73,10 @@ func (s *simCommand) Run(to *terminal.Output) error {
 	p, o, err := s.options()
 	if err != nil {
 		return err
+	}
+	if most := quorum.MostFaults(o.Nodes, quorum.Byzantine); o.Nodes > 0 && o.Liars > most {
+		fmt.Fprintf(to.Err, "Warning: simulating %d Byzantine replicas, because %d need --nodes %d.\n", most, o.Liars,
+			3*o.Liars+1)
 	}
 	if s.Seeds == 1 && !s.Part.Divided() {
 		return s.one(p, o, to)
@@ -261,6 +267,9 @@ func (t *totals) print(to *terminal.Output, name string, took time.Duration) {
 	}
 }
 
+// shrinkTime bounds each of the two searches for a shorter run: of the schedule, and of its trace.
+const shrinkTime = 30 * time.Second
+
 // broken prints the violation, the command that repeats it, and the shortest run
 // found that shows it.
 func (s *simCommand) broken(p process.Protocol, o sim.Options, r *sim.Result, to *terminal.Output) {
@@ -269,7 +278,10 @@ func (s *simCommand) broken(p process.Protocol, o sim.Options, r *sim.Result, to
 	if s.NoShrink {
 		return
 	}
-	short, err := sim.Shrink(p, o, 0)
+	fmt.Fprintf(to.Err, "Searching for a shorter run for up to %v; --no-shrink skips this.\n", 2*shrinkTime)
+	ctx, cancel := context.WithTimeout(context.Background(), shrinkTime)
+	defer cancel()
+	short, err := sim.ShrinkContext(ctx, p, o, 0)
 	if err != nil {
 		fmt.Fprintf(to.Out, "  no shorter run found: %v\n", err)
 		return

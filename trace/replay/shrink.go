@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -31,6 +32,11 @@ const DefaultPlays = 3000
 // Shrink looks for a short schedule that breaks the same promise as t does. It tries
 // at most plays schedules; 0 stands for DefaultPlays.
 func Shrink(p process.Protocol, t *Trace, plays int) (*Shrunk, error) {
+	return ShrinkContext(context.Background(), p, t, plays)
+}
+
+// ShrinkContext is Shrink, but returns the shortest schedule found so far soon after ctx ends.
+func ShrinkContext(ctx context.Context, p process.Protocol, t *Trace, plays int) (*Shrunk, error) {
 	if plays == 0 {
 		plays = DefaultPlays
 	}
@@ -41,11 +47,11 @@ func Shrink(p process.Protocol, t *Trace, plays int) (*Shrunk, error) {
 	if v == nil {
 		return nil, ErrPasses
 	}
-	s := &shrinking{p: p, h: t.Header, name: v.Name, left: plays}
+	s := &shrinking{p: p, h: t.Header, name: v.Name, left: plays, expired: ctx.Err}
 	out := &Shrunk{Header: t.Header, Before: len(events)}
 	events = s.causes(events)
 	out.Past = len(events)
-	for size := (len(events) + 1) / 2; size > 0 && s.left > 0; {
+	for size := (len(events) + 1) / 2; size > 0 && s.left > 0 && ctx.Err() == nil; {
 		shorter := s.pass(events, size)
 		if len(shorter) == len(events) || size > 1 {
 			size /= 2
@@ -63,11 +69,13 @@ type shrinking struct {
 	h    trace.Header
 	name string // of the promise
 	left int
+
+	expired func() error
 }
 
 // broken plays a schedule, and returns what happened of it if it breaks the promise.
 func (s *shrinking) broken(events []trace.Event) ([]trace.Event, bool) {
-	if s.left <= 0 {
+	if s.left <= 0 || s.expired() != nil {
 		return nil, false
 	}
 	s.left--
