@@ -1,4 +1,4 @@
-package eras_test
+package protocol_test
 
 import (
 	"slices"
@@ -36,11 +36,13 @@ func TestJoinerComparesTheStateOfACheckpoint(t *testing.T) {
 			joiner.Step(process.Input{Kind: process.Start, State: &process.State{}}, &out)
 			joiner.Step(process.Input{Kind: process.Receive, From: 1,
 				Msg: &eras.News{By: 1, Links: []*eras.Link{link}}}, &out)
-			cp := signed.Checkpoint{Summary: signed.Summary{N: signed.CheckpointEvery, Index: c.index}, Content: genuine}
+			summary := signed.Summary{N: signed.CheckpointEvery, Index: c.index}
+			cp := signed.Checkpoint{Summary: summary, Content: genuine}
 			proof := &signed.Certificate{Phase: signed.Stable, N: cp.Summary.N, Digest: cp.Digest(), Votes: votes}
 			joiner.Step(process.Input{Kind: process.Receive, From: 2, State: &c.sent,
 				Msg: &eras.In{Era: 2, Msg: &signed.State{By: 2, Proof: proof, Checkpoint: cp}}}, &out)
-			loads := slices.ContainsFunc(out.Effects, func(x process.Effect) bool { return x.Kind == process.LoadState })
+			isLoad := func(x process.Effect) bool { return x.Kind == process.LoadState }
+			loads := slices.ContainsFunc(out.Effects, isLoad)
 			if loads != c.loads {
 				t.Errorf("%s, checkpoint at %d: loads the %s state at %d: %t", p.Name, c.index, c.sent.Digest,
 					c.sent.Index, loads)
