@@ -10,6 +10,7 @@ import (
 	"althing/internal/testsuite"
 	"althing/process"
 	"althing/protocol"
+	"althing/protocol/nakamoto"
 	"althing/sim"
 )
 
@@ -72,6 +73,22 @@ func TestSeeds(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// TestLongAbsence simulates runs in which a miner is down until the others have pruned the blocks that it lacks.
+func TestLongAbsence(t *testing.T) {
+	o := sim.Options{Seed: 1, Nodes: 4, Faults: sim.All, Duration: 50 * time.Second,
+		Process: process.Config{Interval: 150 * time.Millisecond}}
+	absences := 0
+	sim.Swarm(nakamoto.Protocol, cmp.Or(*seeds, testsuite.Size(12, 60)), o, func(r sim.Result) bool {
+		if absences += r.Faults["absence"]; r.Violation != nil {
+			t.Errorf("seed %d: %v", r.Seed, r.Violation)
+		}
+		return r.Violation == nil
+	})
+	if absences == 0 && !t.Failed() {
+		t.Error("no miner was absent")
 	}
 }
 

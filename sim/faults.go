@@ -193,7 +193,7 @@ func (s *sim) crash(id process.ID, how schedule.Kind, kind Faults) {
 	s.forget(id)
 	s.do(&schedule.Action{Kind: how, Node: id, N: keep})
 	s.counts[fault.Names[kind.Number()]]++
-	down := d.Around(s.plan.last[kind.Number()])
+	down := max(d.Around(s.plan.last[kind.Number()]), s.longAbsence())
 	s.heap.Push(agenda.Event{At: s.now + down, Kind: evRestart, Node: uint16(id), Arg: n.life})
 }
 

@@ -41,3 +41,17 @@ func (s *sim) seal(e *agenda.Event) {
 		s.do(&schedule.Action{Kind: schedule.Seal, Node: id})
 	}
 }
+
+// absenceBlocks is how many blocks a long absence lasts: the other miners prune the first of them meanwhile.
+const absenceBlocks = 256
+
+// longAbsence returns how long a miner that crashes now stays down at least. That is 0, except for one crash of a run
+// that has time for absenceBlocks blocks.
+func (s *sim) longAbsence() time.Duration {
+	d := absenceBlocks * s.plan.block
+	if d == 0 || s.counts["absence"] > 0 || s.now+d > s.opt.Duration {
+		return 0
+	}
+	s.counts["absence"]++
+	return d
+}

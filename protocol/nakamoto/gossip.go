@@ -174,11 +174,11 @@ func (r *Nakamoto) onFetch(from process.ID, m *Fetch, out *process.Output) {
 
 // low returns the last block whose content is gone here.
 func (r *Nakamoto) low() Place {
-	height := r.base.Height
-	for height+1 < uint64(len(r.chain)) && r.at(height+1).block == nil {
-		height++
+	height := uint64(len(r.chain)) - 1
+	for height > r.base.Height && r.at(height).block != nil {
+		height--
 	}
-	return r.at(min(height, uint64(len(r.chain))-1)).Place
+	return r.at(height).Place
 }
 
 // onContent takes in a block whose header is known, if it was asked for or becomes the end of the chain. Others

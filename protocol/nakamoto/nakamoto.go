@@ -212,7 +212,7 @@ func (r *Nakamoto) resume(s *process.State, out *process.Output) {
 		r.adrift = r.parting(out)
 	}
 	if a := r.adrift; a != nil {
-		if s.Index > a.Index || !r.has(a.Fork) || !r.has(r.base.Place) {
+		if s.Index > a.Index || !r.has(a.Fork) || !r.whole() {
 			out.Save(a)
 			r.locate(s)
 			return

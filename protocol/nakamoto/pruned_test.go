@@ -1,0 +1,58 @@
+package nakamoto
+
+import (
+	"fmt"
+	"testing"
+
+	"althing/process"
+)
+
+// leaveBehind partitions replica 3 until the others have pruned blocks that it lacks. It commits ownBlocks of its own.
+func leaveBehind(t *testing.T, ownBlocks int) *miners {
+	w := newMiners(t, 3)
+	w.run(4) // The gap in its chain must not begin right after its base.
+	w.connect(3)
+	if ownBlocks > 0 {
+		w.commitAlone(3, ownBlocks)
+	}
+	for i := range 2 * keepContents {
+		if i%20 == 0 {
+			w.do(w.Submit(1, []process.Request{{Cmd: fmt.Appendf(nil, "append k %d,", i)}}))
+			w.deliver()
+		}
+		w.seal(w.ids[i%2])
+	}
+	for _, id := range w.ids[:2] {
+		w.do(w.Flush(id))
+		w.do(w.Compact(id))
+	}
+	w.deliver()
+	w.connect()
+	return w
+}
+
+func TestCatchUpPastPrunedBlocks(t *testing.T) {
+	for _, ownBlocks := range []int{0, 3} {
+		w := leaveBehind(t, ownBlocks)
+		w.announce(1)
+		w.recovers(w.ids, 100)
+	}
+}
+
+func TestRestartWithAGapInTheChain(t *testing.T) {
+	w := leaveBehind(t, 0)
+	w.reboot(3)
+	w.do(w.Timeout(1, tickTimer))
+	for w.Status(3).Role != "adrift" {
+		for _, id := range w.ids {
+			w.do(w.Sync(id, w.Unsynced(id)))
+		}
+		if len(w.Flights()) == 0 {
+			t.Fatalf("replica 3 has not noticed the gap: %+v", w.Status(3))
+		}
+		w.do(w.Deliver(w.Flights()[0].ID))
+	}
+	w.do(w.Sync(3, w.Unsynced(3)))
+	w.reboot(3)
+	w.recovers(w.ids, 100)
+}
