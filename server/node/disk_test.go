@@ -93,3 +93,49 @@ func TestSendWaitsForTheDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+// joiner saves its first record and loads its first state in one step.
+type joiner struct{ process.Process }
+
+func (joiner) Step(_ process.Input, out *process.Output) {
+	out.Save(note(1))
+	out.LoadState()
+}
+
+// loadHook is an empty machine that calls a function when it loads a state.
+type loadHook struct {
+	process.Machine
+	loaded func()
+}
+
+func (m loadHook) State() process.State { return process.State{} }
+
+func (m loadHook) Load() error {
+	m.loaded()
+	return nil
+}
+
+// A crash must not leave a state without a WAL: the next start would take the WAL for lost.
+func TestFirstStateWaitsForTheFirstRecord(t *testing.T) {
+	p := process.Protocol{New: func(process.Config) process.Process { return joiner{} }}
+	n := &Node{o: Options{Self: 1, Protocol: p}, ctx: t.Context(), grown: make(chan struct{}, 1)}
+	var durable uint64
+	g := n.newGroup(0, loadHook{loaded: func() { durable = n.durable.Load() }}, p)
+	n.groups = map[uint32]*Group{0: g}
+	n.newLoops()
+	o := wal.Options{SegmentBytes: wal.MinSegmentBytes, Durable: n.onDurable}
+	log, err := wal.Open(wal.Dir(t.TempDir()), o, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.log, g.blank = log, true
+	g.app.start(g)
+	defer g.app.close()
+	g.step(process.Input{Kind: process.Start})
+	if durable < g.lsn {
+		t.Errorf("the state was loaded with the WAL durable up to %d of %d", durable, g.lsn)
+	}
+	if err := n.log.Close(); err != nil {
+		t.Fatal(err)
+	}
+}

@@ -29,6 +29,7 @@ type Group struct {
 	pendingBytes atomic.Int64 // of the commands of these
 
 	lived    bool   // its log had records when it was opened
+	blank    bool   // it joins a Byzantine fault-tolerant group, and has no state yet
 	recalled uint64 // see Recalled
 
 	// The inbox: all who bring something hold mu.
@@ -276,8 +277,7 @@ func (g *Group) flush() {
 				g.held.push(h)
 			}
 		case process.LoadState:
-			g.app.load() // waits: later saves rest on it
-			g.loseCalls()
+			g.loadState()
 		case process.SetTimer:
 			g.timers[e.Timer] = g.dueAfter(e.Span)
 		case process.StopTimer:
@@ -308,6 +308,19 @@ func (g *Group) flush() {
 		}
 	}
 	g.out.Reset()
+}
+
+// loadState installs the staged snapshot, and waits for it: later saves depend on it.
+func (g *Group) loadState() {
+	if g.blank { // After a crash, a state without any record would look like a lost WAL.
+		g.blank = false
+		g.n.log.Flush()
+		if err := g.n.awaitDurable(g.lsn); err != nil {
+			panic(fmt.Errorf("load a state: %w", err))
+		}
+	}
+	g.app.load()
+	g.loseCalls()
 }
 
 func draw(s process.Span) time.Duration {
