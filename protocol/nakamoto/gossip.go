@@ -23,13 +23,14 @@ const (
 // choosePeers draws the peers of this replica. In a small group they are all others.
 func (r *Nakamoto) choosePeers(out *process.Output) {
 	others := slices.DeleteFunc(slices.Clone(r.group), func(id process.ID) bool { return id == r.cfg.Self })
-	for len(others) > maxChosen && len(r.peers) < maxChosen {
+	if len(others) <= maxChosen {
+		r.peers = others
+		return
+	}
+	for len(r.peers) < maxChosen {
 		i := out.Choose(len(others))
 		r.peers = append(r.peers, others[i])
 		others = slices.Delete(others, i, i+1)
-	}
-	if len(r.peers) == 0 {
-		r.peers = others
 	}
 }
 

@@ -95,3 +95,17 @@ func TestBlocksThatAreNotKept(t *testing.T) {
 		}
 	}
 }
+
+// With fewer peers, the miners of a group of ten or so may form separate networks.
+func TestEachMinerChoosesEnoughPeers(t *testing.T) {
+	var group []process.ID
+	for id := range process.ID(3 * maxChosen) {
+		group = append(group, id+1)
+		r := New(process.Config{Self: 1}).(*Nakamoto)
+		r.group = group
+		r.choosePeers(&process.Output{Chooser: func(int) int { return 0 }})
+		if want := min(len(group)-1, maxChosen); len(r.peers) != want {
+			t.Errorf("in a group of %d, a miner has %d peers, want %d", len(group), len(r.peers), want)
+		}
+	}
+}
