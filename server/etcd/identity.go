@@ -28,6 +28,10 @@ func identityOf(ctx context.Context) (who access.Identity, named bool) {
 	return who, named
 }
 
+// AnonymousToken says that a call has no user, whatever the certificate of its connection says. A proxy sends it for
+// clients that have not signed in. Release 0.2 refuses it as an invalid token.
+const AnonymousToken = "anonymous"
+
 // tokenOf returns the token of a call.
 func tokenOf(ctx context.Context) (text string, given bool) {
 	tokens := metadata.ValueFromIncomingContext(ctx, rpctypes.TokenFieldNameGRPC)
@@ -42,7 +46,9 @@ func tokenOf(ctx context.Context) (text string, given bool) {
 
 // identify finds out whose call it is: by its token, or by the certificate of its connection.
 func (s *Server) identify(ctx context.Context, t *access.Table) (access.Identity, error) {
-	if text, given := tokenOf(ctx); given {
+	if text, given := tokenOf(ctx); text == AnonymousToken {
+		return access.Identity{}, access.ErrNoName
+	} else if given {
 		c, err := s.Tokens.Read(t.Secret, text)
 		who := access.Identity{User: c.User, Revision: c.Revision}
 		if err == nil {

@@ -3,6 +3,7 @@ package member
 import (
 	"context"
 	"crypto/ed25519"
+	"crypto/tls"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -126,7 +127,7 @@ func TestUsersWithByzantineFaultTolerance(t *testing.T) {
 	} {
 		repeat(t, seats[0].client, old, change)
 	}
-	for _, address := range []string{seats[0].client, startProxy(t, seats)} {
+	for _, address := range []string{seats[0].client, startProxy(t, seats, nil)} {
 		repeat(t, address, old, func(ctx context.Context, _ client) (any, error) {
 			c, err := clientv3.New(clientv3.Config{Endpoints: []string{address}, Username: "admin", Password: password,
 				Context: ctx, Logger: zap.NewNop()})
@@ -166,8 +167,8 @@ func refusesForgedToken(t *testing.T, s *seat, m *Member) {
 	})
 }
 
-func startProxy(t *testing.T, seats []*seat) (address string) {
-	var o proxy.Options
+func startProxy(t *testing.T, seats []*seat, config *tls.Config) (address string) {
+	o := proxy.Options{TLS: config}
 	for _, s := range seats {
 		o.Endpoints = append(o.Endpoints, s.client)
 	}
@@ -183,4 +184,37 @@ func startProxy(t *testing.T, seats []*seat) (address string) {
 		must(t, p.Close())
 	})
 	return l.Addr().String()
+}
+
+// Members take a certificate's common name for a user. The proxy must not lend its own to its clients.
+func TestProxyDoesNotLendItsCertificate(t *testing.T) {
+	a := newAuthority(t)
+	cert, key := a.issue("root", unchanged)
+	files := TLS{Cert: cert, Key: key, CA: a.file, ClientAuth: true}
+	seats, _ := startBFT(t, func(_ int, c *Config) { c.ClientTLS = files })
+	config, err := files.Client()
+	must(t, err)
+	address := startProxy(t, seats, config)
+	type client = *clientv3.Client
+	for _, change := range []func(context.Context, client) (any, error){
+		func(ctx context.Context, c client) (any, error) { return c.UserAdd(ctx, "root", "pw") },
+		func(ctx context.Context, c client) (any, error) { return c.UserGrantRole(ctx, "root", "root") },
+		func(ctx context.Context, c client) (any, error) { return c.AuthEnable(ctx) },
+		func(ctx context.Context, c client) (any, error) { return c.UserList(ctx) },
+	} {
+		repeat(t, address, "pw", change)
+	}
+	anonymous, err := clientv3.New(clientv3.Config{Endpoints: []string{startProxy(t, seats, config)},
+		Logger: zap.NewNop()})
+	must(t, err)
+	defer anonymous.Close()
+	if _, err := anonymous.UserList(t.Context()); !errors.Is(err, rpctypes.ErrUserEmpty) {
+		t.Errorf("an anonymous client lists the users: %v", err)
+	}
+	if _, err := anonymous.MemberList(t.Context()); !errors.Is(err, rpctypes.ErrUserEmpty) {
+		t.Errorf("an anonymous client lists the members: %v", err)
+	}
+	if r := <-anonymous.Watch(t.Context(), "k", clientv3.WithCreatedNotify()); r.Err() == nil {
+		t.Error("an anonymous client watches a key")
+	}
 }

@@ -80,6 +80,7 @@ type Proxy struct {
 	log      *slog.Logger
 	progress time.Duration
 	together int
+	secure   bool // it has TLS, and so may have a certificate
 	gate     intake.Gate
 	nobody   *signer // for clients that do not say who they are
 	sessions sessions
@@ -107,7 +108,7 @@ const startTimeout = 30 * time.Second
 // New returns a proxy once enough members agree on which cluster they are. Its key lives as long as
 // it does: what it has signed it can tell, and nobody else needs to.
 func New(ctx context.Context, o Options) (*Proxy, error) {
-	p := &Proxy{log: o.Log, operator: o.Operator, progress: cmp.Or(o.Progress, defaultProgress)}
+	p := &Proxy{log: o.Log, operator: o.Operator, progress: cmp.Or(o.Progress, defaultProgress), secure: o.TLS != nil}
 	p.together = min(cmp.Or(max(o.Together, 0), kv.MaxBatch), kv.MaxBatch)
 	p.life, p.end = context.WithCancel(context.Background())
 	p.gate.Wait, p.gate.Least, p.gate.Burst = maxWait, fewCalls, manyCalls
@@ -153,7 +154,7 @@ func (p *Proxy) join(ctx context.Context) error {
 	defer cancel()
 	r, err := ask(ctx, p, question[*pb.MemberListResponse]{method: pb.Cluster_MemberList_FullMethodName,
 		request: &pb.MemberListRequest{}, new: fresh[pb.MemberListResponse], same: sameMembers, wait: true})
-	if errors.Is(err, rpctypes.ErrGRPCUserEmpty) || errors.Is(err, rpctypes.ErrGRPCPermissionDenied) {
+	if errors.Is(err, rpctypes.ErrGRPCUserEmpty) || errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) {
 		// With authentication, only users may list the members, and the proxy is none.
 		var s *pb.AuthStatusResponse
 		s, err = askStatus(ctx, p)

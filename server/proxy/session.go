@@ -67,10 +67,14 @@ func (p *Proxy) as(ctx context.Context) (*signer, error) {
 	return s, nil
 }
 
-// outgoing returns the context of a call to a member, with the user's token.
+// outgoing returns the context of a call to a member, with the user's token. Without any token, the member would take
+// the common name of the proxy's certificate for the user.
 func (s *signer) outgoing(ctx context.Context, member int) context.Context {
 	if t := s.tokens.Load(); t != nil && (*t)[member] != "" {
 		return metadata.NewOutgoingContext(ctx, metadata.Pairs(rpctypes.TokenFieldNameGRPC, (*t)[member]))
+	}
+	if s.secure {
+		return metadata.NewOutgoingContext(ctx, metadata.Pairs(rpctypes.TokenFieldNameGRPC, etcd.AnonymousToken))
 	}
 	return ctx
 }

@@ -25,9 +25,9 @@ func (g *guarded) AuthStatus(context.Context, *pb.AuthStatusRequest) (*pb.AuthSt
 	return &pb.AuthStatusResponse{Header: &pb.ResponseHeader{ClusterId: 7}, Enabled: true}, nil
 }
 
-// The proxy is no user, whether it has no certificate or one whose common name no user has.
+// The proxy is no user. Release 0.2 takes its anonymous token for an invalid one.
 func TestStartsWithoutBeingAUser(t *testing.T) {
-	for _, refusal := range []error{rpctypes.ErrGRPCUserEmpty, rpctypes.ErrGRPCPermissionDenied} {
+	for _, refusal := range []error{rpctypes.ErrGRPCUserEmpty, rpctypes.ErrGRPCInvalidAuthToken} {
 		var o Options
 		for range 4 {
 			l, err := net.Listen("tcp", "127.0.0.1:0")
