@@ -35,6 +35,8 @@ type replacement struct {
 	Removed string   `json:"removed,omitempty"` // IDs, as etcdctl prints them
 	Added   string   `json:"added"`
 	Start   []string `json:"start"` // starts the new member
+
+	byzantine bool
 }
 
 // Run replaces the member, and prints the command that starts the new one.
@@ -56,9 +58,13 @@ func (r *replaceCommand) Run(to *terminal.Output) error {
 	if done.Removed != "" {
 		fmt.Fprintf(to.Err, "Removed member %s.\n", done.Removed)
 	}
-	fmt.Fprintf(to.Err, "Added member %s. It becomes a voter automatically once it runs and has caught up.\n"+
+	votes := "It becomes a voter automatically once it runs and has caught up."
+	if done.byzantine {
+		votes = "It counts as a voter at once. It needs its key, and --member-keys with the other members' keys."
+	}
+	fmt.Fprintf(to.Err, "Added member %s. %s\n"+
 		"Start it on its machine with an empty data directory, these flags, and any others that %s had:\n",
-		done.Added, r.Member)
+		done.Added, votes, r.Member)
 	fmt.Fprintln(to.Out, strings.Join(done.Start, " \\\n  "))
 	return nil
 }
@@ -73,7 +79,8 @@ func (r *replaceCommand) replace(ctx context.Context, c *memberClient) (*replace
 		urls = old.PeerURLs
 	}
 	// Whatever would make the addition fail is checked before the removal.
-	if c.mode.Cells[capability.Replace] == capability.Signed && !slices.ContainsFunc(r.PeerURLs, hasKey) {
+	done.byzantine = c.mode.Cells[capability.Replace] == capability.Signed
+	if done.byzantine && !slices.ContainsFunc(r.PeerURLs, hasKey) {
 		return nil, fmt.Errorf("--peer-urls lacks the new member's public key: %s",
 			c.mode.LostData(capability.Target{Member: r.Member}))
 	}

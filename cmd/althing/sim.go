@@ -61,6 +61,9 @@ func (s *simCommand) Run(to *terminal.Output) error {
 	if s.List {
 		return catalog(to.Out)
 	}
+	if s.Liars > 0 && (s.Network.Wanted() || s.Race.Wanted()) {
+		fmt.Fprintln(to.Err, "Warning: --liars has no effect with --attacker or --regions.")
+	}
 	if s.Network.Wanted() {
 		return s.Network.Spread(s.Protocol, int(s.Nodes), s.Seed, s.Race, to)
 	}
@@ -77,6 +80,12 @@ func (s *simCommand) Run(to *terminal.Output) error {
 	if most := quorum.MostFaults(o.Nodes, quorum.Byzantine); o.Nodes > 0 && o.Liars > most {
 		fmt.Fprintf(to.Err, "Warning: simulating %d Byzantine replicas, because %d need --nodes %d.\n", most, o.Liars,
 			3*o.Liars+1)
+	} else if o.Nodes == 0 && o.Liars > 1 {
+		fmt.Fprintf(to.Err, "Warning: each seed draws a group, which may tolerate fewer than %d Byzantine replicas. "+
+			"Add --nodes %d.\n", o.Liars, 3*o.Liars+1)
+	}
+	if s.TwinsOnly && s.Liars == 0 {
+		fmt.Fprintln(to.Err, "Warning: --twins-only has no effect without --liars.")
 	}
 	if s.Seeds == 1 && !s.Part.Divided() {
 		return s.one(p, o, to)
@@ -104,7 +113,8 @@ func (s *simCommand) options() (p process.Protocol, o sim.Options, err error) {
 	case s.Liars < 0:
 		err = terminal.Wrong("liars", s.Liars, "expected 0 or more")
 	case s.Liars > 0 && p.Facts.Faults != process.Byzantine:
-		err = terminal.Wrong("liars", s.Liars, "%s survives no replica that lies; pbft and hotstuff do", p.Name)
+		err = terminal.Wrong("liars", s.Liars, "%s tolerates no Byzantine replica; pbft, hotstuff, tendermint, pnyx "+
+			"and nakamoto do", p.Name)
 	case s.Clients < 0 || s.Clients > sim.MaxClients:
 		err = terminal.Wrong("clients", s.Clients, "expected from 1 to %d", sim.MaxClients)
 	case s.Rate < 0 || s.Rate > 100_000:

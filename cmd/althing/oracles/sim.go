@@ -16,6 +16,7 @@ import (
 	"althing/oracle"
 	"althing/oracle/trial"
 	"althing/protocol/ocr"
+	"althing/quorum"
 )
 
 // Sim is the command althing sim oracle.
@@ -103,6 +104,10 @@ func (s *Sim) Run(to *terminal.Output) error {
 	}
 	fmt.Fprintf(to.Out, "\nBROKEN: %v\n  repeat: %s --trace run.jsonl\n  look:   althing view run.jsonl\n",
 		last.Violation, s.line(last.Seed))
+	if most := quorum.MostFaults(last.Operators, quorum.Byzantine); last.Liars > most {
+		fmt.Fprintf(to.Out, "  note:   %d operators tolerate %d Byzantine ones, and this run has %d\n", last.Operators,
+			most, last.Liars)
+	}
 	return errors.New("a promise was broken")
 }
 
