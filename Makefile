@@ -92,7 +92,7 @@ chromium: # tests look at the pages in it
 types: # of the pages' scripts, which say them in JSDoc; the compiler changes nothing
 	$(call install-debian,command -v npm,npm)
 	cd tools/tsc && npm ci --silent --no-audit --no-fund
-	tools/tsc/node_modules/.bin/tsc --project server/web
+	tools/tsc/node_modules/.bin/tsc --project internal/webui
 
 # They take their time, and PostgreSQL is more than a developer may want to have installed.
 programs: etcdctl build ## unmodified Patroni with PostgreSQL, etcd3gw and the JavaScript client; installs them
@@ -117,13 +117,13 @@ prometheus:
 vuln: ## govulncheck; needs the internet, for its database
 	$(TOOL) govulncheck ./...
 
-mutants: etcdctl ## every deliberate mistake of internal/house/mutants.txt must be found; docs/mutants.md, or PART=I/N
-	$(GO) test ./internal/house -run 'TestMutants$$|TestExplored$$' -mutants $(if $(PART),-part $(PART),-table docs/mutants.md) -count=1 -v -timeout 90m
+mutants: etcdctl ## every deliberate mistake of internal/lint/mutants.txt must be found; docs/mutants.md, or PART=I/N
+	$(GO) test ./internal/lint -run 'TestMutants$$|TestExplored$$' -mutants $(if $(PART),-part $(PART),-table docs/mutants.md) -count=1 -v -timeout 90m
 
 seeds: ## 10,000 seeds of raft, and 1,000 of each of the others, under all faults
 	$(GO) test ./protocol -run 'TestSeeds$$/^raft$$' -seeds 10000 -seconds 20 -v -timeout 60m
 	$(GO) test ./protocol -run 'TestSeeds$$' -skip 'TestSeeds$$/^raft$$' -seeds 1000 -v -timeout 120m
-	$(GO) test ./oracle/trial -run TestSeeds -seeds 10000 -v -timeout 30m
+	$(GO) test ./sim/oraclesim -run TestSeeds -seeds 10000 -v -timeout 30m
 	$(GO) test ./sim/cluster -seeds 1000 -v -timeout 60m
 
 kubernetes: ## the storage tests of Kubernetes against clusters of ranges; downloads them into bin/kubernetes

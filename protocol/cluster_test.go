@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"althing/internal/seal"
 	"althing/process"
+	"althing/process/simsig"
 	"althing/protocol/hotstuff"
 	"althing/protocol/pbft"
 	"althing/protocol/tendermint"
@@ -175,7 +175,7 @@ func (c *testCluster) transmit(p packet) {
 	if to := c.replicas[p.to]; to == nil || to.down {
 		return
 	}
-	p.msg = seal.Sign(p.msg, p.from)
+	p.msg = simsig.Sign(p.msg, p.from)
 	if p.to != p.from {
 		c.count(c.sent, &p)
 		if c.buf, _ = p.msg.AppendBinary(c.buf[:0]); len(c.buf) > c.config.Frame() {
@@ -213,7 +213,7 @@ func (c *testCluster) settle() {
 		i := max(0, slices.IndexFunc(c.queue, overtakes))
 		p := c.queue[i]
 		c.queue = slices.Delete(c.queue, i, i+1)
-		if !seal.Holds(p.msg, p.from) {
+		if !simsig.Holds(p.msg, p.from) {
 			c.count(c.unverifiable, &p)
 			continue
 		}

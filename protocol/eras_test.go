@@ -3,40 +3,40 @@ package protocol_test
 import (
 	"testing"
 
-	"althing/internal/seal"
 	"althing/process"
 	"althing/process/processtest"
-	"althing/protocol/internal/signed"
-	"althing/protocol/internal/signed/eras"
+	"althing/process/simsig"
+	"althing/protocol/internal/bft"
+	"althing/protocol/internal/bft/reconfig"
 	"althing/protocol/pbft"
 )
 
 func FuzzEras(f *testing.F) {
-	link := &eras.Link{Era: 2, Epoch: 3, Index: 4, Content: []byte("c"), Former: signed.Group{1, 2},
-		Voters: signed.Group{2, 3}, Last: 3, Votes: []signed.Voter{{By: 1, Sig: signed.Signature("s")}}}
-	vote := &signed.Vote{Phase: signed.Stable, By: 2, N: 16, Sig: signed.Signature("s")}
-	processtest.Fuzz(f, pbft.Protocol, link, &eras.In{Era: 2, Msg: vote},
-		&eras.Accusation{In: eras.In{Era: 2, Msg: &signed.Contradiction{One: vote, Other: vote}}},
-		&eras.News{By: 1, Links: []*eras.Link{link}}, &eras.Lacks{By: 1, Era: 2, Index: 3, Knows: signed.Group{1}},
-		&eras.Ending{Voters: signed.Group{1}}, &eras.Ended{Era: 1},
-		&eras.Snapshot{Links: []*eras.Link{link}, Msg: &pbft.Position{Life: 1, View: 2}})
+	link := &reconfig.Link{Era: 2, Epoch: 3, Index: 4, Content: []byte("c"), Former: bft.Group{1, 2},
+		Voters: bft.Group{2, 3}, Last: 3, Votes: []bft.Voter{{By: 1, Sig: bft.Signature("s")}}}
+	vote := &bft.Vote{Phase: bft.Stable, By: 2, N: 16, Sig: bft.Signature("s")}
+	processtest.Fuzz(f, pbft.Protocol, link, &reconfig.In{Era: 2, Msg: vote},
+		&reconfig.Accusation{In: reconfig.In{Era: 2, Msg: &bft.Contradiction{One: vote, Other: vote}}},
+		&reconfig.News{By: 1, Links: []*reconfig.Link{link}}, &reconfig.Lacks{By: 1, Era: 2, Index: 3, Knows: bft.Group{1}},
+		&reconfig.Ending{Voters: bft.Group{1}}, &reconfig.Ended{Era: 1},
+		&reconfig.Snapshot{Links: []*reconfig.Link{link}, Msg: &pbft.Position{Life: 1, View: 2}})
 }
 
 // A signature of one era is worth nothing in another, nor without one.
 func TestASignatureCountsInItsEra(t *testing.T) {
-	vote := &signed.Vote{Phase: signed.Prepare, By: 2, View: 1, N: 1}
-	two := seal.Sign(&eras.In{Era: 2, Msg: vote}, 2).(*eras.In)
+	vote := &bft.Vote{Phase: bft.Prepare, By: 2, View: 1, N: 1}
+	two := simsig.Sign(&reconfig.In{Era: 2, Msg: vote}, 2).(*reconfig.In)
 	for _, c := range []struct {
 		name string
 		m    process.Msg
 		real bool
 	}{
 		{"its own era", two, true},
-		{"another era", &eras.In{Era: 3, Msg: two.Msg}, false},
+		{"another era", &reconfig.In{Era: 3, Msg: two.Msg}, false},
 		{"the first era", two.Msg, false},
-		{"a later era than the first", &eras.In{Era: 2, Msg: seal.Sign(vote, 2)}, false},
+		{"a later era than the first", &reconfig.In{Era: 2, Msg: simsig.Sign(vote, 2)}, false},
 	} {
-		if got := seal.Holds(c.m, 2); got != c.real {
+		if got := simsig.Holds(c.m, 2); got != c.real {
 			t.Errorf("%s: authentic is %v", c.name, got)
 		}
 	}
@@ -50,14 +50,14 @@ func joins(t *testing.T, votes ...process.ID) bool {
 	known := &process.Group{Voters: []process.ID{1, 2, 3, 4, 5}}
 	r := pbft.Protocol.New(process.Config{Self: 5, Known: known})
 	r.Step(process.Input{Kind: process.Start, State: &process.State{}}, &out)
-	link := &eras.Link{Era: 9, Index: 100, Former: signed.Group{1, 2, 3, 4}, Voters: known.Voters, Last: 5}
+	link := &reconfig.Link{Era: 9, Index: 100, Former: bft.Group{1, 2, 3, 4}, Voters: known.Voters, Last: 5}
 	for _, id := range votes {
-		link.Votes = append(link.Votes, signed.Voter{By: id})
+		link.Votes = append(link.Votes, bft.Voter{By: id})
 	}
 	out.Reset()
-	r.Step(process.Input{Kind: process.Receive, From: 1, Msg: &eras.News{By: 1, Links: []*eras.Link{link}}}, &out)
+	r.Step(process.Input{Kind: process.Receive, From: 1, Msg: &reconfig.News{By: 1, Links: []*reconfig.Link{link}}}, &out)
 	for i := range out.Effects {
-		if l, ok := out.Effects[i].Msg.(*eras.Link); ok && out.Effects[i].Kind == process.Save && l.Era == 9 {
+		if l, ok := out.Effects[i].Msg.(*reconfig.Link); ok && out.Effects[i].Kind == process.Save && l.Era == 9 {
 			return true
 		}
 	}
@@ -79,19 +79,19 @@ func TestWhoJoinsBelievesSeveral(t *testing.T) {
 
 // A host reads a state only if a quorum has signed it: else one replica that lies could have all others read for ever.
 func TestStatesNeedVouchers(t *testing.T) {
-	r := pbft.Protocol.New(process.Config{Self: 1}).(*eras.Replica)
+	r := pbft.Protocol.New(process.Config{Self: 1}).(*reconfig.Replica)
 	group := process.Group{Voters: []process.ID{1, 2, 3, 4}}
 	r.Step(process.Input{Kind: process.Start, State: &process.State{Group: group}}, new(process.Output))
-	votes := []signed.Voter{{By: 2}, {By: 3}, {By: 4}}
+	votes := []bft.Voter{{By: 2}, {By: 3}, {By: 4}}
 	state := func(signedAt, claimed uint64, voters int) process.Msg {
-		m := &signed.State{By: 2}
+		m := &bft.State{By: 2}
 		m.Summary.Index = signedAt
-		m.Proof = &signed.Certificate{Phase: signed.Stable, Digest: m.Checkpoint.Digest(), Votes: votes[:voters]}
+		m.Proof = &bft.Certificate{Phase: bft.Stable, Digest: m.Checkpoint.Digest(), Votes: votes[:voters]}
 		m.Summary.Index = claimed
 		return m
 	}
 	news := func(index uint64, voters int) process.Msg {
-		return &eras.News{Links: []*eras.Link{{Era: 2, Index: index, Votes: votes[:voters]}}}
+		return &reconfig.News{Links: []*reconfig.Link{{Era: 2, Index: index, Votes: votes[:voters]}}}
 	}
 	for name, c := range map[string]struct {
 		m    process.Msg
@@ -101,11 +101,11 @@ func TestStatesNeedVouchers(t *testing.T) {
 		"one replica":              {state(9, 9, 1), false},
 		"an old checkpoint":        {state(5, 5, 3), false},
 		"the proof of an old one":  {state(5, 9, 3), false},
-		"another era":              {&eras.In{Era: 2, Msg: state(9, 9, 3)}, false},
+		"another era":              {&reconfig.In{Era: 2, Msg: state(9, 9, 3)}, false},
 		"a link":                   {news(9, 2), true},
 		"a link of one replica":    {news(9, 1), false},
 		"a link to another state":  {news(5, 3), false},
-		"a message with no proofs": {&signed.Vote{}, false},
+		"a message with no proofs": {&bft.Vote{}, false},
 	} {
 		if got := r.Vouched(c.m, 9); got != c.want {
 			t.Errorf("%s: vouched is %v", name, got)
@@ -117,32 +117,32 @@ func TestStatesNeedVouchers(t *testing.T) {
 // its state.
 func TestLiarsFoundNoEra(t *testing.T) {
 	const forged, real = 666, 7 // indexes
-	link := func(index uint64, votes ...process.ID) *eras.Link {
-		l := &eras.Link{Era: 2, Index: index, Voters: signed.Group{1, 2, 3, 4}}
+	link := func(index uint64, votes ...process.ID) *reconfig.Link {
+		l := &reconfig.Link{Era: 2, Index: index, Voters: bft.Group{1, 2, 3, 4}}
 		for _, id := range votes {
-			l.Votes = append(l.Votes, signed.Voter{By: id})
+			l.Votes = append(l.Votes, bft.Voter{By: id})
 		}
 		return l
 	}
 	for name, c := range map[string]struct {
 		members int
-		links   []*eras.Link
+		links   []*reconfig.Link
 		want    uint64 // index of the link that is saved
 	}{
-		"two of four":          {4, []*eras.Link{link(real, 2, 3)}, real},
-		"one of four":          {4, []*eras.Link{link(forged, 2)}, 0},
-		"two of seven":         {7, []*eras.Link{link(forged, 2, 3)}, 0},
-		"two of seven, twice":  {7, []*eras.Link{link(forged, 2, 3, 2, 3)}, 0},
-		"before the real link": {4, []*eras.Link{link(forged, 2), link(real, 2, 3, 4)}, 0},
+		"two of four":          {4, []*reconfig.Link{link(real, 2, 3)}, real},
+		"one of four":          {4, []*reconfig.Link{link(forged, 2)}, 0},
+		"two of seven":         {7, []*reconfig.Link{link(forged, 2, 3)}, 0},
+		"two of seven, twice":  {7, []*reconfig.Link{link(forged, 2, 3, 2, 3)}, 0},
+		"before the real link": {4, []*reconfig.Link{link(forged, 2), link(real, 2, 3, 4)}, 0},
 	} {
 		var out process.Output
 		r := pbft.Protocol.New(process.Config{Self: 1})
 		group := process.Group{Voters: []process.ID{1, 2, 3, 4, 5, 6, 7}[:c.members]}
 		r.Step(process.Input{Kind: process.Start, State: &process.State{Group: group}}, &out)
-		r.Step(process.Input{Kind: process.Receive, From: 2, Msg: &eras.News{By: 2, Links: c.links}}, &out)
+		r.Step(process.Input{Kind: process.Receive, From: 2, Msg: &reconfig.News{By: 2, Links: c.links}}, &out)
 		var got uint64
 		for _, e := range out.Effects {
-			if l, ok := e.Msg.(*eras.Link); ok {
+			if l, ok := e.Msg.(*reconfig.Link); ok {
 				got = l.Index
 			}
 		}

@@ -45,7 +45,7 @@ func setups(p process.Protocol) []setup {
 }
 
 // TestSeeds simulates every protocol under all faults. It is what the mutants
-// of internal/house are held against, so it stops at the first violation.
+// of internal/lint are held against, so it stops at the first violation.
 func TestSeeds(t *testing.T) {
 	for _, p := range protocol.All {
 		t.Run(p.Name, func(t *testing.T) {

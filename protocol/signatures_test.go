@@ -11,12 +11,12 @@ import (
 	"slices"
 	"testing"
 
-	"althing/internal/seal"
 	"althing/oracle"
 	"althing/process"
+	"althing/process/simsig"
 	"althing/protocol/hotstuff"
-	"althing/protocol/internal/signed"
-	"althing/protocol/internal/signed/eras"
+	"althing/protocol/internal/bft"
+	"althing/protocol/internal/bft/reconfig"
 	"althing/protocol/nakamoto"
 	"althing/protocol/ocr"
 	"althing/protocol/pbft"
@@ -27,8 +27,8 @@ import (
 // signedTypes has every signed message type; TestAllSignedTypesAreListed keeps it complete.
 func signedTypes() []process.Signed {
 	return []process.Signed{
-		&signed.Vote{}, &signed.Bundle{}, &signed.State{}, &signed.Contradiction{},
-		&eras.In{Msg: &pbft.NewView{}}, &eras.News{}, &eras.Lacks{},
+		&bft.Vote{}, &bft.Bundle{}, &bft.State{}, &bft.Contradiction{},
+		&reconfig.In{Msg: &pbft.NewView{}}, &reconfig.News{}, &reconfig.Lacks{},
 		&pbft.PrePrepare{}, &pbft.ViewChange{}, &pbft.NewView{}, &pbft.Status{}, &pbft.Batch{},
 		&hotstuff.Proposal{}, &hotstuff.Timeout{}, &hotstuff.Advance{}, &hotstuff.Status{}, &hotstuff.Blocks{},
 		&tendermint.Proposal{}, &tendermint.Certified{}, &tendermint.Status{},
@@ -67,7 +67,7 @@ func TestEverySignatureIsVerified(t *testing.T) {
 	for _, m := range signedTypes() {
 		var f filler
 		f.fill(reflect.ValueOf(m), fmt.Sprintf("%T", m))
-		if signAll(m, nil); !seal.Holds(m, 1) || len(f.signatures) == 0 {
+		if signAll(m, nil); !simsig.Holds(m, 1) || len(f.signatures) == 0 {
 			t.Errorf("%T does not verify with %d correct signatures", m, len(f.signatures))
 			continue
 		}
@@ -77,7 +77,7 @@ func TestEverySignatureIsVerified(t *testing.T) {
 			if _, fetched := m.(*hotstuff.Blocks); !fetched {
 				signAll(m, s.value)
 			}
-			if seal.Holds(m, 1) {
+			if simsig.Holds(m, 1) {
 				t.Errorf("%s is corrupt, and the message verifies", s.path)
 			}
 			s.value[0] ^= 1
@@ -102,7 +102,7 @@ func (f *filler) fill(v reflect.Value, path string) {
 	case v.Type() == reflect.TypeFor[oracle.Signature]():
 		v.FieldByName("Operator").SetInt(1)
 		f.signature(v.FieldByName("Bytes"), path)
-	case v.Type() == reflect.TypeFor[signed.Signature]():
+	case v.Type() == reflect.TypeFor[bft.Signature]():
 		f.signature(v, path)
 	case v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface:
 		if v.IsNil() {
@@ -129,7 +129,7 @@ func (f *filler) fill(v reflect.Value, path string) {
 }
 
 func (f *filler) signature(v reflect.Value, path string) {
-	v.SetBytes(seal.Signature(1, nil))
+	v.SetBytes(simsig.Signature(1, nil))
 	f.signatures = append(f.signatures, signatureField{path, v.Bytes()})
 }
 
@@ -148,7 +148,7 @@ type renewer struct {
 }
 
 func (r *renewer) Verify(by process.ID, digest, signature []byte) bool {
-	right := seal.Signature(by, digest)
+	right := simsig.Signature(by, digest)
 	if !bytes.Equal(signature, right) && (r.except == nil || &signature[0] != &r.except[0]) {
 		copy(signature, right)
 		r.changed = true

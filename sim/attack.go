@@ -9,8 +9,8 @@ import (
 
 	"althing/process"
 	"althing/sim/adversary"
-	"althing/sim/agenda"
-	"althing/sim/dice"
+	"althing/sim/eventqueue"
+	"althing/sim/rng"
 	"althing/sim/schedule"
 	"althing/world"
 )
@@ -58,12 +58,12 @@ func (p *plan) drawAttack(o *Options) {
 	if a.twins = true; o.Liars == 0 || o.TwinsOnly {
 		return
 	}
-	d := dice.New(o.Seed, attackStream)
-	p.nodes = min(3*o.Liars+dice.Pick(&d, []int{1, 1, 1, 2}), MaxNodes)
+	d := rng.New(o.Seed, attackStream)
+	p.nodes = min(3*o.Liars+rng.Pick(&d, []int{1, 1, 1, 2}), MaxNodes)
 	p.rate = min(p.rate, d.Scale(10, 80)) // The time of a run goes to the attack, not to more of the same requests.
 	a.mutates, a.twins = true, d.Below(3) == 0
 	a.silent = !a.twins || d.Below(2) == 0
-	a.network = dice.Pick(&d, []networkMode{faulty, faulty, selective, selective, selective, timely, churning})
+	a.network = rng.Pick(&d, []networkMode{faulty, faulty, selective, selective, selective, timely, churning})
 	switch {
 	case a.network == timely:
 		p.faults &= Compact
@@ -91,7 +91,7 @@ func (p *plan) drawAttack(o *Options) {
 
 // idle reports whether a client only reads this time. Slots then pass without entries, so that a checkpoint can have
 // the index of the one before it, or of a membership change.
-func (s *sim) idle(d *dice.Dice) bool {
+func (s *sim) idle(d *rng.Dice) bool {
 	return s.plan.attack.idle && s.operator.asked > 0 && !s.settling.on && d.Below(25) != 0
 }
 
@@ -106,8 +106,8 @@ func (s *sim) startAdversary(replicas []process.ID) {
 	c := s.config()
 	s.adversary = adversary.New(adversary.Config{Decode: s.protocol.Decode, World: s.w, Replicas: replicas,
 		Frame: c.Process.Frame(), Seed: s.opt.Seed, Network: tap{s}})
-	s.heap.Push(agenda.Event{Kind: evImprovise})
-	s.heap.Push(agenda.Event{At: s.adversary.Span(s.opt.Duration/16+1, s.opt.Duration+1), Kind: evFlood})
+	s.heap.Push(eventqueue.Event{Kind: evImprovise})
+	s.heap.Push(eventqueue.Event{At: s.adversary.Span(s.opt.Duration/16+1, s.opt.Duration+1), Kind: evFlood})
 }
 
 // A tap is the adversary's access to the network. Its actions are part of the schedule.
@@ -125,7 +125,7 @@ func (s *sim) improvise() {
 	if s.adversary == nil {
 		return
 	}
-	s.heap.Push(agenda.Event{At: s.now + 1 + s.adversary.Around(adversary.Pace), Kind: evImprovise})
+	s.heap.Push(eventqueue.Event{At: s.now + 1 + s.adversary.Around(adversary.Pace), Kind: evImprovise})
 	s.adversary.Improvise()
 	s.routeAll()
 	s.w.News.Reset()
@@ -175,7 +175,7 @@ func (s *sim) blocks(f *world.Flight) bool {
 	}
 	kind := fnv.New64a()
 	kind.Write([]byte(f.Msg.Kind()))
-	d := dice.New(s.opt.Seed^kind.Sum64(), attackStream+1+uint64(s.now/a.window))
+	d := rng.New(s.opt.Seed^kind.Sum64(), attackStream+1+uint64(s.now/a.window))
 	if !d.Chance(a.blocked) {
 		return false
 	}

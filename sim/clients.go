@@ -7,10 +7,10 @@ import (
 
 	"althing/history"
 	"althing/process"
-	"althing/sim/agenda"
-	"althing/sim/dice"
-	"althing/sim/guest"
+	"althing/sim/eventqueue"
+	"althing/sim/rng"
 	"althing/sim/schedule"
+	"althing/sim/storeclient"
 	"althing/world"
 )
 
@@ -18,7 +18,7 @@ import (
 // thing after the other; it asks again, elsewhere, what is not answered. For
 // groups without a total order, see tell.
 type client struct {
-	dice.Dice
+	rng.Dice
 	session uint64 // 0: not open yet
 	seq     uint64
 	wake    uint64 // number of the wake-up that counts
@@ -30,15 +30,15 @@ type client struct {
 	began   time.Duration
 	again   bool // it was refused, and asks the present target next
 	target  process.ID
-	seen    [maxKeys]string // the last value it saw, by key
-	quiet   bool            // it asks no more
-	fresh   int             // operations that began after the faults ended, and were answered
-	guest   guest.Guest     // of a store
-	reread  int             // keys that it has read after all was over
+	seen    [maxKeys]string   // the last value it saw, by key
+	quiet   bool              // it asks no more
+	fresh   int               // operations that began after the faults ended, and were answered
+	guest   storeclient.Guest // of a store
+	reread  int               // keys that it has read after all was over
 }
 
 const (
-	maxKeys = guest.MaxKeys
+	maxKeys = storeclient.MaxKeys
 	// maxOpen bounds the operations without an answer in one history, for each
 	// doubles the work of the check in the worst case.
 	maxOpen = 4
@@ -53,7 +53,7 @@ type reply struct {
 
 func (s *sim) startClients() {
 	for i := range s.plan.clients {
-		c := client{Dice: dice.New(s.opt.Seed, clientStream+uint64(i)), target: 1}
+		c := client{Dice: rng.New(s.opt.Seed, clientStream+uint64(i)), target: 1}
 		if !s.total {
 			c.target = process.ID(1 + i%s.plan.nodes)
 		}
@@ -61,7 +61,7 @@ func (s *sim) startClients() {
 			c.session = uint64(i + 1) // as guests name themselves
 			c.guest.Plain, c.guest.Choosy = s.opt.meter != nil, s.choosy
 			if m := s.opt.meter; m != nil {
-				c.guest.Needs = guest.Needs{Bucket: m.trial.Bucket, Read: m.trial.Read, Write: m.trial.Write}
+				c.guest.Needs = storeclient.Needs{Bucket: m.trial.Bucket, Read: m.trial.Read, Write: m.trial.Write}
 			}
 		}
 		s.clients = append(s.clients, c)
@@ -73,7 +73,7 @@ func (s *sim) startClients() {
 func (s *sim) sleep(i int, d time.Duration) {
 	c := &s.clients[i]
 	c.wake++
-	s.heap.Push(agenda.Event{At: s.now + d, Kind: evClient, Node: uint16(i), Arg: c.wake})
+	s.heap.Push(eventqueue.Event{At: s.now + d, Kind: evClient, Node: uint16(i), Arg: c.wake})
 }
 
 // wake lets a client act: begin something, or wait no longer.
@@ -234,7 +234,7 @@ func (s *sim) ask(i int) {
 }
 
 func (s *sim) send(c schedule.Call, delay time.Duration) {
-	s.heap.Push(agenda.Event{At: s.now + delay, Kind: evArrive, Node: uint16(c.To), Arg: s.calls.Add(c)})
+	s.heap.Push(eventqueue.Event{At: s.now + delay, Kind: evArrive, Node: uint16(c.To), Arg: s.calls.Add(c)})
 }
 
 // arrive puts a request that reached a replica to those that wait there. All
@@ -248,11 +248,11 @@ func (s *sim) arrive(c schedule.Call) {
 	if !n.draining {
 		n.draining = true
 		at := s.now + n.net.Between(0, time.Millisecond)
-		s.heap.Push(agenda.Event{At: at, Kind: evDrain, Node: uint16(c.To), Arg: n.life})
+		s.heap.Push(eventqueue.Event{At: at, Kind: evDrain, Node: uint16(c.To), Arg: n.life})
 	}
 }
 
-func (s *sim) drain(e *agenda.Event) {
+func (s *sim) drain(e *eventqueue.Event) {
 	id := process.ID(e.Node)
 	n := s.node(id)
 	if e.Arg != n.life || s.putOff(e) {
@@ -289,7 +289,7 @@ func (s *sim) reply(a *world.Answer) {
 		return
 	}
 	at := s.now + s.travel(a.Node, s.home(i), &c.Dice)
-	s.heap.Push(agenda.Event{At: at, Kind: evAnswer, Arg: s.replies.Add(reply{i, s.now, *a})})
+	s.heap.Push(eventqueue.Event{At: at, Kind: evAnswer, Arg: s.replies.Add(reply{i, s.now, *a})})
 }
 
 // whose returns the client that made the request.

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/sim/agenda"
-	"althing/sim/dice"
+	"althing/sim/eventqueue"
 	"althing/sim/fault"
+	"althing/sim/rng"
 	"althing/sim/schedule"
 )
 
@@ -22,13 +22,13 @@ func (s *sim) startFaults() {
 		}
 	}
 	if s.plan.faults.Has(Members | LoseDisk | Corrupt) {
-		s.heap.Push(agenda.Event{At: s.operator.Between(time.Second, 2*time.Second), Kind: evOperator})
+		s.heap.Push(eventqueue.Event{At: s.operator.Between(time.Second, 2*time.Second), Kind: evOperator})
 	}
 }
 
 // bringAnother lets a second fault follow soon, if the seed is so inclined: most
 // of what goes wrong takes two that meet.
-func (s *sim) bringAnother(d *dice.Dice) {
+func (s *sim) bringAnother(d *rng.Dice) {
 	if !d.Chance(s.plan.together) {
 		return
 	}
@@ -40,13 +40,13 @@ func (s *sim) bringAnother(d *dice.Dice) {
 	}
 	if len(meet) > 0 {
 		at := s.now + d.Around(d.Span(time.Millisecond, 300*time.Millisecond))
-		s.heap.Push(agenda.Event{At: at, Kind: evFault, Arg: uint64(dice.Pick(d, meet) | again)})
+		s.heap.Push(eventqueue.Event{At: at, Kind: evFault, Arg: uint64(rng.Pick(d, meet) | again)})
 	}
 }
 
 func (s *sim) nextFault(i int) {
 	at := s.now + time.Millisecond + s.faults[i].Around(s.plan.every[i])
-	s.heap.Push(agenda.Event{At: at, Kind: evFault, Arg: uint64(i)})
+	s.heap.Push(eventqueue.Event{At: at, Kind: evFault, Arg: uint64(i)})
 }
 
 // again marks a fault that another brought: it has no successor of its own.
@@ -98,14 +98,14 @@ func (s *sim) fault(i int) {
 		s.transfer(id)
 		if s.plan.faults.Has(Partition) && d.Chance(300_000) { // while two may believe that they lead
 			at := s.now + d.Around(3*s.plan.delayMean+s.plan.sync)
-			s.heap.Push(agenda.Event{At: at, Kind: evFault, Arg: uint64(Partition.Number() | again)})
+			s.heap.Push(eventqueue.Event{At: at, Kind: evFault, Arg: uint64(Partition.Number() | again)})
 		}
 	}
 }
 
 // victim returns the replica that a fault meets: any, or rather often one that
 // leads, for that is where most is at stake.
-func (s *sim) victim(d *dice.Dice) process.ID {
+func (s *sim) victim(d *rng.Dice) process.ID {
 	id := process.ID(1 + d.Below(s.w.Replicas()))
 	if d.Chance(400_000) {
 		for i := range s.w.Replicas() {
@@ -118,7 +118,7 @@ func (s *sim) victim(d *dice.Dice) process.ID {
 }
 
 // partition cuts some links, and mends them later.
-func (s *sim) partition(d *dice.Dice) {
+func (s *sim) partition(d *rng.Dice) {
 	n := s.w.Replicas()
 	victim, other := s.victim(d), process.ID(1+d.Below(n))
 	side := d.Uint64()
@@ -156,7 +156,7 @@ func (s *sim) partition(d *dice.Dice) {
 }
 
 func (s *sim) mendAfter(d time.Duration) {
-	s.heap.Push(agenda.Event{At: s.now + d, Kind: evMend, Arg: s.splits})
+	s.heap.Push(eventqueue.Event{At: s.now + d, Kind: evMend, Arg: s.splits})
 }
 
 // pause makes a replica get nothing for d.
@@ -167,10 +167,10 @@ func (s *sim) pause(id process.ID, d time.Duration) {
 	s.counts["pause"]++
 	n := s.node(id)
 	n.resume = s.now + d
-	s.heap.Push(agenda.Event{At: n.resume, Kind: evResume, Node: uint16(id), Arg: n.life})
+	s.heap.Push(eventqueue.Event{At: n.resume, Kind: evResume, Node: uint16(id), Arg: n.life})
 }
 
-func (s *sim) resume(e *agenda.Event) {
+func (s *sim) resume(e *eventqueue.Event) {
 	if n := s.node(process.ID(e.Node)); n.life == e.Arg && n.resume == s.now {
 		s.do(&schedule.Action{Kind: schedule.Resume, Node: process.ID(e.Node)})
 	}
@@ -194,7 +194,7 @@ func (s *sim) crash(id process.ID, how schedule.Kind, kind Faults) {
 	s.do(&schedule.Action{Kind: how, Node: id, N: keep})
 	s.counts[fault.Names[kind.Number()]]++
 	down := max(d.Around(s.plan.last[kind.Number()]), s.longAbsence())
-	s.heap.Push(agenda.Event{At: s.now + down, Kind: evRestart, Node: uint16(id), Arg: n.life})
+	s.heap.Push(eventqueue.Event{At: s.now + down, Kind: evRestart, Node: uint16(id), Arg: n.life})
 }
 
 // forget voids what was to happen to a replica in this life.
@@ -206,7 +206,7 @@ func (s *sim) forget(id process.ID) {
 	n.syncing, n.failing, n.doomed, n.inbox, n.draining = 0, false, false, n.inbox[:0], false
 }
 
-func (s *sim) restart(e *agenda.Event) {
+func (s *sim) restart(e *eventqueue.Event) {
 	if id := process.ID(e.Node); s.node(id).life == e.Arg && !s.w.Up(id) && !s.settling.excluded(id) {
 		s.setClock(id)
 		s.do(&schedule.Action{Kind: schedule.Restart, Node: id})
@@ -286,11 +286,11 @@ func (s *sim) compact(id process.ID) {
 	n := s.node(id)
 	if d.Chance(900_000) {
 		at := s.now + d.Between(0, 5*time.Millisecond)
-		s.heap.Push(agenda.Event{At: at, Kind: evFlush, Node: uint16(id), Arg: n.life})
+		s.heap.Push(eventqueue.Event{At: at, Kind: evFlush, Node: uint16(id), Arg: n.life})
 	}
 }
 
-func (s *sim) flush(e *agenda.Event) {
+func (s *sim) flush(e *eventqueue.Event) {
 	if id := process.ID(e.Node); s.node(id).life == e.Arg && !s.putOff(e) {
 		s.do(&schedule.Action{Kind: schedule.Compact, Node: id})
 	}

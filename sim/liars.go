@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/sim/agenda"
-	"althing/sim/dice"
+	"althing/sim/eventqueue"
+	"althing/sim/rng"
 	"althing/sim/schedule"
 )
 
@@ -16,7 +16,7 @@ const liePeriod = 200 * time.Millisecond
 
 // startLiars chooses the Byzantine replicas, and gives them twins, an adversary, or both.
 func (s *sim) startLiars() {
-	d := dice.New(s.opt.Seed, liarStream)
+	d := rng.New(s.opt.Seed, liarStream)
 	var liars []process.ID
 	for len(liars) < s.plan.liars && s.violation == nil {
 		id := process.ID(1 + d.Below(s.plan.nodes))
@@ -37,8 +37,8 @@ func (s *sim) startLiars() {
 // relapseEvery is the mean time between two restarts of a twin.
 const relapseEvery = time.Second
 
-func (s *sim) relapseLater(twin process.ID, d *dice.Dice) {
-	s.heap.Push(agenda.Event{At: s.now + d.Around(relapseEvery), Kind: evRelapse, Node: uint16(twin)})
+func (s *sim) relapseLater(twin process.ID, d *rng.Dice) {
+	s.heap.Push(eventqueue.Event{At: s.now + d.Around(relapseEvery), Kind: evRelapse, Node: uint16(twin)})
 }
 
 // relapse restarts a twin. It goes on from an older state, with the certificates of that time; see world.World.Twin.
@@ -63,7 +63,7 @@ func (s *sim) meet(a, b process.ID) bool {
 		a, b = b, a
 	}
 	name := s.w.Name(a)
-	d := dice.New(s.opt.Seed, liarStream+uint64(name)<<8+uint64(b)+uint64(s.now/liePeriod)<<16)
+	d := rng.New(s.opt.Seed, liarStream+uint64(name)<<8+uint64(b)+uint64(s.now/liePeriod)<<16)
 	switch d.Below(8) {
 	case 0:
 		return false

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/sim/agenda"
-	"althing/sim/dice"
+	"althing/sim/eventqueue"
+	"althing/sim/rng"
 	"althing/sim/schedule"
 )
 
@@ -14,7 +14,7 @@ import (
 
 // drawMining draws what a seed says of blocks, and is not set.
 func (s *sim) drawMining(c *process.Config) {
-	d := dice.New(s.opt.Seed, miningStream)
+	d := rng.New(s.opt.Seed, miningStream)
 	set(&c.Interval, d.Span(150*time.Millisecond, 500*time.Millisecond))
 	set(&c.Effort, 16)
 	set(&c.Depth, 2+d.Below(8))
@@ -27,16 +27,16 @@ func (s *sim) drawMining(c *process.Config) {
 func (s *sim) mine(id process.ID) {
 	n := s.node(id)
 	if n.perTry == 0 {
-		d := dice.New(s.opt.Seed, miningStream+uint64(id))
+		d := rng.New(s.opt.Seed, miningStream+uint64(id))
 		n.perTry = s.plan.perTry * time.Duration(s.plan.nodes) * time.Duration(d.Between(500, 2000)) / 1000
 	}
 	n.mining++
 	tries := s.w.Mining(id).Work()
 	at := s.now + 1 + n.timer.Around(time.Duration(tries*float64(n.perTry)))
-	s.heap.Push(agenda.Event{At: at, Kind: evSeal, Node: uint16(id), Arg: n.mining})
+	s.heap.Push(eventqueue.Event{At: at, Kind: evSeal, Node: uint16(id), Arg: n.mining})
 }
 
-func (s *sim) seal(e *agenda.Event) {
+func (s *sim) seal(e *eventqueue.Event) {
 	if id := process.ID(e.Node); e.Arg == s.node(id).mining && !s.putOff(e) {
 		s.do(&schedule.Action{Kind: schedule.Seal, Node: id})
 	}

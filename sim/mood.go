@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/sim/agenda"
-	"althing/sim/dice"
+	"althing/sim/eventqueue"
+	"althing/sim/rng"
 	"althing/sim/schedule"
 )
 
@@ -38,7 +38,7 @@ type strikes struct {
 }
 
 // drawMood draws the mood of a seed, and sets the parameters for it.
-func (p *plan) drawMood(d *dice.Dice, o *Options) {
+func (p *plan) drawMood(d *rng.Dice, o *Options) {
 	p.strikes, p.hurry = strikes{hurry: 200_000}, 2*time.Millisecond
 	on := func(kinds Faults) {
 		for i := range faultKinds {
@@ -49,7 +49,7 @@ func (p *plan) drawMood(d *dice.Dice, o *Options) {
 		}
 	}
 	p.single, p.stray = 600_000, 250_000
-	p.mood = dice.Pick(d, []mood{calm, calm, calm, calm, calm, storm, storm, ambush, ambush, ambush,
+	p.mood = rng.Pick(d, []mood{calm, calm, calm, calm, calm, storm, storm, ambush, ambush, ambush,
 		leases, leases, leases, leases, leases, changes, changes, changes, changes, changes})
 	switch p.mood {
 	case storm:
@@ -62,10 +62,10 @@ func (p *plan) drawMood(d *dice.Dice, o *Options) {
 	case ambush:
 		on(Crash | Partition)
 		p.hasten(d)
-		p.batch, p.window = 1, dice.Pick(d, []int{0, 1})
+		p.batch, p.window = 1, rng.Pick(d, []int{0, 1})
 		p.rate = d.Scale(5, 80)
 		p.strikes.office, p.strikes.first = d.Scale(200_000, 800_000), d.Scale(200_000, 800_000)
-		p.strikes.crash = dice.Pick(d, []int{0, 300_000, 700_000})
+		p.strikes.crash = rng.Pick(d, []int{0, 300_000, 700_000})
 	case leases:
 		p.oldLeaders(d, on)
 	case changes:
@@ -76,7 +76,7 @@ func (p *plan) drawMood(d *dice.Dice, o *Options) {
 		p.hasten(d)
 		p.single = 900_000
 		p.hurry = d.Span(100*time.Microsecond, 2*time.Millisecond)
-		p.strikes.hurry, p.strikes.crash = 600_000, dice.Pick(d, []int{0, 200_000})
+		p.strikes.hurry, p.strikes.crash = 600_000, rng.Pick(d, []int{0, 200_000})
 		p.strikes.office, p.strikes.first = d.Scale(150_000, 600_000), d.Scale(50_000, 400_000)
 		p.apart = 3 * p.election.Max
 	}
@@ -84,7 +84,7 @@ func (p *plan) drawMood(d *dice.Dice, o *Options) {
 
 // oldLeaders sets up leaders that are cut off or paused while others elect a new one,
 // and clients that still send them requests.
-func (p *plan) oldLeaders(d *dice.Dice, on func(Faults)) {
+func (p *plan) oldLeaders(d *rng.Dice, on func(Faults)) {
 	p.lease = true
 	p.delayMin, p.delayMean = time.Millisecond, d.Span(100*time.Microsecond, 2*time.Millisecond)
 	p.sync, p.tail, p.loss = min(p.sync, time.Millisecond), 0, 0
@@ -118,7 +118,7 @@ func (p *plan) oldLeaders(d *dice.Dice, on func(Faults)) {
 }
 
 // hasten makes election timeouts and crashes short compared with message delays.
-func (p *plan) hasten(d *dice.Dice) {
+func (p *plan) hasten(d *rng.Dice) {
 	low := d.Span(30*time.Millisecond, 80*time.Millisecond)
 	p.election = process.Span{Min: low, Max: low + d.Span(low/8, low)}
 	p.heartbeat = d.Between(low/3, low*2/3)
@@ -161,12 +161,12 @@ func (s *sim) turn(id process.ID) {
 			s.strike(id)
 		}
 		if s.random() && d.Chance(k.hurry) { // a new leader has not confirmed its group yet
-			s.heap.Push(agenda.Event{At: s.now + d.Around(s.plan.hurry), Kind: evHurry})
+			s.heap.Push(eventqueue.Event{At: s.now + d.Around(s.plan.hurry), Kind: evHurry})
 		}
 	} else if st.Epoch == s.epoch && st.Commit > n.first {
 		n.first = ^uint64(0)
 		if s.plan.mood == changes && s.random() && d.Chance(k.hurry) {
-			s.heap.Push(agenda.Event{At: s.now, Kind: evHurry})
+			s.heap.Push(eventqueue.Event{At: s.now, Kind: evHurry})
 		}
 		if d.Chance(k.first) {
 			s.strike(id)
@@ -210,7 +210,7 @@ func (s *sim) strike(id process.ID) {
 	case d.Chance(500_000):
 		s.node(id).doomed = true
 	default:
-		s.heap.Push(agenda.Event{At: s.now, Kind: evStrike, Node: uint16(id), Arg: s.node(id).life})
+		s.heap.Push(eventqueue.Event{At: s.now, Kind: evStrike, Node: uint16(id), Arg: s.node(id).life})
 	}
 }
 
@@ -221,7 +221,7 @@ func (s *sim) split(id, other process.ID) {
 		return
 	}
 	d, n := &s.mood, len(s.w.Members().Voters)
-	s.sever(id, other, dice.Pick(d, []int{0, 0, (n - 1) / 2, d.Below(n)}))
+	s.sever(id, other, rng.Pick(d, []int{0, 0, (n - 1) / 2, d.Below(n)}))
 }
 
 // sever is split with a limit on the number of others on the side of id.
@@ -229,7 +229,7 @@ func (s *sim) sever(id, other process.ID, with int) {
 	d, side := &s.mood, uint64(1)<<id
 	g := s.w.Members()
 	for ; with > 0; with-- { // a voter may be drawn twice: then there are fewer
-		if o := dice.Pick(d, g.Voters); o != other {
+		if o := rng.Pick(d, g.Voters); o != other {
 			side |= 1 << o
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/sim/agenda"
+	"althing/sim/eventqueue"
 	"althing/sim/schedule"
 	"althing/world"
 )
@@ -16,7 +16,7 @@ func (s *sim) routeAll() {
 	}
 }
 
-func (s *sim) deliver(e *agenda.Event) {
+func (s *sim) deliver(e *eventqueue.Event) {
 	if !s.putOff(e) {
 		s.do(&schedule.Action{Kind: schedule.Deliver, Flight: world.FlightID(e.Arg), Node: process.ID(e.Node)})
 	}
@@ -25,7 +25,7 @@ func (s *sim) deliver(e *agenda.Event) {
 // route decides what becomes of a message on its way.
 func (s *sim) route(id world.FlightID) {
 	f, _ := s.w.Flight(id)
-	e := agenda.Event{Kind: evDeliver, Node: uint16(f.To), Arg: uint64(id), At: s.now}
+	e := eventqueue.Event{Kind: evDeliver, Node: uint16(f.To), Arg: uint64(id), At: s.now}
 	if f.From == f.To {
 		s.heap.Push(e) // in order: ties are broken by who was first
 		return

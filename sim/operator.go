@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/sim/agenda"
-	"althing/sim/dice"
+	"althing/sim/eventqueue"
+	"althing/sim/rng"
 	"althing/sim/schedule"
 	"althing/world"
 )
@@ -17,7 +17,7 @@ import (
 // changes the members for no reason if that is among the faults. It wants one
 // thing at a time, and looks at what was decided rather than at answers.
 type operator struct {
-	dice.Dice
+	rng.Dice
 	lost   int // replicas that will never come back
 	asked  int // changes asked for
 	waits  bool
@@ -46,7 +46,7 @@ func (s *sim) operate() {
 	if o.closed {
 		return
 	}
-	s.heap.Push(agenda.Event{At: s.now + o.Between(200*time.Millisecond, 800*time.Millisecond), Kind: evOperator})
+	s.heap.Push(eventqueue.Event{At: s.now + o.Between(200*time.Millisecond, 800*time.Millisecond), Kind: evOperator})
 	if s.plan.attack.idle && o.Chance(500_000) {
 		return
 	}
@@ -72,7 +72,7 @@ const maxReplacements = 5
 // replace asks to exchange an honest voter for one that does not run yet, as "althing member replace" does. The new
 // one then knows the group that it is part of.
 func (s *sim) replace(g *process.Group) {
-	o, out := &s.operator, dice.Pick(&s.operator.Dice, g.Voters)
+	o, out := &s.operator, rng.Pick(&s.operator.Dice, g.Voters)
 	if s.settling.on || o.waits && s.now < o.until || s.w.Lies(out) || s.counts["replacement"] == maxReplacements {
 		return
 	}
@@ -171,7 +171,7 @@ func (s *sim) rival(g process.Group, to process.ID) bool {
 }
 
 // somebody returns the replica that gets a request: usually the leader.
-func (s *sim) somebody(d *dice.Dice) process.ID {
+func (s *sim) somebody(d *rng.Dice) process.ID {
 	id, epoch := process.ID(1+d.Below(s.w.Replicas())), uint64(0)
 	if d.Chance(100_000) {
 		return id
@@ -209,7 +209,7 @@ func (s *sim) change(g *process.Group) bool {
 			return remove(g, id)
 		}
 		if random && o.Chance(300_000) && len(g.Voters) > 1 { // in place of another: two changes at once
-			remove(g, dice.Pick(&o.Dice, g.Voters))
+			remove(g, rng.Pick(&o.Dice, g.Voters))
 		}
 		remove(g, id)
 		g.Voters = insert(g.Voters, id)
@@ -219,7 +219,7 @@ func (s *sim) change(g *process.Group) bool {
 	case !random:
 		return false
 	case len(g.Voters) > 2 && o.Chance(500_000):
-		return remove(g, dice.Pick(&o.Dice, g.Voters))
+		return remove(g, rng.Pick(&o.Dice, g.Voters))
 	case len(g.Voters) < maxVoters:
 		return s.admit(g)
 	}
@@ -232,7 +232,7 @@ func (s *sim) shuffle(g *process.Group) bool {
 	o := &s.operator
 	if o.Chance(s.plan.single) {
 		if o.Chance(500_000) {
-			return len(g.Voters) > 1 && remove(g, dice.Pick(&o.Dice, g.Voters))
+			return len(g.Voters) > 1 && remove(g, rng.Pick(&o.Dice, g.Voters))
 		}
 		id := process.ID(1 + o.Below(s.w.Replicas()))
 		for n := s.w.Replicas(); n > 0 && (!s.runs(id) || g.Votes(id)); n-- {

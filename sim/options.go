@@ -7,8 +7,8 @@ import (
 
 	"althing/process"
 	"althing/quorum"
-	"althing/sim/dice"
 	"althing/sim/fault"
+	"althing/sim/rng"
 )
 
 // Faults is a set of kinds of faults.
@@ -157,9 +157,9 @@ func planned(o *Options) plan {
 // draw makes the plan of a seed. Each kind of fault draws from a stream of its
 // own, whether it is on or not.
 func draw(o *Options) plan {
-	d := dice.New(o.Seed, planStream)
+	d := rng.New(o.Seed, planStream)
 	p := plan{
-		nodes:     dice.Pick(&d, []int{3, 3, 3, 3, 5, 5, 4, 2}),
+		nodes:     rng.Pick(&d, []int{3, 3, 3, 3, 5, 5, 4, 2}),
 		rate:      d.Scale(40, 400),
 		reads:     10 + d.Below(60),
 		clients:   4 + d.Below(7),
@@ -169,20 +169,20 @@ func draw(o *Options) plan {
 		delayMin:  d.Span(20*time.Microsecond, 2*time.Millisecond),
 		delayMean: d.Span(50*time.Microsecond, 8*time.Millisecond),
 		sync:      d.Span(50*time.Microsecond, 5*time.Millisecond),
-		together:  dice.Pick(&d, []int{0, 100_000, 400_000}),
+		together:  rng.Pick(&d, []int{0, 100_000, 400_000}),
 		large:     d.Span(time.Millisecond, time.Second),
 		retry:     d.Span(100*time.Millisecond, time.Second),
-		heartbeat: dice.Pick(&d, []time.Duration{20, 50, 50, 100}) * time.Millisecond,
+		heartbeat: rng.Pick(&d, []time.Duration{20, 50, 50, 100}) * time.Millisecond,
 		election: process.Span{
-			Min: electionMin, Max: dice.Pick(&d, []time.Duration{160, 200, 300, 300}) * time.Millisecond,
+			Min: electionMin, Max: rng.Pick(&d, []time.Duration{160, 200, 300, 300}) * time.Millisecond,
 		},
 		trailing: uint64(max(0, d.Below(80)-40)),
-		batch:    dice.Pick(&d, []int{0, 0, 1, 100}),
-		window:   dice.Pick(&d, []int{0, 0, 1, 4}),
+		batch:    rng.Pick(&d, []int{0, 0, 1, 100}),
+		window:   rng.Pick(&d, []int{0, 0, 1, 4}),
 	}
 	everything := d.Chance(60_000) // some seeds take all that is allowed
 	for i := range faultKinds {
-		d := dice.New(o.Seed, rateStream+uint64(i))
+		d := rng.New(o.Seed, rateStream+uint64(i))
 		on := d.Chance(500_000) || everything
 		if kind := Faults(1 << i); on && o.Faults.Has(kind) && !o.off.Has(kind) {
 			p.faults |= kind
@@ -190,9 +190,9 @@ func draw(o *Options) plan {
 		}
 	}
 	if lossy := p.faults & (LoseDisk | Corrupt); lossy != 0 && p.faults.Has(Members) { // see loseDisk
-		p.faults &^= dice.Pick(&d, []Faults{Members, LoseDisk | Corrupt})
+		p.faults &^= rng.Pick(&d, []Faults{Members, LoseDisk | Corrupt})
 	}
-	m := dice.New(o.Seed, moodStream)
+	m := rng.New(o.Seed, moodStream)
 	p.drawMood(&m, o)
 	p.drawAttack(o)
 	override(&p.nodes, o.Nodes)
@@ -221,7 +221,7 @@ func override(p *int, v int) {
 }
 
 // drawFault draws how often a kind happens, and how long it lasts.
-func (p *plan) drawFault(kind Faults, d *dice.Dice, o *Options) {
+func (p *plan) drawFault(kind Faults, d *rng.Dice, o *Options) {
 	i := kind.Number()
 	p.every[i], p.last[i] = d.Span(50*time.Millisecond, 8*time.Second), d.Span(20*time.Millisecond, 2*time.Second)
 	switch kind {

@@ -5,7 +5,7 @@ import (
 
 	"althing/process"
 	"althing/quorum"
-	"althing/sim/dice"
+	"althing/sim/rng"
 	"althing/sim/schedule"
 )
 
@@ -18,7 +18,7 @@ const outageChance = 125_000
 
 // drawOutage decides whether a Byzantine fault-tolerant group without Byzantine replicas has an outage, and of whom.
 func (s *sim) drawOutage() {
-	o, p, d := &s.opt, &s.plan, dice.New(s.opt.Seed, outageStream)
+	o, p, d := &s.opt, &s.plan, rng.New(s.opt.Seed, outageStream)
 	if !s.lying || s.mines || o.Liars > 0 || o.Whole || o.meter != nil || !(o.Faults &^ o.off).Has(Crash) ||
 		quorum.MostFaults(p.nodes, quorum.Byzantine) == 0 || !d.Chance(outageChance) {
 		return

@@ -6,7 +6,7 @@ import (
 
 	"althing/process"
 	"althing/region"
-	"althing/sim/agenda"
+	"althing/sim/eventqueue"
 	"althing/sim/schedule"
 )
 
@@ -237,5 +237,5 @@ func (s *sim) promote() {
 func (s *sim) after(d time.Duration, do func(*sim)) {
 	m := s.opt.meter
 	m.script = append(m.script, do)
-	s.heap.Push(agenda.Event{At: s.now + d, Kind: evScript, Arg: uint64(len(m.script) - 1)})
+	s.heap.Push(eventqueue.Event{At: s.now + d, Kind: evScript, Arg: uint64(len(m.script) - 1)})
 }

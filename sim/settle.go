@@ -10,7 +10,7 @@ import (
 
 	"althing/process"
 	"althing/quorum"
-	"althing/sim/agenda"
+	"althing/sim/eventqueue"
 	"althing/sim/schedule"
 	"althing/trace"
 	"althing/world"
@@ -66,7 +66,7 @@ func (s *sim) settleDown() {
 		}
 	}
 	if s.violation == nil && !t.over {
-		s.heap.Push(agenda.Event{At: s.now + lookEvery, Kind: evSettle})
+		s.heap.Push(eventqueue.Event{At: s.now + lookEvery, Kind: evSettle})
 	}
 }
 

@@ -9,10 +9,10 @@ import (
 	"althing/history"
 	"althing/process"
 	"althing/sim/adversary"
-	"althing/sim/agenda"
-	"althing/sim/dice"
-	"althing/sim/guest"
+	"althing/sim/eventqueue"
+	"althing/sim/rng"
 	"althing/sim/schedule"
+	"althing/sim/storeclient"
 	"althing/trace"
 	"althing/world"
 )
@@ -58,7 +58,7 @@ type sim struct {
 	mines   bool       // its replicas seal blocks
 	strayed process.ID // who has forgotten a session
 	w       *world.World
-	heap    agenda.Agenda
+	heap    eventqueue.Agenda
 	now     time.Duration
 
 	protocol  process.Protocol
@@ -66,11 +66,11 @@ type sim struct {
 
 	nodes    []node
 	clients  []client
-	calls    agenda.Pool[schedule.Call]
-	replies  agenda.Pool[reply]
-	faults   [faultKinds]dice.Dice
-	settle   dice.Dice
-	mood     dice.Dice // strikes
+	calls    eventqueue.Pool[schedule.Call]
+	replies  eventqueue.Pool[reply]
+	faults   [faultKinds]rng.Dice
+	settle   rng.Dice
+	mood     rng.Dice // strikes
 	operator operator
 	settling settling
 
@@ -89,7 +89,7 @@ type sim struct {
 
 // A node is what the dice know of a replica.
 type node struct {
-	timer, disk, net dice.Dice
+	timer, disk, net rng.Dice
 	timers           [process.MaxTimer + 1]deadline
 	life             uint64 // counts crashes: events of an earlier life are void
 	syncing          int    // records on their way to the disk
@@ -145,10 +145,10 @@ func newSim(p process.Protocol, o Options) *sim {
 	s.plan.bear(&p, int(o.Process.Drift*1e6), o.Liars)
 	s.drawOutage()
 	s.w = world.New(p, s.config())
-	s.settle, s.mood = dice.New(o.Seed, settleStream), dice.New(o.Seed, strikeStream)
-	s.operator.Dice = dice.New(o.Seed, operatorStream)
+	s.settle, s.mood = rng.New(o.Seed, settleStream), rng.New(o.Seed, strikeStream)
+	s.operator.Dice = rng.New(o.Seed, operatorStream)
 	for i := range s.faults {
-		s.faults[i] = dice.New(o.Seed, faultStream+uint64(i))
+		s.faults[i] = rng.New(o.Seed, faultStream+uint64(i))
 	}
 	return s
 }
@@ -156,7 +156,7 @@ func newSim(p process.Protocol, o Options) *sim {
 // config is that of the World.
 func (s *sim) config() world.Config {
 	c := world.Config{Replicas: s.plan.nodes, Process: s.opt.Process, Seed: s.opt.Seed, Wire: s.plan.wire}
-	memory := dice.New(s.opt.Seed, memoryStream)
+	memory := rng.New(s.opt.Seed, memoryStream)
 	c.Remember = memory.Chance(500_000)
 	c.SlowReads = s.keeps && memory.Chance(700_000)
 	set(&c.Process.Heartbeat, s.plan.heartbeat)
@@ -193,9 +193,9 @@ func (s *sim) live() {
 	s.startFaults()
 	s.startTrial()
 	if s.plan.absent != 0 {
-		s.heap.Push(agenda.Event{At: s.opt.Duration / 4, Kind: evOutage})
+		s.heap.Push(eventqueue.Event{At: s.opt.Duration / 4, Kind: evOutage})
 	}
-	s.heap.Push(agenda.Event{At: s.opt.Duration, Kind: evSettle})
+	s.heap.Push(eventqueue.Event{At: s.opt.Duration, Kind: evSettle})
 	for s.violation == nil && !s.settling.over {
 		e := s.heap.Pop()
 		s.now = e.At
@@ -213,7 +213,7 @@ func (s *sim) live() {
 }
 
 // happen lets e happen, or puts it off if its replica is paused.
-func (s *sim) happen(e *agenda.Event) {
+func (s *sim) happen(e *eventqueue.Event) {
 	switch e.Kind {
 	case evDeliver:
 		s.deliver(e)
@@ -327,9 +327,9 @@ func (s *sim) node(id process.ID) *node { return &s.nodes[id-1] }
 func (s *sim) grow() {
 	i := uint64(len(s.nodes))
 	s.nodes = append(s.nodes, node{
-		timer: dice.New(s.opt.Seed, timerStream+i),
-		disk:  dice.New(s.opt.Seed, diskStream+i),
-		net:   dice.New(s.opt.Seed, netStream+i),
+		timer: rng.New(s.opt.Seed, timerStream+i),
+		disk:  rng.New(s.opt.Seed, diskStream+i),
+		net:   rng.New(s.opt.Seed, netStream+i),
 	})
 }
 
@@ -339,11 +339,11 @@ func (s *sim) setTimer(t *world.TimerSet) {
 	d.at = s.now + s.w.TrueTime(t.Node, n.timer.Between(t.Span.Min, t.Span.Max))
 	if d.queued == 0 || d.at < d.queued {
 		d.queued = d.at
-		s.heap.Push(agenda.Event{At: d.at, Kind: evTimer, Node: uint16(t.Node), Arg: uint64(t.Timer)})
+		s.heap.Push(eventqueue.Event{At: d.at, Kind: evTimer, Node: uint16(t.Node), Arg: uint64(t.Timer)})
 	}
 }
 
-func (s *sim) timeout(e *agenda.Event) {
+func (s *sim) timeout(e *eventqueue.Event) {
 	id, t := process.ID(e.Node), process.Timer(e.Arg)
 	d := &s.node(id).timers[t]
 	if e.At != d.queued || s.putOff(e) {
@@ -355,7 +355,7 @@ func (s *sim) timeout(e *agenda.Event) {
 	}
 	if d.at > s.now {
 		d.queued = d.at
-		s.heap.Push(agenda.Event{At: d.at, Kind: evTimer, Node: e.Node, Arg: e.Arg})
+		s.heap.Push(eventqueue.Event{At: d.at, Kind: evTimer, Node: e.Node, Arg: e.Arg})
 		return
 	}
 	if s.do(&schedule.Action{Kind: schedule.Timeout, Node: id, Timer: t}); s.violation == nil &&
@@ -365,7 +365,7 @@ func (s *sim) timeout(e *agenda.Event) {
 }
 
 // putOff moves an event of a paused replica to the end of the pause.
-func (s *sim) putOff(e *agenda.Event) bool {
+func (s *sim) putOff(e *eventqueue.Event) bool {
 	id := process.ID(e.Node)
 	if !s.w.Paused(id) {
 		return false
@@ -394,10 +394,10 @@ func (s *sim) startSync(id process.ID) {
 	if s.now < n.slow {
 		d *= 50
 	}
-	s.heap.Push(agenda.Event{At: s.now + d, Kind: evSync, Node: uint16(id), Arg: n.life})
+	s.heap.Push(eventqueue.Event{At: s.now + d, Kind: evSync, Node: uint16(id), Arg: n.life})
 }
 
-func (s *sim) sync(e *agenda.Event) {
+func (s *sim) sync(e *eventqueue.Event) {
 	n, id := s.node(process.ID(e.Node)), process.ID(e.Node)
 	if e.Arg != n.life || s.putOff(e) {
 		return
@@ -420,7 +420,7 @@ func (s *sim) result() Result {
 	return Result{
 		Seed: s.opt.Seed, Options: s.opt.String(), Events: s.w.Events(), Elections: s.elections,
 		Done: len(s.ops) - s.open, Open: s.open, Entries: s.entries(), Undone: len(s.w.Undone()),
-		Dropped: len(guest.Keys(s.stores())),
+		Dropped: len(storeclient.Keys(s.stores())),
 		Faults:  s.counts, Accused: len(s.w.Accused()), Virtual: s.now,
 		Took: s.took, Violation: s.violation, History: s.ops, Digest: s.w.Digest(),
 	}
@@ -449,27 +449,27 @@ const (
 
 // What happens.
 const (
-	evDeliver   agenda.Kind = iota + 1 // arg: FlightID
-	evTimer                            // arg: timer
-	evSync                             // arg: life
-	evFetch                            // arg: life
-	evSeal                             // arg: what is sealed; see mine
-	evArrive                           // arg: call
-	evDrain                            // arg: life
-	evAnswer                           // arg: reply
-	evClient                           // arg: wake
-	evFlush                            // arg: life
-	evFault                            // arg: number of the fault
-	evRestart                          // arg: life
-	evResume                           // arg: life
-	evMend                             // a partition ends
-	evOperator                         // the operator looks at the group
-	evHurry                            // the operator asks for much at once
-	evStrike                           // a replica crashes; arg: life
-	evRelapse                          // a twin goes on from an older state
-	evImprovise                        // the adversary sends a message of its own accord
-	evFlood                            // the adversary floods a copy of an honest replica
-	evOutage                           // a replica stops until the faults end
-	evScript                           // what a trial is about; arg: 0 it begins or goes on, 1 it ends
-	evSettle                           // the second phase: begins, is looked at
+	evDeliver   eventqueue.Kind = iota + 1 // arg: FlightID
+	evTimer                                // arg: timer
+	evSync                                 // arg: life
+	evFetch                                // arg: life
+	evSeal                                 // arg: what is sealed; see mine
+	evArrive                               // arg: call
+	evDrain                                // arg: life
+	evAnswer                               // arg: reply
+	evClient                               // arg: wake
+	evFlush                                // arg: life
+	evFault                                // arg: number of the fault
+	evRestart                              // arg: life
+	evResume                               // arg: life
+	evMend                                 // a partition ends
+	evOperator                             // the operator looks at the group
+	evHurry                                // the operator asks for much at once
+	evStrike                               // a replica crashes; arg: life
+	evRelapse                              // a twin goes on from an older state
+	evImprovise                            // the adversary sends a message of its own accord
+	evFlood                                // the adversary floods a copy of an honest replica
+	evOutage                               // a replica stops until the faults end
+	evScript                               // what a trial is about; arg: 0 it begins or goes on, 1 it ends
+	evSettle                               // the second phase: begins, is looked at
 )

@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/sim/agenda"
-	"althing/sim/guest"
+	"althing/sim/eventqueue"
 	"althing/sim/schedule"
+	"althing/sim/storeclient"
 	"althing/world"
 )
 
@@ -80,14 +80,14 @@ func (s *sim) judgeStore() {
 	if s.giveAllUp(); s.opt.meter != nil {
 		return
 	}
-	judge := guest.Judge
+	judge := storeclient.Judge
 	if s.choosy || s.part {
-		judge = guest.JudgeKeys
+		judge = storeclient.JudgeKeys
 	}
 	promise, why := judge(s.ops, s.settling.reread)
 	if promise == "" { // a replica that is gone or left out may have been the only one with a write
 		lossless := !s.plan.faults.Has(LoseDisk|Corrupt) && len(s.settling.out) == 0
-		promise, why = guest.JudgeSets(s.ops, s.settling.reread, lossless)
+		promise, why = storeclient.JudgeSets(s.ops, s.settling.reread, lossless)
 	}
 	if promise != "" {
 		s.violation = &world.Violation{Name: promise, Detail: why}
@@ -147,12 +147,12 @@ func (s *sim) startFetch(id process.ID) {
 		if s.now < n.slow {
 			d *= 50
 		}
-		s.heap.Push(agenda.Event{At: s.now + d, Kind: evFetch, Node: uint16(id), Arg: n.life})
+		s.heap.Push(eventqueue.Event{At: s.now + d, Kind: evFetch, Node: uint16(id), Arg: n.life})
 	}
 }
 
 // fetch ends any of the reads.
-func (s *sim) fetch(e *agenda.Event) {
+func (s *sim) fetch(e *eventqueue.Event) {
 	id := process.ID(e.Node)
 	n := s.node(id)
 	if e.Arg != n.life || s.putOff(e) {

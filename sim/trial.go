@@ -8,8 +8,8 @@ import (
 	"althing/history/weak"
 	"althing/process"
 	"althing/region"
-	"althing/sim/dice"
-	"althing/sim/guest"
+	"althing/sim/rng"
+	"althing/sim/storeclient"
 )
 
 // A Trial measures one protocol under one scenario, with nothing drawn but
@@ -140,7 +140,7 @@ func (t *Trial) plan() plan {
 const jitter = 10
 
 // travel is how long a message takes.
-func (s *sim) travel(from, to process.ID, d *dice.Dice) time.Duration {
+func (s *sim) travel(from, to process.ID, d *rng.Dice) time.Duration {
 	if m := s.opt.meter; m != nil && m.trial.Between != nil {
 		mean := m.trial.Between[(int(from)-1)%len(m.trial.Between)][(int(to)-1)%len(m.trial.Between)]
 		return s.overtaken(mean+d.Around(mean/jitter), d)
@@ -149,7 +149,7 @@ func (s *sim) travel(from, to process.ID, d *dice.Dice) time.Duration {
 }
 
 // overtaken is how long a message takes where others overtake it in a trial.
-func (s *sim) overtaken(d time.Duration, draw *dice.Dice) time.Duration {
+func (s *sim) overtaken(d time.Duration, draw *rng.Dice) time.Duration {
 	if s.opt.meter != nil && s.plan.faults.Has(Reorder) {
 		d += draw.Around(2 * d)
 	}
@@ -213,7 +213,7 @@ func (s *sim) measured(p process.Protocol) Measured {
 // lost returns the keys of answered writes that are not in the history.
 func (s *sim) lost() (keys []string) {
 	if s.store {
-		return guest.Keys(s.stores())
+		return storeclient.Keys(s.stores())
 	}
 	decided := map[string]bool{}
 	for _, e := range s.w.Chosen() {

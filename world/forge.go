@@ -5,8 +5,8 @@ import (
 	"encoding/base64"
 	"slices"
 
-	"althing/internal/seal"
 	"althing/process"
+	"althing/process/simsig"
 	"althing/trace"
 )
 
@@ -107,7 +107,7 @@ func (w *World) parse(data []byte, by process.ID) (err error) {
 	if err != nil {
 		return errMalformed
 	}
-	w.forgery = forgery{data, signed{msg: m, by: by, forged: !seal.Holds(m, by)}}
+	w.forgery = forgery{data, signed{msg: m, by: by, forged: !simsig.Holds(m, by)}}
 	return nil
 }
 

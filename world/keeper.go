@@ -3,8 +3,8 @@ package world
 import (
 	"slices"
 
-	"althing/internal/shelf"
 	"althing/process"
+	"althing/process/memrecords"
 	"althing/trace"
 )
 
@@ -49,7 +49,7 @@ func (w *World) Fetch(id process.ID, n int) error {
 }
 
 func (w *World) fetched(r *replica, n int) error {
-	n = shelf.Turn(n, func(i int) []string { return r.fetches[i].keys })
+	n = memrecords.Turn(n, func(i int) []string { return r.fetches[i].keys })
 	f := r.fetches[n]
 	r.fetches = slices.Delete(r.fetches, n, n+1)
 	w.in = f.in
@@ -64,7 +64,7 @@ func (w *World) write(r *replica, e *process.Effect) error {
 	if _, ok := r.proc.(process.Keeper); !ok || e.Msg == nil || e.Kind == process.Erase && e.Range == nil {
 		return violation("Contract", "replica %d writes records without a message, or is no Keeper", r.id)
 	}
-	if key, found := shelf.Unneeded(&w.in, e.Records); found {
+	if key, found := memrecords.Unneeded(&w.in, e.Records); found {
 		return violation("Contract", "replica %d writes record %q, which its input did not need", r.id, key)
 	}
 	r.disk.append(record{msg: e.Msg, records: e.Records, erase: e.Range})

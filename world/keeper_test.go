@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"althing/internal/shelf/tally"
 	"althing/process"
+	"althing/process/memrecords/tally"
 	"althing/world"
 )
 

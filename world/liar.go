@@ -3,8 +3,8 @@ package world
 import (
 	"slices"
 
-	"althing/internal/seal"
 	"althing/process"
+	"althing/process/simsig"
 )
 
 // Twin makes a replica lie: a second copy of it starts with what is on its disk, under the
@@ -49,7 +49,7 @@ func (w *World) Accused() []process.ID { return slices.Clip(w.check.accused) }
 func (w *World) hear(r *replica, proofs []process.Proof) error {
 	for ; r.proofs < len(proofs); r.proofs++ {
 		p := &proofs[r.proofs]
-		if l := w.replica(p.Liar); l == nil || !l.lies || !seal.Holds(p.Msg, p.Liar) {
+		if l := w.replica(p.Liar); l == nil || !l.lies || !simsig.Holds(p.Msg, p.Liar) {
 			return violation("Evidence", "replica %d says without a proof that %s", r.id, p.Text)
 		}
 		if !slices.Contains(w.check.accused, p.Liar) {

@@ -3,15 +3,15 @@ package world
 import (
 	"testing"
 
-	"althing/internal/seal"
-	"althing/internal/seal/sealtest"
 	"althing/process"
+	"althing/process/simsig"
+	"althing/process/simsig/signtest"
 )
 
 // Twins speak with one voice: each replica hears a claim of their ID, from the one or the
 // other, and a message to the ID reaches both.
 func TestTwins(t *testing.T) {
-	w := New(sealtest.Protocol(sealtest.None), Config{Replicas: 3})
+	w := New(signtest.Protocol(signtest.None), Config{Replicas: 3})
 	for id := process.ID(1); id <= 3; id++ {
 		if err := w.Restart(id); err != nil {
 			t.Fatal(err)
@@ -63,18 +63,18 @@ func (a *accuser) Accusations() []process.Proof { return a.proofs }
 
 // Nobody is accused without a proof, or although it is honest.
 func TestAccusations(t *testing.T) {
-	claim := &sealtest.Claim{By: 1, Number: 1}
+	claim := &signtest.Claim{By: 1, Number: 1}
 	for _, c := range []struct {
 		name string
 		msg  process.Msg
 		lies bool
 		ok   bool
 	}{
-		{"a liar, with a proof", seal.Sign(claim, 1), true, true},
+		{"a liar, with a proof", simsig.Sign(claim, 1), true, true},
 		{"a liar, without a proof", claim, true, false},
-		{"an honest replica", seal.Sign(claim, 1), false, false},
+		{"an honest replica", simsig.Sign(claim, 1), false, false},
 	} {
-		p := sealtest.Protocol(sealtest.None)
+		p := signtest.Protocol(signtest.None)
 		proof := process.Proof{Liar: 1, Text: "replica 1 lied", Msg: c.msg.(process.Signed)}
 		honest := p.New
 		p.New = func(o process.Config) process.Process { return &accuser{honest(o), []process.Proof{proof}} }

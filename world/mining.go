@@ -3,8 +3,8 @@ package world
 import (
 	"time"
 
-	"althing/internal/seal"
 	"althing/process"
+	"althing/process/simsig"
 	"althing/trace"
 )
 
@@ -30,10 +30,10 @@ func (w *World) Seal(id process.ID) error {
 	case r.mines == nil:
 		return errNone
 	}
-	m := seal.Work(r.mines)
+	m := simsig.Work(r.mines)
 	if m == nil {
 		return violation("Contract", "replica %d has %s sealed, which takes more than %d tries", id, r.mines.Kind(),
-			seal.MostTries)
+			simsig.MostTries)
 	}
 	r.mines = nil
 	if w.Observe != nil {

@@ -3,8 +3,8 @@ package world
 import (
 	"slices"
 
-	"althing/internal/seal"
 	"althing/process"
+	"althing/process/simsig"
 	"althing/trace"
 )
 
@@ -111,7 +111,7 @@ func (w *World) Deliver(id FlightID) error {
 		if w.in.Msg, err = w.decoded(m); err != nil {
 			return err
 		}
-		if !seal.Holds(w.in.Msg, w.in.From) {
+		if !simsig.Holds(w.in.Msg, w.in.From) {
 			return violation("Authenticity", "%s of replica %d does not verify after decoding", m.Kind(), from)
 		}
 	}

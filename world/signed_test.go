@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
-	"althing/internal/seal/sealtest"
 	"althing/process"
+	"althing/process/simsig/signtest"
 )
 
 // A signed message arrives with the signatures of all that it quotes, or not at all. If an honest replica sends one
@@ -13,14 +13,14 @@ import (
 func TestSignatures(t *testing.T) {
 	for _, c := range []struct {
 		name            string
-		lie             sealtest.Lie
+		lie             signtest.Lie
 		wire            bool
 		claims, reports uint64 // that each replica hears of one claim
 	}{
-		{"honest", sealtest.None, false, 1, 3},
-		{"honest, through bytes", sealtest.None, true, 1, 3},
-		{"an invented quote", sealtest.Invents, false, 1, 0},
-		{"another one's name", sealtest.Poses, false, 0, 0},
+		{"honest", signtest.None, false, 1, 3},
+		{"honest, through bytes", signtest.None, true, 1, 3},
+		{"an invented quote", signtest.Invents, false, 1, 0},
+		{"another one's name", signtest.Poses, false, 0, 0},
 	} {
 		w, err := claim(t, c.lie, Config{Replicas: 3, Wire: c.wire}, true)
 		if err != nil {
@@ -33,7 +33,7 @@ func TestSignatures(t *testing.T) {
 			}
 		}
 		_, err = claim(t, c.lie, Config{Replicas: 3, Wire: c.wire}, false)
-		if got := violated(err); (got == "Authenticity") != (c.lie != sealtest.None) {
+		if got := violated(err); (got == "Authenticity") != (c.lie != signtest.None) {
 			t.Errorf("%s, from an honest replica: %v", c.name, err)
 		}
 	}
@@ -41,17 +41,17 @@ func TestSignatures(t *testing.T) {
 
 func TestMessageMustFitInAFrame(t *testing.T) {
 	c := Config{Replicas: 3, Process: process.Config{FrameBytes: 4}}
-	if _, err := claim(t, sealtest.None, c, false); violated(err) != "Frame" {
+	if _, err := claim(t, signtest.None, c, false); violated(err) != "Frame" {
 		t.Errorf("from an honest replica: %v", err)
 	}
-	if w, err := claim(t, sealtest.None, c, true); err != nil || w.Status(2).Epoch != 0 {
+	if w, err := claim(t, signtest.None, c, true); err != nil || w.Status(2).Epoch != 0 {
 		t.Errorf("from a Byzantine replica: %v, and replica 2 heard %d claims", err, w.Status(2).Epoch)
 	}
 }
 
 // Forge sends what a compromised replica can sign, and nothing in the name of another.
 func TestForge(t *testing.T) {
-	w := New(sealtest.Protocol(sealtest.None), Config{Replicas: 3})
+	w := New(signtest.Protocol(signtest.None), Config{Replicas: 3})
 	err := errors.Join(w.Restart(1), w.Restart(2), w.Restart(3), w.Submit(1, []process.Request{{Cmd: []byte("x")}}))
 	if err != nil {
 		t.Fatal(err)
@@ -75,8 +75,8 @@ func TestForge(t *testing.T) {
 }
 
 // claim has replica 1 make a claim, and delivers all messages.
-func claim(t *testing.T, lie sealtest.Lie, c Config, byzantine bool) (*World, error) {
-	w := New(sealtest.Protocol(lie), c)
+func claim(t *testing.T, lie signtest.Lie, c Config, byzantine bool) (*World, error) {
+	w := New(signtest.Protocol(lie), c)
 	for id := process.ID(1); id <= 3; id++ {
 		err := w.Restart(id)
 		if byzantine {

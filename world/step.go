@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"slices"
 
-	"althing/internal/seal"
 	"althing/internal/session"
 	"althing/process"
+	"althing/process/simsig"
 	"althing/trace"
 )
 
@@ -206,8 +206,8 @@ func (w *World) post(r *replica, h held) error {
 func (w *World) sign(r *replica, h *held) error {
 	s := &w.signed
 	if s.asked != h.msg || s.by != r.name { // A broadcast is signed once.
-		*s = signed{asked: h.msg, by: r.name, msg: seal.Sign(h.msg, r.name)}
-		s.forged = !seal.Holds(s.msg, r.name)
+		*s = signed{asked: h.msg, by: r.name, msg: simsig.Sign(h.msg, r.name)}
+		s.forged = !simsig.Holds(s.msg, r.name)
 		if w.framed {
 			w.encoded, _ = s.msg.AppendBinary(w.encoded[:0]) // It never fails, by its contract.
 			s.size = len(w.encoded)

@@ -18,7 +18,7 @@ import (
 	"go.uber.org/zap"
 
 	"althing/bench/child"
-	"althing/server/keys"
+	"althing/internal/signing"
 )
 
 const (
@@ -148,7 +148,7 @@ func createKeys(dir string, members int) (string, error) {
 		if err := os.MkdirAll(filepath.Join(dir, name), 0o700); err != nil {
 			return "", err
 		}
-		k, err := keys.Create(filepath.Join(dir, name, "signing.key"))
+		k, err := signing.Create(filepath.Join(dir, name, "signing.key"))
 		if err != nil {
 			return "", err
 		}

@@ -13,8 +13,8 @@ import (
 
 	"althing/bench/result"
 	"althing/internal/load"
+	"althing/server/mode/sharded/admin"
 	"althing/server/ranges"
-	"althing/server/ranges/live/admin"
 )
 
 // RangesPart is what rows of MeasureRanges are of.

@@ -13,8 +13,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"althing/internal/signing"
 	"althing/server/etcd"
-	"althing/server/keys"
 	"althing/server/kv"
 )
 
@@ -41,7 +41,7 @@ func newSigner(cluster uint64) (*signer, error) {
 			return nil, fmt.Errorf("generate the key of a client: %w", err)
 		}
 		k := &s.keys[i]
-		k.private, k.public, k.number = private, keys.Of(private).String(), uint64(time.Now().UnixNano())
+		k.private, k.public, k.number = private, signing.Of(private).String(), uint64(time.Now().UnixNano())
 	}
 	return s, nil
 }
@@ -61,7 +61,7 @@ func (s *signer) sign(ctx context.Context, method string, request, reply any, co
 	k.number++
 	number := k.number
 	k.Unlock()
-	signature := keys.SignCommands(k.private, s.cluster, number, [][]byte{kv.Encode(c)})[0]
+	signature := signing.SignCommands(k.private, s.cluster, number, [][]byte{kv.Encode(c)})[0]
 	ctx = metadata.AppendToOutgoingContext(ctx, keys.HeaderClient, k.public,
 		keys.HeaderNumber, strconv.FormatUint(number, 10), keys.HeaderSignature, string(signature))
 	return invoke(ctx, method, request, reply, conn, options...)

@@ -6,19 +6,19 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
-	"althing/server/keys"
-	"althing/server/proxy"
+	"althing/internal/signing"
+	"althing/server/bftproxy"
 )
 
 // together is a client that signs once for all its puts that wait, up to keys.MaxTogether, and believes what f+1
 // members answer alike. It is the code of the proxy, within the process of the clients.
 type together struct {
-	*proxy.Proxy
+	*bftproxy.Proxy
 	kv pb.KVServer
 }
 
 func newTogether(ctx context.Context, endpoints []string) (*together, error) {
-	p, err := proxy.New(ctx, proxy.Options{Endpoints: endpoints, Together: keys.MaxTogether})
+	p, err := bftproxy.New(ctx, bftproxy.Options{Endpoints: endpoints, Together: keys.MaxTogether})
 	if err != nil {
 		return nil, err
 	}

@@ -21,8 +21,8 @@ import (
 	"althing/process"
 	"althing/protocol/dynamo"
 	"althing/server/node"
+	"althing/server/node/recorddb"
 	"althing/server/node/wal"
-	"althing/server/records"
 )
 
 // storeID is the number of the store in the log of a member.
@@ -33,7 +33,7 @@ const storeID = 2
 // get its files.
 func plant(ctx context.Context, dir string, keys int) error {
 	data := func(i int) string { return filepath.Join(dir, strconv.Itoa(i), "data") }
-	db, err := records.Open(records.Options{Dir: data(0)})
+	db, err := recorddb.Open(recorddb.Options{Dir: data(0)})
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func fullName(n int) string {
 }
 
 // grow writes the records of all keys, and returns what a replica remembers beside them.
-func grow(db *records.DB, keys int) (process.Msg, error) {
+func grow(db *recorddb.DB, keys int) (process.Msg, error) {
 	g := &grower{Keeper: dynamo.Protocol.New(process.Config{Self: 1, Trailing: 1 << 62}).(process.Keeper)}
 	g.step(process.Input{Kind: process.Start, State: &process.State{Group: process.Group{Voters: []process.ID{1, 2, 3}}}})
 	leaves := make(map[string][]int) // by what their records begin with

@@ -14,8 +14,8 @@ import (
 	"sync"
 	"syscall"
 
+	"althing/internal/signing"
 	"althing/internal/terminal"
-	"althing/server/keys"
 )
 
 const example = "http://10.0.0.1:2379"
@@ -62,7 +62,7 @@ var forClients = []string{"listen-client-urls", "advertise-client-urls"}
 var forMembers = []string{"initial-cluster", "initial-advertise-peer-urls", "listen-peer-urls", "peer-urls"}
 
 func isKey(u *url.Userinfo) bool {
-	var k keys.Public
+	var k signing.Public
 	return u != nil && k.UnmarshalText([]byte(u.String())) == nil
 }
 

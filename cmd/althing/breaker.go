@@ -13,15 +13,15 @@ import (
 	"time"
 
 	"althing/internal/fdlimit"
+	"althing/internal/webui"
 	"althing/process"
-	"althing/server/page"
-	"althing/server/web"
+	"althing/server/dashboard"
 )
 
 // A patient is a member that the page can break and heal.
 type patient interface {
 	// condition returns what it suffers from, and what can be done to it.
-	condition() page.Broken
+	condition() dashboard.Broken
 	do(ctx context.Context, action string) error
 	heal(ctx context.Context) error
 }
@@ -34,8 +34,8 @@ type breaker struct {
 }
 
 // Condition says what is broken.
-func (b *breaker) Condition() page.Condition {
-	c := page.Condition{Members: make(map[string]page.Broken), Load: b.load.condition()}
+func (b *breaker) Condition() dashboard.Condition {
+	c := dashboard.Condition{Members: make(map[string]dashboard.Broken), Load: b.load.condition()}
 	for name, p := range b.patients {
 		c.Members[name] = p.condition()
 	}
@@ -78,10 +78,10 @@ func servePage(ctx context.Context, c *cluster, patients map[string]patient) (st
 		return "", err
 	}
 	b := &breaker{patients: patients}
-	var places []page.Place
+	var places []dashboard.Place
 	var clients []string
 	for _, m := range c.Members {
-		places = append(places, page.Place{Name: m.Name, URL: "http://" + m.Client})
+		places = append(places, dashboard.Place{Name: m.Name, URL: "http://" + m.Client})
 		b.names, clients = append(b.names, m.Name), append(clients, m.Client)
 	}
 	b.load = newTraffic(clients)
@@ -91,14 +91,14 @@ func servePage(ctx context.Context, c *cluster, patients map[string]patient) (st
 	}
 	host, _, _ := net.SplitHostPort(c.Members[0].Client) // it was checked
 	names := func() []string { return []string{host} }
-	p := page.New(page.Options{Places: func() []page.Place { return places },
+	p := dashboard.New(dashboard.Options{Places: func() []dashboard.Place { return places },
 		Client: &http.Client{Timeout: pageTimeout}, Names: names, Control: b,
 		Stores:   process.Keeps(facts) && facts.Facts.Faults != process.Byzantine,
-		Survives: func(_ string, n int) int { return page.Survives(facts.Facts, n) }})
+		Survives: func(_ string, n int) int { return dashboard.Survives(facts.Facts, n) }})
 	mux := http.NewServeMux()
-	mux.Handle(page.Path, p.Handler(page.About{Keys: "."}))
-	mux.Handle("/v3/", web.Guard(names, passOn(b, clients)))
-	mux.Handle("GET /{$}", http.RedirectHandler(page.Path, http.StatusFound))
+	mux.Handle(dashboard.Path, p.Handler(dashboard.About{Keys: "."}))
+	mux.Handle("/v3/", webui.Guard(names, passOn(b, clients)))
+	mux.Handle("GET /{$}", http.RedirectHandler(dashboard.Path, http.StatusFound))
 	s := &http.Server{Handler: mux, ReadHeaderTimeout: pageTimeout}
 	go func() { _ = s.Serve(fdlimit.Clients(l, slog.Default())) }() // it ends with the program
 	context.AfterFunc(ctx, func() {
@@ -106,7 +106,7 @@ func servePage(ctx context.Context, c *cluster, patients map[string]patient) (st
 		p.Close()
 		_ = s.Close()
 	})
-	return "http://" + l.Addr().String() + page.Path, nil
+	return "http://" + l.Addr().String() + dashboard.Path, nil
 }
 
 // listenForPage listens at the last port before those of the second member, or at any if that is in use.

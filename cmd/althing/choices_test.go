@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"althing/internal/usable"
+	"althing/cmd/internal/usable"
 	"althing/protocol"
 )
 

@@ -12,8 +12,8 @@ import (
 	"althing/internal/connect"
 	"althing/internal/terminal"
 	"althing/protocol"
+	"althing/server/dashboard"
 	"althing/server/doctor"
-	"althing/server/page"
 )
 
 type doctorCommand struct {
@@ -119,7 +119,7 @@ func survives(name string, n int) int {
 	if !ok {
 		return 0
 	}
-	return page.Survives(p.Facts, n)
+	return dashboard.Survives(p.Facts, n)
 }
 
 func printFindings(to io.Writer, all []doctor.Finding) (err error) {

@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"time"
 
+	"althing/internal/signing"
 	"althing/internal/terminal"
 	"althing/protocol"
 	"althing/server/evidence"
-	"althing/server/keys"
 )
 
 type evidenceCommand struct {
@@ -35,12 +35,12 @@ It exits with 0 if all proofs hold, or there are none, 1 if one does not hold, a
 
 // A verdict is what is said of one file.
 type verdict struct {
-	File  string       `json:"file"`
-	Holds bool         `json:"holds"`
-	Liar  string       `json:"liar,omitempty"`
-	Key   *keys.Public `json:"key,omitempty"` // of the liar
-	Lie   string       `json:"lie,omitempty"`
-	Error string       `json:"error,omitempty"` // why it does not hold, or cannot be understood
+	File  string          `json:"file"`
+	Holds bool            `json:"holds"`
+	Liar  string          `json:"liar,omitempty"`
+	Key   *signing.Public `json:"key,omitempty"` // of the liar
+	Lie   string          `json:"lie,omitempty"`
+	Error string          `json:"error,omitempty"` // why it does not hold, or cannot be understood
 
 	Protocol string    `json:"protocol,omitempty"`
 	Cluster  string    `json:"cluster,omitempty"`

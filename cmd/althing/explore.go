@@ -10,11 +10,11 @@ import (
 	"syscall"
 	"time"
 
+	"althing/cmd/internal/usable"
 	"althing/explore"
 	"althing/explore/group"
 	"althing/internal/campaign"
 	"althing/internal/terminal"
-	"althing/internal/usable"
 	"althing/process"
 	"althing/trace"
 	"althing/trace/replay"

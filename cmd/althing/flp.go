@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"althing/cmd/internal/usable"
 	"althing/explore/flp"
 	"althing/internal/terminal"
-	"althing/internal/usable"
 )
 
 type flpCommand struct {

@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"althing/internal/signing"
 	"althing/internal/terminal"
 	"althing/process"
-	"althing/server/keys"
 )
 
 // signingFile is the private key of a member, in its directory.
@@ -18,23 +18,23 @@ const signingFile = "signing.key"
 
 // signingFlags are for protocols that survive members that lie.
 type signingFlags struct {
-	SigningKey   string        `placeholder:"FILE"`
-	MemberKeys   memberKeys    `placeholder:"NAME=KEY,..."`
-	OperatorKeys []keys.Public `placeholder:"KEY,..."`
+	SigningKey   string           `placeholder:"FILE"`
+	MemberKeys   memberKeys       `placeholder:"NAME=KEY,..."`
+	OperatorKeys []signing.Public `placeholder:"KEY,..."`
 }
 
 // memberKeys are public keys by the names of their members.
-type memberKeys map[string]keys.Public
+type memberKeys map[string]signing.Public
 
 // UnmarshalText reads NAME=KEY,NAME=KEY. Each member has one key, and each key one member.
 func (m *memberKeys) UnmarshalText(b []byte) error {
-	all, owners := make(memberKeys), make(map[keys.Public]string)
+	all, owners := make(memberKeys), make(map[signing.Public]string)
 	for word := range strings.SplitSeq(string(b), ",") {
 		name, text, ok := strings.Cut(strings.TrimSpace(word), "=")
 		if !ok || name == "" {
 			return fmt.Errorf("expected NAME=KEY, with commas between them, and not %q", word)
 		}
-		var k keys.Public
+		var k signing.Public
 		if err := k.UnmarshalText([]byte(text)); err != nil {
 			return fmt.Errorf("the key of %s: %w", name, err)
 		}
@@ -70,7 +70,7 @@ func (s *serveCommand) signing(p *plan) error {
 	if name == "" {
 		name = filepath.Join(p.dir, signingFile)
 	}
-	k, err := keys.Load(name)
+	k, err := signing.Load(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return terminal.Wrong("signing-key", name, "the file does not exist; create the member's key with\n\n"+
 			"    althing keys new %s", name)
@@ -93,7 +93,7 @@ func (c *newKeyCommand) Run(to *terminal.Output) error {
 	if err := os.MkdirAll(filepath.Dir(c.File), 0o700); err != nil {
 		return err
 	}
-	k, err := keys.Create(c.File)
+	k, err := signing.Create(c.File)
 	if errors.Is(err, fs.ErrExist) {
 		return terminal.Wrong("file", c.File, "it exists, and a member that loses its key is lost: choose another "+
 			"file, or print the public key with\n\n    althing keys show %s", c.File)
@@ -111,10 +111,10 @@ type showKeyCommand struct {
 
 // Run prints a public key.
 func (c *showKeyCommand) Run(to *terminal.Output) error {
-	k, err := keys.Load(c.File)
+	k, err := signing.Load(c.File)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(to.Out, keys.Of(k))
+	fmt.Fprintln(to.Out, signing.Of(k))
 	return nil
 }

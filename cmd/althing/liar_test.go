@@ -24,7 +24,7 @@ import (
 	"althing/protocol/hotstuff"
 	"althing/protocol/pbft"
 	"althing/protocol/pnyx"
-	"althing/server/etcd/batches"
+	"althing/server/etcd/bftstream"
 	"althing/server/kv"
 )
 
@@ -171,9 +171,9 @@ func (forger) Watch(s pb.Watch_WatchServer) error {
 	}
 }
 
-// Talk implements batches.Handler: the forger says that all was done, and does nothing.
+// Talk implements bftstream.Handler: the forger says that all was done, and does nothing.
 func (forger) Talk(s grpc.ServerStream) error {
-	if err := batches.Send(s, (&batches.Answer{}).Append(nil)); err != nil {
+	if err := bftstream.Send(s, (&bftstream.Answer{}).Append(nil)); err != nil {
 		return err
 	}
 	done, err := proto.Marshal(&pb.PutResponse{Header: &pb.ResponseHeader{Revision: 1}})
@@ -181,25 +181,25 @@ func (forger) Talk(s grpc.ServerStream) error {
 		return err
 	}
 	for {
-		b, err := batches.Receive(s)
+		b, err := bftstream.Receive(s)
 		if err != nil {
 			return err
 		}
-		r, err := batches.ParseRequest(b)
+		r, err := bftstream.ParseRequest(b)
 		if err != nil {
 			return err
 		}
 		if c, err := kv.Decode(r.Signed); err == nil {
-			a := batches.Told(c.(*kv.Signed).Number, batches.AppendResult(nil, done, nil))
-			if err := batches.Send(s, a.Append(nil)); err != nil {
+			a := bftstream.Told(c.(*kv.Signed).Number, bftstream.AppendResult(nil, done, nil))
+			if err := bftstream.Send(s, a.Append(nil)); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-// Fetch implements batches.Handler.
-func (forger) Fetch(_ uint64, s grpc.ServerStream) error { return batches.Send(s, []byte("forged")) }
+// Fetch implements bftstream.Handler.
+func (forger) Fetch(_ uint64, s grpc.ServerStream) error { return bftstream.Send(s, []byte("forged")) }
 
 // A member that leads and lies, to the others and to clients, deceives nobody who uses a proxy. The
 // client is an unmodified etcdctl.
@@ -226,7 +226,7 @@ func TestLiar(t *testing.T) {
 	lies := grpc.NewServer()
 	pb.RegisterKVServer(lies, forger{})
 	pb.RegisterWatchServer(lies, forger{})
-	batches.Register(lies, forger{})
+	bftstream.Register(lies, forger{})
 	go lies.Serve(l)
 	defer lies.Stop()
 	at := endpoints(t, dir)

@@ -17,7 +17,7 @@ import (
 	"go.uber.org/zap"
 
 	"althing/internal/fdlimit"
-	"althing/server/front"
+	"althing/server/grpcserver"
 	"althing/server/member"
 	"althing/server/telemetry"
 )
@@ -168,9 +168,9 @@ func (p *plan) listen(c *member.Config, log *slog.Logger) (err error) {
 		{"listen-client-urls", addresses(p.client), func(l net.Listener, u *url.URL) {
 			switch {
 			case mixed(p.client, u):
-				l = front.Mixed(l)
+				l = grpcserver.Mixed(l)
 			case !isSecure(u):
-				l = front.Plain(l)
+				l = grpcserver.Plain(l)
 			}
 			c.Clients = append(c.Clients, l)
 		}},

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"althing/internal/maelstrom"
+	"althing/cmd/internal/maelstrom"
+	"althing/cmd/internal/usable"
 	"althing/internal/terminal"
-	"althing/internal/usable"
 	"althing/process"
 )
 

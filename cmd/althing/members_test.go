@@ -13,7 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"althing/internal/freeport"
-	"althing/server/keys"
+	"althing/internal/signing"
 )
 
 // A member is added where some may lie, and an old one removed, while clients write. Only an operator can do that.
@@ -43,7 +43,7 @@ func TestMembersChangeWhereSomeMayLie(t *testing.T) {
 	if err := os.Mkdir(own, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	key, err := keys.Create(filepath.Join(own, signingFile))
+	key, err := signing.Create(filepath.Join(own, signingFile))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,7 +60,7 @@ func TestMembersChangeWhereSomeMayLie(t *testing.T) {
 	}
 	refuses("a member alone", dial(t, at[0]), url, "--operator-key")
 	stranger := filepath.Join(dir, "stranger.key")
-	if _, err := keys.Create(stranger); err != nil {
+	if _, err := signing.Create(stranger); err != nil {
 		t.Fatal(err)
 	}
 	refuses("a stranger", through(stranger), url, "does not know the operator")

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"althing/cmd/internal/migrate"
 	"althing/internal/connect"
-	"althing/internal/migrate"
 	"althing/internal/terminal"
 	"althing/server/member"
 )

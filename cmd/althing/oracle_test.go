@@ -19,7 +19,7 @@ import (
 	"althing/internal/freeport"
 	"althing/oracle"
 	"althing/oracle/oracletest"
-	reader "althing/server/operator/client"
+	reader "althing/server/oraclenode/client"
 )
 
 // An oracleNet is four operators as processes, of which o4 lies. Their feed has five honest sources, which say from

@@ -9,8 +9,8 @@ import (
 	"syscall"
 
 	"althing/internal/supervise"
+	"althing/server/dashboard"
 	"althing/server/node/wal"
-	"althing/server/page"
 	"althing/server/telemetry"
 )
 
@@ -93,11 +93,11 @@ func (i *inside) running() *running {
 	return i.m
 }
 
-func (i *inside) condition() page.Broken {
+func (i *inside) condition() dashboard.Broken {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if i.m == nil {
-		return page.Broken{State: "stopped", Actions: []string{"start"}}
+		return dashboard.Broken{State: "stopped", Actions: []string{"start"}}
 	}
 	var states []string
 	actions := []string{"stop", "cut", "slow"}
@@ -107,7 +107,7 @@ func (i *inside) condition() page.Broken {
 	if i.slow.Load() {
 		states, actions[2] = append(states, "slow disk"), "fast"
 	}
-	return page.Broken{State: strings.Join(states, ", "), Actions: actions}
+	return dashboard.Broken{State: strings.Join(states, ", "), Actions: actions}
 }
 
 func (i *inside) do(ctx context.Context, action string) error {
@@ -165,16 +165,16 @@ func (o *outside) start() {
 	})
 }
 
-func (o *outside) condition() page.Broken {
+func (o *outside) condition() dashboard.Broken {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	switch {
 	case o.end == nil:
-		return page.Broken{State: "stopped", Actions: []string{"start"}}
+		return dashboard.Broken{State: "stopped", Actions: []string{"start"}}
 	case o.paused:
-		return page.Broken{State: "paused", Actions: []string{"stop", "resume"}}
+		return dashboard.Broken{State: "paused", Actions: []string{"stop", "resume"}}
 	}
-	return page.Broken{Actions: []string{"stop", "pause"}}
+	return dashboard.Broken{Actions: []string{"stop", "pause"}}
 }
 
 func (o *outside) do(_ context.Context, action string) error {

@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"althing/server/keys"
+	"althing/internal/signing"
 )
 
 // place finds free ports for so many members.
@@ -45,13 +45,13 @@ func (c *cluster) makeKeys(dir string) error {
 		if err := os.Mkdir(own, 0o700); err != nil {
 			return err
 		}
-		k, err := keys.Create(filepath.Join(own, signingFile))
+		k, err := signing.Create(filepath.Join(own, signingFile))
 		if err != nil {
 			return err
 		}
 		c.Keys = append(c.Keys, m.Name+"="+k.String())
 	}
-	k, err := keys.Create(filepath.Join(dir, operatorFile))
+	k, err := signing.Create(filepath.Join(dir, operatorFile))
 	c.Operator = k.String()
 	return err
 }

@@ -17,8 +17,8 @@ import (
 	"althing/policy"
 	"althing/process"
 	"althing/protocol/pnyx"
+	"althing/server/consortium/api"
 	"althing/server/member"
-	"althing/server/objects/transactions"
 )
 
 // The policies and the initial data of a cluster of althing up, in its directory.
@@ -73,11 +73,11 @@ func founded(p process.Protocol, file string) (process.Protocol, error) {
 		return p, terminal.Wrong("initial-data", file, "works only with --protocol=%s; other clusters begin with "+
 			"althing restore", pnyx.Protocol.Name)
 	}
-	text, err := textfile.ReadFile(file, transactions.MaxExportBytes)
+	text, err := textfile.ReadFile(file, api.MaxExportBytes)
 	if err != nil {
 		return p, terminal.Wrong("initial-data", file, "the file cannot be read: %v", err)
 	}
-	items, err := transactions.ParseExport(text)
+	items, err := api.ParseExport(text)
 	if err == nil {
 		p, err = pnyx.Founded(p, items)
 	}

@@ -10,10 +10,10 @@ import (
 
 	"althing/internal/connect"
 	"althing/internal/fdlimit"
+	"althing/internal/signing"
 	"althing/internal/terminal"
-	"althing/server/front"
-	"althing/server/keys"
-	"althing/server/proxy"
+	"althing/server/bftproxy"
+	"althing/server/grpcserver"
 	"althing/server/telemetry"
 )
 
@@ -39,7 +39,7 @@ func (c *proxyCommand) Run(to *terminal.Output) error {
 			"such as 5s")
 	}
 	journal := telemetry.NewJournal("proxy", telemetry.Outlet{To: to.Err, Format: telemetry.Text, Level: level})
-	o := proxy.Options{Log: journal.Log(), Progress: c.WatchProgressNotifyInterval}
+	o := bftproxy.Options{Log: journal.Log(), Progress: c.WatchProgressNotifyInterval}
 	for _, e := range c.Endpoints {
 		o.Endpoints = append(o.Endpoints, strings.TrimPrefix(strings.TrimPrefix(e, "http://"), "https://"))
 	}
@@ -47,7 +47,7 @@ func (c *proxyCommand) Run(to *terminal.Output) error {
 		return err
 	}
 	if c.OperatorKey != "" {
-		if o.Operator, err = keys.Load(c.OperatorKey); err != nil {
+		if o.Operator, err = signing.Load(c.OperatorKey); err != nil {
 			return terminal.Wrong("operator-key", c.OperatorKey, "%v", err)
 		}
 	}
@@ -56,7 +56,7 @@ func (c *proxyCommand) Run(to *terminal.Output) error {
 	if err := c.checkEndpoints(ctx); err != nil {
 		return err
 	}
-	p, err := proxy.New(ctx, o)
+	p, err := bftproxy.New(ctx, o)
 	if err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (c *proxyCommand) Run(to *terminal.Output) error {
 	if err != nil {
 		return errors.Join(terminal.Wrong("listen", c.Listen, "%v", err), p.Close())
 	}
-	s := front.New(front.Options{MaxRequestBytes: maxProxied, PingMin: pingMin})
+	s := grpcserver.New(grpcserver.Options{MaxRequestBytes: maxProxied, PingMin: pingMin})
 	p.Register(s)
 	context.AfterFunc(ctx, s.Stop)
 	fmt.Fprintf(to.Out, "Serving the etcd API at %s. What %d of %d members answer alike is passed on.\n",

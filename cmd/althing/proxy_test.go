@@ -11,7 +11,7 @@ import (
 	"go.etcd.io/etcd/client/v3/concurrency"
 	"go.uber.org/zap"
 
-	"althing/server/etcd/queue/queuepb"
+	"althing/server/etcd/concurrency/queuepb"
 )
 
 // lockThrough takes locks, as clients do by themselves and as they ask a server to.

@@ -21,7 +21,7 @@ import (
 
 	"althing/internal/connect"
 	"althing/internal/freeport"
-	"althing/server/keys"
+	"althing/internal/signing"
 )
 
 // A secured is a cluster whose members sign, with TLS on all connections, and with users. Ann may use the keys that
@@ -47,7 +47,7 @@ func startSecured(t *testing.T, n int, flags ...string) *secured {
 	var dirs, peers, founders, public []string
 	for i := range n {
 		dirs, peers = append(dirs, t.TempDir()), append(peers, "https://"+freeport.Addr(t))
-		k, err := keys.Create(filepath.Join(dirs[i], signingFile))
+		k, err := signing.Create(filepath.Join(dirs[i], signingFile))
 		noError(t, err)
 		s.urls, public = append(s.urls, "https://"+freeport.Addr(t)), append(public, fmt.Sprintf("n%d=%s", i+1, k))
 		founders = append(founders, fmt.Sprintf("n%d=%s", i+1, peers[i]))

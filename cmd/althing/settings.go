@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"althing/cmd/internal/usable"
 	"althing/internal/terminal"
-	"althing/internal/usable"
 	"althing/process"
 	"althing/server/capability"
 	"althing/server/etcd"

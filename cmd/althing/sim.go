@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"althing/cmd/althing/mining"
+	"althing/cmd/internal/usable"
 	"althing/internal/campaign"
 	"althing/internal/terminal"
-	"althing/internal/usable"
 	"althing/process"
 	"althing/quorum"
 	"althing/sim"

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"althing/server/page"
+	"althing/server/dashboard"
 )
 
 const (
@@ -35,7 +35,7 @@ type traffic struct {
 	end   context.CancelFunc // nil: it does not run
 	first int                // the member that answered last
 	began time.Time          // of the last second
-	ticks []page.Tick
+	ticks []dashboard.Tick
 	err   error
 }
 
@@ -51,7 +51,7 @@ func (l *traffic) start() {
 	}
 	var ctx context.Context
 	ctx, l.end = context.WithCancel(context.Background())
-	l.ticks, l.began, l.err = []page.Tick{{}}, time.Now(), nil
+	l.ticks, l.began, l.err = []dashboard.Tick{{}}, time.Now(), nil
 	go l.run(ctx)
 }
 
@@ -96,7 +96,7 @@ func (l *traffic) write(ctx context.Context, n int) {
 		return
 	}
 	for now := time.Now(); now.Sub(l.began) >= time.Second; l.began = l.began.Add(time.Second) {
-		l.ticks = append(l.ticks, page.Tick{})
+		l.ticks = append(l.ticks, dashboard.Tick{})
 	}
 	l.ticks = l.ticks[max(0, len(l.ticks)-loadSeconds):]
 	last := &l.ticks[len(l.ticks)-1]
@@ -139,10 +139,10 @@ func (l *traffic) put(ctx context.Context, member, value string) error {
 	return nil
 }
 
-func (l *traffic) condition() page.Load {
+func (l *traffic) condition() dashboard.Load {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	c := page.Load{On: l.end != nil, Seconds: slices.Clone(l.ticks)}
+	c := dashboard.Load{On: l.end != nil, Seconds: slices.Clone(l.ticks)}
 	if l.err != nil {
 		c.Error = l.err.Error()
 	}

@@ -18,7 +18,7 @@ import (
 	"althing/internal/connect"
 	"althing/internal/terminal"
 	"althing/protocol/pnyx"
-	"althing/server/objects/transactions"
+	"althing/server/consortium/api"
 )
 
 type txCommands struct {
@@ -87,7 +87,7 @@ func (c *txFlags) ask(method, path, body string) (int, []byte, error) {
 	defer answer.Body.Close()
 	limit := int64(maxTxAnswer)
 	if path == exportPath {
-		limit = transactions.MaxExportBytes
+		limit = api.MaxExportBytes
 	}
 	b, err := io.ReadAll(io.LimitReader(answer.Body, limit))
 	if answer.StatusCode == http.StatusUnauthorized && c.User == "" {
@@ -109,7 +109,7 @@ func (c *txFlags) fetch(path string) ([]byte, error) {
 }
 
 // answer is ask for an answer about a transaction.
-func (c *txFlags) answer(method, path, body string) (a transactions.Answer, err error) {
+func (c *txFlags) answer(method, path, body string) (a api.Answer, err error) {
 	_, b, err := c.ask(method, path, body)
 	if err != nil {
 		return a, err
@@ -122,7 +122,7 @@ func (c *txFlags) answer(method, path, body string) (a transactions.Answer, err 
 }
 
 // failed returns an error if the transaction is not done.
-func failed(a *transactions.Answer) error {
+func failed(a *api.Answer) error {
 	if a.Outcome == "done" {
 		return nil
 	}
@@ -167,9 +167,9 @@ func (c *txSubmitCommand) Run(to *terminal.Output) error {
 
 // submit returns an error unless the operations are done. With keys, the member has to prove that. A nonce among the
 // operations keeps it from showing the receipt of an earlier transaction with the same ones.
-func (c *txFlags) submit(text string, known memberKeys) (transactions.Answer, error) {
+func (c *txFlags) submit(text string, known memberKeys) (api.Answer, error) {
 	if len(known) > 0 {
-		text += " ; at " + transactions.NoncePrefix + rand.Text() + " 0"
+		text += " ; at " + api.NoncePrefix + rand.Text() + " 0"
 	}
 	a, err := c.answer(http.MethodPost, "/tx", text)
 	if errors.Is(err, context.DeadlineExceeded) {
@@ -267,7 +267,7 @@ func (c *txGetCommand) read() (x pnyx.Item, err error) {
 		if err != nil {
 			return x, err
 		}
-		var v transactions.Value
+		var v api.Value
 		if err := json.Unmarshal(b, &v); err != nil {
 			return x, fmt.Errorf("read the answer of %s: %w", c.URL, err)
 		}
@@ -312,7 +312,7 @@ func (c *txExplainCommand) Run(to *terminal.Output) error {
 	return nil
 }
 
-func (c *txExplainCommand) answers() (all []transactions.Answer, err error) {
+func (c *txExplainCommand) answers() (all []api.Answer, err error) {
 	if c.ID != "" {
 		a, err := c.answer(http.MethodGet, "/tx/"+url.PathEscape(c.ID), "")
 		return append(all, a), err
@@ -340,7 +340,7 @@ You trust the member that you ask. While nothing is written, all honest members 
 func (c *txExportCommand) Run(to *terminal.Output) error {
 	b, err := c.fetch(exportPath)
 	if err == nil {
-		_, err = transactions.ParseExport(b)
+		_, err = api.ParseExport(b)
 	}
 	if err == nil {
 		_, err = to.Out.Write(b)
@@ -392,18 +392,18 @@ func (c *txReceiptCommand) Run(to *terminal.Output) error {
 }
 
 // proven returns what a receipt proves. If keys are known, those in the receipt have to be the same.
-func proven(text []byte, known memberKeys) (transactions.Proven, error) {
-	r, err := transactions.Parse(text)
+func proven(text []byte, known memberKeys) (api.Proven, error) {
+	r, err := api.Parse(text)
 	if err != nil {
-		return transactions.Proven{}, err
+		return api.Proven{}, err
 	}
 	if len(known) > 0 && len(known) != len(r.Members) {
-		return transactions.Proven{}, fmt.Errorf("the receipt is of %d members, and --member-keys has %d",
+		return api.Proven{}, fmt.Errorf("the receipt is of %d members, and --member-keys has %d",
 			len(r.Members), len(known))
 	}
 	for _, m := range r.Members {
 		if k, ok := known[m.Name]; len(known) > 0 && (!ok || k != m.Key) {
-			return transactions.Proven{}, fmt.Errorf("the receipt has the key %s for %s, which is not that in "+
+			return api.Proven{}, fmt.Errorf("the receipt has the key %s for %s, which is not that in "+
 				"--member-keys", m.Key, m.Name)
 		}
 	}

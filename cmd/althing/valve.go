@@ -46,7 +46,7 @@ func (v *valve) pass(c net.Conn) (net.Conn, error) {
 	return &passing{c, v}, nil
 }
 
-// dial is a link.Dial.
+// dial is a transport.Dial.
 func (v *valve) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	c, err := new(net.Dialer).DialContext(ctx, network, address)
 	if err != nil {

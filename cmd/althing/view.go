@@ -9,10 +9,10 @@ import (
 	"path/filepath"
 	"time"
 
+	"althing/cmd/internal/playground"
 	"althing/internal/terminal"
 	"althing/internal/textfile"
 	"althing/protocol"
-	"althing/server/stage"
 )
 
 type viewCommand struct {
@@ -33,7 +33,7 @@ fire, go back. A recorded run is shown with what led to each event:
 
 // Run serves the page until a signal, or writes it.
 func (c *viewCommand) Run(to *terminal.Output) (err error) {
-	var record *stage.Record
+	var record *playground.Record
 	if c.File != "" {
 		if record, err = c.read(); err != nil {
 			return terminal.Ending(fmt.Errorf("%s: %w", c.File, err), terminal.ExitUsage)
@@ -55,7 +55,7 @@ func (c *viewCommand) Run(to *terminal.Output) (err error) {
 	if err != nil {
 		return terminal.Wrong("listen", c.Listen, "%v", err)
 	}
-	s := &http.Server{Handler: stage.Handler(protocol.Steppable, record), ReadHeaderTimeout: 10 * time.Second}
+	s := &http.Server{Handler: playground.Handler(protocol.Steppable, record), ReadHeaderTimeout: 10 * time.Second}
 	fmt.Fprintf(to.Out, "Look at it: http://%s/\nStop it with Ctrl-C.\n", l.Addr())
 	ctx, stop := terminal.Interrupted()
 	defer stop()
@@ -69,16 +69,16 @@ func (c *viewCommand) Run(to *terminal.Output) (err error) {
 	}
 }
 
-func (c *viewCommand) read() (*stage.Record, error) {
+func (c *viewCommand) read() (*playground.Record, error) {
 	f, err := os.Open(c.File)
 	if err != nil {
 		return nil, err
 	}
-	r, err := stage.ReadRecord(filepath.Base(c.File), textfile.NewReader(f))
+	r, err := playground.ReadRecord(filepath.Base(c.File), textfile.NewReader(f))
 	return r, errors.Join(err, f.Close())
 }
 
-func (c *viewCommand) write(r *stage.Record) error {
+func (c *viewCommand) write(r *playground.Record) error {
 	page, err := r.Page()
 	if err != nil {
 		return err

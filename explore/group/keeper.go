@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"maps"
 
-	"althing/internal/shelf"
 	"althing/process"
+	"althing/process/memrecords"
 )
 
 // keep carries out the effects that only a process.Keeper has. Its reads take no time.
@@ -19,7 +19,7 @@ func (x *stage) keep(in *process.Input, e *process.Effect) {
 		x.read = append(x.read, process.Input{Kind: process.Scanned, Records: found, Range: &rest})
 		return
 	}
-	if key, found := shelf.Unneeded(in, e.Records); found || e.Msg == nil {
+	if key, found := memrecords.Unneeded(in, e.Records); found || e.Msg == nil {
 		x.o.err = violation("Contract", "replica %d writes record %q, which its input did not need", x.r.id, key)
 		return
 	}
@@ -28,9 +28,9 @@ func (x *stage) keep(in *process.Input, e *process.Effect) {
 }
 
 // changed returns a copy of s with changes.
-func changed(s shelf.Shelf, records []process.Record, erase *process.Range) shelf.Shelf {
+func changed(s memrecords.Shelf, records []process.Record, erase *process.Range) memrecords.Shelf {
 	if s = maps.Clone(s); s == nil {
-		s = shelf.Shelf{}
+		s = memrecords.Shelf{}
 	}
 	s.Write(records)
 	s.Erase(erase)
@@ -38,7 +38,7 @@ func changed(s shelf.Shelf, records []process.Record, erase *process.Range) shel
 }
 
 // appendShelf appends nothing if there are no records: other protocols have none.
-func appendShelf(b []byte, s shelf.Shelf) []byte {
+func appendShelf(b []byte, s memrecords.Shelf) []byte {
 	for _, r := range s.Records() {
 		b = binary.AppendUvarint(b, uint64(len(r.Key)))
 		b = append(b, r.Key...)

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"althing/internal/seal"
-	"althing/internal/shelf"
 	"althing/process"
+	"althing/process/memrecords"
+	"althing/process/simsig"
 	"althing/world"
 )
 
@@ -18,15 +18,15 @@ import (
 type replica struct {
 	id      process.ID
 	proc    process.Process
-	timers  uint16        // set of process.Timer
-	now     time.Duration // one for each timer that has fired
-	durable []record      // what a crash leaves
-	pending []pending     // what waits for the disk; the first is a record
-	app     process.State // of the application
-	kept    process.State // of the application, durably
-	waits   []uint64      // numbers of the requests whose clients wait here
-	data    shelf.Shelf   // of a process.Keeper; replaced by a copy when it changes
-	stored  shelf.Shelf   // of data, what a crash leaves
+	timers  uint16           // set of process.Timer
+	now     time.Duration    // one for each timer that has fired
+	durable []record         // what a crash leaves
+	pending []pending        // what waits for the disk; the first is a record
+	app     process.State    // of the application
+	kept    process.State    // of the application, durably
+	waits   []uint64         // numbers of the requests whose clients wait here
+	data    memrecords.Shelf // of a process.Keeper; replaced by a copy when it changes
+	stored  memrecords.Shelf // of data, what a crash leaves
 
 	mines process.Sealed // what it has sealed
 }
@@ -170,7 +170,7 @@ func (x *stage) do(e event) {
 	case doSeal:
 		m := x.r.mines
 		x.r.mines = nil
-		x.step(process.Input{Kind: process.Receive, From: x.g.name(x.r.id), Msg: seal.Work(m)}, nil)
+		x.step(process.Input{Kind: process.Receive, From: x.g.name(x.r.id), Msg: simsig.Work(m)}, nil)
 	case doSync:
 		x.sync(1)
 	case doCrash:
@@ -328,8 +328,8 @@ func (x *stage) post(p pending) {
 		x.r.mines = m
 		return
 	}
-	p.msg = seal.Sign(p.msg, name)
-	if int(p.to) > x.g.bounds.Replicas || !seal.Holds(p.msg, name) {
+	p.msg = simsig.Sign(p.msg, name)
+	if int(p.to) > x.g.bounds.Replicas || !simsig.Holds(p.msg, name) {
 		return
 	}
 	if p.to == name {

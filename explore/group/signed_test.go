@@ -6,14 +6,14 @@ import (
 
 	"althing/explore"
 	"althing/explore/group"
-	"althing/internal/seal/sealtest"
 	"althing/process"
+	"althing/process/simsig/signtest"
 	"althing/protocol/pbft"
 )
 
 // Twins: what one of them says is not known to the other, and the World plays it alike.
 func TestTwins(t *testing.T) {
-	for _, p := range []process.Protocol{sealtest.Protocol(sealtest.None), pbft.Protocol} {
+	for _, p := range []process.Protocol{signtest.Protocol(signtest.None), pbft.Protocol} {
 		g := model(t, p, group.Bounds{Replicas: 4, Elections: 1, Requests: 2, Liar: 2})
 		r := run(t, g, explore.Options{MaxStates: 5_000})
 		if f := r.Broken(); f != nil || r.Distinct < 100 {
@@ -46,10 +46,10 @@ func TestALiarTooMany(t *testing.T) {
 // the World the same runs lead to the same states.
 func TestSignatures(t *testing.T) {
 	for _, c := range []struct {
-		lie      sealtest.Lie
+		lie      signtest.Lie
 		distinct uint64
-	}{{sealtest.None, 13}, {sealtest.Invents, 5}, {sealtest.Poses, 3}} {
-		g := model(t, sealtest.Protocol(c.lie), group.Bounds{Replicas: 2, Requests: 1})
+	}{{signtest.None, 13}, {signtest.Invents, 5}, {signtest.Poses, 3}} {
+		g := model(t, signtest.Protocol(c.lie), group.Bounds{Replicas: 2, Requests: 1})
 		r := run(t, g, explore.Options{})
 		if f := r.Broken(); f != nil {
 			t.Errorf("lie %d: %v", c.lie, f.Err)

@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"althing/history"
-	"althing/server/web"
+	"althing/internal/webui"
 )
 
 // MaxBars is the most that one page shows.
@@ -102,7 +102,7 @@ func shorter(v string) string {
 //go:embed page.html
 var text string
 
-var tmpl = template.Must(template.New("page").Funcs(template.FuncMap{"style": web.Style}).Parse(text))
+var tmpl = template.Must(template.New("page").Funcs(template.FuncMap{"style": webui.Style}).Parse(text))
 
 // Write writes the page. Its error is w's.
 func (p *Page) Write(w io.Writer) error {

@@ -25,10 +25,10 @@ import (
 
 	"althing/internal/connect"
 	"althing/internal/freeport"
+	"althing/internal/signing"
 	"althing/process"
 	"althing/protocol"
 	"althing/server/capability"
-	"althing/server/keys"
 )
 
 const (
@@ -65,7 +65,7 @@ func newSite(t *testing.T, mode capability.Mode) *site {
 	s.http, err = s.login.HTTP(20 * time.Second)
 	s.check(err)
 	s.http.Transport.(*http.Transport).MaxIdleConnsPerHost = riakBatch
-	operator, err := keys.Create(filepath.Join(s.dir, "operator.key"))
+	operator, err := signing.Create(filepath.Join(s.dir, "operator.key"))
 	s.check(err)
 	s.operatorKey = operator.String()
 	return s
@@ -126,7 +126,7 @@ func (h *host) clientURL() string       { return "https://" + h.address(clientPo
 // newKey creates a member's signing key, if the protocol needs one.
 func (s *site) newKey(h *host) {
 	if s.signs {
-		k, err := keys.Create(filepath.Join(h.dir, "signing.key"))
+		k, err := signing.Create(filepath.Join(h.dir, "signing.key"))
 		s.check(err)
 		h.key = k.String()
 	}

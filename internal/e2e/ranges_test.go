@@ -18,7 +18,7 @@ import (
 
 	"althing/history"
 	"althing/history/txn"
-	"althing/server/ranges/live/admin"
+	"althing/server/mode/sharded/admin"
 )
 
 // tryRanges runs althing ranges at the members that are up.

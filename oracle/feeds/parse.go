@@ -17,9 +17,9 @@ import (
 	syntax "github.com/goccy/go-yaml/parser"
 
 	"althing/internal/nearest"
+	"althing/internal/signing"
 	"althing/internal/textfile"
 	"althing/oracle"
-	"althing/server/keys"
 )
 
 // MaxFileBytes bounds a configuration: 4 KB for each of the most feeds.
@@ -114,7 +114,7 @@ func (p *parser) operators(f *file) {
 		_, twice := p.config.Addresses[o.Name.text]
 		p.expect(!twice && o.Name.text != "" && oracle.Printable(o.Name.text, oracle.MaxName), o.Name, "name",
 			"one that no other operator has, of at most %d bytes", oracle.MaxName)
-		var key keys.Public
+		var key signing.Public
 		p.expect(key.UnmarshalText([]byte(o.Key.text)) == nil, o.Key, "key", "the 43 letters that althing keys prints")
 		all = append(all, oracle.Operator{Name: o.Name.text, Key: key[:]})
 		p.config.Addresses[o.Name.text] = Addresses{p.peer(o.Peer), p.api(o.API)}

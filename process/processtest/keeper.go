@@ -6,13 +6,13 @@ import (
 	"maps"
 	"slices"
 
-	"althing/internal/shelf"
 	"althing/process"
+	"althing/process/memrecords"
 )
 
 // keeps is the disk of a Keeper but for its log, and the inputs that wait for records.
 type keeps struct {
-	now, durable shelf.Shelf
+	now, durable memrecords.Shelf
 	waits        []waiting // in the order in which they came
 }
 
@@ -21,7 +21,7 @@ type waiting struct {
 	keys []string
 }
 
-func newKeeps() keeps { return keeps{now: shelf.Shelf{}, durable: shelf.Shelf{}} }
+func newKeeps() keeps { return keeps{now: memrecords.Shelf{}, durable: memrecords.Shelf{}} }
 
 // settle makes the changes of saves durable.
 func (k *keeps) settle(all []saved) {
@@ -59,7 +59,7 @@ func (r *replica) needs(in *process.Input) (wait bool, err error) {
 
 // fetch steps r with any input that may be next.
 func (g *group) fetch(r *replica) error {
-	n := shelf.Turn(g.rng.IntN(len(r.keeps.waits)), func(i int) []string { return r.keeps.waits[i].keys })
+	n := memrecords.Turn(g.rng.IntN(len(r.keeps.waits)), func(i int) []string { return r.keeps.waits[i].keys })
 	x := r.keeps.waits[n]
 	r.keeps.waits = slices.Delete(r.keeps.waits, n, n+1)
 	if x.in.Kind == process.Scanned {
@@ -93,7 +93,7 @@ func (g *group) keep(r *replica, in *process.Input, e *process.Effect) error {
 		r.keeps.waits = append(r.keeps.waits, waiting{in: next})
 		return nil
 	}
-	if key, found := shelf.Unneeded(in, e.Records); found {
+	if key, found := memrecords.Unneeded(in, e.Records); found {
 		return fmt.Errorf("record %q is written, but the input did not need it", key)
 	}
 	was, err := g.codec(e.Msg)

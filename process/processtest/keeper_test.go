@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"althing/internal/shelf/tally"
 	"althing/process"
+	"althing/process/memrecords/tally"
 )
 
 // TestKeepers: what a Keeper must not do is found.

@@ -7,15 +7,15 @@ import (
 	"reflect"
 	"slices"
 
-	"althing/internal/seal"
 	"althing/process"
+	"althing/process/simsig"
 )
 
 // seal has r find the seal for what it mines.
 func (g *group) seal(r *replica) error {
-	m := seal.Work(r.mines)
+	m := simsig.Work(r.mines)
 	if m == nil {
-		return fmt.Errorf("%s takes more than %d tries to seal", r.mines.Kind(), seal.MostTries)
+		return fmt.Errorf("%s takes more than %d tries to seal", r.mines.Kind(), simsig.MostTries)
 	}
 	if r.mines = nil; g.p.Facts.Seals {
 		_, err := g.codec(m)
@@ -52,7 +52,7 @@ func (g *group) codec(m process.Msg) ([]byte, error) {
 
 // mayGo checks that r may send m.
 func (g *group) mayGo(r *replica, m process.Msg, to process.ID) error {
-	if !seal.Holds(m, r.id) {
+	if !simsig.Holds(m, r.id) {
 		return fmt.Errorf("%s has a signature that is not real, or is not signed by its sender", m.Kind())
 	}
 	if to < 1 || int(to) > len(g.replicas) {

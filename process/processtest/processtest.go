@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"althing/internal/seal"
 	"althing/process"
+	"althing/process/simsig"
 )
 
 // runs and steps bound the suite to a second or two for a protocol.
@@ -358,7 +358,7 @@ func (g *group) effect(r *replica, in *process.Input, e *process.Effect) error {
 	case process.Write, process.Erase, process.Scan:
 		return g.keep(r, in, e)
 	case process.Send, process.SendNow, process.SendState:
-		m := seal.Sign(e.Msg, r.id)
+		m := simsig.Sign(e.Msg, r.id)
 		was, err := g.codec(m)
 		if err != nil {
 			return err

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"althing/internal/seal/sealtest"
 	"althing/process"
+	"althing/process/simsig/signtest"
 )
 
 // A fault is a rule that the toy breaks.
@@ -235,11 +235,11 @@ func TestSuiteBites(t *testing.T) {
 // A protocol with signed messages passes; one that quotes what was never signed, or signs for
 // another replica, is found.
 func TestSignatures(t *testing.T) {
-	if err := Check(sealtest.Protocol(sealtest.None)); err != nil {
+	if err := Check(signtest.Protocol(signtest.None)); err != nil {
 		t.Errorf("a protocol that signs: %v", err)
 	}
-	for _, lie := range []sealtest.Lie{sealtest.Invents, sealtest.Poses} {
-		if err := Check(sealtest.Protocol(lie)); err == nil || !strings.Contains(err.Error(), "signature") {
+	for _, lie := range []signtest.Lie{signtest.Invents, signtest.Poses} {
+		if err := Check(signtest.Protocol(lie)); err == nil || !strings.Contains(err.Error(), "signature") {
 			t.Errorf("lie %d: %v", lie, err)
 		}
 	}

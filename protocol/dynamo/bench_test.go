@@ -6,15 +6,15 @@ import (
 	"time"
 
 	"althing/clock"
-	"althing/internal/shelf"
 	"althing/process"
+	"althing/process/memrecords"
 )
 
 // A direct cluster steps three nodes with each other's messages, without a network or a disk: what
 // is left is what the protocol costs.
 type direct struct {
 	nodes   [3]process.Process
-	shelves [3]shelf.Shelf
+	shelves [3]memrecords.Shelf
 	queue   []parcel
 	out     process.Output
 	now     time.Duration
@@ -30,7 +30,7 @@ func newDirect() *direct {
 	d := &direct{}
 	for i := range d.nodes {
 		id := process.ID(i + 1)
-		d.nodes[i], d.shelves[i] = Protocol.New(process.Config{Self: id}), shelf.Shelf{}
+		d.nodes[i], d.shelves[i] = Protocol.New(process.Config{Self: id}), memrecords.Shelf{}
 		group := process.State{Group: process.Group{Voters: []process.ID{1, 2, 3}}}
 		d.step(id, process.Input{Kind: process.Start, State: &group})
 	}

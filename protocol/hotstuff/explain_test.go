@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"althing/internal/seal"
 	"althing/process"
-	"althing/protocol/internal/signed"
+	"althing/process/simsig"
+	"althing/protocol/internal/bft"
 )
 
 // A leader that proposes two blocks is accused, and one whose vote in a certificate is not for the block that
@@ -24,10 +24,10 @@ func TestAccusations(t *testing.T) {
 	r = replica(1, 4)
 	receive(r, 2, &Proposal{By: 2, Block: one})
 	next := after(r, other, 2, "")
-	next.Parent = &Certificate{Phase: signed.Endorse, View: 1, N: 1, Digest: other.digest()}
+	next.Parent = &Certificate{Phase: bft.Endorse, View: 1, N: 1, Digest: other.digest()}
 	for _, id := range []process.ID{2, 3, 4} {
-		v := seal.Sign(other.vote(id), id).(*Vote)
-		next.Parent.Votes = append(next.Parent.Votes, signed.Voter{By: id, Sig: v.Sig})
+		v := simsig.Sign(other.vote(id), id).(*Vote)
+		next.Parent.Votes = append(next.Parent.Votes, bft.Voter{By: id, Sig: v.Sig})
 	}
 	next.sum = next.hash()
 	receive(r, next.Line[0], &Proposal{By: next.Line[0], Block: next})
@@ -42,7 +42,7 @@ func accuses(t *testing.T, r *HotStuff, liars ...process.ID) {
 		t.Fatalf("accused: %v, want %v", all, liars)
 	}
 	for i, p := range all {
-		if p.Liar != liars[i] || !seal.Holds(p.Msg, p.Liar) {
+		if p.Liar != liars[i] || !simsig.Holds(p.Msg, p.Liar) {
 			t.Errorf("no proof against %d: %s", liars[i], p.Text)
 		}
 	}
@@ -54,7 +54,7 @@ func TestExplain(t *testing.T) {
 	explain := func(want string) {
 		t.Helper()
 		for _, id := range []process.ID{2, 3} {
-			m := seal.Sign(&Status{By: id, Round: r.round(), High: r.high.View, Voted: r.round()}, id)
+			m := simsig.Sign(&Status{By: id, Round: r.round(), High: r.high.View, Voted: r.round()}, id)
 			r.Step(process.Input{Kind: process.Receive, From: id, Now: now, Msg: m}, &process.Output{})
 		}
 		if want != "" {

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"althing/blocks"
-	"althing/internal/seal"
 	"althing/process"
+	"althing/process/simsig"
 )
 
 const smallFrame = 16 << 10
@@ -87,7 +87,7 @@ func TestBlocksThatAreNotKept(t *testing.T) {
 		b := Block{By: 2, Txs: []*Transaction{txOf(2, 1, size)},
 			Header: blocks.Header{Version: 1, Previous: first.Hash, Time: 1000, Bits: r.bits(&first)}}
 		b.Header.Root, _ = b.root()
-		b = seal.Work(&Template{b}).(*Template).Block
+		b = simsig.Work(&Template{b}).(*Template).Block
 		receive(r, 2, &Headers{[]blocks.Header{b.Header}})
 		receive(r, 2, &Content{By: 2, Block: b})
 		if n, known := r.nodes[b.Header.Hash()]; !known || n.block != nil {

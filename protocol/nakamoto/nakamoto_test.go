@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"althing/blocks"
-	"althing/internal/seal"
 	"althing/process"
 	"althing/process/processtest"
+	"althing/process/simsig"
 	"althing/world"
 )
 
@@ -39,7 +39,7 @@ func replica(n int) (*Nakamoto, *process.Output) {
 
 func receive(r *Nakamoto, from process.ID, m process.Msg) *process.Output {
 	out := &process.Output{}
-	r.Step(process.Input{Kind: process.Receive, From: from, Msg: seal.Sign(m, from)}, out)
+	r.Step(process.Input{Kind: process.Receive, From: from, Msg: simsig.Sign(m, from)}, out)
 	return out
 }
 
@@ -48,7 +48,7 @@ func mined(t *testing.T, out *process.Output) *Template {
 	t.Helper()
 	for i := len(out.Effects) - 1; i >= 0; i-- {
 		if m, ok := out.Effects[i].Msg.(*Template); ok {
-			return seal.Work(m).(*Template)
+			return simsig.Work(m).(*Template)
 		}
 	}
 	t.Fatal("no block is to be sealed")
@@ -289,7 +289,7 @@ func TestARestartForgetsNoCommit(t *testing.T) {
 		return out
 	}
 	hear := func(from process.ID, m process.Msg) process.Output {
-		return step(process.Input{Kind: process.Receive, From: from, Msg: seal.Sign(m, from)})
+		return step(process.Input{Kind: process.Receive, From: from, Msg: simsig.Sign(m, from)})
 	}
 	other, _ := replica(2) // with the same first block
 	step(process.Input{Kind: process.Start, State: state})

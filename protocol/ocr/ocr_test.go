@@ -8,11 +8,11 @@ import (
 
 	"althing/explore"
 	"althing/explore/group"
-	"althing/internal/seal"
 	"althing/oracle"
 	"althing/oracle/aggregate"
 	"althing/process"
 	"althing/process/processtest"
+	"althing/process/simsig"
 )
 
 func TestConformance(t *testing.T) { processtest.Run(t, Manual) }
@@ -28,7 +28,7 @@ func TestExplored(t *testing.T) {
 	}
 }
 
-func sign[M process.Msg](m M, by process.ID) M { return seal.Sign(m, by).(M) }
+func sign[M process.Msg](m M, by process.ID) M { return simsig.Sign(m, by).(M) }
 
 // observations returns one of feed x for each word, for leader 2: a number or a text, with /UNIT, and ! if it is due;
 // - is no value.
@@ -127,12 +127,12 @@ func TestVotesOnlyWhenItMay(t *testing.T) {
 // TestQuotedSignatures: a liar can sign any message, but not what it quotes.
 func TestQuotedSignatures(t *testing.T) {
 	p, r := proposal(1000, 2), report(1000)
-	if !seal.Holds(p, 2) || !seal.Holds(r, 2) {
+	if !simsig.Holds(p, 2) || !simsig.Holds(r, 2) {
 		t.Fatal("genuine messages do not hold")
 	}
 	p.Observations[0].Readings[0].Value.Units++
 	r.Report.Entries[0].Value = "900"
-	if seal.Holds(sign(p, 2), 2) || seal.Holds(sign(r, 2), 2) {
+	if simsig.Holds(sign(p, 2), 2) || simsig.Holds(sign(r, 2), 2) {
 		t.Error("a changed quotation holds")
 	}
 }
@@ -204,7 +204,7 @@ func TestLiarsEndNobody(t *testing.T) {
 			changed := append([]byte(nil), b...)
 			changed[i/5] = []byte{0, 1, 4, 127, 255}[i%5]
 			if m, err := decode(changed); err == nil {
-				seal.Holds(m, 2)
+				simsig.Holds(m, 2)
 				receive(started(0, report(500)), 2, m)
 				stepped++
 			}

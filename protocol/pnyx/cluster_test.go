@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"althing/internal/seal"
 	"althing/process"
+	"althing/process/simsig"
 )
 
 // A cluster delivers messages in order, through the codec and the signature check, as a host does. It fails the test
@@ -99,11 +99,11 @@ func (c *cluster) deliver() {
 		if c.queue = c.queue[1:]; c.down[f.to] {
 			continue
 		}
-		b := encode(seal.Sign(f.msg, f.from))
+		b := encode(simsig.Sign(f.msg, f.from))
 		if len(b) > c.cfg.Frame() {
 			c.Fatalf("replica %d sends a %s of %d bytes", f.from, f.msg.Kind(), len(b))
 		}
-		if m := c.decode(b); seal.Holds(m, f.from) {
+		if m := c.decode(b); simsig.Holds(m, f.from) {
 			c.step(f.to, process.Input{Kind: process.Receive, From: f.from, Msg: m})
 		} else {
 			c.unverified++

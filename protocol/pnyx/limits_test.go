@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"althing/internal/seal"
 	"althing/process"
-	"althing/protocol/internal/signed"
+	"althing/process/simsig"
+	"althing/protocol/internal/bft"
 )
 
 // setOf returns a transaction of replica 4 that sets a key to a value of some size.
@@ -51,8 +51,8 @@ func TestMessagesThatFillAFrame(t *testing.T) {
 func TestCaseWithARepeatedEndorsement(t *testing.T) {
 	c := withByzantine(t, 0)
 	for number := range uint64(window) {
-		x := seal.Sign(setOf(number+1, "k", 1), 4).(*Transaction)
-		e := seal.Sign(&Endorsement{By: 4, ID: x.ID, Digest: x.Digest()}, 4).(*Endorsement)
+		x := simsig.Sign(setOf(number+1, "k", 1), 4).(*Transaction)
+		e := simsig.Sign(&Endorsement{By: 4, ID: x.ID, Digest: x.Digest()}, 4).(*Endorsement)
 		c.send(4, &Report{By: 4, Case: &Case{x, slices.Repeat([]*Endorsement{e}, 300)}}, 1)
 	}
 	c.staysSmall(1)
@@ -155,8 +155,8 @@ func TestFullStore(t *testing.T) {
 
 // A part that shared the bytes of a large message would keep all of them in memory.
 func TestSmallPartsOfLargeMessagesAreCopied(t *testing.T) {
-	v := &signed.Vote{Sig: []byte("v")}
-	b := encode(&Proposal{Vote: v, Lock: &signed.Certificate{Votes: []signed.Voter{{Sig: []byte("l")}}},
+	v := &bft.Vote{Sig: []byte("v")}
+	b := encode(&Proposal{Vote: v, Lock: &bft.Certificate{Votes: []bft.Voter{{Sig: []byte("l")}}},
 		Case: &Case{setOf(1, "k", maxShared), []*Endorsement{{Sig: []byte("e")}}}})
 	m, err := Decode(b)
 	if err != nil {

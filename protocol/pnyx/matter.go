@@ -7,12 +7,12 @@ import (
 
 	"althing/internal/wire"
 	"althing/process"
-	"althing/protocol/internal/signed"
-	"althing/protocol/internal/signed/single"
+	"althing/protocol/internal/bft"
+	"althing/protocol/internal/bft/singleshot"
 )
 
 // drop is the digest in a promise never to lock a transaction, and in the decision to drop it.
-var drop = signed.Hash("drop", nil)
+var drop = bft.Hash("drop", nil)
 
 // A matter is what a replica knows of an unfinished transaction.
 type matter struct {
@@ -21,8 +21,8 @@ type matter struct {
 	noRoom      bool           // it came, but its submitter had used up its share
 	said        []*Endorsement // the first of each replica, ascending
 	offer       *Case          // the last with the endorsements of a quorum that somebody sent
-	pledges     []*signed.Vote // of each replica: to lock it, or never to do so
-	decided     *signed.Certificate
+	pledges     []*bft.Vote    // of each replica: to lock it, or never to do so
+	decided     *bft.Certificate
 	refusals    []*Refusal // ascending, of a transaction of this replica
 	age         uint64     // ticks, since something that conflicts with it was finished
 	after       ID         // this replica does not endorse it before that is finished
@@ -34,9 +34,9 @@ type matter struct {
 	own         *Transaction // as this replica submitted it
 	endorsed    *Endorsed    // by this replica
 	certificate *Case
-	pledge      *signed.Vote // of this replica
+	pledge      *bft.Vote // of this replica
 
-	vote single.Instance // the decision, if the locks are not enough
+	vote singleshot.Instance // the decision, if the locks are not enough
 }
 
 // records returns those that a snapshot needs.
@@ -55,7 +55,7 @@ func (m *matter) records() (all []process.Msg) {
 		all = append(all, m.lock())
 	}
 	v := &m.vote
-	for _, o := range []*signed.Vote{v.Lock, v.Proposal, v.Prevote, v.Precommit} {
+	for _, o := range []*bft.Vote{v.Lock, v.Proposal, v.Prevote, v.Precommit} {
 		if o != nil {
 			all = append(all, o)
 		}
@@ -68,7 +68,7 @@ func (m *matter) records() (all []process.Msg) {
 
 // lock returns this replica's vote to lock the transaction, with the certificate.
 func (m *matter) lock() *Report {
-	return &Report{By: m.pledge.By, Case: m.certificate, Votes: []*signed.Vote{m.pledge}}
+	return &Report{By: m.pledge.By, Case: m.certificate, Votes: []*bft.Vote{m.pledge}}
 }
 
 func (e *Endorsement) of(by process.ID) int { return cmp.Compare(e.By, by) }
@@ -101,8 +101,8 @@ func (m *matter) refused(f *Refusal) {
 }
 
 // promise keeps the first pledge of each replica.
-func (m *matter) promise(v *signed.Vote, e *signed.Evidence) {
-	i, found := slices.BinarySearchFunc(m.pledges, v.By, func(v *signed.Vote, by process.ID) int {
+func (m *matter) promise(v *bft.Vote, e *bft.Evidence) {
+	i, found := slices.BinarySearchFunc(m.pledges, v.By, func(v *bft.Vote, by process.ID) int {
 		return cmp.Compare(v.By, by)
 	})
 	if found {
@@ -113,8 +113,8 @@ func (m *matter) promise(v *signed.Vote, e *signed.Evidence) {
 }
 
 // pledged returns the equal pledges of replicas.
-func (m *matter) pledged(d signed.Digest) *signed.Certificate {
-	return (&signed.Vote{Phase: signed.Pledge, N: uint64(m.id), Digest: d}).Collect(m.pledges)
+func (m *matter) pledged(d bft.Digest) *bft.Certificate {
+	return (&bft.Vote{Phase: bft.Pledge, N: uint64(m.id), Digest: d}).Collect(m.pledges)
 }
 
 func (m *matter) clone() *matter {
@@ -126,12 +126,12 @@ func (m *matter) clone() *matter {
 
 // append appends what records does not have, in one canonical form.
 func (m *matter) append(b []byte) []byte {
-	b = signed.AppendOptional(wire.AppendUints(b, uint64(m.id), m.age), m.transaction, signed.Append)
-	b = signed.AppendOptional(signed.AppendList(b, m.said, signed.Append), m.offer, signed.Append)
-	b = signed.AppendOptional(signed.AppendList(b, m.pledges, signed.Append), m.decided, signed.Append)
-	b = signed.AppendOptional(signed.AppendList(b, m.refusals, signed.Append), m.told, signed.Append)
+	b = bft.AppendOptional(wire.AppendUints(b, uint64(m.id), m.age), m.transaction, bft.Append)
+	b = bft.AppendOptional(bft.AppendList(b, m.said, bft.Append), m.offer, bft.Append)
+	b = bft.AppendOptional(bft.AppendList(b, m.pledges, bft.Append), m.decided, bft.Append)
+	b = bft.AppendOptional(bft.AppendList(b, m.refusals, bft.Append), m.told, bft.Append)
 	b = append(wire.AppendString(wire.AppendUints(b, uint64(m.after)), m.why), wire.Flag(m.noRoom, 1))
-	b = signed.AppendOptional(b, m.certificate, signed.Append)
+	b = bft.AppendOptional(b, m.certificate, bft.Append)
 	return m.vote.AppendState(b)
 }
 

@@ -7,30 +7,30 @@ import (
 	"strings"
 	"testing"
 
-	"althing/internal/seal"
 	"althing/policy"
 	"althing/process"
 	"althing/process/processtest"
-	"althing/protocol/internal/signed"
+	"althing/process/simsig"
+	"althing/protocol/internal/bft"
 )
 
 func FuzzDecode(f *testing.F) {
 	t := &Transaction{ID: NewID(2, 7), Ops: []Op{{Set, "k", []byte("v")}, {At, "k", []byte("3")}},
-		Sig: signed.Signature("s")}
+		Sig: bft.Signature("s")}
 	e := &Endorsement{By: 1, ID: t.ID, Digest: t.Digest(), Conds: []ID{NewID(3, 9)}, Deps: []ID{1, 2}}
 	c := &Case{Transaction: t, Endorsements: []*Endorsement{e}}
-	v := &signed.Vote{Phase: signed.Pledge, By: 1, N: uint64(t.ID), Digest: drop}
-	proof := &signed.Certificate{Phase: signed.Pledge, N: 7, Votes: []signed.Voter{{By: 1}}}
+	v := &bft.Vote{Phase: bft.Pledge, By: 1, N: uint64(t.ID), Digest: drop}
+	proof := &bft.Certificate{Phase: bft.Pledge, N: 7, Votes: []bft.Voter{{By: 1}}}
 	image := &Image{Barriers: 1, Upto: []ID{1}, Beyond: []ID{2}, Barrier: 3, Data: contents{"k": {[]byte("v"), 2}}}
 	state := &State{By: 1, Image: image, Proof: proof}
 	d := &Decision{By: 1, ID: t.ID, Case: c, Proof: proof}
 	processtest.Fuzz(f, Protocol, t, e, v, d, state, &Transaction{ID: 5, Upto: []ID{1, 2}},
 		&Decision{By: 1, Proof: proof},
-		&Report{By: 1, Case: c, Votes: []*signed.Vote{v}}, &Proposal{Vote: v, Lock: proof, Case: c, Promises: proof},
+		&Report{By: 1, Case: c, Votes: []*bft.Vote{v}}, &Proposal{Vote: v, Lock: proof, Case: c, Promises: proof},
 		&Refusal{By: 1, ID: 3, After: 4, Why: "why"}, &Status{By: 1, Upto: []ID{1}, Beyond: []ID{2}, Barriers: 3},
 		&Endorsed{Transaction: t, Endorsement: e}, &Stored{Answer: 3},
 		&Fetch{By: 1, Digest: drop, Offset: 2}, &Chunk{By: 1, Digest: drop, Size: 9, Offset: 2, Data: []byte("data")},
-		&Snapshot{Group: signed.Group{1, 2}, Number: 3, Since: []ID{4},
+		&Snapshot{Group: bft.Group{1, 2}, Number: 3, Since: []ID{4},
 			Lines: []line{{by: 1, upto: 2, beyond: []uint64{4}}}, Data: image.Data,
 			Decided: []*Decision{d}, Stable: state, Mark: image, Open: []process.Msg{t, v}})
 }
@@ -63,7 +63,7 @@ func (w *network) step(id process.ID, in process.Input) {
 		switch e.Kind {
 		case process.Send:
 			if !w.down[e.To] {
-				w.step(e.To, process.Input{Kind: process.Receive, From: id, Msg: seal.Sign(e.Msg, id)})
+				w.step(e.To, process.Input{Kind: process.Receive, From: id, Msg: simsig.Sign(e.Msg, id)})
 			}
 		case process.Reply:
 			w.answers = append(w.answers, string(e.Data))
@@ -217,11 +217,11 @@ func TestCheatingMember(t *testing.T) {
 	for n, ops := range [][]Op{{{Equal, "asset", []byte("d")}, {Set, "asset", []byte("d")}},
 		{{Set, "asset", []byte("d")}},
 		{{Equal, "asset", []byte("a")}, {Set, "asset", []byte("d")}}} {
-		theft := seal.Sign(&Transaction{ID: NewID(4, uint64(n+1)), Ops: ops}, 4)
+		theft := simsig.Sign(&Transaction{ID: NewID(4, uint64(n+1)), Ops: ops}, 4)
 		lie := &Endorsement{By: 4, ID: theft.(*Transaction).ID, Digest: theft.(*Transaction).Digest()}
 		for _, id := range w.group[:3] {
 			w.step(id, process.Input{Kind: process.Receive, From: 4, Msg: theft})
-			w.step(id, process.Input{Kind: process.Receive, From: 4, Msg: seal.Sign(lie, 4)})
+			w.step(id, process.Input{Kind: process.Receive, From: 4, Msg: simsig.Sign(lie, 4)})
 		}
 	}
 	w.ask(1, "get asset", 4*patience)
@@ -306,11 +306,11 @@ func TestAccusations(t *testing.T) {
 	w.down[3], w.down[4] = true, true
 	w.ask(1, "put k v", 0)
 	r := w.replicas[0].(*Replica)
-	for _, d := range []signed.Digest{drop, r.open[0].transaction.Digest()} {
-		v := &signed.Vote{Phase: signed.Pledge, By: 3, N: uint64(r.open[0].id), Digest: d}
-		w.step(1, process.Input{Kind: process.Receive, From: 3, Msg: seal.Sign(v, 3)})
+	for _, d := range []bft.Digest{drop, r.open[0].transaction.Digest()} {
+		v := &bft.Vote{Phase: bft.Pledge, By: 3, N: uint64(r.open[0].id), Digest: d}
+		w.step(1, process.Input{Kind: process.Receive, From: 3, Msg: simsig.Sign(v, 3)})
 	}
-	if all := r.Accusations(); len(all) != 1 || all[0].Liar != 3 || !seal.Holds(all[0].Msg, 3) {
+	if all := r.Accusations(); len(all) != 1 || all[0].Liar != 3 || !simsig.Holds(all[0].Msg, 3) {
 		t.Errorf("accused: %v", all)
 	}
 }
@@ -321,10 +321,10 @@ func TestWindow(t *testing.T) {
 	r := w.replicas[0].(*Replica)
 	for i := range uint64(1000) {
 		for _, m := range []process.Msg{&Transaction{ID: NewID(2, 1+i), Ops: []Op{{Set, "k", nil}}},
-			&signed.Vote{Phase: signed.Pledge, By: 2, N: uint64(NewID(3, i)), Digest: drop},
-			&signed.Vote{Phase: signed.Stable, By: 2, N: i},
-			&signed.Vote{Phase: signed.Prevote, By: 2, View: i, N: 1 << 60}} {
-			r.Step(process.Input{Kind: process.Receive, From: 2, Msg: seal.Sign(m, 2)}, &process.Output{})
+			&bft.Vote{Phase: bft.Pledge, By: 2, N: uint64(NewID(3, i)), Digest: drop},
+			&bft.Vote{Phase: bft.Stable, By: 2, N: i},
+			&bft.Vote{Phase: bft.Prevote, By: 2, View: i, N: 1 << 60}} {
+			r.Step(process.Input{Kind: process.Receive, From: 2, Msg: simsig.Sign(m, 2)}, &process.Output{})
 		}
 	}
 	if len(r.open) > 2*window || len(r.marks) > 4 {
@@ -349,7 +349,7 @@ func TestNumberGivenTwice(t *testing.T) {
 	w.down[2], w.down[3], w.down[4] = true, true, true
 	w.ask(1, "put k v", 0)
 	w.down[2], w.down[3], w.down[4] = false, false, false
-	other := seal.Sign(&Transaction{ID: NewID(1, 1), Ops: []Op{{Set, "other", []byte("x")}}}, 1)
+	other := simsig.Sign(&Transaction{ID: NewID(1, 1), Ops: []Op{{Set, "other", []byte("x")}}}, 1)
 	for _, id := range w.group[1:] {
 		w.step(id, process.Input{Kind: process.Receive, From: 1, Msg: other})
 	}
@@ -363,7 +363,7 @@ func TestVoidIsNotDone(t *testing.T) {
 	r := newNetwork(t, 4, Protocol).replicas[0].(*Replica)
 	for n := range uint64(maxFailures + 1) {
 		x := &Transaction{ID: NewID(2, n+1), Ops: []Op{{At, "n", []byte("1")}, {Set, "k", nil}}}
-		r.finish(r.matter(x.ID), &Decision{ID: x.ID, Case: &Case{Transaction: x}, Proof: &signed.Certificate{}}, nil)
+		r.finish(r.matter(x.ID), &Decision{ID: x.ID, Case: &Case{Transaction: x}, Proof: &bft.Certificate{}}, nil)
 		if a := r.Account(x.ID); a.Outcome != "void" || a.Receipt != nil {
 			t.Fatalf("%+v", a)
 		}

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"testing"
 
-	"althing/internal/seal"
 	"althing/internal/testsuite"
 	"althing/process"
-	"althing/protocol/internal/signed"
+	"althing/process/simsig"
+	"althing/protocol/internal/bft"
 )
 
 // A consortium is a few honest replicas and liars that know all that was ever said. Messages arrive in any order, and
@@ -26,7 +26,7 @@ type consortium struct {
 	// What liars have heard.
 	transactions []*Transaction
 	endorsements []*Endorsement
-	pledges      []*signed.Vote
+	pledges      []*bft.Vote
 }
 
 type flight struct {
@@ -58,7 +58,7 @@ func (c *consortium) step(id process.ID, in process.Input) error {
 	}
 	for _, e := range out.Effects {
 		if e.Kind == process.Send {
-			m := seal.Sign(e.Msg, id)
+			m := simsig.Sign(e.Msg, id)
 			c.overhear(m)
 			c.net = append(c.net, flight{id, e.To, m})
 		}
@@ -75,7 +75,7 @@ func (c *consortium) overhear(m process.Msg) {
 		}
 	case *Endorsement:
 		c.endorsements = append(c.endorsements, m)
-	case *signed.Vote:
+	case *bft.Vote:
 		c.pledges = append(c.pledges, m)
 	case *Report:
 		c.pledges = append(c.pledges, m.Votes...)
@@ -106,10 +106,10 @@ func (c *consortium) lie() {
 	by, rng := pick(c.rng, c.liars), c.rng
 	t := pick(rng, c.transactions)
 	var m process.Msg
-	vote := func(p signed.Phase, view uint64, d signed.Digest) *signed.Vote {
-		return &signed.Vote{Phase: p, By: by, View: view, N: uint64(t.ID), Digest: d}
+	vote := func(p bft.Phase, view uint64, d bft.Digest) *bft.Vote {
+		return &bft.Vote{Phase: p, By: by, View: view, N: uint64(t.ID), Digest: d}
 	}
-	digest := pick(rng, []signed.Digest{t.Digest(), drop, {}})
+	digest := pick(rng, []bft.Digest{t.Digest(), drop, {}})
 	switch rng.IntN(5) {
 	case 0:
 		e := &Endorsement{By: by, ID: t.ID, Digest: t.Digest()}
@@ -118,23 +118,23 @@ func (c *consortium) lie() {
 		} else if rng.IntN(2) == 0 && o != t {
 			e.Deps = []ID{o.ID}
 		}
-		e = seal.Sign(e, by).(*Endorsement)
+		e = simsig.Sign(e, by).(*Endorsement)
 		c.endorsements = append(c.endorsements, e)
 		m = e
 	case 1:
-		m = vote(signed.Pledge, 0, pick(rng, []signed.Digest{t.Digest(), drop}))
+		m = vote(bft.Pledge, 0, pick(rng, []bft.Digest{t.Digest(), drop}))
 	case 2:
-		m = vote(pick(rng, []signed.Phase{signed.Prevote, signed.Precommit}), 1+uint64(rng.IntN(3)), digest)
+		m = vote(pick(rng, []bft.Phase{bft.Prevote, bft.Precommit}), 1+uint64(rng.IntN(3)), digest)
 	case 3: // what others said, whether it is settled or not
-		m = &Report{By: by, Case: c.assemble(t), Votes: []*signed.Vote{vote(signed.Pledge, 0, t.Digest())}}
+		m = &Report{By: by, Case: c.assemble(t), Votes: []*bft.Vote{vote(bft.Pledge, 0, t.Digest())}}
 	default:
-		p := &Proposal{Vote: vote(signed.Propose, 1+uint64(rng.IntN(4)), pick(rng, []signed.Digest{t.Digest(), drop}))}
+		p := &Proposal{Vote: vote(bft.Propose, 1+uint64(rng.IntN(4)), pick(rng, []bft.Digest{t.Digest(), drop}))}
 		if p.Case = c.assemble(t); p.Vote.Digest == drop {
 			p.Case, p.Promises = nil, c.promises(t)
 		}
 		m = p
 	}
-	m = seal.Sign(m, by)
+	m = simsig.Sign(m, by)
 	for id := range c.honest {
 		if rng.IntN(2) == 0 {
 			c.net = append(c.net, flight{by, process.ID(id + 1), m})
@@ -159,14 +159,14 @@ func (c *consortium) assemble(t *Transaction) *Case {
 	return x
 }
 
-func (c *consortium) promises(t *Transaction) *signed.Certificate {
-	x := &signed.Certificate{Phase: signed.Pledge, N: uint64(t.ID), Digest: drop}
+func (c *consortium) promises(t *Transaction) *bft.Certificate {
+	x := &bft.Certificate{Phase: bft.Pledge, N: uint64(t.ID), Digest: drop}
 	for _, id := range c.group {
-		i := slices.IndexFunc(c.pledges, func(v *signed.Vote) bool {
+		i := slices.IndexFunc(c.pledges, func(v *bft.Vote) bool {
 			return v.By == id && v.N == x.N && v.Phase == x.Phase && v.Digest == drop
 		})
 		if i >= 0 {
-			x.Votes = append(x.Votes, signed.Voter{By: id, Sig: c.pledges[i].Sig})
+			x.Votes = append(x.Votes, bft.Voter{By: id, Sig: c.pledges[i].Sig})
 		}
 	}
 	return x

@@ -79,7 +79,7 @@
 // A replica that compares two votes of another one for the same height and round, and finds different digests, has a
 // proof that the other one lied; see process.Accuser.
 //
-// A replica ignores the proposal of a new batch that leaves no room in a frame for a certificate; see signed.Limits.
+// A replica ignores the proposal of a new batch that leaves no room in a frame for a certificate; see bft.Limits.
 //
 // The group of an instance is fixed. Package eras founds another instance for each new group.
 package tendermint

@@ -18,10 +18,10 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"althing/internal/signing"
 	"althing/process"
-	"althing/server/keys"
 	"althing/server/kv"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 // In a Byzantine fault-tolerant cluster, every member can forge tokens, so a token alone authorizes no administration.
@@ -46,7 +46,7 @@ func sealPassword(secret []byte, password string) string {
 	return base64.RawURLEncoding.EncodeToString(passwordCipher(secret).Seal(nil, nil, plain, nil))
 }
 
-func hasPassword(u *access.User, password string) bool {
+func hasPassword(u *auth.User, password string) bool {
 	return u != nil && !u.NoPassword && bcrypt.CompareHashAndPassword(u.Hash, []byte(password)) == nil
 }
 
@@ -73,7 +73,7 @@ func (s *Server) rootLogin(ctx context.Context) (*pb.AuthenticateRequest, error)
 	if errors.Join(err, badText, badSeal) != nil || !hasPassword(t.User(c.User), string(password)) {
 		return nil, rpctypes.ErrGRPCInvalidAuthToken // Clients then sign in again.
 	}
-	if err := t.Rules(access.Identity{User: c.User, Revision: c.Revision}); err != nil {
+	if err := t.Rules(auth.Identity{User: c.User, Revision: c.Revision}); err != nil {
 		return nil, clientError(ctx, err)
 	}
 	return &pb.AuthenticateRequest{Name: c.User, Password: string(password)}, nil
@@ -109,15 +109,15 @@ func (s *Server) administerAs(
 	if err != nil {
 		return nil, err
 	}
-	if err := s.gatherVouches(ctx, login, keys.Of(key)); err != nil {
+	if err := s.gatherVouches(ctx, login, signing.Of(key)); err != nil {
 		return nil, err
 	}
 	number := s.nextNumber()
-	return s.do(ctx, process.Command, kv.Encode(&kv.Signed{Client: keys.Of(key), Number: number, Command: cmd,
-		Signature: keys.SignCommands(key, s.Cluster, number, [][]byte{cmd})[0]}))
+	return s.do(ctx, process.Command, kv.Encode(&kv.Signed{Client: signing.Of(key), Number: number, Command: cmd,
+		Signature: signing.SignCommands(key, s.Cluster, number, [][]byte{cmd})[0]}))
 }
 
-func keyOfLogin(t *access.Table, login *pb.AuthenticateRequest) (ed25519.PrivateKey, error) {
+func keyOfLogin(t *auth.Table, login *pb.AuthenticateRequest) (ed25519.PrivateKey, error) {
 	u := t.User(login.GetName())
 	if u == nil {
 		return nil, rpctypes.ErrGRPCAuthFailed
@@ -140,7 +140,7 @@ func (s *Server) nextNumber() uint64 {
 //
 // A round through the log can take seconds. The first two vouches therefore share one, and they still take effect if
 // the client gives up, so that its next attempt succeeds.
-func (s *Server) gatherVouches(ctx context.Context, login *pb.AuthenticateRequest, key keys.Public) error {
+func (s *Server) gatherVouches(ctx context.Context, login *pb.AuthenticateRequest, key signing.Public) error {
 	if s.Store.MayAdminister(key) {
 		return nil
 	}
@@ -188,8 +188,8 @@ func (s *Server) vouchForPassword(ctx context.Context, login *pb.AuthenticateReq
 	}
 	key, err := keyOfLogin(t, login)
 	if err == nil {
-		who := access.Identity{User: login.GetName(), Revision: t.Revision}
-		_, err = s.do(ctx, process.Command, kv.Encode(&kv.Vouch{Client: keys.Of(key), Who: who}))
+		who := auth.Identity{User: login.GetName(), Revision: t.Revision}
+		_, err = s.do(ctx, process.Command, kv.Encode(&kv.Vouch{Client: signing.Of(key), Who: who}))
 	}
 	return err
 }

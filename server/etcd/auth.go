@@ -16,21 +16,21 @@ import (
 	"althing/server/etcd/backup"
 	"althing/server/etcd/token"
 	"althing/server/kv"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 // secretBytes is the size of the secret that signs simple tokens.
 const secretBytes = 32
 
-// auth is the service etcdserverpb.Auth. The member that is told a password hashes it: nobody else sees it,
+// authService is the service etcdserverpb.Auth. The member that is told a password hashes it: nobody else sees it,
 // nor does the log.
-type auth struct {
+type authService struct {
 	pb.UnimplementedAuthServer
 	*Server
 }
 
 // change has a change of users and roles decided.
-func (s *auth) change(ctx context.Context, r proto.Message) (*pb.ResponseHeader, error) {
+func (s *authService) change(ctx context.Context, r proto.Message) (*pb.ResponseHeader, error) {
 	if err := s.knownByAll(levelAccess, "users and roles", ""); err != nil {
 		return nil, err
 	}
@@ -48,17 +48,17 @@ func (s *auth) change(ctx context.Context, r proto.Message) (*pb.ResponseHeader,
 	return s.header(result.Revision), nil
 }
 
-func (s *auth) AuthEnable(ctx context.Context, r *pb.AuthEnableRequest) (*pb.AuthEnableResponse, error) {
+func (s *authService) AuthEnable(ctx context.Context, r *pb.AuthEnableRequest) (*pb.AuthEnableResponse, error) {
 	h, err := s.change(ctx, r)
 	return &pb.AuthEnableResponse{Header: h}, err
 }
 
-func (s *auth) AuthDisable(ctx context.Context, r *pb.AuthDisableRequest) (*pb.AuthDisableResponse, error) {
+func (s *authService) AuthDisable(ctx context.Context, r *pb.AuthDisableRequest) (*pb.AuthDisableResponse, error) {
 	h, err := s.change(ctx, r)
 	return &pb.AuthDisableResponse{Header: h}, err
 }
 
-func (s *auth) AuthStatus(ctx context.Context, _ *pb.AuthStatusRequest) (*pb.AuthStatusResponse, error) {
+func (s *authService) AuthStatus(ctx context.Context, _ *pb.AuthStatusRequest) (*pb.AuthStatusResponse, error) {
 	if err := s.barrier(ctx); err != nil {
 		return nil, err
 	}
@@ -67,7 +67,7 @@ func (s *auth) AuthStatus(ctx context.Context, _ *pb.AuthStatusRequest) (*pb.Aut
 }
 
 // Authenticate implements pb.AuthServer: it returns a token for a password.
-func (s *auth) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
+func (s *authService) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
 	if err := s.barrier(ctx); err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func (s *auth) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*pb
 	for len(secret) == 0 {
 		mine := make([]byte, secretBytes)
 		_, _ = rand.Read(mine) // it never fails
-		set := access.Change{Verb: access.SetSecret, Secret: mine}
+		set := auth.Change{Verb: auth.SetSecret, Secret: mine}
 		if _, err := s.do(ctx, process.Command, kv.Encode(&kv.ChangeAccess{Change: set})); err != nil {
 			return nil, err
 		}
@@ -102,7 +102,7 @@ func (s *auth) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*pb
 	}
 	// The revision is the one at which the password was right.
 	claims := token.Claims{User: u.Name, Revision: t.Revision}
-	if s.Signs && u.Has(access.Root) && !signed(ctx) {
+	if s.Signs && u.Has(auth.Root) && !signed(ctx) {
 		claims.Password = sealPassword(secret, r.GetPassword())
 	}
 	text, err := s.Tokens.Issue(secret, claims)
@@ -110,7 +110,7 @@ func (s *auth) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*pb
 		return nil, clientError(ctx, err)
 	}
 	if signed(ctx) {
-		if err := s.vouch(ctx, access.Identity{User: u.Name, Revision: t.Revision}); err != nil {
+		if err := s.vouch(ctx, auth.Identity{User: u.Name, Revision: t.Revision}); err != nil {
 			return nil, err
 		}
 	}
@@ -118,7 +118,7 @@ func (s *auth) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*pb
 }
 
 // knowsPassword reports whether the client of a call has a user's password, or a proof by its key.
-func (s *auth) knowsPassword(ctx context.Context, u *access.User, password string) bool {
+func (s *authService) knowsPassword(ctx context.Context, u *auth.User, password string) bool {
 	proof := headerOf(ctx, HeaderProof)
 	if proof == "" {
 		return hasPassword(u, password)
@@ -129,7 +129,7 @@ func (s *auth) knowsPassword(ctx context.Context, u *access.User, password strin
 }
 
 // vouch tells the other members that the client of a call, which signs its commands, is a user.
-func (s *auth) vouch(ctx context.Context, who access.Identity) error {
+func (s *authService) vouch(ctx context.Context, who auth.Identity) error {
 	c, err := (&batched{s.Server}).client(ctx)
 	if err == nil {
 		_, err = s.do(ctx, process.Command, kv.Encode(&kv.Vouch{Client: c, Who: who}))
@@ -139,14 +139,14 @@ func (s *auth) vouch(ctx context.Context, who access.Identity) error {
 
 // ChangeOf returns the change of users and roles that a request stands for. Of a password it has the hash, which
 // is all that is kept.
-func ChangeOf(r proto.Message, cost int) (c access.Change, err error) {
+func ChangeOf(r proto.Message, cost int) (c auth.Change, err error) {
 	switch r := r.(type) {
 	case *pb.AuthEnableRequest:
-		c.Verb = access.Enable
+		c.Verb = auth.Enable
 	case *pb.AuthDisableRequest:
-		c.Verb = access.Disable
+		c.Verb = auth.Disable
 	case *pb.AuthUserAddRequest:
-		c = access.Change{Verb: access.AddUser, User: r.GetName(), NoPassword: r.GetOptions().GetNoPassword()}
+		c = auth.Change{Verb: auth.AddUser, User: r.GetName(), NoPassword: r.GetOptions().GetNoPassword()}
 		switch {
 		case c.NoPassword:
 		case r.GetHashedPassword() == "": // As in etcd, a new user may be given the empty password.
@@ -155,47 +155,47 @@ func ChangeOf(r proto.Message, cost int) (c access.Change, err error) {
 			c.Secret, err = passwordHash(r.GetPassword(), r.GetHashedPassword(), cost)
 		}
 	case *pb.AuthUserDeleteRequest:
-		c = access.Change{Verb: access.DeleteUser, User: r.GetName()}
+		c = auth.Change{Verb: auth.DeleteUser, User: r.GetName()}
 	case *pb.AuthUserChangePasswordRequest:
-		c = access.Change{Verb: access.SetPassword, User: r.GetName()}
+		c = auth.Change{Verb: auth.SetPassword, User: r.GetName()}
 		c.Secret, err = passwordHash(r.GetPassword(), r.GetHashedPassword(), cost)
 	case *pb.AuthUserGrantRoleRequest:
-		c = access.Change{Verb: access.GrantRole, User: r.GetUser(), Role: r.GetRole()}
+		c = auth.Change{Verb: auth.GrantRole, User: r.GetUser(), Role: r.GetRole()}
 	case *pb.AuthUserRevokeRoleRequest:
-		c = access.Change{Verb: access.RevokeRole, User: r.GetName(), Role: r.GetRole()}
+		c = auth.Change{Verb: auth.RevokeRole, User: r.GetName(), Role: r.GetRole()}
 	case *pb.AuthRoleAddRequest:
-		c = access.Change{Verb: access.AddRole, Role: r.GetName()}
+		c = auth.Change{Verb: auth.AddRole, Role: r.GetName()}
 	case *pb.AuthRoleDeleteRequest:
-		c = access.Change{Verb: access.DeleteRole, Role: r.GetRole()}
+		c = auth.Change{Verb: auth.DeleteRole, Role: r.GetRole()}
 	case *pb.AuthRoleGrantPermissionRequest:
-		c.Verb, c.Role = access.GrantKeys, r.GetName()
+		c.Verb, c.Role = auth.GrantKeys, r.GetName()
 		c.Grant, err = grantOf(r.GetPerm())
 	case *pb.AuthRoleRevokePermissionRequest:
-		c = access.Change{Verb: access.RevokeKeys, Role: r.GetRole(),
-			Grant: access.Grant{Key: r.GetKey(), End: r.GetRangeEnd()}}
+		c = auth.Change{Verb: auth.RevokeKeys, Role: r.GetRole(),
+			Grant: auth.Grant{Key: r.GetKey(), End: r.GetRangeEnd()}}
 	default:
 		err = status.Errorf(codes.Internal, "%T changes no users or roles", r)
 	}
 	return c, err
 }
 
-func grantOf(p *authpb.Permission) (g access.Grant, err error) {
+func grantOf(p *authpb.Permission) (g auth.Grant, err error) {
 	if p == nil {
 		return g, rpctypes.ErrGRPCPermissionNotGiven
 	}
 	if _, ok := authpb.Permission_Type_name[int32(p.PermType)]; !ok {
 		return g, errInvalidRequest
 	}
-	return access.Grant{Key: p.GetKey(), End: p.GetRangeEnd(),
+	return auth.Grant{Key: p.GetKey(), End: p.GetRangeEnd(),
 		Read: p.PermType != authpb.Permission_WRITE, Write: p.PermType != authpb.Permission_READ}, nil
 }
 
-func (s *auth) UserAdd(ctx context.Context, r *pb.AuthUserAddRequest) (*pb.AuthUserAddResponse, error) {
+func (s *authService) UserAdd(ctx context.Context, r *pb.AuthUserAddRequest) (*pb.AuthUserAddResponse, error) {
 	h, err := s.change(ctx, r)
 	return &pb.AuthUserAddResponse{Header: h}, err
 }
 
-func (s *auth) UserGet(ctx context.Context, r *pb.AuthUserGetRequest) (*pb.AuthUserGetResponse, error) {
+func (s *authService) UserGet(ctx context.Context, r *pb.AuthUserGetRequest) (*pb.AuthUserGetResponse, error) {
 	if err := s.barrier(ctx); err != nil {
 		return nil, err
 	}
@@ -206,45 +206,45 @@ func (s *auth) UserGet(ctx context.Context, r *pb.AuthUserGetRequest) (*pb.AuthU
 	return &pb.AuthUserGetResponse{Header: s.headerNow(), Roles: u.Roles}, nil
 }
 
-func (s *auth) UserList(ctx context.Context, _ *pb.AuthUserListRequest) (*pb.AuthUserListResponse, error) {
+func (s *authService) UserList(ctx context.Context, _ *pb.AuthUserListRequest) (*pb.AuthUserListResponse, error) {
 	if err := s.barrier(ctx); err != nil {
 		return nil, err
 	}
 	return &pb.AuthUserListResponse{Header: s.headerNow(), Users: s.Store.Access().Users()}, nil
 }
 
-func (s *auth) UserDelete(ctx context.Context, r *pb.AuthUserDeleteRequest) (*pb.AuthUserDeleteResponse, error) {
+func (s *authService) UserDelete(ctx context.Context, r *pb.AuthUserDeleteRequest) (*pb.AuthUserDeleteResponse, error) {
 	h, err := s.change(ctx, r)
 	return &pb.AuthUserDeleteResponse{Header: h}, err
 }
 
-func (s *auth) UserChangePassword(
+func (s *authService) UserChangePassword(
 	ctx context.Context, r *pb.AuthUserChangePasswordRequest,
 ) (*pb.AuthUserChangePasswordResponse, error) {
 	h, err := s.change(ctx, r)
 	return &pb.AuthUserChangePasswordResponse{Header: h}, err
 }
 
-func (s *auth) UserGrantRole(
+func (s *authService) UserGrantRole(
 	ctx context.Context, r *pb.AuthUserGrantRoleRequest,
 ) (*pb.AuthUserGrantRoleResponse, error) {
 	h, err := s.change(ctx, r)
 	return &pb.AuthUserGrantRoleResponse{Header: h}, err
 }
 
-func (s *auth) UserRevokeRole(
+func (s *authService) UserRevokeRole(
 	ctx context.Context, r *pb.AuthUserRevokeRoleRequest,
 ) (*pb.AuthUserRevokeRoleResponse, error) {
 	h, err := s.change(ctx, r)
 	return &pb.AuthUserRevokeRoleResponse{Header: h}, err
 }
 
-func (s *auth) RoleAdd(ctx context.Context, r *pb.AuthRoleAddRequest) (*pb.AuthRoleAddResponse, error) {
+func (s *authService) RoleAdd(ctx context.Context, r *pb.AuthRoleAddRequest) (*pb.AuthRoleAddResponse, error) {
 	h, err := s.change(ctx, r)
 	return &pb.AuthRoleAddResponse{Header: h}, err
 }
 
-func (s *auth) RoleGet(ctx context.Context, r *pb.AuthRoleGetRequest) (*pb.AuthRoleGetResponse, error) {
+func (s *authService) RoleGet(ctx context.Context, r *pb.AuthRoleGetRequest) (*pb.AuthRoleGetResponse, error) {
 	if err := s.barrier(ctx); err != nil {
 		return nil, err
 	}
@@ -253,7 +253,7 @@ func (s *auth) RoleGet(ctx context.Context, r *pb.AuthRoleGetRequest) (*pb.AuthR
 		return nil, rpctypes.ErrGRPCRoleNotFound
 	}
 	response := &pb.AuthRoleGetResponse{Header: s.headerNow()}
-	if role.Name == access.Root {
+	if role.Name == auth.Root {
 		response.Perm = []*authpb.Permission{{PermType: authpb.Permission_READWRITE, RangeEnd: []byte{0}}}
 		return response, nil
 	}
@@ -263,26 +263,26 @@ func (s *auth) RoleGet(ctx context.Context, r *pb.AuthRoleGetRequest) (*pb.AuthR
 	return response, nil
 }
 
-func (s *auth) RoleList(ctx context.Context, _ *pb.AuthRoleListRequest) (*pb.AuthRoleListResponse, error) {
+func (s *authService) RoleList(ctx context.Context, _ *pb.AuthRoleListRequest) (*pb.AuthRoleListResponse, error) {
 	if err := s.barrier(ctx); err != nil {
 		return nil, err
 	}
 	return &pb.AuthRoleListResponse{Header: s.headerNow(), Roles: s.Store.Access().Roles()}, nil
 }
 
-func (s *auth) RoleDelete(ctx context.Context, r *pb.AuthRoleDeleteRequest) (*pb.AuthRoleDeleteResponse, error) {
+func (s *authService) RoleDelete(ctx context.Context, r *pb.AuthRoleDeleteRequest) (*pb.AuthRoleDeleteResponse, error) {
 	h, err := s.change(ctx, r)
 	return &pb.AuthRoleDeleteResponse{Header: h}, err
 }
 
-func (s *auth) RoleGrantPermission(
+func (s *authService) RoleGrantPermission(
 	ctx context.Context, r *pb.AuthRoleGrantPermissionRequest,
 ) (*pb.AuthRoleGrantPermissionResponse, error) {
 	h, err := s.change(ctx, r)
 	return &pb.AuthRoleGrantPermissionResponse{Header: h}, err
 }
 
-func (s *auth) RoleRevokePermission(
+func (s *authService) RoleRevokePermission(
 	ctx context.Context, r *pb.AuthRoleRevokePermissionRequest,
 ) (*pb.AuthRoleRevokePermissionResponse, error) {
 	h, err := s.change(ctx, r)

@@ -13,7 +13,7 @@ import (
 
 	"althing/process"
 	"althing/server/etcd"
-	"althing/server/etcd/queue/queuepb"
+	"althing/server/etcd/concurrency/queuepb"
 )
 
 type client = clientv3.Client

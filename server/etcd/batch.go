@@ -14,9 +14,9 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"althing/internal/signing"
 	"althing/process"
-	"althing/server/etcd/batches"
-	"althing/server/keys"
+	"althing/server/etcd/bftstream"
 	"althing/server/kv"
 )
 
@@ -24,15 +24,15 @@ import (
 type batched struct{ *Server }
 
 // client returns whose commands a call is about, if it may be told of them.
-func (s *batched) client(ctx context.Context) (c keys.Public, err error) {
+func (s *batched) client(ctx context.Context) (c signing.Public, err error) {
 	if !s.Signs {
 		return c, errTrusting
 	}
 	if err := s.knownByAll(levelBatches, "batches of signed requests", ""); err != nil {
 		return c, err
 	}
-	err = c.UnmarshalText([]byte(headerOf(ctx, keys.HeaderClient)))
-	if err != nil || !keys.Proves(c, s.Cluster, []byte(headerOf(ctx, keys.HeaderSignature))) {
+	err = c.UnmarshalText([]byte(headerOf(ctx, signing.HeaderClient)))
+	if err != nil || !signing.Proves(c, s.Cluster, []byte(headerOf(ctx, signing.HeaderSignature))) {
 		return c, errForged
 	}
 	return c, nil
@@ -41,7 +41,7 @@ func (s *batched) client(ctx context.Context) (c keys.Public, err error) {
 // A talk is the stream to one proxy.
 type talk struct {
 	*Server
-	client keys.Public
+	client signing.Public
 	ctx    context.Context
 
 	mu     sync.Mutex
@@ -56,7 +56,7 @@ type talk struct {
 type told struct {
 	number uint64
 	result *kv.Result
-	batches.Answer
+	bftstream.Answer
 }
 
 // maxUntold and maxUntoldBytes bound what waits for a proxy that does not listen. The bytes allow for a full batch of
@@ -68,7 +68,7 @@ const (
 
 var errDeaf = status.Error(codes.ResourceExhausted, "the proxy does not take its answers")
 
-// Talk implements batches.Handler.
+// Talk implements bftstream.Handler.
 func (s *batched) Talk(to grpc.ServerStream) error {
 	c, err := s.client(to.Context())
 	if err != nil {
@@ -78,7 +78,7 @@ func (s *batched) Talk(to grpc.ServerStream) error {
 	defer cancel()
 	t := &talk{Server: s.Server, client: c, ctx: ctx, wake: make(chan struct{}, 1)}
 	defer s.Store.Listen(c, func(number uint64, r *kv.Result) { t.tell(told{number: number, result: r}) })()
-	if err := batches.Send(to, (&batches.Answer{}).Append(nil)); err != nil {
+	if err := bftstream.Send(to, (&bftstream.Answer{}).Append(nil)); err != nil {
 		return err
 	}
 	go func() { t.end(t.listen(to)) }()
@@ -96,7 +96,7 @@ func (s *batched) Talk(to grpc.ServerStream) error {
 			return err
 		}
 		for i := range all {
-			if err := batches.Send(to, all[i].encode()); err != nil {
+			if err := bftstream.Send(to, all[i].encode()); err != nil {
 				return err
 			}
 		}
@@ -137,7 +137,7 @@ func (t *talk) rouse() {
 
 func (x *told) encode() []byte {
 	if x.result != nil {
-		x.Answer = batches.Told(x.number, resultsOf(x.result))
+		x.Answer = bftstream.Told(x.number, resultsOf(x.result))
 	}
 	return x.Append(nil)
 }
@@ -145,14 +145,14 @@ func (x *told) encode() []byte {
 // listen takes what the proxy says.
 func (t *talk) listen(from grpc.ServerStream) error {
 	for {
-		b, err := batches.Receive(from)
+		b, err := bftstream.Receive(from)
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		r, err := batches.ParseRequest(b)
+		r, err := bftstream.ParseRequest(b)
 		if err != nil {
 			return status.Error(codes.InvalidArgument, err.Error())
 		}
@@ -179,7 +179,7 @@ func (t *talk) submit(cmd []byte) error {
 		return nil
 	}
 	refuse := func(err error, never bool) {
-		why := batches.Answer{Number: c.Number, Why: status.Convert(clientError(t.ctx, err)), Never: never}
+		why := bftstream.Answer{Number: c.Number, Why: status.Convert(clientError(t.ctx, err)), Never: never}
 		t.tell(told{Answer: why})
 	}
 	if err := t.takes(c); err != nil {
@@ -241,7 +241,7 @@ func resultsOf(r *kv.Result) (b []byte) {
 	var m []byte
 	for _, one := range all {
 		if one.Err != nil {
-			b = batches.AppendResult(b, nil, clientError(context.Background(), one.Err))
+			b = bftstream.AppendResult(b, nil, clientError(context.Background(), one.Err))
 			continue
 		}
 		var response proto.Message = put
@@ -252,7 +252,7 @@ func resultsOf(r *kv.Result) (b []byte) {
 		}
 		var err error
 		m, err = proto.MarshalOptions{Deterministic: true}.MarshalAppend(m[:0], response)
-		b = batches.AppendResult(b, m, err)
+		b = bftstream.AppendResult(b, m, err)
 	}
 	return b
 }
@@ -275,7 +275,7 @@ func responseOf(r *kv.Result) proto.Message {
 	return &pb.LeaseRevokeResponse{Header: h} // and for a compaction
 }
 
-// Fetch implements batches.Handler.
+// Fetch implements bftstream.Handler.
 func (s *batched) Fetch(number uint64, to grpc.ServerStream) error {
 	c, err := s.client(to.Context())
 	if err != nil {
@@ -286,8 +286,8 @@ func (s *batched) Fetch(number uint64, to grpc.ServerStream) error {
 		return status.Error(codes.NotFound, "the results of this request are not known any more")
 	}
 	for b := resultsOf(known); len(b) > 0; {
-		n := min(len(b), batches.MaxPiece)
-		if err := batches.Send(to, b[:n]); err != nil {
+		n := min(len(b), bftstream.MaxPiece)
+		if err := bftstream.Send(to, b[:n]); err != nil {
 			return err
 		}
 		b = b[n:]

@@ -18,7 +18,7 @@ import (
 	"althing/process"
 	"althing/protocol/raft"
 	"althing/server/etcd"
-	"althing/server/front"
+	"althing/server/grpcserver"
 	"althing/server/kv"
 	"althing/server/node"
 )
@@ -49,7 +49,7 @@ type member struct {
 	store        *kv.Store
 	node         *node.Node
 	server       *etcd.Server
-	front        *front.Server
+	front        *grpcserver.Server
 }
 
 func memberID(id process.ID) uint64 { return 0x1000 + uint64(id) }
@@ -139,7 +139,7 @@ func (c *cluster) start(id process.ID, voters process.Group) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	m.front = m.server.Front(front.Options{})
+	m.front = m.server.Front(grpcserver.Options{})
 	l := m.listeners[1]
 	go m.front.Serve(l) // ends with stop
 }

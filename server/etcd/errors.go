@@ -11,7 +11,7 @@ import (
 	"althing/process"
 	"althing/server/etcd/token"
 	"althing/server/kv"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 	"althing/server/node"
 )
 
@@ -55,20 +55,20 @@ var translations = []struct{ ours, theirs error }{
 	{kv.ErrTooManySigners, status.Error(codes.Unavailable, "etcdserver: "+kv.ErrTooManySigners.Error())},
 	{kv.ErrClockAhead, status.Error(codes.FailedPrecondition, "etcdserver: "+kv.ErrClockAhead.Error())},
 	{kv.ErrUnconfirmed, status.Error(codes.FailedPrecondition, "etcdserver: "+kv.ErrUnconfirmed.Error())},
-	{access.ErrNoRoot, rpctypes.ErrGRPCRootUserNotExist},
-	{access.ErrRootWithout, rpctypes.ErrGRPCRootRoleNotExist},
-	{access.ErrNoName, rpctypes.ErrGRPCUserEmpty},
-	{access.ErrUserExists, rpctypes.ErrGRPCUserAlreadyExist},
-	{access.ErrUserNotFound, rpctypes.ErrGRPCUserNotFound},
-	{access.ErrNoRoleName, rpctypes.ErrGRPCRoleEmpty},
-	{access.ErrRoleExists, rpctypes.ErrGRPCRoleAlreadyExist},
-	{access.ErrRoleNotFound, rpctypes.ErrGRPCRoleNotFound},
-	{access.ErrNotGranted, rpctypes.ErrGRPCRoleNotGranted},
-	{access.ErrNoGrant, rpctypes.ErrGRPCPermissionNotGranted},
-	{access.ErrManagement, rpctypes.ErrGRPCInvalidAuthMgmt},
-	{access.ErrDenied, rpctypes.ErrGRPCPermissionDenied},
-	{access.ErrOld, rpctypes.ErrGRPCAuthOldRevision},
-	{access.ErrTooMany, errTooMany},
+	{auth.ErrNoRoot, rpctypes.ErrGRPCRootUserNotExist},
+	{auth.ErrRootWithout, rpctypes.ErrGRPCRootRoleNotExist},
+	{auth.ErrNoName, rpctypes.ErrGRPCUserEmpty},
+	{auth.ErrUserExists, rpctypes.ErrGRPCUserAlreadyExist},
+	{auth.ErrUserNotFound, rpctypes.ErrGRPCUserNotFound},
+	{auth.ErrNoRoleName, rpctypes.ErrGRPCRoleEmpty},
+	{auth.ErrRoleExists, rpctypes.ErrGRPCRoleAlreadyExist},
+	{auth.ErrRoleNotFound, rpctypes.ErrGRPCRoleNotFound},
+	{auth.ErrNotGranted, rpctypes.ErrGRPCRoleNotGranted},
+	{auth.ErrNoGrant, rpctypes.ErrGRPCPermissionNotGranted},
+	{auth.ErrManagement, rpctypes.ErrGRPCInvalidAuthMgmt},
+	{auth.ErrDenied, rpctypes.ErrGRPCPermissionDenied},
+	{auth.ErrOld, rpctypes.ErrGRPCAuthOldRevision},
+	{auth.ErrTooMany, errTooMany},
 	{token.ErrInvalid, rpctypes.ErrGRPCInvalidAuthToken},
 	{token.ErrVerifyOnly, errVerifyOnly},
 	{kv.ErrCommand, errInvalidRequest},

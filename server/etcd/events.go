@@ -8,11 +8,11 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"althing/server/etcd/feed"
+	"althing/server/etcd/watchhub"
 )
 
 // send sends items, in order of revision, in responses of whole revisions.
-func (t *stream) send(w *watch, items []*feed.Item) error {
+func (t *stream) send(w *watch, items []*watchhub.Item) error {
 	defer t.Metrics.Clients.Sent(len(items), time.Now())
 	w.idle, w.sent = false, items[len(items)-1].Revision()
 	t.sent = max(t.sent, w.sent)
@@ -31,7 +31,7 @@ func (t *stream) send(w *watch, items []*feed.Item) error {
 }
 
 // event returns an item as a watch wants it.
-func (t *stream) event(w *watch, it *feed.Item) (*mvccpb.Event, error) {
+func (t *stream) event(w *watch, it *watchhub.Item) (*mvccpb.Event, error) {
 	if !w.Prev {
 		return it.Event, nil
 	}
@@ -40,7 +40,7 @@ func (t *stream) event(w *watch, it *feed.Item) (*mvccpb.Event, error) {
 }
 
 // sendMessage sends one response with items.
-func (t *stream) sendMessage(w *watch, items []*feed.Item) (err error) {
+func (t *stream) sendMessage(w *watch, items []*watchhub.Item) (err error) {
 	events := make([]*mvccpb.Event, len(items))
 	for i, it := range items {
 		if events[i], err = t.event(w, it); err != nil {
@@ -52,7 +52,7 @@ func (t *stream) sendMessage(w *watch, items []*feed.Item) (err error) {
 }
 
 // sendEncoded does as sendMessage does, with bytes of events that all watchers share.
-func (t *stream) sendEncoded(w *watch, items []*feed.Item) error {
+func (t *stream) sendEncoded(w *watch, items []*watchhub.Item) error {
 	r := &t.response
 	r.Reset()
 	r.B = appendNumber(t.appendHeader(r.B, items[len(items)-1].Revision()), fieldWatchID, w.ID)
@@ -72,7 +72,7 @@ func (t *stream) sendEncoded(w *watch, items []*feed.Item) error {
 
 // cut returns how many items go into one response: as many whole revisions as
 // are no larger than a request may be, and one at least.
-func (t *stream) cut(items []*feed.Item) int {
+func (t *stream) cut(items []*watchhub.Item) int {
 	size, whole := 0, 0
 	for i, it := range items {
 		if i > 0 && it.Revision() != items[i-1].Revision() {
@@ -92,9 +92,9 @@ func (t *stream) sendFragments(w *watch, r *pb.WatchResponse) error {
 		return t.to.Send(r)
 	}
 	for rest := r.Events; len(rest) > 0; {
-		n, size := 0, feed.EventOverhead // and that is for the header
+		n, size := 0, watchhub.EventOverhead // and that is for the header
 		for n < len(rest) {
-			if size += proto.Size(rest[n]) + feed.EventOverhead; n > 0 && size >= t.RequestBytes {
+			if size += proto.Size(rest[n]) + watchhub.EventOverhead; n > 0 && size >= t.RequestBytes {
 				break
 			}
 			n++

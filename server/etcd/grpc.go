@@ -11,9 +11,9 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
 
-	"althing/server/etcd/batches"
-	"althing/server/etcd/queue"
-	"althing/server/front"
+	"althing/server/etcd/bftstream"
+	"althing/server/etcd/concurrency"
+	"althing/server/grpcserver"
 )
 
 // How connections are kept alive, as clients expect it.
@@ -26,8 +26,8 @@ const (
 // Front returns a server of gRPC, with the limits that clients know, that serves
 // s. Of o, only Began, Refused and TLS are taken. It is not stopped by Close: stop
 // it after. Every service of that server gets the checks of Guard, including those that are added later.
-func (s *Server) Front(o front.Options) *front.Server {
-	f := front.New(front.Options{
+func (s *Server) Front(o grpcserver.Options) *grpcserver.Server {
+	f := grpcserver.New(grpcserver.Options{
 		Unary: s.frontUnary, Stream: s.stream, Shortcut: s.shortcut, Began: o.Began, Refused: o.Refused, TLS: o.TLS,
 		MaxRequestBytes: s.RequestBytes + overheadBytes, MaxStreams: s.Streams,
 		PingMin: s.PingMin, PingInterval: s.PingInterval, PingTimeout: s.PingTimeout,
@@ -39,18 +39,18 @@ func (s *Server) Front(o front.Options) *front.Server {
 // Register adds the services to any gRPC server, such as a grpc.Server, with the checks of Guard.
 func (s *Server) Register(to grpc.ServiceRegistrar) { s.register(s.Guard(to), false) }
 
-// register adds the services to a registrar that applies the checks. Encodes says that it takes a front.Encoded.
+// register adds the services to a registrar that applies the checks. Encodes says that it takes a grpcserver.Encoded.
 func (s *Server) register(to grpc.ServiceRegistrar, encodes bool) {
 	pb.RegisterKVServer(to, &keyValues{Server: s})
 	pb.RegisterWatchServer(to, &watches{Server: s, encodes: encodes})
 	pb.RegisterLeaseServer(to, &leases{Server: s})
 	pb.RegisterClusterServer(to, &cluster{Server: s})
 	pb.RegisterMaintenanceServer(to, &maintenance{Server: s})
-	pb.RegisterAuthServer(to, &auth{Server: s})
-	queue.Register(to, queue.Handlers{
+	pb.RegisterAuthServer(to, &authService{Server: s})
+	concurrency.Register(to, concurrency.Handlers{
 		KV: &guardedKeys{&keyValues{Server: s}}, Lease: &leases{Server: s}, Watch: &watches{Server: s},
 	})
-	batches.Register(to, &batched{s})
+	bftstream.Register(to, &batched{s})
 	grpc_health_v1.RegisterHealthServer(to, s.health)
 }
 

@@ -14,17 +14,17 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"althing/server/etcd/queue/queuepb"
+	"althing/server/etcd/concurrency/queuepb"
 	"althing/server/kv"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
-// identityKey is that of the access.Identity in the context of a call.
+// identityKey is that of the auth.Identity in the context of a call.
 type identityKey struct{}
 
 // identityOf returns whose call it is. While nobody is asked, it is nobody's.
-func identityOf(ctx context.Context) (who access.Identity, named bool) {
-	who, named = ctx.Value(identityKey{}).(access.Identity)
+func identityOf(ctx context.Context) (who auth.Identity, named bool) {
+	who, named = ctx.Value(identityKey{}).(auth.Identity)
 	return who, named
 }
 
@@ -45,17 +45,17 @@ func tokenOf(ctx context.Context) (text string, given bool) {
 }
 
 // identify finds out whose call it is: by its token, or by the certificate of its connection.
-func (s *Server) identify(ctx context.Context, t *access.Table) (access.Identity, error) {
+func (s *Server) identify(ctx context.Context, t *auth.Table) (auth.Identity, error) {
 	if text, given := tokenOf(ctx); text == AnonymousToken {
-		return access.Identity{}, access.ErrNoName
+		return auth.Identity{}, auth.ErrNoName
 	} else if given {
 		c, err := s.Tokens.Read(t.Secret, text)
-		who := access.Identity{User: c.User, Revision: c.Revision}
+		who := auth.Identity{User: c.User, Revision: c.Revision}
 		if err == nil {
 			_, err = t.Know(who)
 		}
 		if err != nil { // its client has to show the password again
-			return access.Identity{}, rpctypes.ErrGRPCInvalidAuthToken
+			return auth.Identity{}, rpctypes.ErrGRPCInvalidAuthToken
 		}
 		return who, nil
 	}
@@ -63,16 +63,16 @@ func (s *Server) identify(ctx context.Context, t *access.Table) (access.Identity
 		if p, ok := peer.FromContext(ctx); ok {
 			if info, ok := p.AuthInfo.(credentials.TLSInfo); ok && len(info.State.VerifiedChains) > 0 {
 				name := info.State.VerifiedChains[0][0].Subject.CommonName
-				return access.Identity{User: name, Revision: t.Revision}, nil
+				return auth.Identity{User: name, Revision: t.Revision}, nil
 			}
 		}
 	}
-	return access.Identity{}, access.ErrNoName
+	return auth.Identity{}, auth.ErrNoName
 }
 
 // admit returns the context of a request with whose it is, or why the request may not be done. What goes
 // through the log is decided there: see kv.As.
-func (s *Server) admit(ctx context.Context, t *access.Table, r any) (context.Context, error) {
+func (s *Server) admit(ctx context.Context, t *auth.Table, r any) (context.Context, error) {
 	if !t.On || isFree(r) {
 		return ctx, nil
 	}
@@ -95,10 +95,10 @@ func isFree(r any) bool {
 }
 
 // permit returns an error unless a user may make a request. One that it does not know takes root.
-func (s *Server) permit(t *access.Table, who access.Identity, r any) error {
+func (s *Server) permit(t *auth.Table, who auth.Identity, r any) error {
 	switch r := r.(type) {
 	case *pb.RangeRequest:
-		return t.Permit(who, access.Read, r.GetKey(), r.GetRangeEnd())
+		return t.Permit(who, auth.Read, r.GetKey(), r.GetRangeEnd())
 	case *pb.TxnRequest:
 		if op, err := txnOf(r, 0); err == nil && op.ReadOnly() {
 			return kv.PermitOp(t, who, op)
@@ -108,7 +108,7 @@ func (s *Server) permit(t *access.Table, who access.Identity, r any) error {
 	case *queuepb.LockRequest, *queuepb.UnlockRequest, *queuepb.CampaignRequest, *queuepb.ProclaimRequest,
 		*queuepb.LeaderRequest, *queuepb.ResignRequest: // see guardedKeys
 	case *pb.LeaseKeepAliveRequest:
-		return s.permitLease(s.life, who, access.Write, r.GetID())
+		return s.permitLease(s.life, who, auth.Write, r.GetID())
 	case *pb.AlarmRequest:
 		if r.GetAction() != pb.AlarmRequest_GET {
 			return t.Rules(who)
@@ -217,7 +217,7 @@ func (s *Server) showsKeys(ctx context.Context, keys [][]byte) error {
 	}
 	t := s.Store.Access()
 	for _, k := range keys {
-		if err := t.Permit(who, access.Read, k, nil); err != nil {
+		if err := t.Permit(who, auth.Read, k, nil); err != nil {
 			return clientError(ctx, err)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"althing/server/etcd/feed"
+	"althing/server/etcd/watchhub"
 	"althing/server/kv"
 )
 
@@ -192,6 +192,6 @@ func (s *keyValues) sendChunks(
 			most, size, chunk = 2*most, 0, chunk[:0]
 		}
 		chunk = append(chunk, pair)
-		size += len(pair.Key) + len(pair.Value) + feed.EventOverhead
+		size += len(pair.Key) + len(pair.Value) + watchhub.EventOverhead
 	}
 }

@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"althing/server/kv"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 // leases is the service etcdserverpb.Lease. That a lease is granted or revoked
@@ -278,7 +278,7 @@ func (s *leases) LeaseLeases(
 	all := s.Store.Leases()
 	if who, named := identityOf(ctx); named {
 		for _, l := range all {
-			if err := s.permitLease(ctx, who, access.Read, l.ID); err != nil {
+			if err := s.permitLease(ctx, who, auth.Read, l.ID); err != nil {
 				return nil, clientError(ctx, err)
 			}
 		}

@@ -9,7 +9,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"althing/server/front"
+	"althing/server/grpcserver"
 	"althing/server/kv"
 )
 
@@ -18,7 +18,7 @@ import (
 // once on their way to the client, who says how fast.
 const longBytes = 1 << 20
 
-// anyRange does a Range of many keys, and returns a *front.Encoded or a *longRange.
+// anyRange does a Range of many keys, and returns a *grpcserver.Encoded or a *longRange.
 func (s *keyValues) anyRange(ctx context.Context, r *pb.RangeRequest) (any, error) {
 	q := rangeOf(r)
 	if err := kv.Validate(q, 0); err != nil {
@@ -51,12 +51,12 @@ func (s *keyValues) anyRange(ctx context.Context, r *pb.RangeRequest) (any, erro
 }
 
 // drafts are memory in which replies grow.
-var drafts = sync.Pool{New: func() any { return new(front.Encoded) }}
+var drafts = sync.Pool{New: func() any { return new(grpcserver.Encoded) }}
 
 // short returns the reply and closes the scan if it fits into a message that is made
 // as a whole; nil if not.
-func (s *keyValues) short(scan *kv.Scan) (*front.Encoded, error) {
-	draft := drafts.Get().(*front.Encoded)
+func (s *keyValues) short(scan *kv.Scan) (*grpcserver.Encoded, error) {
+	draft := drafts.Get().(*grpcserver.Encoded)
 	defer drafts.Put(draft)
 	for draft.Reset(); len(draft.B) < longBytes; {
 		pair, ok := scan.Look()
@@ -66,7 +66,7 @@ func (s *keyValues) short(scan *kv.Scan) (*front.Encoded, error) {
 				return nil, err
 			}
 			draft.B = appendRangeEnd(s.appendHeader(draft.B, end.Revision), end.Count, end.More)
-			return &front.Encoded{B: bytes.Clone(draft.B)}, nil
+			return &grpcserver.Encoded{B: bytes.Clone(draft.B)}, nil
 		}
 		draft.B = appendKeyValue(draft.B, &pair)
 	}
@@ -74,7 +74,7 @@ func (s *keyValues) short(scan *kv.Scan) (*front.Encoded, error) {
 }
 
 // A longRange is a pb.RangeResponse that is read from the store while it is written.
-// It implements front.Long.
+// It implements grpcserver.Long.
 type longRange struct {
 	scan *kv.Scan
 	size int64

@@ -10,9 +10,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"althing/internal/signing"
 	"althing/process"
 	"althing/server/capability"
-	"althing/server/keys"
 	"althing/server/kv"
 )
 
@@ -29,7 +29,7 @@ var (
 // changeSigned has a change of the members decided that an operator has signed, whatever else the request says.
 // The procedure is that of the request, and matters only if it is not signed.
 func (s *Server) changeSigned(ctx context.Context, p capability.Procedure) ([]*pb.Member, error) {
-	cmd := []byte(headerOf(ctx, keys.HeaderChange))
+	cmd := []byte(headerOf(ctx, signing.HeaderChange))
 	if len(cmd) == 0 {
 		return nil, cmp.Or(s.refuse(p), errNotOrdered)
 	}

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 var errInvalidHash = status.Error(codes.InvalidArgument,
@@ -27,7 +27,7 @@ func passwordHash(password, hashed string, cost int) ([]byte, error) {
 	if err == nil {
 		_, err = bcrypt.Cost(h)
 	}
-	if err != nil || len(h) > access.HashBytes {
+	if err != nil || len(h) > auth.HashBytes {
 		return nil, errInvalidHash
 	}
 	return h, nil

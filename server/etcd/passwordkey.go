@@ -9,12 +9,12 @@ import (
 	"golang.org/x/crypto/scrypt"
 	"google.golang.org/protobuf/proto"
 
-	"althing/server/keys"
-	"althing/server/kv/access"
+	"althing/internal/signing"
+	"althing/server/kv/auth"
 )
 
 // In a Byzantine fault-tolerant cluster, a member that is shown a password can act as its user. So a password also
-// stands for an Ed25519 key pair (see access.User.PasswordKey), and other members see only signatures.
+// stands for an Ed25519 key pair (see auth.User.PasswordKey), and other members see only signatures.
 
 // Headers with which a proxy signs in a user without showing the password.
 const (
@@ -58,15 +58,15 @@ func PasswordKey(password string, salt []byte) (ed25519.PrivateKey, error) {
 }
 
 // AddPasswordKey adds the password key to the change that a request stands for, if the request has a password.
-func AddPasswordKey(c *access.Change, request proto.Message) error {
+func AddPasswordKey(c *auth.Change, request proto.Message) error {
 	r, ok := request.(interface{ GetPassword() string })
-	if !ok || r.GetPassword() == "" || len(c.Secret) != access.HashBytes {
+	if !ok || r.GetPassword() == "" || len(c.Secret) != auth.HashBytes {
 		return nil
 	}
 	// A new user's hashedPassword gives way to the plain one, so the hash is always of this password.
 	key, err := PasswordKey(r.GetPassword(), c.Secret)
 	if err == nil {
-		public := keys.Of(key)
+		public := signing.Of(key)
 		c.Secret = append(c.Secret, public[:]...)
 	}
 	return err
@@ -74,6 +74,6 @@ func AddPasswordKey(c *access.Change, request proto.Message) error {
 
 // SignInText is what a password key signs to say that a client key is its user's. A replay gains nothing for any
 // other client.
-func SignInText(cluster uint64, client keys.Public) []byte {
+func SignInText(cluster uint64, client signing.Public) []byte {
 	return append(binary.BigEndian.AppendUint64([]byte("althing sign-in\x00"), cluster), client[:]...)
 }

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"althing/server/etcd"
-	"althing/server/etcd/queue/queuepb"
+	"althing/server/etcd/concurrency/queuepb"
 )
 
 // lease grants a lease that outlives the test.

@@ -8,15 +8,15 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/server/etcd/feed"
+	"althing/server/etcd/watchhub"
 	"althing/server/kv"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 // Ranges has the keys of a cluster whose store is divided: see package ranges. Members, users, leases and alarms stay
 // in the store. Its methods may be called by any goroutine, once the store is divided.
 type Ranges interface {
-	feed.Ranges
+	watchhub.Ranges
 	// Write and Read do a valid operation, and call done once, within a time limit of their own. done must not block.
 	Write(op kv.Op, done func(*kv.Result))
 	Read(op kv.Op, done func(*kv.Result))
@@ -155,15 +155,15 @@ func (s *Server) permitCommand(ctx context.Context, c kv.Command) error {
 	}
 	who, named := identityOf(ctx)
 	if !named {
-		return clientError(ctx, access.ErrNoName)
+		return clientError(ctx, auth.ErrNoName)
 	}
-	return clientError(ctx, kv.PermitCommand(t, who, c, func(who access.Identity, lease int64) error {
-		return s.permitLease(ctx, who, access.Write, lease)
+	return clientError(ctx, kv.PermitCommand(t, who, c, func(who auth.Identity, lease int64) error {
+		return s.permitLease(ctx, who, auth.Write, lease)
 	}))
 }
 
 // permitLease returns an error unless a user has a right to all keys of a lease.
-func (s *Server) permitLease(ctx context.Context, who access.Identity, right access.Right, lease int64) error {
+func (s *Server) permitLease(ctx context.Context, who auth.Identity, right auth.Right, lease int64) error {
 	return kv.PermitLease(s.Store.Access(), who, right, func() ([][]byte, error) { return s.leaseKeys(ctx, lease) })
 }
 

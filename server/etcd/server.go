@@ -17,11 +17,11 @@ import (
 	"golang.org/x/crypto/bcrypt"
 	"google.golang.org/grpc/health"
 
-	"althing/internal/intake"
+	"althing/internal/admission"
 	"althing/process"
 	"althing/server/capability"
-	"althing/server/etcd/feed"
 	"althing/server/etcd/token"
+	"althing/server/etcd/watchhub"
 	"althing/server/kv"
 	"althing/server/node"
 	"althing/server/telemetry"
@@ -62,7 +62,7 @@ type Options struct {
 	Signs bool
 
 	// Levels returns the levels of the other members' releases, as far as they are
-	// known: see link.Peer. Nil: all members are of this release.
+	// known: see transport.Peer. Nil: all members are of this release.
 	Levels func() map[process.ID]int
 
 	// Election is the longest that a replica waits for a leader before it acts.
@@ -177,14 +177,14 @@ func (o *Options) complete() {
 type Server struct {
 	Options
 
-	hub     *feed.Hub
-	hubs    *feed.Hubs    // of Ranges
-	divided chan struct{} // closed soon after the store is divided
+	hub     *watchhub.Hub
+	hubs    *watchhub.Hubs // of Ranges
+	divided chan struct{}  // closed soon after the store is divided
 	trust   trust
 	lead    *leadership
 	forward forwarder
 	gets    getQueue
-	intake  intake.Gate // where members may lie
+	intake  admission.Gate // where members may lie
 	health  *health.Server
 	changes sync.Mutex // of the group, and what it is checked against: one at a time
 
@@ -213,7 +213,7 @@ func New(o Options) (*Server, error) {
 	o.complete()
 	s := &Server{
 		Options: o,
-		hub:     feed.NewHub(o.Store),
+		hub:     watchhub.NewHub(o.Store),
 		lead:    newLeadership(),
 		health:  health.NewServer(),
 		removed: make(chan struct{}),
@@ -221,7 +221,7 @@ func New(o Options) (*Server, error) {
 	}
 	s.intake.Wait, s.intake.Least, s.intake.Burst = maxWait, fewWrites, manyWrites
 	s.life, s.end = context.WithCancel(context.Background())
-	s.hubs, s.divided, s.trust.origin = feed.NewHubs(s.life, o.Ranges), make(chan struct{}), time.Now()
+	s.hubs, s.divided, s.trust.origin = watchhub.NewHubs(s.life, o.Ranges), make(chan struct{}), time.Now()
 	s.Group.Answer(s.answer)
 	for _, f := range []func(){
 		func() { s.hub.Run(s.life) },

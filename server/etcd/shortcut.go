@@ -12,20 +12,20 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"althing/process"
-	"althing/server/front"
+	"althing/server/grpcserver"
 	"althing/server/kv"
 )
 
 // shortcut returns what does plain puts and gets without a goroutine for each. A shortcut decides nothing that is
 // unusual: it leaves the call to Server.unary and the handler if there are users, or any reason to refuse it or to
 // wait.
-func (s *Server) shortcut(method string, md metadata.MD) front.Shortcut {
+func (s *Server) shortcut(method string, md metadata.MD) grpcserver.Shortcut {
 	for name := range md {
 		if strings.HasPrefix(name, "althing-") { // see package keys
 			return nil
 		}
 	}
-	var take front.Shortcut
+	var take grpcserver.Shortcut
 	switch {
 	case method == pb.KV_Range_FullMethodName:
 		take = s.takeGet
@@ -35,7 +35,7 @@ func (s *Server) shortcut(method string, md metadata.MD) front.Shortcut {
 		return nil
 	}
 	needsLeader := len(md.Get(rpctypes.MetadataRequireLeaderKey)) > 0
-	return func(c front.Call, request []byte) bool {
+	return func(c grpcserver.Call, request []byte) bool {
 		return !s.Store.Access().On && s.votes() && (!needsLeader || s.led()) && take(c, request)
 	}
 }
@@ -48,7 +48,7 @@ func (s *Server) observe(method string, began time.Time, err error) {
 }
 
 // takePut submits a put, and has the applier answer it.
-func (s *Server) takePut(c front.Call, request []byte) bool {
+func (s *Server) takePut(c grpcserver.Call, request []byte) bool {
 	p, ok := plainPut(request)
 	if !ok {
 		return false
@@ -78,7 +78,7 @@ func (s *Server) takePut(c front.Call, request []byte) bool {
 const putOverhead = 16
 
 // takeRangePut gives a put to the ranges.
-func (s *Server) takeRangePut(c front.Call, p kv.Put, began time.Time) bool {
+func (s *Server) takeRangePut(c grpcserver.Call, p kv.Put, began time.Time) bool {
 	if !s.trust.holds(began) || s.Store.Access().On || len(s.Store.Alarms()) > 0 {
 		return false
 	}
@@ -87,7 +87,7 @@ func (s *Server) takeRangePut(c front.Call, p kv.Put, began time.Time) bool {
 }
 
 // continuePut has a worker do a put as the handler does.
-func (s *Server) continuePut(c front.Call, request []byte, began time.Time) {
+func (s *Server) continuePut(c grpcserver.Call, request []byte, began time.Time) {
 	c.Continue(func() (response any, err error) {
 		defer func() { s.observe(pb.KV_Put_FullMethodName, began, err) }()
 		p, _ := plainPut(request)
@@ -96,12 +96,12 @@ func (s *Server) continuePut(c front.Call, request []byte, began time.Time) {
 	})
 }
 
-func (s *Server) answerPut(c front.Call, began time.Time, r *kv.Result, err error) {
+func (s *Server) answerPut(c grpcserver.Call, began time.Time, r *kv.Result, err error) {
 	if s.observe(pb.KV_Put_FullMethodName, began, err); err != nil {
 		c.Fail(err)
 		return
 	}
-	reply := drafts.Get().(*front.Encoded)
+	reply := drafts.Get().(*grpcserver.Encoded)
 	defer drafts.Put(reply)
 	reply.Reset()
 	reply.B = s.appendHeader(reply.B, r.Revision)
@@ -110,13 +110,13 @@ func (s *Server) answerPut(c front.Call, began time.Time, r *kv.Result, err erro
 
 // A get is a call that asks for one key as it is now.
 type get struct {
-	call  front.Call
+	call  grpcserver.Call
 	key   []byte
 	began time.Time
 }
 
 // takeGet answers a serializable get, and queues a linearizable one.
-func (s *Server) takeGet(c front.Call, request []byte) bool {
+func (s *Server) takeGet(c grpcserver.Call, request []byte) bool {
 	key, serializable, ok := plainGet(request)
 	switch g := (get{c, key, time.Now()}); {
 	case !ok || serializable && !s.recalls():
@@ -161,7 +161,7 @@ func (s *Server) takeRangeGet(g get) {
 
 // sendGet answers with a version, or that there is none.
 func (s *Server) sendGet(g get, pair *kv.KeyValue, rev int64) {
-	reply := drafts.Get().(*front.Encoded)
+	reply := drafts.Get().(*grpcserver.Encoded)
 	defer drafts.Put(reply)
 	reply.Reset()
 	if reply.B = s.appendHeader(reply.B, rev); pair.Version > 0 {

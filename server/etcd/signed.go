@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"althing/internal/signing"
 	"althing/process"
-	"althing/server/keys"
 	"althing/server/kv"
 )
 
@@ -52,7 +52,7 @@ func headerOf(ctx context.Context, name string) string {
 }
 
 // signed reports whether the client of a call signs for it: see package keys.
-func signed(ctx context.Context) bool { return headerOf(ctx, keys.HeaderClient) != "" }
+func signed(ctx context.Context) bool { return headerOf(ctx, signing.HeaderClient) != "" }
 
 const (
 	// SubmitAfter is how long a member leaves it to another to submit the commands of a client, while
@@ -78,10 +78,10 @@ func (s *Server) doSigned(ctx context.Context, cmd []byte) (*kv.Result, error) {
 	if !s.Signs {
 		return nil, errTrusting
 	}
-	c := &kv.Signed{Signature: []byte(headerOf(ctx, keys.HeaderSignature)), Command: cmd}
-	err := c.Client.UnmarshalText([]byte(headerOf(ctx, keys.HeaderClient)))
+	c := &kv.Signed{Signature: []byte(headerOf(ctx, signing.HeaderSignature)), Command: cmd}
+	err := c.Client.UnmarshalText([]byte(headerOf(ctx, signing.HeaderClient)))
 	if err == nil {
-		c.Number, err = strconv.ParseUint(headerOf(ctx, keys.HeaderNumber), 10, 64)
+		c.Number, err = strconv.ParseUint(headerOf(ctx, signing.HeaderNumber), 10, 64)
 	}
 	if err != nil || !s.Store.Holds(c) {
 		return nil, errForged
@@ -92,7 +92,7 @@ func (s *Server) doSigned(ctx context.Context, cmd []byte) (*kv.Result, error) {
 	bounded, cancel := s.bound(ctx)
 	defer cancel()
 	submit := func() { s.Group.Submit(bounded, process.Command, kv.Encode(c), func(any, error) {}) }
-	if turn := headerOf(ctx, keys.HeaderWait); turn == "" {
+	if turn := headerOf(ctx, signing.HeaderWait); turn == "" {
 		submit()
 	} else {
 		n, _ := strconv.Atoi(turn) // clients of an earlier release say something else than a number
@@ -120,13 +120,13 @@ func (s *Server) submitLate(ctx context.Context, c *kv.Signed, after time.Durati
 
 // awaitRevision waits until the store has come to the revision that the client names, if it names one.
 func (s *Server) awaitRevision(ctx context.Context) error {
-	text := headerOf(ctx, keys.HeaderRevision)
+	text := headerOf(ctx, signing.HeaderRevision)
 	if text == "" {
 		return nil
 	}
 	want, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {
-		return status.Errorf(codes.InvalidArgument, "%s: %q is no revision", keys.HeaderRevision, text)
+		return status.Errorf(codes.InvalidArgument, "%s: %q is no revision", signing.HeaderRevision, text)
 	}
 	ctx, cancel := s.bound(ctx)
 	defer cancel()

@@ -11,10 +11,10 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"althing/server/etcd/feed"
-	"althing/server/front"
+	"althing/server/etcd/watchhub"
+	"althing/server/grpcserver"
 	"althing/server/kv"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 const (
@@ -38,30 +38,30 @@ const (
 type watches struct {
 	pb.UnimplementedWatchServer
 	*Server
-	encodes bool // its streams take a front.Encoded
+	encodes bool // its streams take a grpcserver.Encoded
 }
 
 // A watch is a watcher as its client wants to be told.
 type watch struct {
-	feed.Watcher
+	watchhub.Watcher
 	fragment bool  // large revisions in pieces
 	progress bool  // now and then how far it is
 	idle     bool  // nothing was sent since the last progress interval
 	sent     int64 // revision of the last event sent
 
-	who      access.Identity // whose it is, if anybody was asked
-	key, end []byte          // as in the request
+	who      auth.Identity // whose it is, if anybody was asked
+	key, end []byte        // as in the request
 }
 
-// A reader gives a stream the events of its watches: a *feed.Reader, or *feed.Readers.
+// A reader gives a stream the events of its watches: a *watchhub.Reader, or *watchhub.Readers.
 type reader interface {
-	Watch(w *feed.Watcher, next int64)
-	Forget(*feed.Watcher)
+	Watch(w *watchhub.Watcher, next int64)
+	Forget(*watchhub.Watcher)
 	Close()
 	Wake() <-chan struct{}
-	Take() (given []feed.Delivery, upTo int64)
-	CatchUp(context.Context) (given []feed.Delivery, gone []*feed.Watcher, more bool, err error)
-	Reached(w *feed.Watcher, upTo int64) bool
+	Take() (given []watchhub.Delivery, upTo int64)
+	CatchUp(context.Context) (given []watchhub.Delivery, gone []*watchhub.Watcher, more bool, err error)
+	Reached(w *watchhub.Watcher, upTo int64) bool
 	AllReached(upTo int64) bool
 	Await(upTo int64)
 }
@@ -78,12 +78,12 @@ type stream struct {
 	outdated <-chan struct{} // closed when they are no longer where they were
 	watches  map[int64]*watch
 	nextID   int64
-	sent     int64         // highest revision of an event sent
-	asked    bool          // for progress, and not yet answered
-	askedAt  int64         // the revision then: no answer says less
-	access   *access.Table // by which all watches may be here
-	encodes  bool          // see watches
-	response front.Encoded
+	sent     int64       // highest revision of an event sent
+	asked    bool        // for progress, and not yet answered
+	askedAt  int64       // the revision then: no answer says less
+	access   *auth.Table // by which all watches may be here
+	encodes  bool        // see watches
+	response grpcserver.Encoded
 	tick     <-chan time.Time // of progress notifications; nil while none is wanted
 }
 
@@ -244,7 +244,7 @@ func (t *stream) create(r *pb.WatchCreateRequest) error {
 	w := &watch{
 		fragment: r.GetFragment(), progress: r.GetProgressNotify(), idle: true,
 	}
-	w.ID, w.Span, w.Prev = r.GetWatchId(), feed.SpanOf(r.GetKey(), r.GetRangeEnd()), r.GetPrevKv()
+	w.ID, w.Span, w.Prev = r.GetWatchId(), watchhub.SpanOf(r.GetKey(), r.GetRangeEnd()), r.GetPrevKv()
 	w.key, w.end = r.GetKey(), r.GetRangeEnd()
 	if len(w.key) == 0 {
 		w.key = []byte{0}
@@ -302,7 +302,7 @@ func (t *stream) refusal(w *watch) string {
 		}
 		var err error
 		if w.who, err = t.identify(ctx, now); err == nil {
-			err = now.Permit(w.who, access.Read, w.key, w.end)
+			err = now.Permit(w.who, auth.Read, w.key, w.end)
 		}
 		switch {
 		case err == nil:
@@ -324,7 +324,7 @@ func (t *stream) keepAllowed() error {
 	t.access = now
 	for id, w := range t.watches {
 		w.who.Revision = now.Revision // a new password ends no watch
-		err := now.Permit(w.who, access.Read, w.key, w.end)
+		err := now.Permit(w.who, auth.Read, w.key, w.end)
 		if err == nil {
 			continue
 		}
@@ -338,7 +338,7 @@ func (t *stream) keepAllowed() error {
 }
 
 // forget ends a watch.
-func (t *stream) forget(w *feed.Watcher) {
+func (t *stream) forget(w *watchhub.Watcher) {
 	t.reader.Forget(w)
 	delete(t.watches, w.ID)
 	t.Metrics.Clients.Watchers.Dec()
@@ -355,7 +355,7 @@ func (t *stream) cancel(id int64) error {
 }
 
 // cancelCompacted ends a watch whose next revision is gone.
-func (t *stream) cancelCompacted(w *feed.Watcher) error {
+func (t *stream) cancelCompacted(w *watchhub.Watcher) error {
 	t.forget(w)
 	_, compacted := t.Store.Revisions()
 	return t.to.Send(&pb.WatchResponse{
@@ -385,7 +385,7 @@ func (t *stream) notifyIdle() error {
 	return nil
 }
 
-func (t *stream) sendAll(given []feed.Delivery) error {
+func (t *stream) sendAll(given []watchhub.Delivery) error {
 	if len(given) == 0 {
 		return nil
 	}

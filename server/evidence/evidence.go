@@ -16,9 +16,9 @@ import (
 	"time"
 	"unicode"
 
+	"althing/internal/signing"
 	"althing/internal/textfile"
 	"althing/process"
-	"althing/server/keys"
 )
 
 const (
@@ -48,9 +48,9 @@ type File struct {
 
 // A Member is one of those that sign.
 type Member struct {
-	Name    string      `json:"name"`
-	Replica process.ID  `json:"replica"`
-	Key     keys.Public `json:"key"`
+	Name    string         `json:"name"`
+	Replica process.ID     `json:"replica"`
+	Key     signing.Public `json:"key"`
 }
 
 // New returns the file for a proof. The caller fills in the cluster, its members, and who found it.
@@ -126,7 +126,7 @@ func (f *File) Check(p process.Protocol) (*Lie, error) {
 		return nil, fmt.Errorf("%w: it has a %s, which accuses nobody", ErrFalse, m.Kind())
 	}
 	said := a.Accuses()
-	public, names := make(map[process.ID]keys.Public), make(map[process.ID]string)
+	public, names := make(map[process.ID]signing.Public), make(map[process.ID]string)
 	for _, m := range f.Members {
 		public[m.Replica], names[m.Replica] = m.Key, m.Name
 	}
@@ -134,7 +134,7 @@ func (f *File) Check(p process.Protocol) (*Lie, error) {
 	if liar.Name == "" {
 		return nil, fmt.Errorf("the file is damaged: it lacks the key of replica %d", liar.Replica)
 	}
-	ring, err := keys.NewRing(nil, public, cluster, f.Protocol, f.Group)
+	ring, err := signing.NewRing(nil, public, cluster, f.Protocol, f.Group)
 	if err != nil {
 		return nil, fmt.Errorf("the file is damaged: %w", err)
 	}

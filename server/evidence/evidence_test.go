@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"althing/internal/signing"
 	"althing/process"
-	"althing/server/keys"
 )
 
 // A confession is what a replica signed: two words that must be equal.
@@ -58,7 +58,7 @@ func TestCheck(t *testing.T) {
 		}
 		return plain{c}, nil
 	}}
-	ring, err := keys.NewRing(k, nil, 0xabc, p.Name, 1)
+	ring, err := signing.NewRing(k, nil, 0xabc, p.Name, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +73,7 @@ func TestCheck(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		f.Cluster, f.Members = "abc", []Member{{"a", 1, keys.Public{}}, {"b", 2, keys.Of(k)}}
+		f.Cluster, f.Members = "abc", []Member{{"a", 1, signing.Public{}}, {"b", 2, signing.Of(k)}}
 		change(f)
 		b, err := json.Marshal(f)
 		if err == nil {
@@ -93,7 +93,7 @@ func TestCheck(t *testing.T) {
 	}
 	same := func(*File) {}
 	lie, err := check(&confession{One: "yes", Other: "no"}, same)
-	if err != nil || lie.Text != "b said yes and no to replica 12" || lie.Liar != (Member{"b", 2, keys.Of(k)}) {
+	if err != nil || lie.Text != "b said yes and no to replica 12" || lie.Liar != (Member{"b", 2, signing.Of(k)}) {
 		t.Errorf("%+v, %v", lie, err)
 	}
 	for name, c := range map[string]struct {

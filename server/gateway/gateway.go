@@ -20,8 +20,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/protobuf/encoding/protojson"
 
-	"althing/server/etcd/queue/queuepb"
-	"althing/server/front"
+	"althing/server/etcd/concurrency/queuepb"
+	"althing/server/grpcserver"
 )
 
 // jsonFactor bounds how much longer a request is as JSON: names, and keys and values in base64.
@@ -102,7 +102,7 @@ func (g *Gateway) Handler(other http.Handler) http.Handler {
 	})
 	guarded := g.Access.guard(h)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if front.IsGRPC(r) {
+		if grpcserver.IsGRPC(r) {
 			g.calls.ServeHTTP(w, r)
 			return
 		}

@@ -23,7 +23,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
-	"althing/server/front"
+	"althing/server/grpcserver"
 )
 
 // A service answers a put with its key, and a watch with an event for each line that it is given.
@@ -79,7 +79,7 @@ func serve(t *testing.T, config *tls.Config) (string, *service) {
 func serveWith(t *testing.T, config *tls.Config, access Access) (string, *service) {
 	t.Helper()
 	s := &service{events: make(chan string), tokens: make(chan string, 1), ended: make(chan struct{}, 1)}
-	f := front.New(front.Options{TLS: config})
+	f := grpcserver.New(grpcserver.Options{TLS: config})
 	etcdserverpb.RegisterKVServer(f, s)
 	etcdserverpb.RegisterWatchServer(f, s)
 	g, err := New(f.Dial, 1<<10)

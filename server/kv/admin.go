@@ -5,14 +5,14 @@ import (
 	"errors"
 	"slices"
 
-	"althing/server/keys"
-	"althing/server/kv/access"
+	"althing/internal/signing"
+	"althing/server/kv/auth"
 )
 
 // From cluster version 1 on, and while authentication is on, no single member can change users and roles. A change
 // needs one of these:
 //
-//   - the signature of the password key of a user with the role root: see access.User.PasswordKey
+//   - the signature of the password key of a user with the role root: see auth.User.PasswordKey
 //   - the signature of a client for which f+1 members vouch as such a user
 //   - the same As from f+1 members, each of which has authenticated the user by other means than a password
 
@@ -28,11 +28,11 @@ const maxSecretBytes = 64
 func (w *writer) confirm(c *As) error {
 	m := &w.s.meta
 	// The revision voids a vote as soon as any other change is made.
-	sum := sha256.Sum256(Encode(&As{access.Identity{User: c.Who.User, Revision: m.access.Revision}, c.Command}))
+	sum := sha256.Sum256(Encode(&As{auth.Identity{User: c.Who.User, Revision: m.access.Revision}, c.Command}))
 	text := string(sum[:])
 	w.s.clients.Lock()
 	defer w.s.clients.Unlock()
-	w.addVouch(&Vouch{Client: changeBallot, Who: access.Identity{User: text}})
+	w.addVouch(&Vouch{Client: changeBallot, Who: auth.Identity{User: text}})
 	same := slices.DeleteFunc(slices.Clone(w.s.standings[changeBallot].says), func(x word) bool {
 		return x.who.User != text || !m.counts(x.by)
 	})
@@ -44,7 +44,7 @@ func (w *writer) confirm(c *As) error {
 }
 
 // MayAdminister reports whether a change of users and roles that a key has signed would be permitted now.
-func (s *Store) MayAdminister(client keys.Public) bool {
+func (s *Store) MayAdminister(client signing.Public) bool {
 	p := s.pub.Load()
 	if p == nil {
 		return false

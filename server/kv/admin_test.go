@@ -3,27 +3,27 @@ package kv
 import (
 	"testing"
 
-	"althing/server/keys"
-	"althing/server/kv/access"
+	"althing/internal/signing"
+	"althing/server/kv/auth"
 )
 
 // The clients whose keys are the password keys of root and of ann, who has no role.
 const rootClient, annClient = 50, 51
 
 func addUser(name string, client int) *ChangeAccess {
-	key := keys.Of(clientKey(client))
-	return &ChangeAccess{access.Change{Verb: access.AddUser, User: name,
-		Secret: append(make([]byte, access.HashBytes), key[:]...)}}
+	key := signing.Of(clientKey(client))
+	return &ChangeAccess{auth.Change{Verb: auth.AddUser, User: name,
+		Secret: append(make([]byte, auth.HashBytes), key[:]...)}}
 }
 
 func addRole(name string) *ChangeAccess {
-	return &ChangeAccess{access.Change{Verb: access.AddRole, Role: name}}
+	return &ChangeAccess{auth.Change{Verb: auth.AddRole, Role: name}}
 }
 
 func (s *bftRig) enableAuth() {
 	s.check(s.by(1, addUser("root", rootClient), addUser("ann", annClient),
-		&ChangeAccess{access.Change{Verb: access.GrantRole, User: "root", Role: "root"}},
-		&ChangeAccess{access.Change{Verb: access.Enable}}))
+		&ChangeAccess{auth.Change{Verb: auth.GrantRole, User: "root", Role: "root"}},
+		&ChangeAccess{auth.Change{Verb: auth.Enable}}))
 }
 
 func TestOneMemberCannotChangeUsers(t *testing.T) {
@@ -32,15 +32,15 @@ func TestOneMemberCannotChangeUsers(t *testing.T) {
 	s.check(s.by(byzantine, s.Own(addRole("as in 0.2"))))
 	s.upgrade(1, 2, 3, 4)
 	before := s.Access()
-	disable := &ChangeAccess{access.Change{Verb: access.Disable}}
+	disable := &ChangeAccess{auth.Change{Verb: auth.Disable}}
 	for i, c := range []Command{addUser("eve", 1), disable, disable} {
-		s.want(s.by(byzantine, c), access.ErrNoName)
+		s.want(s.by(byzantine, c), auth.ErrNoName)
 		s.want(s.by(byzantine, s.Own(c)), ErrUnconfirmed)
 		s.vouch(1, "root", byzantine)
-		s.want(s.by(byzantine, signedBy(clientKey(1), bftCluster, uint64(i+1), c)), access.ErrNoName)
-		s.want(s.by(byzantine, signedBy(clientKey(annClient), bftCluster, uint64(i+1), c)), access.ErrNoName)
+		s.want(s.by(byzantine, signedBy(clientKey(1), bftCluster, uint64(i+1), c)), auth.ErrNoName)
+		s.want(s.by(byzantine, signedBy(clientKey(annClient), bftCluster, uint64(i+1), c)), auth.ErrNoName)
 	}
-	secret := access.Change{Verb: access.SetSecret, Secret: make([]byte, maxSecretBytes+1)}
+	secret := auth.Change{Verb: auth.SetSecret, Secret: make([]byte, maxSecretBytes+1)}
 	s.want(s.by(byzantine, &ChangeAccess{secret}), ErrCommand)
 	if s.Access() != before {
 		t.Error("users or roles have changed")

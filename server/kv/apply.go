@@ -10,10 +10,10 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"althing/internal/session"
+	"althing/internal/signing"
 	"althing/internal/wire"
 	"althing/process"
-	"althing/server/keys"
-	"althing/server/kv/disk"
+	"althing/server/kv/engine"
 	"althing/server/telemetry"
 )
 
@@ -109,7 +109,7 @@ func (s *Store) apply(es []process.Entry, first int, result func(i int, r any)) 
 type writer struct {
 	s       *Store
 	b       *pebble.Batch // what they change; to be read only by through
-	before  *disk.State   // the store without it
+	before  *engine.State // the store without it
 	recent  *recentVersions
 	flushed *atomic.Uint64  // see published
 	reader  *headReader     // over before; nil until needed
@@ -127,9 +127,9 @@ type writer struct {
 
 	replies replyBudget
 
-	signer  keys.Public // the client of the command, if it has signed
-	signed  []caller    // of the commands that clients signed
-	results []*Result   // theirs
+	signer  signing.Public // the client of the command, if it has signed
+	signed  []caller       // of the commands that clients signed
+	results []*Result      // theirs
 
 	key, value []byte // scratch
 	write      Write  // likewise, with its command

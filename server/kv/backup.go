@@ -9,7 +9,7 @@ import (
 	"maps"
 	"slices"
 
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 // A Backup is what an operator keeps of a store: all that clients can ask it for, as of
@@ -21,7 +21,7 @@ type Backup struct {
 	Leases    []Lease
 	Members   []Member
 	Alarms    []Alarm
-	Access    *access.Table
+	Access    *auth.Table
 
 	// Bytes is about what keys and values take, old versions included.
 	Bytes int64

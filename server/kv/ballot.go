@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
+	"althing/internal/signing"
 	"althing/process"
-	"althing/server/keys"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 // A ballot holds the latest vote of each member on one question. It is the standing of a reserved client key, and a
@@ -16,22 +16,22 @@ import (
 // The reserved keys are not points of the curve. No client can prove that it has one, and so no client can make a
 // member of any release vote.
 var (
-	versionBallot = keys.Public{2} // the highest cluster version that the member supports
-	clockBallot   = keys.Public{7} // the time by its clock: see advanceClock
-	changeBallot  = keys.Public{8} // the change of users and roles that it asks for: see confirm
+	versionBallot = signing.Public{2} // the highest cluster version that the member supports
+	clockBallot   = signing.Public{7} // the time by its clock: see advanceClock
+	changeBallot  = signing.Public{8} // the change of users and roles that it asks for: see confirm
 
-	ballots = []keys.Public{versionBallot, clockBallot, changeBallot}
+	ballots = []signing.Public{versionBallot, clockBallot, changeBallot}
 )
 
 // maxVoteBytes bounds the text of a vote: a SHA-256 digest.
 const maxVoteBytes = 32
 
-func isBallot(k keys.Public) bool { return slices.Contains(ballots, k) }
+func isBallot(k signing.Public) bool { return slices.Contains(ballots, k) }
 
 // vote returns the command that casts a number in a ballot. The name makes a ballot with f+1 votes one of the last
 // standings that cluster version 0 evicts.
-func vote(ballot keys.Public, number uint64) *Vouch {
-	return &Vouch{Client: ballot, Who: access.Identity{User: "vote", Revision: number}}
+func vote(ballot signing.Public, number uint64) *Vouch {
+	return &Vouch{Client: ballot, Who: auth.Identity{User: "vote", Revision: number}}
 }
 
 // voteOf returns the number that a member has cast, or 0.

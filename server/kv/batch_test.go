@@ -7,9 +7,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"althing/internal/signing"
 	"althing/process"
-	"althing/server/keys"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 // The commands of a batch are done one after the other, and each has a result of its own. The batch is
@@ -23,7 +23,7 @@ func TestBatch(t *testing.T) {
 	s := openWith(t, o)
 	defer s.Close()
 	var told []uint64
-	stop := s.Listen(keys.Of(k), func(number uint64, r *Result) { told = append(told, number) })
+	stop := s.Listen(signing.Of(k), func(number uint64, r *Result) { told = append(told, number) })
 	b := signedBy(k, o.Cluster, 7, &Batch{Commands: []Command{
 		put("a", "1"), put("", "no key"), &Put{Key: []byte("b"), Lease: 99}, put("a", "2"), key("a"), del("a"),
 	}})
@@ -91,12 +91,12 @@ func TestVouch(t *testing.T) {
 		es[0].By = id
 		return s.feed(es)[0]
 	}
-	for _, c := range []access.Change{
-		{Verb: access.AddUser, User: "root", NoPassword: true}, {Verb: access.AddRole, Role: "root"},
-		{Verb: access.GrantRole, User: "root", Role: "root"}, {Verb: access.AddUser, User: "ann", NoPassword: true},
-		{Verb: access.AddRole, Role: "r"}, {Verb: access.GrantRole, User: "ann", Role: "r"},
-		{Verb: access.GrantKeys, Role: "r", Grant: access.Grant{Key: []byte("a"), Read: true, Write: true}},
-		{Verb: access.Enable},
+	for _, c := range []auth.Change{
+		{Verb: auth.AddUser, User: "root", NoPassword: true}, {Verb: auth.AddRole, Role: "root"},
+		{Verb: auth.GrantRole, User: "root", Role: "root"}, {Verb: auth.AddUser, User: "ann", NoPassword: true},
+		{Verb: auth.AddRole, Role: "r"}, {Verb: auth.GrantRole, User: "ann", Role: "r"},
+		{Verb: auth.GrantKeys, Role: "r", Grant: auth.Grant{Key: []byte("a"), Read: true, Write: true}},
+		{Verb: auth.Enable},
 	} {
 		if r := by(1, signedBy(k, o.Cluster, s.meta.state.Index+1, &ChangeAccess{c})); r.Err != nil {
 			t.Fatalf("%+v: %v", c, r.Err)
@@ -116,16 +116,16 @@ func TestVouch(t *testing.T) {
 		}
 	}
 	word := func(user string) *Vouch {
-		return &Vouch{Client: keys.Of(k), Who: access.Identity{User: user, Revision: s.Access().Revision}}
+		return &Vouch{Client: signing.Of(k), Who: auth.Identity{User: user, Revision: s.Access().Revision}}
 	}
-	try("nobody", access.ErrNoName, access.ErrNoName)
+	try("nobody", auth.ErrNoName, auth.ErrNoName)
 	by(1, word("root"))
 	by(1, word("root"))
-	try("a liar says that it is root", access.ErrNoName, access.ErrNoName)
+	try("a liar says that it is root", auth.ErrNoName, auth.ErrNoName)
 	by(2, word("ann"))
-	try("one member more", access.ErrNoName, access.ErrNoName)
+	try("one member more", auth.ErrNoName, auth.ErrNoName)
 	by(3, word("ann"))
-	try("ann", nil, access.ErrDenied)
+	try("ann", nil, auth.ErrDenied)
 	if _, err := s.Sync(); err != nil {
 		t.Fatal(err)
 	}
@@ -134,11 +134,11 @@ func TestVouch(t *testing.T) {
 	}
 	s = openWith(t, o)
 	defer s.Close()
-	try("ann after a restart", nil, access.ErrDenied)
+	try("ann after a restart", nil, auth.ErrDenied)
 	for i := range maxStandings + 10 {
-		by(4, &Vouch{Client: keys.Public{9, byte(i), byte(i >> 8)}, Who: access.Identity{User: "root"}})
+		by(4, &Vouch{Client: signing.Public{9, byte(i), byte(i >> 8)}, Who: auth.Identity{User: "root"}})
 	}
-	try("a liar vouches for many", nil, access.ErrDenied)
+	try("a liar vouches for many", nil, auth.ErrDenied)
 	if n := len(s.standings); n != maxStandings {
 		t.Errorf("%d clients are known, want %d", n, maxStandings)
 	}

@@ -10,8 +10,8 @@ import (
 
 	"althing/internal/wire"
 	"althing/process"
-	"althing/server/kv/access"
-	"althing/server/kv/disk"
+	"althing/server/kv/auth"
+	"althing/server/kv/engine"
 )
 
 // buildBytes is when a Builder writes what it has gathered.
@@ -24,8 +24,8 @@ var ErrBackup = errors.New("the backup is malformed")
 // of a backup, in order, as if each had been applied. The same calls make the same
 // state, byte for byte.
 type Builder struct {
-	place   *disk.Place
-	e       *disk.State
+	place   *engine.Place
+	e       *engine.State
 	cache   *pebble.Cache
 	b       *pebble.Batch
 	it      *pebble.Iterator // over what is written; nil until needed
@@ -49,7 +49,7 @@ func Build(o Options, revision, compacted int64) (*Builder, error) {
 	if revision < 1 || compacted < 0 || compacted > revision {
 		return nil, fmt.Errorf("revision %d, compacted at %d: %w", revision, compacted, ErrBackup)
 	}
-	p, err := disk.OpenPlace(o.FS, o.Dir, formatVersion, digestVersion)
+	p, err := engine.OpenPlace(o.FS, o.Dir, formatVersion, digestVersion)
 	if err != nil {
 		return nil, err
 	}
@@ -57,9 +57,9 @@ func Build(o Options, revision, compacted int64) (*Builder, error) {
 		return nil, errors.Join(fmt.Errorf("%s already contains a store", o.Dir), p.Close())
 	}
 	w := &Builder{place: p, cache: pebble.NewCache(o.CacheBytes), newest: make(map[string]prior),
-		meta: meta{rev: revision, compacted: compacted, access: access.New()}}
-	w.e, err = disk.Open(disk.Config{FS: o.FS, Comparer: comparer, Cache: w.cache,
-		MemTableBytes: o.MemTableBytes, Log: o.Log, Fault: disk.NewFault()}, p.Path(1))
+		meta: meta{rev: revision, compacted: compacted, access: auth.New()}}
+	w.e, err = engine.Open(engine.Config{FS: o.FS, Comparer: comparer, Cache: w.cache,
+		MemTableBytes: o.MemTableBytes, Log: o.Log, Fault: engine.NewFault()}, p.Path(1))
 	if err != nil {
 		w.cache.Unref()
 		return nil, errors.Join(err, p.Close())
@@ -215,12 +215,12 @@ func (w *Builder) Leases(ls []Lease) error {
 }
 
 // Access adds users and roles. Tokens that the old cluster gave out are worth nothing in the new one.
-func (w *Builder) Access(t *access.Table) error {
+func (w *Builder) Access(t *auth.Table) error {
 	w.meta.access = t.WithoutSecret()
 	if t.Used() { // The meta record is read before users and roles, and must show by itself that the table is in use.
 		w.meta.access.Revision = max(t.Revision, 2)
 	}
-	return writeAccess(t, access.Diff{Users: t.Users(), Roles: t.Roles()}, func(k, record []byte) error {
+	return writeAccess(t, auth.Diff{Users: t.Users(), Roles: t.Roles()}, func(k, record []byte) error {
 		return w.b.Set(k, record, nil)
 	})
 }

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"althing/internal/session"
-	"althing/server/keys"
-	"althing/server/kv/access"
+	"althing/internal/signing"
+	"althing/server/kv/auth"
 )
 
 // checkRecord tells whether a stored key and value can be what a store
@@ -49,12 +49,12 @@ func checkRecord(k, v []byte) error {
 			return checkSession(id, v)
 		}
 	case tableSigner:
-		if len(k) == 1+len(keys.Public{}) {
+		if len(k) == 1+len(signing.Public{}) {
 			_, err := cutNumbers(v)
 			return err
 		}
 	case tableStanding:
-		if len(k) == 1+len(keys.Public{}) {
+		if len(k) == 1+len(signing.Public{}) {
 			_, err := cutStanding(v)
 			return err
 		}
@@ -63,10 +63,10 @@ func checkRecord(k, v []byte) error {
 	case tablePart:
 		return checkPart(k, v)
 	case tableUser:
-		_, err := access.ReadUser(string(k[1:]), v)
+		_, err := auth.ReadUser(string(k[1:]), v)
 		return err
 	case tableRole:
-		_, err := access.ReadRole(string(k[1:]), v)
+		_, err := auth.ReadRole(string(k[1:]), v)
 		return err
 	}
 	return errStored

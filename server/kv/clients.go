@@ -3,15 +3,15 @@ package kv
 import (
 	"sync"
 
+	"althing/internal/signing"
 	"althing/process"
-	"althing/server/keys"
 )
 
 // clientTables are what a store knows of the clients that sign their commands.
 type clientTables struct {
-	clients   sync.RWMutex              // of the tables; the goroutine that applies reads without
-	signers   map[keys.Public]*numbers  // the numbers that clients have used
-	standings map[keys.Public]*standing // which users they are
+	clients   sync.RWMutex                 // of the tables; the goroutine that applies reads without
+	signers   map[signing.Public]*numbers  // the numbers that clients have used
+	standings map[signing.Public]*standing // which users they are
 	limits    clientLimits
 
 	// How many signers, and how many words in standings, count towards each member. They are derived from the tables,
@@ -40,14 +40,14 @@ func (t *clientTables) countShares() {
 }
 
 // countSigner adds a signer to its share, or with -1 takes it out.
-func (t *clientTables) countSigner(k keys.Public, sign int) {
+func (t *clientTables) countSigner(k signing.Public, sign int) {
 	if n := t.signers[k]; n != nil && k != floorKey {
 		t.signerShares[n.by] += sign
 	}
 }
 
 // countStanding is countSigner for the words of a standing.
-func (t *clientTables) countStanding(k keys.Public, sign int) {
+func (t *clientTables) countStanding(k signing.Public, sign int) {
 	if v := t.standings[k]; v != nil && !isBallot(k) {
 		for _, w := range v.says {
 			t.vouchShares[w.by] += sign

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"althing/internal/signing"
 	"althing/process"
-	"althing/server/keys"
 )
 
 // ClusterVersion is the highest cluster version that this release supports. The cluster version selects the rules of
@@ -60,7 +60,7 @@ func (s *Store) VersionVotes(self process.ID) (cs []Command) {
 	}
 	if ballot == nil && len(s.standings) >= s.limits.standings {
 		// Version 0 evicts a new standing at once if all others are proven. So all members withdraw from the same one.
-		first := slices.MinFunc(slices.Collect(maps.Keys(s.standings)), func(a, b keys.Public) int {
+		first := slices.MinFunc(slices.Collect(maps.Keys(s.standings)), func(a, b signing.Public) int {
 			return bytes.Compare(a[:], b[:])
 		})
 		cs = append(cs, &Vouch{Client: first})
@@ -114,6 +114,6 @@ func (w *writer) raiseVersion() {
 		}
 	}
 	// Version 0 keeps refused signers in memory only, so they differ between replicas.
-	maps.DeleteFunc(w.s.signers, func(k keys.Public, n *numbers) bool { return n.used == 0 && k != floorKey })
+	maps.DeleteFunc(w.s.signers, func(k signing.Public, n *numbers) bool { return n.used == 0 && k != floorKey })
 	w.s.countShares()
 }

@@ -10,10 +10,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/oasisprotocol/curve25519-voi/curve"
 
+	"althing/internal/signing"
 	"althing/process"
-	"althing/server/keys"
-	"althing/server/kv/access"
-	"althing/server/kv/disk"
+	"althing/server/kv/auth"
+	"althing/server/kv/engine"
 )
 
 const (
@@ -30,7 +30,7 @@ type bftRig struct {
 // newBFT returns a store at a cluster version, whose tables of clients have a small limit.
 func newBFT(t testing.TB, version uint64, limit int) *bftRig {
 	o := Options{FS: vfs.NewMem(), Cluster: bftCluster, Liars: true, Digest: true, Negotiate: version == 0,
-		Operators: []keys.Public{keys.Of(clientKey(0))}}
+		Operators: []signing.Public{signing.Of(clientKey(0))}}
 	for id := uint16(1); id <= 4; id++ {
 		o.Group.Voters = append(o.Group.Voters, process.ID(id))
 		o.Members = append(o.Members, Member{Replica: id, ID: uint64(id)})
@@ -127,7 +127,7 @@ func (s *bftRig) stateDigest() []byte {
 
 // opensInRelease02 reports whether release 0.2 would accept the directory.
 func (s *bftRig) opensInRelease02() bool {
-	p, err := disk.OpenPlace(s.o.FS, "store", formatVersion, digestVersion, partVersion)
+	p, err := engine.OpenPlace(s.o.FS, "store", formatVersion, digestVersion, partVersion)
 	if errors.Is(err, ErrFormat) {
 		return false
 	}
@@ -176,7 +176,7 @@ func TestClusterVersionWithFullStandings(t *testing.T) {
 	s := newBFT(t, 0, 4)
 	for i := range 4 {
 		for _, id := range s.o.Group.Voters {
-			s.check(s.by(id, &Vouch{Client: keys.Of(clientKey(i)), Who: access.Identity{User: "ann"}}))
+			s.check(s.by(id, &Vouch{Client: signing.Of(clientKey(i)), Who: auth.Identity{User: "ann"}}))
 		}
 	}
 	s.upgrade(1, 2, 3, 4, 1, 2, 3, 4)
@@ -199,7 +199,7 @@ func TestPin(t *testing.T) {
 
 func TestNoClientHasTheKeyOfABallot(t *testing.T) {
 	for i := range 256 {
-		k := keys.Public{byte(i)}
+		k := signing.Public{byte(i)}
 		if isBallot(k) && new(curve.EdwardsPoint).UnmarshalBinary(k[:]) == nil {
 			t.Errorf("%v is a valid public key", k)
 		}

@@ -6,9 +6,9 @@ import (
 	"reflect"
 	"testing"
 
+	"althing/internal/signing"
 	"althing/process"
-	"althing/server/keys"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 // commands is one of each, every field set, and the odd ones.
@@ -39,10 +39,10 @@ func commands() []Command {
 		&LeaseCheckpoint{Reign: 3, Seq: 4, Leases: []Remaining{{1, 2, 3}}},
 		&SetAlarm{Alarm: Alarm{Member: 1<<64 - 1, Kind: Corrupt}, Raise: true},
 		&UpdateMember{ID: 8, Name: "n", ClientURLs: []string{"http://a", ""}},
-		&As{Who: access.Identity{User: "ann", Revision: 7}, Command: put("k", "v")},
-		&ChangeAccess{access.Change{Verb: access.GrantKeys, Role: "r", User: "u", Secret: []byte("s"), NoPassword: true,
-			Grant: access.Grant{Key: []byte("k"), End: []byte{0}, Read: true, Write: true}}},
-		&Vouch{Client: keys.Public{1, 2}, Who: access.Identity{User: "ann", Revision: 7}},
+		&As{Who: auth.Identity{User: "ann", Revision: 7}, Command: put("k", "v")},
+		&ChangeAccess{auth.Change{Verb: auth.GrantKeys, Role: "r", User: "u", Secret: []byte("s"), NoPassword: true,
+			Grant: auth.Grant{Key: []byte("k"), End: []byte{0}, Read: true, Write: true}}},
+		&Vouch{Client: signing.Public{1, 2}, Who: auth.Identity{User: "ann", Revision: 7}},
 		&Batch{Commands: []Command{put("a", "1"), deep, del("b"), &LeaseGrant{ID: 1, TTL: 2}, key("c")}},
 	}
 }

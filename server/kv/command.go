@@ -3,8 +3,8 @@ package kv
 import (
 	"errors"
 
-	"althing/server/keys"
-	"althing/server/kv/access"
+	"althing/internal/signing"
+	"althing/server/kv/auth"
 )
 
 // A Command is what an entry of kind Command carries: it changes the store, in
@@ -271,12 +271,12 @@ type UpdateMember struct {
 // As is a command of a client, in the name of a user: it is done if the user may do it then. While
 // requests must say whose they are, a command that clients give and that comes without is refused.
 type As struct {
-	Who     access.Identity
+	Who     auth.Identity
 	Command Command // none of another user
 }
 
 // ChangeAccess changes users and roles.
-type ChangeAccess struct{ access.Change }
+type ChangeAccess struct{ auth.Change }
 
 // MemberChange is what the application adds to an entry of kind Members: the
 // record to put in place, or the member to forget, or nothing.
@@ -285,7 +285,7 @@ type MemberChange struct {
 	Remove uint64 // a Member.ID; 0: none
 
 	// Operator has signed the change, where members may lie; see SignMembers.
-	Operator  keys.Public
+	Operator  signing.Public
 	Signature []byte
 }
 

@@ -5,7 +5,7 @@ import (
 
 	"althing/internal/wire"
 	"althing/process"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 // MaxDepth bounds how deep transactions nest, so that hostile bytes cannot
@@ -116,7 +116,7 @@ func cutTagged(d *wire.Decoder, tag byte, depth int) Command {
 		return &UpdateMember{ID: d.Uint(), Name: string(d.Bytes()), ClientURLs: d.Strings()}
 	case tagAs:
 		d.Require(depth == 0)
-		c := &As{Who: access.Identity{User: string(d.Bytes()), Revision: d.Uint()}}
+		c := &As{Who: auth.Identity{User: string(d.Bytes()), Revision: d.Uint()}}
 		c.Command = cutCommand(d, depth+1)
 		return c
 	case tagLeaseRenew:
@@ -130,7 +130,7 @@ func cutTagged(d *wire.Decoder, tag byte, depth int) Command {
 		d.Require(depth == 0)
 		return cutBatch(d)
 	case tagChangeAccess:
-		return &ChangeAccess{*access.CutChange(d)}
+		return &ChangeAccess{*auth.CutChange(d)}
 	}
 	if tag >= tagDivide && tag <= tagLeaseGone {
 		d.Require(depth == 0)

@@ -9,7 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"althing/process"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 // TestDeletionCrashes loses power while a deletion of a range follows other entries in its batch: a state that names
@@ -51,7 +51,7 @@ func TestDeletesRange(t *testing.T) {
 		want bool
 	}{
 		{all, true}, {&DeleteRange{Key: []byte("a"), End: []byte("b"), PrevKV: true}, true},
-		{&As{Who: access.Identity{User: "ann", Revision: 300}, Command: all}, true},
+		{&As{Who: auth.Identity{User: "ann", Revision: 300}, Command: all}, true},
 		{del("a"), false}, {&As{Command: del("a")}, false}, {put("a", "b"), false}, {txn(all), false},
 	} {
 		if got := deletesRange(&process.Request{Kind: process.Command, Cmd: Encode(x.c)}); got != x.want {

@@ -9,10 +9,10 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"althing/internal/signing"
 	"althing/internal/testsuite"
 	"althing/process"
-	"althing/server/keys"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 // smallLimit replaces the limits of the tables of clients, so that a short run reaches them.
@@ -23,7 +23,7 @@ type workload struct {
 	*rand.Rand
 	s       *bftRig // for revisions and leases that exist
 	now     uint64  // the clock of honest clients and members
-	clients []keys.Public
+	clients []signing.Public
 }
 
 func oneOf[T any](w *workload, all ...T) T { return all[w.IntN(len(all))] }
@@ -33,8 +33,8 @@ func (w *workload) end() []byte     { return oneOf(w, nil, nil, w.key(), []byte{
 func (w *workload) lease() int64    { return 1 + w.Int64N(3) }
 func (w *workload) revision() int64 { return w.s.rev() + 1 - w.Int64N(6) }
 
-func (w *workload) user() access.Identity {
-	return access.Identity{User: oneOf(w, "root", "root", "ann"), Revision: w.s.Access().Revision}
+func (w *workload) user() auth.Identity {
+	return auth.Identity{User: oneOf(w, "root", "root", "ann"), Revision: w.s.Access().Revision}
 }
 
 func (w *workload) of(tags ...byte) Command { return generators()[oneOf(w, tags...)](w) }
@@ -57,10 +57,10 @@ func (w *workload) signed() Command {
 }
 
 func (w *workload) change() Command {
-	c := access.Change{Verb: access.Verb(1 + w.IntN(int(access.RevokeKeys))), User: w.user().User,
-		Role: oneOf(w, "root", "staff"), Grant: access.Grant{Key: w.key(), End: w.end(), Read: true, Write: true}}
-	c.Secret = append(make([]byte, access.HashBytes), w.clients[1][:]...)
-	if c.Verb == access.SetSecret {
+	c := auth.Change{Verb: auth.Verb(1 + w.IntN(int(auth.RevokeKeys))), User: w.user().User,
+		Role: oneOf(w, "root", "staff"), Grant: auth.Grant{Key: w.key(), End: w.end(), Read: true, Write: true}}
+	c.Secret = append(make([]byte, auth.HashBytes), w.clients[1][:]...)
+	if c.Verb == auth.SetSecret {
 		c.Secret = w.key()
 	}
 	return &ChangeAccess{c}
@@ -176,9 +176,9 @@ func TestSameLogSameState(t *testing.T) {
 func compareStores(t *testing.T, seed uint64, tags []byte, reached map[string]bool) {
 	// Cluster version 0 keeps the faults of release 0.2, so the comparison starts after a random history of it.
 	a, b := newBFT(t, 0, smallLimit), newBFT(t, 0, smallLimit)
-	w := &workload{Rand: rand.New(rand.NewPCG(seed, 1)), s: a, now: numberAt(0), clients: []keys.Public{floorKey}}
+	w := &workload{Rand: rand.New(rand.NewPCG(seed, 1)), s: a, now: numberAt(0), clients: []signing.Public{floorKey}}
 	for i := range 10 * smallLimit {
-		w.clients = append(w.clients, keys.Of(clientKey(i)))
+		w.clients = append(w.clients, signing.Of(clientKey(i)))
 	}
 	for range w.IntN(10) {
 		es := w.entries(tags)
@@ -190,8 +190,8 @@ func compareStores(t *testing.T, seed uint64, tags []byte, reached map[string]bo
 		s.upgrade(1, 2, 3, 4, 5, 1, 2, 3, 4, 5)
 		if s.wantVersion(ClusterVersion); seed%2 == 1 {
 			s.by(1, addUser("root", 0),
-				&ChangeAccess{access.Change{Verb: access.GrantRole, User: "root", Role: "root"}},
-				&ChangeAccess{access.Change{Verb: access.Enable}})
+				&ChangeAccess{auth.Change{Verb: auth.GrantRole, User: "root", Role: "root"}},
+				&ChangeAccess{auth.Change{Verb: auth.Enable}})
 		}
 	}
 	for range 40 {

@@ -13,7 +13,7 @@ import (
 
 	"althing/internal/lthash"
 	"althing/process"
-	"althing/server/kv/disk"
+	"althing/server/kv/engine"
 )
 
 // digestName begins what a digest is computed from. What the digest covers, or how, changes only with the name: all
@@ -223,7 +223,7 @@ func (i *image) hashes() (h lthash.Hash, err error) {
 }
 
 // keepDigest begins to keep the hash of the records of a state that is opened, or ends it: what the options ask for.
-func (s *Store) keepDigest(e *disk.State, in *inventory) error {
+func (s *Store) keepDigest(e *engine.State, in *inventory) error {
 	if !s.opts.Digest {
 		return s.dropDigest(e)
 	}
@@ -258,7 +258,7 @@ func (s *Store) keepDigest(e *disk.State, in *inventory) error {
 }
 
 // dropDigest removes the hashes from a state that has them: without them any release can open it.
-func (s *Store) dropDigest(e *disk.State) error {
+func (s *Store) dropDigest(e *engine.State) error {
 	if s.place.Version() == formatVersion {
 		return nil
 	}
@@ -273,7 +273,7 @@ func (s *Store) dropDigest(e *disk.State) error {
 }
 
 // saveHashes writes both hashes as of now.
-func (in *inventory) saveHashes(e *disk.State) error {
+func (in *inventory) saveHashes(e *engine.State) error {
 	b := e.DB().NewBatch()
 	defer b.Close()
 	return errors.Join(in.content.save(b, in.meta.state.Index),

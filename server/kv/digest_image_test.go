@@ -12,7 +12,7 @@ import (
 
 	"althing/internal/wire"
 	"althing/process"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 // recordsOf returns what an image has.
@@ -48,7 +48,7 @@ func full(t *testing.T, digest bool) *rig {
 		put("a", "3"),
 		txn(put("c", "4"), del("a")), put("a", "5"), &Compact{Revision: 5},
 		put("c", "6"), del("c"),
-		change(access.AddUser, "u", ""), change(access.AddRole, "", "r"), allow("r", "a", "", true, true),
+		change(auth.AddUser, "u", ""), change(auth.AddRole, "", "r"), allow("r", "a", "", true, true),
 		&SetAlarm{Alarm: Alarm{Member: 7, Kind: NoSpace}, Raise: true})
 	at := r.State().Index
 	group := EncodeMembers(process.Group{Voters: []process.ID{1, 2}},

@@ -12,8 +12,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"althing/process"
-	"althing/server/kv/access"
-	"althing/server/kv/disk"
+	"althing/server/kv/auth"
+	"althing/server/kv/engine"
 )
 
 func (r *rig) digest() []byte {
@@ -61,11 +61,11 @@ func drawLog(seed uint64) (es []process.Entry) {
 			add(process.Request{Kind: process.Members, Cmd: EncodeMembers(process.Group{Voters: []process.ID{1}},
 				MemberChange{Remove: 70 + id})})
 		case 4:
-			add(process.Request{Cmd: Encode(change(access.AddUser, name, ""))})
-			add(process.Request{Cmd: Encode(change(access.AddRole, "", "r"))})
-			add(process.Request{Cmd: Encode(change(access.GrantRole, name, "r"))})
+			add(process.Request{Cmd: Encode(change(auth.AddUser, name, ""))})
+			add(process.Request{Cmd: Encode(change(auth.AddRole, "", "r"))})
+			add(process.Request{Cmd: Encode(change(auth.GrantRole, name, "r"))})
 		case 5:
-			add(process.Request{Cmd: Encode(change(access.DeleteUser, name, ""))})
+			add(process.Request{Cmd: Encode(change(auth.DeleteUser, name, ""))})
 		case 6:
 			alarm := Alarm{Member: id % 2, Kind: NoSpace + AlarmKind(rnd.IntN(2))}
 			add(process.Request{Cmd: Encode(&SetAlarm{Alarm: alarm, Raise: rnd.IntN(3) == 0})})
@@ -262,11 +262,11 @@ func TestDigestIsComputedOnce(t *testing.T) {
 	if got := shut(r); !bytes.Equal(got, want) {
 		t.Fatalf("digest %x, want %x", got, want)
 	}
-	if _, err := disk.OpenPlace(fs, "store", formatVersion); !errors.Is(err, ErrFormat) {
+	if _, err := engine.OpenPlace(fs, "store", formatVersion); !errors.Is(err, ErrFormat) {
 		t.Fatalf("a release without digests opens the store: %v", err)
 	}
 	shut(open(false, false))
-	p, err := disk.OpenPlace(fs, "store", formatVersion)
+	p, err := engine.OpenPlace(fs, "store", formatVersion)
 	if err != nil {
 		t.Fatalf("without a digest any release opens the store: %v", err)
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"althing/process"
-	"althing/server/kv/access"
-	"althing/server/kv/disk"
+	"althing/server/kv/auth"
+	"althing/server/kv/engine"
 )
 
 // mayDivide returns why a Divide is not possible.
@@ -106,8 +106,8 @@ func (s *Store) makeHome(b *pebble.Batch, c *Divide) error {
 }
 
 // makeChild makes the store of a new group in a directory, unless that has one.
-func (s *Store) makeChild(from *disk.State, c Child, epoch uint64, dir string) (err error) {
-	p, err := disk.OpenPlace(s.opts.FS, dir, partVersion, formatVersion)
+func (s *Store) makeChild(from *engine.State, c Child, epoch uint64, dir string) (err error) {
+	p, err := engine.OpenPlace(s.opts.FS, dir, partVersion, formatVersion)
 	if err != nil {
 		return err
 	}
@@ -117,7 +117,7 @@ func (s *Store) makeChild(from *disk.State, c Child, epoch uint64, dir string) (
 	}
 	// As in a store that is founded, the state counts as the first entry.
 	m := meta{state: process.State{Index: 1, Epoch: 1}, rev: s.meta.rev, compacted: s.meta.compacted,
-		written: s.meta.written, access: access.New(), part: s.meta.partOf(c.Group, c.Span, epoch, c.Voters)}
+		written: s.meta.written, access: auth.New(), part: s.meta.partOf(c.Group, c.Span, epoch, c.Voters)}
 	m.regroup(process.Group{Voters: c.Voters})
 	e, err := s.fork(from, p.Path(1), m, func(b *pebble.Batch) error {
 		// Sessions stay with the parent: a sender asks the same group until that says what became of a write.
@@ -146,14 +146,14 @@ func dropTables(b *pebble.Batch, tables ...byte) (err error) {
 
 // fork makes a durable state in dir with the keys of m's part. The event log keeps the other keys until a compaction:
 // its readers leave them out.
-func (s *Store) fork(from *disk.State, dir string, m meta, more func(*pebble.Batch) error) (*disk.State, error) {
+func (s *Store) fork(from *engine.State, dir string, m meta, more func(*pebble.Batch) error) (*engine.State, error) {
 	if err := s.opts.FS.RemoveAll(dir); err != nil {
 		return nil, err
 	}
 	if err := from.DB().Checkpoint(dir); err != nil {
 		return nil, fmt.Errorf("link the files of the store to %s: %w", dir, err)
 	}
-	e, err := disk.Open(s.disk, dir)
+	e, err := engine.Open(s.disk, dir)
 	if err != nil {
 		return nil, err
 	}

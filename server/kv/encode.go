@@ -3,9 +3,9 @@ package kv
 import (
 	"encoding/binary"
 
+	"althing/internal/signing"
 	"althing/internal/wire"
 	"althing/process"
-	"althing/server/keys"
 )
 
 // codecVersion begins every command, so that a later form can be told apart.
@@ -101,7 +101,7 @@ func usualSize(c Command) int {
 func EncodeMembers(g process.Group, c MemberChange) []byte {
 	b := process.AppendGroup(nil, g)
 	flags := wire.Flag(c.Upsert != nil, flagUpsert) | wire.Flag(c.Remove != 0, flagRemove) |
-		wire.Flag(c.Operator != keys.Public{}, flagOperator)
+		wire.Flag(c.Operator != signing.Public{}, flagOperator)
 	if flags == 0 {
 		return b
 	}

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"althing/server/kv/disk"
+	"althing/server/kv/engine"
 )
 
 // What a client did wrong, or asked for too early or too late. These are
@@ -54,8 +54,8 @@ var (
 
 // What is wrong with stored bytes.
 var (
-	ErrForeign = disk.ErrForeign
-	ErrFormat  = disk.ErrFormat
+	ErrForeign = engine.ErrForeign
+	ErrFormat  = engine.ErrFormat
 	ErrImage   = errors.New("not an image")
 	ErrClosed  = errors.New("store is closed")
 )

@@ -6,11 +6,11 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"althing/server/kv/disk"
+	"althing/server/kv/engine"
 )
 
 // ErrDamaged says that a file of the store does not read back as it was written.
-var ErrDamaged = disk.ErrDamaged
+var ErrDamaged = engine.ErrDamaged
 
 // Failed is closed when the store can go on no longer: Err then says why. What the
 // storage engine was doing may never return then, so the process should end.

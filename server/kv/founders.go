@@ -7,7 +7,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"althing/process"
-	"althing/server/kv/disk"
+	"althing/server/kv/engine"
 )
 
 // ErrFounded says that the founders of a store cannot be replaced any more.
@@ -16,15 +16,15 @@ var ErrFounded = errors.New("it has applied entries of its cluster")
 // SetFounders replaces the founding members of a store that a Builder has finished and that has applied no entry.
 func SetFounders(o Options, g process.Group, members []Member) (err error) {
 	o.complete()
-	p, err := disk.OpenPlace(o.FS, o.Dir, formatVersion, digestVersion)
+	p, err := engine.OpenPlace(o.FS, o.Dir, formatVersion, digestVersion)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, p.Close()) }()
 	cache := pebble.NewCache(o.CacheBytes)
 	defer cache.Unref()
-	e, err := disk.Open(disk.Config{FS: o.FS, Comparer: comparer, Cache: cache, MemTableBytes: o.MemTableBytes,
-		Log: o.Log, Fault: disk.NewFault()}, p.Path(p.Number()))
+	e, err := engine.Open(engine.Config{FS: o.FS, Comparer: comparer, Cache: cache, MemTableBytes: o.MemTableBytes,
+		Log: o.Log, Fault: engine.NewFault()}, p.Path(p.Number()))
 	if err != nil {
 		return err
 	}

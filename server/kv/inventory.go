@@ -8,7 +8,7 @@ import (
 
 	"althing/internal/lthash"
 	"althing/internal/session"
-	"althing/server/keys"
+	"althing/internal/signing"
 )
 
 // An inventory is what a store keeps in memory of its state.
@@ -16,8 +16,8 @@ type inventory struct {
 	meta      meta
 	swept     swept
 	sessions  session.Table
-	signers   map[keys.Public]*numbers
-	standings map[keys.Public]*standing
+	signers   map[signing.Public]*numbers
+	standings map[signing.Public]*standing
 	leases    map[int64]Lease
 	members   map[uint64]Member
 	tenancies map[int64]Tenancy
@@ -44,7 +44,7 @@ func readPlace(r pebble.Reader) (m meta, s swept, err error) {
 
 func readInventory(r pebble.Reader) (*inventory, error) {
 	in := &inventory{leases: make(map[int64]Lease), members: make(map[uint64]Member),
-		signers: make(map[keys.Public]*numbers), standings: make(map[keys.Public]*standing)}
+		signers: make(map[signing.Public]*numbers), standings: make(map[signing.Public]*standing)}
 	var err error
 	if in.meta, in.swept, err = readPlace(r); err != nil {
 		return nil, err
@@ -67,12 +67,12 @@ func readInventory(r pebble.Reader) (*inventory, error) {
 	}))
 	err = errors.Join(err, eachOf(r, tableSigner, func(k, v []byte) error {
 		n, err := cutNumbers(v)
-		in.signers[keys.Public(k[1:])] = n
+		in.signers[signing.Public(k[1:])] = n
 		return err
 	}))
 	err = errors.Join(err, eachOf(r, tableStanding, func(k, v []byte) error {
 		x, err := cutStanding(v)
-		in.standings[keys.Public(k[1:])] = x
+		in.standings[signing.Public(k[1:])] = x
 		return err
 	}))
 	return in, errors.Join(err, readAccess(r, in.meta.access), readPart(r, in))

@@ -11,7 +11,7 @@ import (
 
 	"althing/internal/wire"
 	"althing/process"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 // The first byte of a stored key names its table: see the package comment.
@@ -255,7 +255,7 @@ type meta struct {
 	replica   uint64 // the highest ID that any replica of the group ever had
 	version   uint64 // see ClusterVersion
 	clock     uint64 // the latest time that the members have agreed on, in ns since 1970; 0: none
-	access    *access.Table
+	access    *auth.Table
 	alarms    []Alarm
 	part      *Part // nil: the store is whole
 }
@@ -310,7 +310,7 @@ func cutMeta(b []byte) (meta, error) {
 	if version != formatVersion && version != accessVersion && version != partVersion && version != pinnedVersion {
 		return meta{}, fmt.Errorf("store of version %d: %w", version, ErrFormat)
 	}
-	m := meta{access: access.New()}
+	m := meta{access: auth.New()}
 	m.state.Index, m.state.Epoch = d.Uint(), d.Uint()
 	var err error
 	if m.state.Group, d.B, err = process.CutGroup(d.B); err != nil {

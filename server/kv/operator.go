@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"althing/internal/signing"
 	"althing/process"
-	"althing/server/keys"
 )
 
 // Where members may lie, a change of the group needs the signature of an operator: a single member could
@@ -16,8 +16,8 @@ import (
 // SignMembers returns the Cmd of a Members request that an operator has signed. The Outgoing of g are the
 // voters that are to be changed, so it changes no other group.
 func SignMembers(k ed25519.PrivateKey, cluster uint64, g process.Group, c MemberChange) []byte {
-	c.Operator, c.Signature = keys.Of(k), nil
-	c.Signature = keys.SignCommands(k, cluster, 0, [][]byte{EncodeMembers(g, c)})[0]
+	c.Operator, c.Signature = signing.Of(k), nil
+	c.Signature = signing.SignCommands(k, cluster, 0, [][]byte{EncodeMembers(g, c)})[0]
 	return EncodeMembers(g, c)
 }
 

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"testing"
 
+	"althing/internal/signing"
 	"althing/process"
-	"althing/server/keys"
 )
 
 // A change of the group is taken as its operator signed it, and of no one else.
@@ -19,13 +19,13 @@ func TestOrdered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &Store{opts: Options{Cluster: 7, Operators: []keys.Public{keys.Of(operator)}}}
+	s := &Store{opts: Options{Cluster: 7, Operators: []signing.Public{signing.Of(operator)}}}
 	g := process.Group{Voters: []process.ID{1, 2, 3}, Outgoing: []process.ID{1, 2, 3, 4}}
 	c := MemberChange{Remove: 4}
 	signed := SignMembers(operator, 7, g, c)
 	other := append([]byte(nil), signed...)
 	other[1]-- // one voter
-	claimed := MemberChange{Remove: 4, Operator: keys.Of(operator), Signature: []byte("x")}
+	claimed := MemberChange{Remove: 4, Operator: signing.Of(operator), Signature: []byte("x")}
 	for _, x := range []struct {
 		name string
 		cmd  []byte

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"sync"
 
-	"althing/server/keys"
+	"althing/internal/signing"
 )
 
 // A caller is a client with the number of a command.
 type caller struct {
-	client keys.Public
+	client signing.Public
 	number uint64
 }
 
@@ -20,8 +20,8 @@ type outcomes struct {
 	recent    [2]map[caller]*Result // the newer half, and the older
 	bytes     int64                 // of the newer half, about
 	waiting   map[caller][]chan *Result
-	listeners map[keys.Public][]*listener
-	last      map[keys.Public]uint64 // the highest number of each client that was applied in this life
+	listeners map[signing.Public][]*listener
+	last      map[signing.Public]uint64 // the highest number of each client that was applied in this life
 }
 
 // A listener is told of all commands of a client.
@@ -43,7 +43,7 @@ func (o *outcomes) add(c caller, r *Result) {
 	o.recent[0][c] = r
 	o.bytes += ReplySize(r.Reply)
 	if o.last == nil || len(o.last) > maxSigners {
-		o.last = make(map[keys.Public]uint64)
+		o.last = make(map[signing.Public]uint64)
 	}
 	o.last[c.client] = max(o.last[c.client], c.number)
 	for _, w := range o.waiting[c] {
@@ -57,7 +57,7 @@ func (o *outcomes) add(c caller, r *Result) {
 
 // LastOf returns the highest number of a client's commands that was applied here, as far as that is
 // remembered.
-func (s *Store) LastOf(client keys.Public) uint64 {
+func (s *Store) LastOf(client signing.Public) uint64 {
 	s.outcomes.mu.Lock()
 	defer s.outcomes.mu.Unlock()
 	return s.outcomes.last[client]
@@ -65,12 +65,12 @@ func (s *Store) LastOf(client keys.Public) uint64 {
 
 // Listen has f told what comes of each command that a client has signed, from now on, when it is applied
 // here. It must not wait, nor call the store.
-func (s *Store) Listen(client keys.Public, f func(number uint64, r *Result)) (stop func()) {
+func (s *Store) Listen(client signing.Public, f func(number uint64, r *Result)) (stop func()) {
 	o := &s.outcomes
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.listeners == nil {
-		o.listeners = make(map[keys.Public][]*listener)
+		o.listeners = make(map[signing.Public][]*listener)
 	}
 	l := &listener{f}
 	o.listeners[client] = append(o.listeners[client], l)
@@ -85,7 +85,7 @@ func (s *Store) Listen(client keys.Public, f func(number uint64, r *Result)) (st
 }
 
 // Known returns the result of a signed command that was applied here not long ago; nil if it is not known.
-func (s *Store) Known(client keys.Public, number uint64) *Result {
+func (s *Store) Known(client signing.Public, number uint64) *Result {
 	s.outcomes.mu.Lock()
 	defer s.outcomes.mu.Unlock()
 	return s.outcomes.known(caller{client, number})
@@ -101,7 +101,7 @@ func (o *outcomes) known(c caller) *Result {
 }
 
 // Outcome returns the result of a signed command once it is applied here, whoever submitted it.
-func (s *Store) Outcome(ctx context.Context, client keys.Public, number uint64) (*Result, error) {
+func (s *Store) Outcome(ctx context.Context, client signing.Public, number uint64) (*Result, error) {
 	o, c := &s.outcomes, caller{client, number}
 	w := make(chan *Result, 1)
 	o.mu.Lock()

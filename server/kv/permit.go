@@ -5,7 +5,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 // permitted returns the command to do. The error says why it may not be done. It is the state of users
@@ -18,7 +18,7 @@ func (w *writer) permitted(c Command) (Command, error) {
 	case !w.s.meta.access.On:
 		return c, nil
 	case w.s.opts.Liars && raises(c): // A Byzantine member could use up the revisions, in any user's name.
-		return nil, access.ErrDenied
+		return nil, auth.ErrDenied
 	case named:
 		err := w.permit(as.Who, as.Command)
 		if _, changes := as.Command.(*ChangeAccess); err == nil && changes && w.s.meta.version > 0 {
@@ -28,10 +28,10 @@ func (w *writer) permitted(c Command) (Command, error) {
 	}
 	switch c := c.(type) {
 	case Op, *LeaseGrant, *LeaseRevoke, *Batch:
-		return nil, access.ErrNoName
+		return nil, auth.ErrNoName
 	case *ChangeAccess:
-		if c.Verb != access.SetSecret {
-			return nil, access.ErrNoName
+		if c.Verb != auth.SetSecret {
+			return nil, auth.ErrNoName
 		}
 		if w.s.meta.version > 0 && len(c.Secret) > maxSecretBytes {
 			return nil, ErrCommand
@@ -41,7 +41,7 @@ func (w *writer) permitted(c Command) (Command, error) {
 }
 
 // permit returns an error unless a user may do all of a command.
-func (w *writer) permit(who access.Identity, c Command) error {
+func (w *writer) permit(who auth.Identity, c Command) error {
 	if _, revokes := c.(*LeaseRevoke); revokes && w.s.meta.part != nil && w.s.meta.access.Rules(who) != nil {
 		return ErrDivided // its keys are elsewhere: the member has to look at them, and to ask in its own name
 	}
@@ -50,12 +50,12 @@ func (w *writer) permit(who access.Identity, c Command) error {
 
 // PermitCommand returns an error unless a user may do all of a command. lease says whether the user may write all keys
 // of a lease.
-func PermitCommand(t *access.Table, who access.Identity, c Command, lease func(access.Identity, int64) error) error {
-	if rules := t.Rules(who); !errors.Is(rules, access.ErrDenied) {
+func PermitCommand(t *auth.Table, who auth.Identity, c Command, lease func(auth.Identity, int64) error) error {
+	if rules := t.Rules(who); !errors.Is(rules, auth.ErrDenied) {
 		return rules // everything is allowed, or it is not known who asks
 	}
 	if t.User(who.User) == nil {
-		return access.ErrDenied
+		return auth.ErrDenied
 	}
 	switch c := c.(type) {
 	case Op:
@@ -72,20 +72,20 @@ func PermitCommand(t *access.Table, who access.Identity, c Command, lease func(a
 		}
 		return nil
 	}
-	return access.ErrDenied
+	return auth.ErrDenied
 }
 
 // permitLease returns an error if a lease has a key that the user may not write: the lease deletes it.
-func (w *writer) permitLease(who access.Identity, lease int64) error {
+func (w *writer) permitLease(who auth.Identity, lease int64) error {
 	if _, ok := w.s.leases[lease]; !ok {
 		return nil
 	}
 	keys, err := attached(w.through(), lease)
 	must(err)
-	return permitKeys(w.s.meta.access, who, access.Write, keys)
+	return permitKeys(w.s.meta.access, who, auth.Write, keys)
 }
 
-func permitKeys(t *access.Table, who access.Identity, right access.Right, keys [][]byte) error {
+func permitKeys(t *auth.Table, who auth.Identity, right auth.Right, keys [][]byte) error {
 	for _, k := range keys {
 		if err := t.Permit(who, right, k, nil); err != nil {
 			return err
@@ -95,24 +95,24 @@ func permitKeys(t *access.Table, who access.Identity, right access.Right, keys [
 }
 
 // PermitOp returns an error unless a user may do an operation that only reads.
-func PermitOp(t *access.Table, who access.Identity, o Op) error {
-	return permitOp(t, who, o, func(access.Identity, int64) error { return access.ErrDenied })
+func PermitOp(t *auth.Table, who auth.Identity, o Op) error {
+	return permitOp(t, who, o, func(auth.Identity, int64) error { return auth.ErrDenied })
 }
 
 // permitOp returns an error unless a user may do an operation, and all that it might do.
-func permitOp(t *access.Table, who access.Identity, o Op, lease func(access.Identity, int64) error) error {
+func permitOp(t *auth.Table, who auth.Identity, o Op, lease func(auth.Identity, int64) error) error {
 	type need struct {
-		right    access.Right
+		right    auth.Right
 		key, end []byte
 	}
 	var needs []need
 	switch o := o.(type) {
 	case *Range:
-		needs = append(needs, need{access.Read, o.Key, o.End})
+		needs = append(needs, need{auth.Read, o.Key, o.End})
 	case *Put:
-		needs = append(needs, need{access.Write, o.Key, nil})
+		needs = append(needs, need{auth.Write, o.Key, nil})
 		if o.PrevKV {
-			needs = append(needs, need{access.Read, o.Key, nil})
+			needs = append(needs, need{auth.Read, o.Key, nil})
 		}
 		if o.Lease != 0 {
 			if err := lease(who, o.Lease); err != nil {
@@ -120,13 +120,13 @@ func permitOp(t *access.Table, who access.Identity, o Op, lease func(access.Iden
 			}
 		}
 	case *DeleteRange:
-		needs = append(needs, need{access.Write, o.Key, o.End})
+		needs = append(needs, need{auth.Write, o.Key, o.End})
 		if o.PrevKV {
-			needs = append(needs, need{access.Read, o.Key, o.End})
+			needs = append(needs, need{auth.Read, o.Key, o.End})
 		}
 	case *Txn:
 		for i := range o.Compare {
-			needs = append(needs, need{access.Read, o.Compare[i].Key, o.Compare[i].End})
+			needs = append(needs, need{auth.Read, o.Compare[i].Key, o.Compare[i].End})
 		}
 		for _, ops := range [...][]Op{o.Then, o.Else} {
 			for _, inner := range ops {
@@ -145,8 +145,8 @@ func permitOp(t *access.Table, who access.Identity, o Op, lease func(access.Iden
 }
 
 // PermitLease returns an error unless a user has a right to all keys of a lease.
-func PermitLease(t *access.Table, who access.Identity, right access.Right, leaseKeys func() ([][]byte, error)) error {
-	if rules := t.Rules(who); !errors.Is(rules, access.ErrDenied) {
+func PermitLease(t *auth.Table, who auth.Identity, right auth.Right, leaseKeys func() ([][]byte, error)) error {
+	if rules := t.Rules(who); !errors.Is(rules, auth.ErrDenied) {
 		return rules
 	}
 	keys, err := leaseKeys()
@@ -159,7 +159,7 @@ func PermitLease(t *access.Table, who access.Identity, right access.Right, lease
 	return permitKeys(t, who, right, keys)
 }
 
-func (w *writer) onChangeAccess(c *access.Change) error {
+func (w *writer) onChangeAccess(c *auth.Change) error {
 	next, diff, err := w.s.meta.access.Apply(c)
 	if err != nil {
 		return err
@@ -173,7 +173,7 @@ func (w *writer) onChangeAccess(c *access.Change) error {
 }
 
 // writeAccess calls set with the keys and records of the users and roles that a change names; no record: it is gone.
-func writeAccess(t *access.Table, d access.Diff, set func(k, record []byte) error) error {
+func writeAccess(t *auth.Table, d auth.Diff, set func(k, record []byte) error) error {
 	var err error
 	for _, name := range d.Users {
 		var record []byte
@@ -193,16 +193,16 @@ func writeAccess(t *access.Table, d access.Diff, set func(k, record []byte) erro
 }
 
 // readAccess fills a table with the users and roles that are stored.
-func readAccess(r pebble.Reader, t *access.Table) error {
-	var users []*access.User
-	var roles []*access.Role
+func readAccess(r pebble.Reader, t *auth.Table) error {
+	var users []*auth.User
+	var roles []*auth.Role
 	err := eachOf(r, tableUser, func(k, v []byte) error {
-		u, err := access.ReadUser(string(k[1:]), v)
+		u, err := auth.ReadUser(string(k[1:]), v)
 		users = append(users, u)
 		return err
 	})
 	err = errors.Join(err, eachOf(r, tableRole, func(k, v []byte) error {
-		role, err := access.ReadRole(string(k[1:]), v)
+		role, err := auth.ReadRole(string(k[1:]), v)
 		roles = append(roles, role)
 		return err
 	}))
@@ -214,5 +214,5 @@ func readAccess(r pebble.Reader, t *access.Table) error {
 
 // Own returns a command of a member itself, which needs no user: it is done in the name of root, who may do all.
 func (s *Store) Own(c Command) Command {
-	return &As{Who: access.Identity{User: access.Root, Revision: s.Access().Revision}, Command: c}
+	return &As{Who: auth.Identity{User: auth.Root, Revision: s.Access().Revision}, Command: c}
 }

@@ -9,27 +9,27 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"althing/process"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
-func change(verb access.Verb, user, role string) *ChangeAccess {
-	return &ChangeAccess{access.Change{Verb: verb, User: user, Role: role, Secret: []byte("hash")}}
+func change(verb auth.Verb, user, role string) *ChangeAccess {
+	return &ChangeAccess{auth.Change{Verb: verb, User: user, Role: role, Secret: []byte("hash")}}
 }
 
 func allow(role, key, end string, read, write bool) *ChangeAccess {
-	return &ChangeAccess{access.Change{Verb: access.GrantKeys, Role: role,
-		Grant: access.Grant{Key: []byte(key), End: []byte(end), Read: read, Write: write}}}
+	return &ChangeAccess{auth.Change{Verb: auth.GrantKeys, Role: role,
+		Grant: auth.Grant{Key: []byte(key), End: []byte(end), Read: read, Write: write}}}
 }
 
 // guard has the users root and ann, who may read and write a, and read b, and asks who one is.
 func guard(r *rig) {
-	r.ok(change(access.AddUser, "root", ""), change(access.GrantRole, "root", "root"),
-		change(access.AddRole, "", "r"), change(access.AddUser, "ann", ""), change(access.GrantRole, "ann", "r"),
-		allow("r", "a", "", true, true), allow("r", "b", "", true, false), change(access.Enable, "", ""))
+	r.ok(change(auth.AddUser, "root", ""), change(auth.GrantRole, "root", "root"),
+		change(auth.AddRole, "", "r"), change(auth.AddUser, "ann", ""), change(auth.GrantRole, "ann", "r"),
+		allow("r", "a", "", true, true), allow("r", "b", "", true, false), change(auth.Enable, "", ""))
 }
 
 func (r *rig) as(user string, c Command) error {
-	return r.do(&As{Who: access.Identity{User: user, Revision: r.Store.Access().Revision}, Command: c}).Err
+	return r.do(&As{Who: auth.Identity{User: user, Revision: r.Store.Access().Revision}, Command: c}).Err
 }
 
 // TestPermitted: each command is checked by the users and roles at its place in the log.
@@ -39,7 +39,7 @@ func TestPermitted(t *testing.T) {
 		&Put{Key: []byte("c"), Lease: 1}, &Put{Key: []byte("a"), Lease: 2})
 	guard(r)
 	rev := r.rev()
-	denied, anonymous := access.ErrDenied, access.ErrNoName
+	denied, anonymous := auth.ErrDenied, auth.ErrNoName
 	for _, x := range []struct {
 		name string
 		c    Command
@@ -78,15 +78,15 @@ func TestPermitted(t *testing.T) {
 	// What members do by themselves is nobody's.
 	r.ok(&Compact{Revision: r.rev()}, &LeasePromote{}, &SetAlarm{Alarm: Alarm{1, NoSpace}})
 	// A proof of an earlier revision holds until the password changes.
-	old := &As{Who: access.Identity{User: "ann", Revision: r.Store.Access().Revision}, Command: put("a", "3")}
+	old := &As{Who: auth.Identity{User: "ann", Revision: r.Store.Access().Revision}, Command: put("a", "3")}
 	r.ok(old)
-	if err := r.as("root", change(access.SetPassword, "ann", "")); err != nil {
+	if err := r.as("root", change(auth.SetPassword, "ann", "")); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.do(old).Err; !errors.Is(err, access.ErrOld) {
+	if err := r.do(old).Err; !errors.Is(err, auth.ErrOld) {
 		t.Errorf("with the old password: %v", err)
 	}
-	if err := r.as("root", change(access.Disable, "", "")); err != nil {
+	if err := r.as("root", change(auth.Disable, "", "")); err != nil {
 		t.Fatal(err)
 	}
 	r.ok(put("b", "free"), old)
@@ -101,17 +101,17 @@ func TestAccessLasts(t *testing.T) {
 		t.Errorf("a store without users has version %d", b[0])
 	}
 	guard(r)
-	r.ok(&ChangeAccess{access.Change{Verb: access.SetSecret, Secret: []byte("secret")}})
+	r.ok(&ChangeAccess{auth.Change{Verb: auth.SetSecret, Secret: []byte("secret")}})
 	if b := meta1(t, r); b[0] != accessVersion {
 		t.Errorf("a store with users has version %d, and earlier releases would let in everybody", b[0])
 	}
 	check := func(s *Store, secret string) {
 		t.Helper()
 		now := s.Access()
-		ann := access.Identity{User: "ann", Revision: now.Revision}
+		ann := auth.Identity{User: "ann", Revision: now.Revision}
 		if !now.On || string(now.Secret) != secret || !slices.Equal(now.Users(), []string{"ann", "root"}) ||
-			now.Permit(ann, access.Write, []byte("a"), nil) != nil ||
-			now.Permit(ann, access.Write, []byte("b"), nil) == nil {
+			now.Permit(ann, auth.Write, []byte("a"), nil) != nil ||
+			now.Permit(ann, auth.Write, []byte("b"), nil) == nil {
 			t.Errorf("%+v", now)
 		}
 	}

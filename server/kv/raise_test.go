@@ -6,7 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 // TestRaise raises the revision in the middle of a batch. Keys stay, earlier revisions are compacted, and the event
@@ -41,8 +41,8 @@ func TestByzantineMemberCannotRaise(t *testing.T) {
 	guard(r)
 	raise := &Raise{Revision: MaxRevision}
 	for _, c := range []Command{raise, r.Own(raise)} {
-		if err := r.do(c).Err; !errors.Is(err, access.ErrDenied) {
-			t.Errorf("%T: %v, want %v", c, err, access.ErrDenied)
+		if err := r.do(c).Err; !errors.Is(err, auth.ErrDenied) {
+			t.Errorf("%T: %v, want %v", c, err, auth.ErrDenied)
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"althing/process"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 // Members returns the member records, by Replica.
@@ -31,11 +31,11 @@ func (s *Store) LastReplica() process.ID {
 }
 
 // Access returns the users and roles of now. A closed store has a table that allows nothing.
-func (s *Store) Access() *access.Table {
+func (s *Store) Access() *auth.Table {
 	if p := s.pub.Load(); p != nil {
 		return p.meta.access
 	}
-	return &access.Table{On: true}
+	return &auth.Table{On: true}
 }
 
 // Alarms returns the alarms that are raised, by Member and Kind.

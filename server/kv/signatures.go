@@ -5,13 +5,13 @@ import (
 	"slices"
 	"sync"
 
-	"althing/server/keys"
+	"althing/internal/signing"
 )
 
 // signatures remembers which were verified: each command comes several times, from its client, with a request of a
 // member, and with a proposal.
 type signatures struct {
-	clients keys.Clients
+	clients signing.Clients
 
 	mu    sync.Mutex
 	roots [2]map[string]struct{} // the newer half, and the older
@@ -31,7 +31,7 @@ const (
 
 // hold reports whether the signatures of all commands hold.
 func (s *signatures) hold(cluster uint64, cs []*Signed) bool {
-	var claims []keys.Claim
+	var claims []signing.Claim
 	var names []string
 	var large []*Signed
 	for _, c := range cs {
@@ -41,7 +41,7 @@ func (s *signatures) hold(cluster uint64, cs []*Signed) bool {
 			}
 			large = append(large, c)
 		}
-		root, of, ok := keys.Root(c.Number, c.Command, c.Signature)
+		root, of, ok := signing.Root(c.Number, c.Command, c.Signature)
 		if !ok {
 			return false
 		}
@@ -49,7 +49,7 @@ func (s *signatures) hold(cluster uint64, cs []*Signed) bool {
 		if len(names) > 0 && names[len(names)-1] == k || s.knowsRoot(k) {
 			continue
 		}
-		claims, names = append(claims, keys.Claim{Client: c.Client, Root: root, Signature: of}), append(names, k)
+		claims, names = append(claims, signing.Claim{Client: c.Client, Root: root, Signature: of}), append(names, k)
 	}
 	if !s.clients.Verify(cluster, claims) {
 		return false

@@ -4,16 +4,16 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"althing/internal/signing"
 	"althing/internal/wire"
 	"althing/process"
-	"althing/server/keys"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 // A Signed is a command that its client has signed, for groups in which a member may lie. It is done
 // once, however many members submit it: a client never gives a number to two commands.
 type Signed struct {
-	Client    keys.Public
+	Client    signing.Public
 	Number    uint64
 	Signature []byte
 	// Command is as Encode wrote it: an Op, Compact, a grant, renewal or revocation of a lease, a change
@@ -30,7 +30,7 @@ func cutSigned(d *wire.Decoder) *Signed {
 	return &Signed{Client: cutPublic(d), Number: d.Uint(), Signature: d.Bytes(), Command: d.Bytes()}
 }
 
-func cutPublic(d *wire.Decoder) (k keys.Public) {
+func cutPublic(d *wire.Decoder) (k signing.Public) {
 	if d.Require(len(d.B) >= len(k)); !d.Bad {
 		d.B = d.B[copy(k[:], d.B):]
 	}
@@ -47,7 +47,7 @@ func (c *Signed) inner() (Command, error) {
 	case Op, *Compact, *LeaseGrant, *LeaseRenew, *LeaseRevoke, *Batch:
 		return i, nil
 	case *ChangeAccess:
-		if i.Verb != access.SetSecret { // that is for members
+		if i.Verb != auth.SetSecret { // that is for members
 			return i, nil
 		}
 	}

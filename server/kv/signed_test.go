@@ -9,8 +9,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"althing/internal/signing"
 	"althing/process"
-	"althing/server/keys"
 )
 
 // A number is taken once, in whatever order numbers come.
@@ -41,7 +41,7 @@ func TestSensibleChange(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := Options{FS: vfs.NewMem(), Cluster: 5, Operators: []keys.Public{keys.Of(k)}}
+	o := Options{FS: vfs.NewMem(), Cluster: 5, Operators: []signing.Public{signing.Of(k)}}
 	s := openWith(t, o)
 	defer s.Close()
 	group := process.Group{Voters: []process.ID{1, 2}, Outgoing: []process.ID{1}}
@@ -62,8 +62,8 @@ func TestSensibleChange(t *testing.T) {
 // signedBy returns a command as its client signs it.
 func signedBy(k ed25519.PrivateKey, cluster, number uint64, c Command) *Signed {
 	cmd := Encode(c)
-	return &Signed{Client: keys.Of(k), Number: number, Command: cmd,
-		Signature: keys.SignCommands(k, cluster, number, [][]byte{cmd})[0]}
+	return &Signed{Client: signing.Of(k), Number: number, Command: cmd,
+		Signature: signing.SignCommands(k, cluster, number, [][]byte{cmd})[0]}
 }
 
 // A signed command is done once, also when the store was closed since; and all who ask learn the result.

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"althing/internal/signing"
 	"althing/internal/wire"
 	"althing/process"
-	"althing/server/keys"
 )
 
 // The table of signers protects against replays. When it forgets a signer, the floor rises to that signer's highest
@@ -42,9 +42,9 @@ var (
 )
 
 // floorKey stands for all forgotten signers in the table.
-var floorKey keys.Public
+var floorKey signing.Public
 
-func signerKey(c keys.Public) []byte { return append([]byte{tableSigner}, c[:]...) }
+func signerKey(c signing.Public) []byte { return append([]byte{tableSigner}, c[:]...) }
 
 // floor returns the highest number of all forgotten signers.
 func (t *clientTables) floor() uint64 {
@@ -86,7 +86,7 @@ func (w *writer) useNumber(c *Signed) error {
 }
 
 // setSigner replaces the record of a signer; nil removes it.
-func (w *writer) setSigner(client keys.Public, n *numbers) {
+func (w *writer) setSigner(client signing.Public, n *numbers) {
 	w.s.countSigner(client, -1)
 	if n == nil {
 		delete(w.s.signers, client)
@@ -99,7 +99,7 @@ func (w *writer) setSigner(client keys.Public, n *numbers) {
 }
 
 // forgetSigner removes a signer, and raises the floor to its highest number.
-func (w *writer) forgetSigner(client keys.Public) {
+func (w *writer) forgetSigner(client signing.Public) {
 	highest := w.s.signers[client].highest()
 	w.setSigner(client, nil)
 	w.setSigner(floorKey, &numbers{low: max(w.s.floor(), highest)})
@@ -120,7 +120,7 @@ func (w *writer) useNumberV0(c *Signed) error {
 	n.used = w.index
 	w.setSigner(c.Client, n)
 	if len(all) > w.s.limits.signers {
-		w.forgetSigner(slices.MinFunc(slices.Collect(maps.Keys(all)), func(a, b keys.Public) int {
+		w.forgetSigner(slices.MinFunc(slices.Collect(maps.Keys(all)), func(a, b signing.Public) int {
 			return cmp.Or(cmp.Compare(wire.Flag(a == floorKey, 1), wire.Flag(b == floorKey, 1)),
 				cmp.Compare(all[a].used, all[b].used), bytes.Compare(a[:], b[:])) // Refused signers tie.
 		}))
@@ -143,14 +143,14 @@ func (w *writer) advanceClock() {
 		w.setSigner(floorKey, &numbers{low: s.meta.clock})
 	}
 	horizon := s.meta.clock - min(s.meta.clock, signerGrace)
-	var old []keys.Public
+	var old []signing.Public
 	for k, n := range s.signers {
 		if k != floorKey && s.crowded(n.by) && n.highest() <= horizon {
 			old = append(old, k)
 		}
 	}
 	// An entry has one signer, so no two were last used at the same index.
-	slices.SortFunc(old, func(a, b keys.Public) int { return cmp.Compare(s.signers[a].used, s.signers[b].used) })
+	slices.SortFunc(old, func(a, b signing.Public) int { return cmp.Compare(s.signers[a].used, s.signers[b].used) })
 	for _, k := range old {
 		if s.signerShares[s.signers[k].by] > s.limits.signers/4 {
 			w.forgetSigner(k)
@@ -165,7 +165,7 @@ func (t *clientTables) crowded(member process.ID) bool {
 
 // keepsOut reports whether the rest of a member's share is kept for others than a client. With authentication, half
 // of it is for users. One member's vouch, or a place in another share, is something a Byzantine member can give itself.
-func (t *clientTables) keepsOut(m *meta, member process.ID, client keys.Public) bool {
+func (t *clientTables) keepsOut(m *meta, member process.ID, client signing.Public) bool {
 	if n := t.signers[client]; !m.access.On || !t.crowded(member) || n != nil && n.by == member {
 		return false
 	}

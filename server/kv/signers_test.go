@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"althing/internal/signing"
 	"althing/process"
-	"althing/server/keys"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 var noon = time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC)
@@ -58,7 +58,7 @@ func TestFullShareDrainsWithoutReplays(t *testing.T) {
 	for i := range 8 {
 		s.want(s.sign(byzantine, i, numberAt(0)), ErrDuplicate)
 	}
-	if s.signers[keys.Of(clientKey(0))] != nil || s.ClockVote(1, noon.Add(time.Hour)) != nil {
+	if s.signers[signing.Of(clientKey(0))] != nil || s.ClockVote(1, noon.Add(time.Hour)) != nil {
 		t.Error("the oldest signer is still there, or members go on voting")
 	}
 }
@@ -84,13 +84,13 @@ func TestNobodySignsAsTheFloor(t *testing.T) {
 
 func (s *bftRig) vouch(client int, user string, members ...process.ID) {
 	for _, id := range members {
-		s.check(s.by(id, &Vouch{Client: keys.Of(clientKey(client)),
-			Who: access.Identity{User: user, Revision: s.Access().Revision}}))
+		s.check(s.by(id, &Vouch{Client: signing.Of(clientKey(client)),
+			Who: auth.Identity{User: user, Revision: s.Access().Revision}}))
 	}
 }
 
 func (s *bftRig) userOf(client int) string {
-	return s.standings[keys.Of(clientKey(client))].identity(&s.meta).User
+	return s.standings[signing.Of(clientKey(client))].identity(&s.meta).User
 }
 
 func TestVouchesHaveShares(t *testing.T) {
@@ -107,8 +107,8 @@ func TestVouchesHaveShares(t *testing.T) {
 	if len(s.standings) != 4 {
 		t.Errorf("%d standings, want a full table", len(s.standings))
 	}
-	long := access.Identity{User: strings.Repeat("x", maxUnknownName+1)}
-	s.want(s.by(byzantine, &Vouch{Who: long}), access.ErrUserNotFound)
+	long := auth.Identity{User: strings.Repeat("x", maxUnknownName+1)}
+	s.want(s.by(byzantine, &Vouch{Who: long}), auth.ErrUserNotFound)
 	s.want(s.by(byzantine, &Vouch{Client: clockBallot, Who: long}), ErrCommand)
 	s.want(s.by(byzantine, &UpdateMember{ID: 4, Name: strings.Repeat("x", maxListingBytes)}), ErrCommand)
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"althing/internal/lthash"
-	"althing/server/kv/disk"
+	"althing/server/kv/engine"
 )
 
 // sweepStep bounds the revisions that one batch of the sweeper clears up, so
@@ -23,7 +23,7 @@ const sweepStep = 256
 // what it removes. How far it is, is written with each step.
 type sweeper struct {
 	s      *Store
-	e      *disk.State
+	e      *engine.State
 	at     swept
 	span   Span          // the keys of the state
 	gone   *lthash.Hash  // of all that was removed; nil: the store keeps no digest
@@ -33,7 +33,7 @@ type sweeper struct {
 	reclaimer
 }
 
-func startSweeper(s *Store, e *disk.State, in *inventory) *sweeper {
+func startSweeper(s *Store, e *engine.State, in *inventory) *sweeper {
 	w := &sweeper{s: s, e: e, at: in.swept, span: AllKeys, gone: in.removed,
 		signal: make(chan struct{}, 1), quit: make(chan struct{}), done: make(chan struct{})}
 	if in.meta.part != nil {

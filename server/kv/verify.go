@@ -8,7 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"althing/internal/lthash"
-	"althing/server/kv/disk"
+	"althing/server/kv/engine"
 )
 
 // Verify reads all that the store has on the disk, at most so many bytes a second (0: as fast as it can), while
@@ -24,7 +24,7 @@ func (s *Store) Verify(ctx context.Context, bytesPerSecond int64) error {
 	}
 	defer p.engine.Release()
 	err = p.engine.Reread(ctx, s.disk, s.place.Check(), func(ctx context.Context, r pebble.Reader) error {
-		return verify(ctx, r, &disk.Pace{PerSecond: bytesPerSecond}, s.opts.Digest)
+		return verify(ctx, r, &engine.Pace{PerSecond: bytesPerSecond}, s.opts.Digest)
 	})
 	damaged := errors.Is(err, ErrDamaged)
 	if err == nil || damaged {
@@ -36,7 +36,7 @@ func (s *Store) Verify(ctx context.Context, bytesPerSecond int64) error {
 	return nil
 }
 
-func verify(ctx context.Context, r pebble.Reader, pace *disk.Pace, digest bool) error {
+func verify(ctx context.Context, r pebble.Reader, pace *engine.Pace, digest bool) error {
 	m, swept, err := readPlace(r)
 	if err != nil {
 		return unreadable(err)

@@ -6,17 +6,17 @@ import (
 	"maps"
 	"slices"
 
+	"althing/internal/signing"
 	"althing/internal/wire"
 	"althing/process"
-	"althing/server/keys"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 // A Vouch is the word of a member that a client, which signs its commands, is a user: it was shown the
 // password. It counts when more members say so than may lie.
 type Vouch struct {
-	Client keys.Public
-	Who    access.Identity
+	Client signing.Public
+	Who    auth.Identity
 }
 
 func (c *Vouch) append(b []byte) []byte {
@@ -25,7 +25,7 @@ func (c *Vouch) append(b []byte) []byte {
 }
 
 func cutVouch(d *wire.Decoder) *Vouch {
-	return &Vouch{Client: cutPublic(d), Who: access.Identity{User: string(d.Bytes()), Revision: d.Uint()}}
+	return &Vouch{Client: cutPublic(d), Who: auth.Identity{User: string(d.Bytes()), Revision: d.Uint()}}
 }
 
 // A standing is what members say of one client.
@@ -36,7 +36,7 @@ type standing struct {
 
 type word struct {
 	by  process.ID
-	who access.Identity
+	who auth.Identity
 }
 
 const (
@@ -47,9 +47,9 @@ const (
 )
 
 // identity returns who a client is, as more members say than may lie; nobody if they do not.
-func (v *standing) identity(m *meta) access.Identity {
+func (v *standing) identity(m *meta) auth.Identity {
 	if v == nil {
-		return access.Identity{}
+		return auth.Identity{}
 	}
 	liars := m.faults()
 	for _, w := range v.says {
@@ -61,10 +61,10 @@ func (v *standing) identity(m *meta) access.Identity {
 		}
 		if len(same) > liars {
 			slices.SortFunc(same, func(a, b uint64) int { return cmp.Compare(b, a) })
-			return access.Identity{User: w.who.User, Revision: same[liars]}
+			return auth.Identity{User: w.who.User, Revision: same[liars]}
 		}
 	}
-	return access.Identity{}
+	return auth.Identity{}
 }
 
 func (v *standing) append(b []byte) []byte {
@@ -80,7 +80,7 @@ func cutStanding(b []byte) (*standing, error) {
 	d := wire.Decoder{B: b}
 	v := &standing{used: d.Uint()}
 	for len(d.B) > 0 {
-		w := word{by: process.ID(d.Uint()), who: access.Identity{User: string(d.Bytes()), Revision: d.Uint()}}
+		w := word{by: process.ID(d.Uint()), who: auth.Identity{User: string(d.Bytes()), Revision: d.Uint()}}
 		v.says = append(v.says, w)
 	}
 	if d.Bad {
@@ -89,7 +89,7 @@ func cutStanding(b []byte) (*standing, error) {
 	return v, nil
 }
 
-func standingKey(c keys.Public) []byte { return append([]byte{tableStanding}, c[:]...) }
+func standingKey(c signing.Public) []byte { return append([]byte{tableStanding}, c[:]...) }
 
 func (w *writer) onVouch(c *Vouch) error {
 	w.s.clients.Lock()
@@ -101,7 +101,7 @@ func (w *writer) onVouch(c *Vouch) error {
 	case isBallot(c.Client):
 		return w.onVote(c)
 	case w.oversized(word{who: c.Who}):
-		return access.ErrUserNotFound
+		return auth.ErrUserNotFound
 	}
 	for w.addVouch(c); w.s.vouchedClients() > w.s.limits.standings; {
 		w.withdrawOldest()
@@ -124,7 +124,7 @@ func (w *writer) withdrawOldest() {
 		return cmp.Or(cmp.Compare(shares[a], shares[b]), cmp.Compare(a, b))
 	})
 	its := func(x word) bool { return x.by == most }
-	var client keys.Public
+	var client signing.Public
 	var oldest *standing
 	for k, v := range w.s.standings {
 		if (oldest == nil || v.used < oldest.used) && !isBallot(k) && slices.ContainsFunc(v.says, its) {
@@ -138,8 +138,8 @@ func (w *writer) withdrawOldest() {
 func (w *writer) vouchV0(c *Vouch) {
 	w.addVouch(c)
 	if all := w.s.standings; len(all) > w.s.limits.standings {
-		proven := func(k keys.Public) byte { return wire.Flag(all[k].identity(&w.s.meta).User != "", 1) }
-		w.setStanding(slices.MinFunc(slices.Collect(maps.Keys(all)), func(a, b keys.Public) int {
+		proven := func(k signing.Public) byte { return wire.Flag(all[k].identity(&w.s.meta).User != "", 1) }
+		w.setStanding(slices.MinFunc(slices.Collect(maps.Keys(all)), func(a, b signing.Public) int {
 			return cmp.Or(cmp.Compare(proven(a), proven(b)), cmp.Compare(all[a].used, all[b].used))
 		}), nil)
 	}
@@ -164,7 +164,7 @@ func (w *writer) addVouch(c *Vouch) {
 }
 
 // setStanding replaces the standing of a client. Nil, or one without words, removes it.
-func (w *writer) setStanding(client keys.Public, v *standing) {
+func (w *writer) setStanding(client signing.Public, v *standing) {
 	w.s.countStanding(client, -1)
 	if v == nil || len(v.says) == 0 {
 		delete(w.s.standings, client)

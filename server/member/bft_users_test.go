@@ -22,10 +22,10 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"althing/internal/signing"
 	"althing/protocol/pbft"
+	"althing/server/bftproxy"
 	"althing/server/etcd/token"
-	"althing/server/keys"
-	"althing/server/proxy"
 )
 
 // A wiretap notices a word in what a member reads from its clients.
@@ -59,13 +59,13 @@ func (c *tapped) Read(b []byte) (int, error) {
 // startBFT starts four members with PBFT, and waits for the cluster version.
 func startBFT(t *testing.T, change func(i int, c *Config)) (seats []*seat, members []*Member) {
 	var private []ed25519.PrivateKey
-	founders, public := map[string][]string{}, map[string]keys.Public{}
+	founders, public := map[string][]string{}, map[string]signing.Public{}
 	for _, name := range []string{"a", "b", "c", "d"} {
 		s := newSeat(t, name)
 		_, k, err := ed25519.GenerateKey(nil)
 		must(t, err)
 		seats, private = append(seats, s), append(private, k)
-		founders[name], public[name] = s.peerURLs(), keys.Of(k)
+		founders[name], public[name] = s.peerURLs(), signing.Of(k)
 	}
 	for i, s := range seats {
 		m, err := s.start(t, func(c *Config) {
@@ -168,11 +168,11 @@ func refusesForgedToken(t *testing.T, s *seat, m *Member) {
 }
 
 func startProxy(t *testing.T, seats []*seat, config *tls.Config) (address string) {
-	o := proxy.Options{TLS: config}
+	o := bftproxy.Options{TLS: config}
 	for _, s := range seats {
 		o.Endpoints = append(o.Endpoints, s.client)
 	}
-	p, err := proxy.New(t.Context(), o)
+	p, err := bftproxy.New(t.Context(), o)
 	must(t, err)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"althing/internal/signing"
 	"althing/protocol/nakamoto"
-	"althing/server/keys"
 )
 
 // Two pairs of miners confirm a write each while they are apart. When they meet, one pair goes back to an earlier
@@ -20,13 +20,13 @@ import (
 func TestChainsThatWereApart(t *testing.T) {
 	var seats []*seat
 	var private []ed25519.PrivateKey
-	founders, public := map[string][]string{}, map[string]keys.Public{}
+	founders, public := map[string][]string{}, map[string]signing.Public{}
 	for _, name := range []string{"a", "b", "c", "d"} {
 		s := newSeat(t, name)
 		_, k, err := ed25519.GenerateKey(nil)
 		must(t, err)
 		seats, private = append(seats, s), append(private, k)
-		founders[name], public[name] = s.peerURLs(), keys.Of(k)
+		founders[name], public[name] = s.peerURLs(), signing.Of(k)
 	}
 	var met atomic.Bool
 	for i, s := range seats {

@@ -6,8 +6,8 @@ import (
 
 	"althing/process"
 	"althing/protocol/pnyx"
+	"althing/server/consortium/api"
 	"althing/server/etcd/backup"
-	"althing/server/objects/transactions"
 )
 
 // exportEnd follows the name of a backup in that of the consortium's data: a file of etcd has no place for them.
@@ -23,7 +23,7 @@ func (m *Member) exportBeside(name string) error {
 		return err
 	}
 	var b bytes.Buffer
-	if err := transactions.WriteExport(&b, items); err != nil {
+	if err := api.WriteExport(&b, items); err != nil {
 		return err
 	}
 	return WriteFile(name+exportEnd, b.Bytes())

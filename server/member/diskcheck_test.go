@@ -7,7 +7,7 @@ import (
 
 	"althing/process"
 	"althing/server/kv"
-	"althing/server/ranges/live"
+	"althing/server/mode/sharded"
 )
 
 // TestDiskCheckEndsWithSpace: a check ends when the disk is nearly full.
@@ -20,7 +20,7 @@ func TestDiskCheckEndsWithSpace(t *testing.T) {
 		es = append(es, process.Entry{Index: uint64(i) + 1, Req: process.Request{Cmd: kv.Encode(put)}})
 	}
 	store.Apply(es, func(int, any) {})
-	m := &Member{store: store, ranges: live.New(live.Options{})}
+	m := &Member{store: store, ranges: sharded.New(sharded.Options{})}
 	must(t, m.verify(t.Context(), 0))
 	m.room.low.Store(true)
 	if err := m.verify(t.Context(), 1); !errors.Is(err, errNoRoom) { // which would take weeks

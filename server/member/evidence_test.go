@@ -11,10 +11,10 @@ import (
 	"strings"
 	"testing"
 
+	"althing/internal/signing"
 	"althing/process"
 	"althing/protocol/pbft"
 	"althing/server/evidence"
-	"althing/server/keys"
 	"althing/server/telemetry"
 )
 
@@ -37,7 +37,7 @@ func TestEvidenceIsKept(t *testing.T) {
 	settings := func(c *Config) {
 		c.Protocol = pbft.Protocol
 		c.Founders = map[string][]string{"a": a.peerURLs(), "b": {"http://127.0.0.1:1"}}
-		c.Signing = Signing{Key: k, Members: map[string]keys.Public{"a": keys.Of(k), "b": keys.Of(k)}}
+		c.Signing = Signing{Key: k, Members: map[string]signing.Public{"a": signing.Of(k), "b": signing.Of(k)}}
 		c.Journal = telemetry.NewJournal("a", telemetry.Outlet{To: log, Format: telemetry.JSON})
 	}
 	m, err := a.start(t, func(c *Config) {

@@ -9,7 +9,7 @@ import (
 	"althing/process"
 	"althing/server/etcd"
 	"althing/server/kv"
-	"althing/server/kv/disk"
+	"althing/server/kv/engine"
 	"althing/server/node"
 	"althing/server/node/wal"
 )
@@ -36,7 +36,7 @@ func (m *Member) explain(err error) error {
 			"no data are lost: %w", err)
 	case locked(err):
 		return fmt.Errorf("%s %w: %w", m.c.Dir, ErrInUse, oneLine{err})
-	case disk.Full(err):
+	case engine.Full(err):
 		return fmt.Errorf("%w of %s; no data are lost: free some space, and start again: "+
 			"%w", ErrFull, m.c.Dir, oneLine{err})
 	case errors.Is(err, syscall.EIO), errors.Is(err, syscall.EROFS):

@@ -14,13 +14,13 @@ import (
 	"slices"
 	"strings"
 
+	"althing/internal/signing"
 	"althing/process"
 	"althing/protocol/dynamo"
 	"althing/protocol/raft"
 	"althing/server/etcd/backup"
-	"althing/server/keys"
 	"althing/server/kv"
-	"althing/server/ranges/live"
+	"althing/server/mode/sharded"
 )
 
 const (
@@ -63,9 +63,9 @@ type identity struct {
 	// may lack the last minute.
 	Logs map[process.ID]logEnd `json:"logs,omitempty"`
 	// Keys are the public keys of all members, where they sign what they say.
-	Keys map[process.ID]keys.Public `json:"keys,omitempty"`
+	Keys map[process.ID]signing.Public `json:"keys,omitempty"`
 	// Replicas are those of ranges that the member runs.
-	Replicas live.Roster `json:"replicas,omitzero"`
+	Replicas sharded.Roster `json:"replicas,omitzero"`
 	// Restored says that the store was there before the first start: see Restoration.
 	Restored bool `json:"restored,omitempty"`
 	// Origin says what the store was restored from; nil if release 0.2 or earlier restored it.
@@ -123,7 +123,7 @@ func (id *identity) whole(dir string) error {
 		parts = append(parts, dataDir)
 	}
 	for group, replica := range id.Replicas.Running {
-		parts = append(parts, filepath.Join(rangesDir, live.DirOf(group, replica)))
+		parts = append(parts, filepath.Join(rangesDir, sharded.DirOf(group, replica)))
 	}
 	for _, d := range parts {
 		inside, err := os.ReadDir(filepath.Join(dir, d))

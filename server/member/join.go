@@ -19,11 +19,11 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"althing/internal/signing"
 	"althing/process"
 	"althing/retry"
 	"althing/server/capability"
-	"althing/server/keys"
-	"althing/server/node/link"
+	"althing/server/node/transport"
 )
 
 // askTimeout bounds one question to a running member.
@@ -47,7 +47,7 @@ func (m *Member) join(ctx context.Context) (*identity, error) {
 	target := capability.Target{Member: c.Name, PeerURL: strings.Join(c.PeerURLs, ","),
 		Endpoint: strings.Join(c.Join, ",")}
 	if signs(c.Protocol) {
-		target.PeerURL = strings.ReplaceAll(target.PeerURL, "://", "://"+keys.Of(c.Signing.Key).String()+"@")
+		target.PeerURL = strings.ReplaceAll(target.PeerURL, "://", "://"+signing.Of(c.Signing.Key).String()+"@")
 	}
 	for try := 2; ; try++ {
 		id, err := m.joinOnce(ctx, func(ctx context.Context) (*roll, error) { return ask(ctx, through) })
@@ -90,7 +90,7 @@ func (m *Member) joinOnce(ctx context.Context, ask func(context.Context) (*roll,
 		id, err = identify(c.Name, c.PeerURLs, r.Cluster, r.Members)
 		switch {
 		case err != nil || !signs(c.Protocol):
-		case confirmed != nil && confirmed.Keys[id.Replica] == keys.Of(c.Signing.Key):
+		case confirmed != nil && confirmed.Keys[id.Replica] == signing.Of(c.Signing.Key):
 			id.Keys = confirmed.Keys
 		default:
 			if err = c.Signing.joinKeys(id, r.Members); errors.Is(err, errUnconfirmed) {
@@ -119,7 +119,7 @@ func (m *Member) confirmJoin(ctx context.Context, r *roll) *roster {
 		}
 	}
 	return m.poll(ctx, addresses, joinTally(c.Signing.others(c.Name)), func(r *roster) bool {
-		return slices.Contains(slices.Collect(maps.Values(r.Keys)), keys.Of(c.Signing.Key))
+		return slices.Contains(slices.Collect(maps.Values(r.Keys)), signing.Of(c.Signing.Key))
 	})
 }
 
@@ -180,7 +180,7 @@ func (m *Member) askPeers(ctx context.Context, urls []string) (*roll, error) {
 	var failed error
 	for i, u := range urls {
 		one, cancel := context.WithTimeout(ctx, askTimeout/time.Duration(len(urls)-i))
-		b, err := link.Ask(one, hostOf([]string{u}), config)
+		b, err := transport.Ask(one, hostOf([]string{u}), config)
 		cancel()
 		r := new(roll)
 		if err == nil {
@@ -290,12 +290,12 @@ func bare(urls []string) []string {
 }
 
 // hostOf returns host and port of the first URL that has them, or the file of its socket after
-// link.Unix.
+// transport.Unix.
 func hostOf(urls []string) string {
 	for _, raw := range urls {
 		u, err := url.Parse(raw)
 		if err == nil && strings.HasPrefix(u.Scheme, "unix") {
-			return link.Unix + u.Host + u.Path
+			return transport.Unix + u.Host + u.Path
 		}
 		if err == nil && u.Host != "" {
 			return u.Host

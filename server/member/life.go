@@ -9,7 +9,7 @@ import (
 	"althing/process"
 	"althing/server/capability"
 	"althing/server/etcd"
-	"althing/server/node/link"
+	"althing/server/node/transport"
 )
 
 // meet accepts the connection of a replica if it still has the data that it had at
@@ -21,7 +21,7 @@ func (m *Member) meet(id process.ID, life uint64) error {
 	defer m.idMu.Unlock()
 	switch known := m.id.Lives[id]; {
 	case m.wasRemoved(id):
-		return fmt.Errorf("replica %d was %w", id, link.ErrRemoved)
+		return fmt.Errorf("replica %d was %w", id, transport.ErrRemoved)
 	case m.tooOld(id):
 		return fmt.Errorf("replica %d runs an earlier release, which does not support cluster version %d: upgrade "+
 			"it, and if it has just joined, first empty its data directory except for its signing key",
@@ -32,7 +32,7 @@ func (m *Member) meet(id process.ID, life uint64) error {
 		return nil
 	case known != 0:
 		return fmt.Errorf("replica %d %w: "+
-			"remove the member, and add it again with an empty directory", id, link.ErrLost)
+			"remove the member, and add it again with an empty directory", id, transport.ErrLost)
 	}
 	lives := m.id.Lives
 	m.id.Lives = map[process.ID]uint64{id: life}
@@ -65,7 +65,7 @@ type logEnd struct {
 const saveLogsEvery = time.Minute
 
 // heard records the reported end of another member's log.
-func (m *Member) heard(id process.ID, data link.Data) {
+func (m *Member) heard(id process.ID, data transport.Data) {
 	m.idMu.Lock()
 	defer m.idMu.Unlock()
 	is := logEnd{data.Process, data.End}
@@ -93,11 +93,11 @@ func (m *Member) saveLogs(after time.Duration) error {
 }
 
 // recall returns what is known of the data of another member.
-func (m *Member) recall(id process.ID) link.Data {
+func (m *Member) recall(id process.ID) transport.Data {
 	m.idMu.Lock()
 	defer m.idMu.Unlock()
 	log := m.id.Logs[id]
-	return link.Data{Life: m.id.Lives[id], Process: log.Process, End: log.End}
+	return transport.Data{Life: m.id.Lives[id], Process: log.Process, End: log.End}
 }
 
 // onRefused handles a refusal of this member's connection by another member. It stops this
@@ -105,15 +105,15 @@ func (m *Member) recall(id process.ID) link.Data {
 // the other one may be the one that left, or that belongs to another cluster.
 func (m *Member) onRefused(by process.ID, why error) {
 	switch led := m.led.Load(); {
-	case errors.Is(why, link.ErrLeftBehind) && led:
+	case errors.Is(why, transport.ErrLeftBehind) && led:
 		m.log.Error("another member was started with --force-new-cluster, but this cluster has a leader: "+
 			"two clusters run with the same data; stop one of them", "peer", by)
-	case errors.Is(why, link.ErrLost) && led:
+	case errors.Is(why, transport.ErrLost) && led:
 		m.log.Error("another member expects other data at this one, but this cluster has a leader: two clusters run "+
 			"with the same members; if that member has the right data, stop the others, and replace them one by "+
 			"one", "peer", by,
 			"error", why)
-	case errors.Is(why, link.ErrRemoved), errors.Is(why, link.ErrLeftBehind):
+	case errors.Is(why, transport.ErrRemoved), errors.Is(why, transport.ErrLeftBehind):
 		m.fail(fmt.Errorf("%w, according to replica %d (%w): to bring this member back, add it again with an empty "+
 			"data directory", ErrRemoved, by, why))
 	default:
@@ -123,14 +123,14 @@ func (m *Member) onRefused(by process.ID, why error) {
 
 // advise returns an error with the reason for the refusal and the remedy.
 func (m *Member) advise(by process.ID, why error) error {
-	what, said := "does not have this member's data", link.ErrLost
+	what, said := "does not have this member's data", transport.ErrLost
 	switch {
-	case errors.Is(why, link.ErrCopied):
+	case errors.Is(why, transport.ErrCopied):
 		return fmt.Errorf("another process runs with the same data: stop this one. %s is a copy; a further member "+
 			"needs an empty data directory: %s. Replica %d: %w", m.c.Dir,
 			m.mode().Grow(capability.Target{Endpoint: m.another()}), by, why)
-	case errors.Is(why, link.ErrOlder):
-		what, said = "is an older copy of this member's data, or the end of its log is lost", link.ErrOlder
+	case errors.Is(why, transport.ErrOlder):
+		what, said = "is an older copy of this member's data, or the end of its log is lost", transport.ErrOlder
 	}
 	return fmt.Errorf("%s %s: start it with the right data (--data-dir). If they are lost, %s. "+
 		"Replica %d reports that this member %w", m.c.Dir, what, m.wayOut(), by, said)

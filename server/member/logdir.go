@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"althing/server/kv/disk"
+	"althing/server/kv/engine"
 )
 
 // ownLog is the part of LogDir that has the log. The rest may be etcd's, which can go on with it.
@@ -51,10 +51,10 @@ func (m *Member) linkLog() error {
 
 // diskSpace returns the free bytes and the size of the smaller disk, if the log has one of its own.
 func (m *Member) diskSpace() (free, total int64, err error) {
-	if free, total, err = disk.Space(m.c.Dir); err != nil {
+	if free, total, err = engine.Space(m.c.Dir); err != nil {
 		return 0, 0, err
 	}
-	logFree, logTotal, err := disk.Space(filepath.Join(m.c.Dir, logDir))
+	logFree, logTotal, err := engine.Space(filepath.Join(m.c.Dir, logDir))
 	if errors.Is(err, fs.ErrNotExist) {
 		return free, total, nil // a new member
 	}

@@ -17,23 +17,23 @@ import (
 
 	"google.golang.org/grpc"
 
+	"althing/internal/signing"
 	"althing/process"
 	"althing/protocol/nakamoto"
 	"althing/protocol/raft"
+	"althing/server/dashboard"
 	"althing/server/etcd"
 	"althing/server/etcd/token"
-	"althing/server/front"
 	"althing/server/gateway"
-	"althing/server/keys"
+	"althing/server/grpcserver"
 	"althing/server/kv"
+	"althing/server/mode/sharded"
 	"althing/server/node"
-	"althing/server/node/link"
+	"althing/server/node/recorddb"
+	"althing/server/node/transport"
 	"althing/server/node/wal"
 	"althing/server/objects"
 	"althing/server/objects/redis"
-	"althing/server/page"
-	"althing/server/ranges/live"
-	"althing/server/records"
 	"althing/server/telemetry"
 )
 
@@ -78,7 +78,7 @@ type Config struct {
 
 	// Listeners are closed with the member, and if it does not start.
 	Peer    net.Listener   // for the other members
-	Clients []net.Listener // for clients; see also front.Plain
+	Clients []net.Listener // for clients; see also grpcserver.Plain
 	// Web are for requests of HTTP from clients. If there are any, Clients take only gRPC.
 	Web []net.Listener
 	// Redis are for clients of Redis, where Protocol is dynamo.
@@ -87,7 +87,7 @@ type Config struct {
 
 	// Dial and Disk stand between the member and its surroundings, for programs that show what a cluster survives;
 	// see node.Options.
-	Dial link.Dial
+	Dial transport.Dial
 	Disk func(wal.FS) wal.FS
 
 	PeerURLs   []string // where the other members reach Peer
@@ -171,27 +171,27 @@ type Member struct {
 	store      *kv.Store
 	node       *node.Node
 	group      *node.Group
-	ranges     *live.Ranges
+	ranges     *sharded.Ranges
 	data       *node.Store // nil: the store of the group has all data
 	consortium *node.Store // the same where members may lie: its process is a pnyx.Replica
 
 	newest atomic.Pointer[[]nakamoto.Recent] // see watchedChain
 
-	records     *records.DB    // of data; nil: they are in memory
+	records     *recorddb.DB   // of data; nil: they are in memory
 	objects     *objects.Local // the way to data
 	redis       *redis.Server
 	server      *etcd.Server
-	front       *front.Server
+	front       *grpcserver.Server
 	gateway     *gateway.Gateway
 	http        *http.Server
 	web         *http.Server // for clients
 	metrics     *telemetry.Metrics
 	slow        slowLog
 	record      *telemetry.Recorder
-	ring        *keys.Ring            // nil: members trust each other
+	ring        *signing.Ring         // nil: members trust each other
 	names       map[process.ID]string // of the members, as last seen; of watchMembers alone
 	looked      bool                  // names has been read; likewise
-	page        *page.Page
+	page        *dashboard.Page
 	room        room
 	strange     strangers
 	proofs      proofs   // of watchMembers alone, like the next

@@ -32,7 +32,7 @@ import (
 	"althing/protocol/raft"
 	"althing/protocol/vr"
 	"althing/server/node"
-	"althing/server/node/link"
+	"althing/server/node/transport"
 )
 
 // patience bounds what these tests wait for: much longer than it takes.
@@ -256,7 +256,7 @@ func TestBlank(t *testing.T) {
 	must(t, members["c"].Close())
 	must(t, os.RemoveAll(seats["c"].dir))
 	must(t, os.Mkdir(seats["c"].dir, 0o700))
-	if _, err := seats["c"].start(t, founding); !errors.Is(err, link.ErrLost) || !strings.Contains(err.Error(),
+	if _, err := seats["c"].start(t, founding); !errors.Is(err, transport.ErrLost) || !strings.Contains(err.Error(),
 		"althing member replace c --endpoints=") {
 		t.Errorf("a blank member starts, or does not say what to do: %v", err)
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"althing/process"
-	"althing/server/node/link"
+	"althing/server/node/transport"
 )
 
 // A member that was started at a new address reaches the other members, but they still use
@@ -57,7 +57,7 @@ func (m *Member) noteMove(id process.ID, urls []string) {
 
 // sayIfGone warns that a member with a new address is unreachable, after three checks in a row
 // found it so. The caller holds idMu.
-func (m *Member) sayIfGone(p *link.Peer) {
+func (m *Member) sayIfGone(p *transport.Peer) {
 	moved := m.moves[p.ID]
 	if moved == nil || p.Connected || p.Addr == "" {
 		return

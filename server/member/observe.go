@@ -8,8 +8,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"althing/process"
-	"althing/server/etcd/queue/queuepb"
-	"althing/server/front"
+	"althing/server/etcd/concurrency/queuepb"
+	"althing/server/grpcserver"
 	"althing/server/kv"
 	"althing/server/node"
 	"althing/server/telemetry"
@@ -90,7 +90,7 @@ func (m *Member) called(method string, took time.Duration, err error) {
 }
 
 // methods returns all that a server serves.
-func methods(s *front.Server) (ms []telemetry.Method) {
+func methods(s *grpcserver.Server) (ms []telemetry.Method) {
 	for name, service := range s.GetServiceInfo() {
 		for _, m := range service.Methods {
 			ms = append(ms, telemetry.Method{Service: name, Name: m.Name,

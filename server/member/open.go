@@ -19,12 +19,12 @@ import (
 	"althing/process"
 	"althing/protocol/raft"
 	"althing/server/etcd"
-	"althing/server/front"
 	"althing/server/gateway"
+	"althing/server/grpcserver"
+	"althing/server/mode/sharded/admin"
 	"althing/server/node"
-	"althing/server/node/link"
+	"althing/server/node/transport"
 	"althing/server/ranges"
-	"althing/server/ranges/live/admin"
 	"althing/server/telemetry"
 )
 
@@ -75,7 +75,7 @@ func (m *Member) openNode(ctx context.Context) error {
 	o.Config.Known = &process.Group{Voters: slices.Sorted(maps.Keys(m.id.Keys))}
 	o.CompactEvery, o.SegmentBytes, o.SealShare = c.CompactEvery, m.room.unit, c.Sealing.Share
 	if m.node, err = node.Open(o); err != nil {
-		if errors.Is(err, link.ErrLost) {
+		if errors.Is(err, transport.ErrLost) {
 			return m.Err() // which says what to do
 		}
 		return err
@@ -145,7 +145,7 @@ func (m *Member) openServer(context.Context) error {
 	if m.server, err = etcd.New(o); err != nil {
 		return err
 	}
-	m.front = m.server.Front(front.Options{Began: m.metrics.Began, Refused: m.refused, TLS: config})
+	m.front = m.server.Front(grpcserver.Options{Began: m.metrics.Began, Refused: m.refused, TLS: config})
 	admin.Register(m.front, m.ranges)
 	served := methods(m.front)
 	m.metrics.Serve(served)

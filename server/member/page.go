@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/server/page"
+	"althing/server/dashboard"
 	"althing/server/telemetry"
 )
 
@@ -23,15 +23,15 @@ func (m *Member) openPage(mux *http.ServeMux) (metrics, clients http.Handler, er
 		return nil, nil, err
 	}
 	facts := m.c.agreement().Facts
-	m.page = page.New(page.Options{
+	m.page = dashboard.New(dashboard.Options{
 		Places: m.places, Names: m.hostNames, Stores: m.data != nil,
 		Client:   &http.Client{Timeout: pageTimeout, Transport: &http.Transport{TLSClientConfig: config}},
-		Survives: func(_ string, members int) int { return page.Survives(facts, members) },
+		Survives: func(_ string, members int) int { return dashboard.Survives(facts, members) },
 	})
-	mux.HandleFunc("GET "+page.ReportPath, m.serveReport)
-	about := page.About{Server: m.c.Name}
+	mux.HandleFunc("GET "+dashboard.ReportPath, m.serveReport)
+	about := dashboard.About{Server: m.c.Name}
 	if !m.c.NoJSON && len(m.c.Web) == 0 {
-		about.Keys = m.c.ClientURLs[0] + page.Path
+		about.Keys = m.c.ClientURLs[0] + dashboard.Path
 	}
 	metrics = under(mux, m.page.Handler(about), true)
 	if about.Keys = "."; m.c.NoJSON {
@@ -45,18 +45,18 @@ func (m *Member) openPage(mux *http.ServeMux) (metrics, clients http.Handler, er
 func under(mux *http.ServeMux, p http.Handler, first bool) http.Handler {
 	all := http.NewServeMux()
 	all.Handle("/", mux)
-	all.Handle(page.Path, p)
-	all.Handle("GET "+page.ReportPath, mux)
+	all.Handle(dashboard.Path, p)
+	all.Handle("GET "+dashboard.ReportPath, mux)
 	if first {
-		all.Handle("GET /{$}", http.RedirectHandler(page.Path, http.StatusFound))
+		all.Handle("GET /{$}", http.RedirectHandler(dashboard.Path, http.StatusFound))
 	}
 	return all
 }
 
 // places returns where the members of the cluster answer.
-func (m *Member) places() (all []page.Place) {
+func (m *Member) places() (all []dashboard.Place) {
 	for _, r := range m.store.Members() {
-		at := page.Place{Name: m.nameOf(&r)}
+		at := dashboard.Place{Name: m.nameOf(&r)}
 		for _, u := range r.ClientURLs {
 			if at.URL == "" && len(u) > 4 && u[:4] == "http" { // not a socket in a file
 				at.URL = u
@@ -89,8 +89,8 @@ func (m *Member) serveReport(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(m.report(ctx, past)) // whoever asked is gone: nobody to tell
 }
 
-func (m *Member) report(ctx context.Context, past bool) *page.Report {
-	why, st, s := m.waiting(ctx), m.sample(), page.Report{}
+func (m *Member) report(ctx context.Context, past bool) *dashboard.Report {
+	why, st, s := m.waiting(ctx), m.sample(), dashboard.Report{}
 	s.Name, s.ID, s.Version, s.Protocol = m.c.Name, hex(m.id.Member), m.c.Version, m.c.Protocol.Name
 	s.Leader, s.Learner, s.Term, s.Applied = why.Leader, st.Learner, st.Term, st.Applied
 	if why.Waits {

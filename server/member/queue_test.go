@@ -10,7 +10,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"althing/server/etcd/queue/queuepb"
+	"althing/server/etcd/concurrency/queuepb"
 )
 
 // TestLockEndsWithItsMember: whoever waits for a lock at a member that is stopped is told, and leaves the

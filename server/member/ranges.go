@@ -9,8 +9,8 @@ import (
 	"althing/process"
 	"althing/protocol/raft"
 	"althing/server/kv"
+	"althing/server/mode/sharded"
 	"althing/server/ranges"
-	"althing/server/ranges/live"
 )
 
 const (
@@ -25,14 +25,14 @@ const (
 type Ranges struct {
 	// Divide has the cluster divided, unless it is. Nil: it stays as it is.
 	Divide *ranges.Settings
-	// Uncertainty is that of this member's clock; see live.Options.
+	// Uncertainty is that of this member's clock; see sharded.Options.
 	Uncertainty time.Duration
 }
 
 // newRanges returns the ranges of a member, which may have none yet.
-func (m *Member) newRanges() *live.Ranges {
+func (m *Member) newRanges() *sharded.Ranges {
 	election := 2 * m.c.Election
-	return live.New(live.Options{
+	return sharded.New(sharded.Options{
 		Self: m.id.Replica, Dir: filepath.Join(m.c.Dir, rangesDir), Protocol: m.c.Protocol, Roster: m.id.Replicas,
 		Save: m.saveRoster, Election: election, Timeout: 5*time.Second + 2*election,
 		Uncertainty: m.c.Ranges.Uncertainty, MayDivide: m.mayDivide, Coming: m.c.Ranges.Divide, Log: m.log,
@@ -43,7 +43,7 @@ func (m *Member) newRanges() *live.Ranges {
 	})
 }
 
-func (m *Member) saveRoster(r live.Roster) error {
+func (m *Member) saveRoster(r sharded.Roster) error {
 	m.idMu.Lock()
 	defer m.idMu.Unlock()
 	m.id.Replicas = r

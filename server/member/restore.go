@@ -14,7 +14,7 @@ import (
 	"althing/server/etcd/backup"
 	"althing/server/evidence"
 	"althing/server/kv"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 	"althing/server/node"
 )
 
@@ -262,7 +262,7 @@ func (r *Restoration) fill(w *kv.Builder, f *backup.File, converted bool) (strin
 	if err := w.Leases(f.Leases); err != nil {
 		return "", err
 	}
-	users := access.New()
+	users := auth.New()
 	if f.Access.Used() && !r.WithoutUsers {
 		users = f.Access
 		if err := w.Access(users); err != nil {

@@ -21,14 +21,14 @@ import (
 	"althing/protocol/dynamo"
 	"althing/protocol/raft"
 	"althing/protocol/tendermint"
+	"althing/server/consortium/api"
 	"althing/server/kv"
 	"althing/server/node"
-	"althing/server/node/link"
+	"althing/server/node/recorddb"
+	"althing/server/node/transport"
 	"althing/server/objects"
 	"althing/server/objects/redis"
 	"althing/server/objects/riak"
-	"althing/server/objects/transactions"
-	"althing/server/records"
 )
 
 // With a protocol whose processes are the data, a member has two: the group of Raft knows the members, users and
@@ -89,7 +89,7 @@ func (m *Member) storeOptions() (map[uint32]node.StoreOptions, error) {
 		o.Group = m.store.State().Group
 	}
 	if process.Keeps(c.Protocol) {
-		db, err := records.Open(records.Options{Dir: filepath.Join(c.Dir, dataDir), Log: m.log,
+		db, err := recorddb.Open(recorddb.Options{Dir: filepath.Join(c.Dir, dataDir), Log: m.log,
 			MemTableBytes: int(min(m.room.unit, max(leastMemTable, o.CacheBytes/4))), CacheBytes: o.CacheBytes})
 		if err != nil {
 			return nil, err
@@ -139,7 +139,7 @@ var ofObjects = []string{"buckets", "types", "riak", "ping", "stats"}
 func (m *Member) withObjects(other http.Handler) http.Handler {
 	if m.consortium != nil {
 		mux := http.NewServeMux()
-		api := transactions.New(transactions.Options{Store: m.consortium, Guard: objects.NewUsers(m.store),
+		api := api.New(api.Options{Store: m.consortium, Guard: objects.NewUsers(m.store),
 			Receipt: m.blankReceipt, Served: m.served})
 		mux.Handle("/tx", api)
 		mux.Handle("/tx/", api)
@@ -174,8 +174,8 @@ func (m *Member) served(kind process.Kind, took time.Duration) {
 }
 
 // blankReceipt returns what is the same in all receipts.
-func (m *Member) blankReceipt() transactions.Receipt {
-	return transactions.Receipt{Format: transactions.Format, Cluster: hex(m.id.Cluster), Group: storeID,
+func (m *Member) blankReceipt() api.Receipt {
+	return api.Receipt{Format: api.Format, Cluster: hex(m.id.Cluster), Group: storeID,
 		Members: m.signers()}
 }
 
@@ -255,7 +255,7 @@ const levelRebalance = 6
 
 // refuseRingChange returns an error if a member runs a release that loses writes when the ring changes. A member that
 // is down does not count, whatever it last ran: it may be the one to be replaced.
-func refuseRingChange(members []kv.Member, peers []link.Peer) error {
+func refuseRingChange(members []kv.Member, peers []transport.Peer) error {
 	for _, p := range peers {
 		i := slices.IndexFunc(members, func(r kv.Member) bool { return process.ID(r.Replica) == p.ID })
 		if i >= 0 && p.Connected && p.Level >= 0 && p.Level < levelRebalance {

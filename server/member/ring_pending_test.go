@@ -6,7 +6,7 @@ import (
 
 	"althing/process"
 	"althing/server/kv"
-	"althing/server/node/link"
+	"althing/server/node/transport"
 	"althing/server/objects"
 )
 
@@ -45,16 +45,16 @@ func TestPending(t *testing.T) {
 func TestRingChangeNeedsUpgradedMembers(t *testing.T) {
 	members := []kv.Member{{Replica: 1, Name: "a"}, {Replica: 2, Name: "b"}}
 	for name, x := range map[string]struct {
-		peer    link.Peer
+		peer    transport.Peer
 		refused bool
 	}{
-		"release 0.2":   {link.Peer{ID: 2, Connected: true, Level: 5}, true},
-		"upgraded":      {link.Peer{ID: 2, Connected: true, Level: Level}, false},
-		"lost with 0.2": {link.Peer{ID: 2, Level: 5}, false},
-		"never seen":    {link.Peer{ID: 2, Level: -1}, false},
-		"removed":       {link.Peer{ID: 3, Connected: true, Level: 5}, false},
+		"release 0.2":   {transport.Peer{ID: 2, Connected: true, Level: 5}, true},
+		"upgraded":      {transport.Peer{ID: 2, Connected: true, Level: Level}, false},
+		"lost with 0.2": {transport.Peer{ID: 2, Level: 5}, false},
+		"never seen":    {transport.Peer{ID: 2, Level: -1}, false},
+		"removed":       {transport.Peer{ID: 3, Connected: true, Level: 5}, false},
 	} {
-		err := refuseRingChange(members, []link.Peer{x.peer})
+		err := refuseRingChange(members, []transport.Peer{x.peer})
 		if (err != nil) != x.refused || err != nil && !strings.Contains(err.Error(), "member b") {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -10,26 +10,26 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"althing/internal/signing"
 	"althing/process"
 	"althing/quorum"
-	"althing/server/keys"
-	"althing/server/node/link"
+	"althing/server/node/transport"
 )
 
 // A roster is the member list of a Byzantine fault-tolerant cluster, with the public keys. A member that lacks keys,
 // because it joins or has missed a change, accepts a roster that f+1 members whose keys it has have signed.
 type roster struct {
-	Cluster  uint64                     `json:"cluster"`
-	Protocol string                     `json:"protocol"`
-	Members  []*pb.Member               `json:"members"`
-	Keys     map[process.ID]keys.Public `json:"keys"`
+	Cluster  uint64                        `json:"cluster"`
+	Protocol string                        `json:"protocol"`
+	Members  []*pb.Member                  `json:"members"`
+	Keys     map[process.ID]signing.Public `json:"keys"`
 }
 
 // A signedRoster is one member's statement of the roster.
 type signedRoster struct {
-	Roster    []byte      `json:"roster"` // JSON
-	Signer    keys.Public `json:"signer"`
-	Signature []byte      `json:"signature"`
+	Roster    []byte         `json:"roster"` // JSON
+	Signer    signing.Public `json:"signer"`
+	Signature []byte         `json:"signature"`
 }
 
 const (
@@ -43,7 +43,7 @@ const (
 
 func (r *roster) sign(k ed25519.PrivateKey) (*signedRoster, error) {
 	b, err := json.Marshal(r)
-	return &signedRoster{b, keys.Of(k), ed25519.Sign(k, append([]byte(rosterContext), b...))}, err
+	return &signedRoster{b, signing.Of(k), ed25519.Sign(k, append([]byte(rosterContext), b...))}, err
 }
 
 // open returns the roster; nil if s is nil, forged or malformed.
@@ -58,14 +58,14 @@ func (s *signedRoster) open() *roster {
 
 // A tally counts the signatures that trusted members have given to each roster.
 type tally struct {
-	trusted []keys.Public
+	trusted []signing.Public
 	need    int
-	grows   bool                     // a roster of a larger group needs the signatures of f+1 of that group
-	signers map[string][]keys.Public // by roster
+	grows   bool                        // a roster of a larger group needs the signatures of f+1 of that group
+	signers map[string][]signing.Public // by roster
 }
 
 // joinTally returns the tally of a joiner, whose operator has named the keys of the others.
-func joinTally(others []keys.Public) *tally {
+func joinTally(others []signing.Public) *tally {
 	return &tally{trusted: others, need: witnesses(len(others) + 1), grows: true}
 }
 
@@ -73,13 +73,13 @@ func joinTally(others []keys.Public) *tally {
 func witnesses(n int) int { return quorum.MostFaults(n, quorum.Byzantine) + 1 }
 
 // add counts the signature of a roster, and reports whether that has enough.
-func (t *tally) add(r *roster, signer keys.Public) bool {
+func (t *tally) add(r *roster, signer signing.Public) bool {
 	b, err := json.Marshal(r) // Other releases may have signed more fields.
 	if err != nil || !slices.Contains(t.trusted, signer) {
 		return false
 	}
 	if t.signers == nil {
-		t.signers = make(map[string][]keys.Public)
+		t.signers = make(map[string][]signing.Public)
 	}
 	if !slices.Contains(t.signers[string(b)], signer) {
 		t.signers[string(b)] = append(t.signers[string(b)], signer)
@@ -108,7 +108,7 @@ func (m *Member) poll(ctx context.Context, addresses []string, t *tally, wanted 
 		pending++
 		go func() {
 			var r roll
-			if b, err := link.Ask(ctx, address, config); err != nil || json.Unmarshal(b, &r) != nil {
+			if b, err := transport.Ask(ctx, address, config); err != nil || json.Unmarshal(b, &r) != nil {
 				r.Signed = nil
 			}
 			answers <- r.Signed
@@ -136,7 +136,7 @@ func (m *Member) poll(ctx context.Context, addresses []string, t *tally, wanted 
 // signRoster returns this member's statement of the roster that has these members.
 func (m *Member) signRoster(members []*pb.Member) (*signedRoster, error) {
 	m.idMu.Lock()
-	r := roster{m.id.Cluster, m.id.protocol(), members, make(map[process.ID]keys.Public)}
+	r := roster{m.id.Cluster, m.id.protocol(), members, make(map[process.ID]signing.Public)}
 	for _, member := range members {
 		if k, ok := m.id.Keys[replicaOf(member.ID)]; ok {
 			r.Keys[replicaOf(member.ID)] = k

@@ -12,9 +12,9 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"althing/internal/signing"
 	"althing/process"
 	"althing/protocol/pbft"
-	"althing/server/keys"
 	"althing/server/kv"
 	"althing/server/telemetry"
 )
@@ -25,16 +25,16 @@ func testKey(n int) ed25519.PrivateKey {
 }
 
 // namedKeys returns the public keys n1 to nN.
-func namedKeys(n int) map[string]keys.Public {
-	all := make(map[string]keys.Public)
+func namedKeys(n int) map[string]signing.Public {
+	all := make(map[string]signing.Public)
 	for i := 1; i <= n; i++ {
-		all[fmt.Sprint("n", i)] = keys.Of(testKey(i))
+		all[fmt.Sprint("n", i)] = signing.Of(testKey(i))
 	}
 	return all
 }
 
 func keyedURL(n int, address string) []string {
-	return []string{"http://" + keys.Of(testKey(n)).String() + "@" + address}
+	return []string{"http://" + signing.Of(testKey(n)).String() + "@" + address}
 }
 
 // Without a confirmed roster, the member that was asked may be Byzantine. Its list must neither add a key nor lower f.
@@ -70,7 +70,7 @@ func TestJoinKeysTrustOnlyTheOperator(t *testing.T) {
 			t.Errorf("%s: %v, want %q with retry %t", c.name, err, c.want, c.retry)
 		}
 		for replica, k := range id.Keys {
-			if err == nil && k != keys.Of(testKey(int(replica))) {
+			if err == nil && k != signing.Of(testKey(int(replica))) {
 				t.Errorf("%s: replica %d has another's key", c.name, replica)
 			}
 		}
@@ -84,7 +84,7 @@ func TestRosterNeedsOneHonestSignature(t *testing.T) {
 		return s
 	}
 	forged := sign(5, 1)
-	forged.Signer = keys.Of(testKey(2))
+	forged.Signer = signing.Of(testKey(2))
 	for name, c := range map[string]struct {
 		signed []*signedRoster
 		want   bool
@@ -122,7 +122,7 @@ const operatorKey = 99
 func (k *keyedCluster) start(n int) {
 	m, err := k.seats[n].start(k.t, func(c *Config) {
 		c.Protocol = pbft.Protocol
-		c.Signing = Signing{testKey(n), namedKeys(4), []keys.Public{keys.Of(testKey(operatorKey))}}
+		c.Signing = Signing{testKey(n), namedKeys(4), []signing.Public{signing.Of(testKey(operatorKey))}}
 		c.Journal = telemetry.NewJournal(c.Name, telemetry.Outlet{To: &k.log, Format: telemetry.JSON})
 		if n > 4 {
 			c.Others = k.seats[1].peerURLs()
@@ -191,14 +191,14 @@ func TestMembersLearnMissingKeys(t *testing.T) {
 
 	must(t, k.members[6].Close())
 	id := k.members[6].id
-	id.Keys[5] = keys.Of(testKey(3)) // Release 0.2 took the founder's key for the member that replaced it.
+	id.Keys[5] = signing.Of(testKey(3)) // Release 0.2 took the founder's key for the member that replaced it.
 	must(t, id.save(k.seats[6].dir))
 	k.start(6)
 	eventually(t, "the current key", func(context.Context) error {
 		m := k.members[6]
 		m.idMu.Lock()
 		defer m.idMu.Unlock()
-		if m.id.Keys[5] != keys.Of(testKey(5)) {
+		if m.id.Keys[5] != signing.Of(testKey(5)) {
 			return errors.New("member 6 has the outdated one")
 		}
 		return nil

@@ -12,8 +12,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"althing/internal/signing"
 	"althing/process"
-	"althing/server/keys"
 	"althing/server/node"
 )
 
@@ -23,9 +23,9 @@ type Signing struct {
 	Key ed25519.PrivateKey
 	// Members has public keys by name: for a founder those of all founders, and for a joiner those of the founders or
 	// of the current members. A member that has data has them there.
-	Members map[string]keys.Public
+	Members map[string]signing.Public
 	// Operators may change the members. Nobody can if there are none.
-	Operators []keys.Public
+	Operators []signing.Public
 }
 
 // signs reports whether members of a protocol sign what they say.
@@ -37,7 +37,7 @@ func (s *Signing) takeKeys(id *identity, founders map[string][]string) error {
 		return errors.New("this member starts for the first time: add --initial-cluster and --member-keys, with all " +
 			"founding members")
 	}
-	id.Keys = make(map[process.ID]keys.Public)
+	id.Keys = make(map[process.ID]signing.Public)
 	var missing []string
 	for i, name := range slices.Sorted(maps.Keys(founders)) { // in the order of their numbers; see found
 		k, ok := s.Members[name]
@@ -55,13 +55,13 @@ func (s *Signing) takeKeys(id *identity, founders map[string][]string) error {
 
 // keyIn returns the public key that stands before the address in one of a member's peer URLs: so an added
 // member's key gets to the others, as in http://KEY@host:2380.
-func keyIn(urls []string) (k keys.Public, ok bool) {
+func keyIn(urls []string) (k signing.Public, ok bool) {
 	for _, raw := range urls {
 		if u, err := url.Parse(raw); err == nil && u.User != nil && k.UnmarshalText([]byte(u.User.Username())) == nil {
 			return k, true
 		}
 	}
-	return keys.Public{}, false
+	return signing.Public{}, false
 }
 
 // mayJoin returns an error if a member that joins knows nobody whom it could trust.
@@ -78,9 +78,9 @@ func (s *Signing) mayJoin() error {
 
 // others returns the keys that the operator has named for the members other than this one. A key under this member's
 // own name is its own, or that of the member which it replaces.
-func (s *Signing) others(name string) (all []keys.Public) {
+func (s *Signing) others(name string) (all []signing.Public) {
 	for n, k := range s.Members {
-		if n != name && k != keys.Of(s.Key) && !slices.Contains(all, k) {
+		if n != name && k != signing.Of(s.Key) && !slices.Contains(all, k) {
 			all = append(all, k)
 		}
 	}
@@ -93,14 +93,14 @@ var errUnconfirmed = errors.New("too few members have confirmed them")
 // joinKeys gives the identity of a joiner the keys of all members, if no roster was confirmed. The member list then is
 // the word of one member, so it may only say which replica has which of the keys that the operator has named.
 func (s *Signing) joinKeys(id *identity, members []*pb.Member) error {
-	id.Keys = map[process.ID]keys.Public{id.Replica: keys.Of(s.Key)}
+	id.Keys = map[process.ID]signing.Public{id.Replica: signing.Of(s.Key)}
 	unused := s.others(id.Name)
 	named := len(unused)
 	var unknown []string
 	for _, m := range members {
 		k, listed := keyIn(m.PeerURLs)
 		if m.ID == id.Member {
-			if own := keys.Of(s.Key); !listed || k != own {
+			if own := signing.Of(s.Key); !listed || k != own {
 				return fmt.Errorf("this member's signing key has the public key %s, but it was added with another "+
 					"one: remove it, and add it again with the peer URL http://%[1]s@HOST:PORT", own)
 			}
@@ -109,7 +109,7 @@ func (s *Signing) joinKeys(id *identity, members []*pb.Member) error {
 		if !listed {
 			k = s.Members[m.Name]
 		}
-		if i := slices.Index(unused, k); i >= 0 && id.Keys[replicaOf(m.ID)] == (keys.Public{}) {
+		if i := slices.Index(unused, k); i >= 0 && id.Keys[replicaOf(m.ID)] == (signing.Public{}) {
 			id.Keys[replicaOf(m.ID)], unused = k, slices.Delete(unused, i, i+1)
 		} else {
 			unknown = append(unknown, cmp.Or(m.Name, hostOf(m.PeerURLs)))
@@ -139,7 +139,7 @@ func (m *Member) learnKeys() {
 	}
 	m.idMu.Lock()
 	defer m.idMu.Unlock()
-	added := make(map[process.ID]keys.Public)
+	added := make(map[process.ID]signing.Public)
 	for _, r := range m.store.Members() {
 		k, ok := keyIn(r.PeerURLs)
 		if _, known := m.id.Keys[process.ID(r.Replica)]; ok && !known {
@@ -152,7 +152,7 @@ func (m *Member) learnKeys() {
 }
 
 // saveKeys adds keys to all, and makes that the keys of the identity. The caller holds idMu.
-func (m *Member) saveKeys(all, added map[process.ID]keys.Public) {
+func (m *Member) saveKeys(all, added map[process.ID]signing.Public) {
 	for id, k := range added {
 		if err := m.ring.Learn(id, k); err != nil {
 			m.log.Warn("an added member has no valid key", "error", err)
@@ -182,16 +182,16 @@ func (m *Member) keysFor() (func(group uint32) node.Keys, error) {
 	if k == nil {
 		return nil, errNoKey
 	}
-	if own := id.Keys[id.Replica]; own != keys.Of(k) {
+	if own := id.Keys[id.Replica]; own != signing.Of(k) {
 		return nil, fmt.Errorf("the signing key has the public key %s, and the cluster knows member %s by %s: bring "+
-			"back the member's own key", keys.Of(k), m.c.Name, own)
+			"back the member's own key", signing.Of(k), m.c.Name, own)
 	}
-	ring, err := keys.NewRing(k, id.Keys, id.Cluster, id.protocol(), groupID)
+	ring, err := signing.NewRing(k, id.Keys, id.Cluster, id.protocol(), groupID)
 	if err != nil {
 		return nil, err
 	}
 	m.ring = ring
-	store, err := keys.NewRing(k, id.Keys, id.Cluster, id.protocol(), storeID)
+	store, err := signing.NewRing(k, id.Keys, id.Cluster, id.protocol(), storeID)
 	return func(group uint32) node.Keys {
 		if group == storeID {
 			return store

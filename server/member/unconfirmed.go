@@ -9,7 +9,7 @@ import (
 	"althing/process"
 	"althing/protocol/nakamoto"
 	"althing/server/kv"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 	"althing/server/objects"
 )
 
@@ -69,9 +69,9 @@ func (m *Member) serveUnconfirmed(users *objects.Users) http.HandlerFunc {
 			http.Error(w, "this server needs the name and the password of a user", http.StatusUnauthorized)
 			return
 		}
-		who := access.Identity{User: name, Revision: t.Revision}
+		who := auth.Identity{User: name, Revision: t.Revision}
 		all := slices.DeleteFunc(m.unconfirmed(), func(u Unconfirmed) bool {
-			return t.On && t.Permit(who, access.Read, []byte(u.Key), []byte(u.End)) != nil
+			return t.On && t.Permit(who, auth.Read, []byte(u.Key), []byte(u.End)) != nil
 		})
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(all) // whoever asked is gone: nobody to tell

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/server/node/link"
+	"althing/server/node/transport"
 )
 
 // Members tell each other how far their logs are durable. A log that is shorter when its
@@ -16,7 +16,7 @@ import (
 // takes part (package link).
 
 // end is the payload of frameEnd. Later releases may add to it.
-type end link.Data
+type end transport.Data
 
 func (e end) AppendBinary(b []byte) ([]byte, error) {
 	b = binary.AppendUvarint(b, e.Process)
@@ -38,7 +38,7 @@ func (n *Node) tellEnd() uint64 {
 }
 
 // takeOwn takes a frame that is for the node, and for no group.
-func (n *Node) takeOwn(from process.ID, f *link.Frame) error {
+func (n *Node) takeOwn(from process.ID, f *transport.Frame) error {
 	switch {
 	case f.Kind == frameNews && n.o.OnNews != nil:
 		n.o.OnNews(from, f.Payload)
@@ -46,7 +46,7 @@ func (n *Node) takeOwn(from process.ID, f *link.Frame) error {
 		return n.o.OnNote(from, f.Payload)
 	case f.Kind == frameEnd && n.o.Heard != nil:
 		c := cut(f.Payload)
-		data := link.Data{Process: c.Uint(), End: c.Uint()}
+		data := transport.Data{Process: c.Uint(), End: c.Uint()}
 		if c.Bad {
 			return errFrame
 		}
@@ -66,7 +66,7 @@ func (n *Node) reachFirst() error {
 	ctx, cancel := context.WithTimeout(n.ctx, firstTimeout)
 	defer cancel()
 	for id := range n.o.First {
-		if err := n.transport.Tried(ctx, id); errors.Is(err, link.ErrLost) {
+		if err := n.transport.Tried(ctx, id); errors.Is(err, transport.ErrLost) {
 			n.closing.Store(true) // nobody waits for room in an inbox
 			for g := range n.all {
 				g.mu.Lock()

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 
 	"althing/process"
-	"althing/server/node/link"
+	"althing/server/node/transport"
 )
 
 // gateKeys accept the signatures of one member, each once the gate is open.
@@ -43,7 +43,7 @@ func idleGroup(t *testing.T, k Keys, m process.Msg) *Group {
 
 // A member that sends large messages faster than they are verified or stepped waits, and the others do not.
 func TestBacklogOfOneMemberIsBounded(t *testing.T) {
-	frame := &link.Frame{Kind: frameMessage, Payload: make([]byte, 4<<20)}
+	frame := &transport.Frame{Kind: frameMessage, Payload: make([]byte, 4<<20)}
 	for name, c := range map[string]struct {
 		msg   process.Msg
 		quota quota
@@ -91,7 +91,7 @@ func TestOnlyTheMemberThatWasAskedAnswers(t *testing.T) {
 	g.inquiries.waiting = map[uint64]inquiry{7: {to: 2, answer: answer}}
 	for _, from := range []process.ID{3, 2} {
 		payload, _ := (&reply{id: 7, text: []byte{byte(from)}}).AppendBinary(nil)
-		if err := g.take(from, &link.Frame{Kind: frameReply, Payload: payload}); err != nil {
+		if err := g.take(from, &transport.Frame{Kind: frameReply, Payload: payload}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -5,11 +5,11 @@ import (
 	"fmt"
 
 	"althing/process"
-	"althing/server/node/link"
+	"althing/server/node/transport"
 )
 
 // handle takes frames from another member into the inboxes.
-func (n *Node) handle(from process.ID, frames []link.Frame) error {
+func (n *Node) handle(from process.ID, frames []transport.Frame) error {
 	for i := range frames {
 		f := &frames[i]
 		if f.Kind == frameNews || f.Kind == frameEnd || f.Kind == frameNote {
@@ -45,7 +45,7 @@ func (n *Node) handle(from process.ID, frames []link.Frame) error {
 }
 
 // take decodes a frame and puts it into the inbox.
-func (g *Group) take(from process.ID, f *link.Frame) error {
+func (g *Group) take(from process.ID, f *transport.Frame) error {
 	var put func(*inbox)
 	if g.signer != nil && f.Kind != frameMessage && f.Kind != frameQuestion && f.Kind != frameReply {
 		return errors.New("only signed messages are accepted")

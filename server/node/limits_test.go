@@ -13,7 +13,7 @@ import (
 // The protocol derives its limits from the frame size of the node, and the caller learns why a request is too large.
 func TestRequestLargerThanAFrame(t *testing.T) {
 	const frame = 64 << 10
-	keys := signing(t, 4, 0)
+	keys := withKeys(t, 4, 0)
 	c := newCluster(t, 4, func(o *node.Options) {
 		keys(o)
 		o.Protocol, o.Config.FrameBytes = hotstuff.Protocol, frame

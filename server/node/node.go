@@ -30,7 +30,7 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/server/node/link"
+	"althing/server/node/transport"
 	"althing/server/node/wal"
 )
 
@@ -69,24 +69,24 @@ type Options struct {
 	// without it, it could vote a second time where it has voted.
 	Started bool
 
-	// Life and Meet keep out a member that lost its data; see link.Config. What
+	// Life and Meet keep out a member that lost its data; see transport.Config. What
 	// Meet learns must outlive a crash before it returns.
 	Life uint64
 	Meet func(id process.ID, life uint64) error
 	// Heard is told, about once a second, how far another member's log has grown, and
 	// Recall returns what is known of that and of its life: so a member that comes back
 	// with an older copy of its data is found out. Both may be nil.
-	Heard  func(id process.ID, data link.Data)
-	Recall func(id process.ID) link.Data
+	Heard  func(id process.ID, data transport.Data)
+	Recall func(id process.ID) transport.Data
 	// First are the addresses of members that a new one tries to reach before it takes
 	// part, for two seconds at most. If one says that this member has lost its data, Open
-	// fails with link.ErrLost.
+	// fails with transport.ErrLost.
 	First map[process.ID]string
 
-	// Introduce tells whoever wants to join about the cluster; see link.Config.
+	// Introduce tells whoever wants to join about the cluster; see transport.Config.
 	Introduce func(ctx context.Context) ([]byte, error)
 
-	// Level is that of the release; see link.Config.
+	// Level is that of the release; see transport.Config.
 	Level uint8
 
 	// News returns what this member tells each other member when it connects to
@@ -100,7 +100,7 @@ type Options struct {
 	// clusters that were left behind so.
 	Alone  bool
 	Former []uint64
-	// Refused is told when another member refuses this one for good; see link.Config.
+	// Refused is told when another member refuses this one for good; see transport.Config.
 	Refused func(by process.ID, why error)
 
 	Protocol process.Protocol
@@ -111,13 +111,13 @@ type Options struct {
 	// until it is done.
 	Keys func(group uint32) Keys
 
-	Listener net.Listener // where other members reach this one; the node closes it
-	TLS      *tls.Config  // nil: in the clear
-	Dial     link.Dial    // makes connections to other members; nil: a net.Dialer
+	Listener net.Listener   // where other members reach this one; the node closes it
+	TLS      *tls.Config    // nil: in the clear
+	Dial     transport.Dial // makes connections to other members; nil: a net.Dialer
 	// Disk returns what the log is written to, given its directory; nil: that directory.
 	Disk func(wal.FS) wal.FS
 	// Verify decides whether the certificates of a connection are those of a
-	// member; see link.Config.
+	// member; see transport.Config.
 	Verify func(id process.ID, s tls.ConnectionState) error
 
 	// Groups are the applications, by group number. A machine that has never

@@ -12,7 +12,7 @@ import (
 
 // Members seal blocks by hashing. Each request takes effect once, whoever is asked, also while one of them is away.
 func TestSealedGroup(t *testing.T) {
-	sign := signing(t, 3, 0)
+	sign := withKeys(t, 3, 0)
 	c := newCluster(t, 3, func(o *node.Options) {
 		sign(o)
 		o.Protocol = nakamoto.Protocol
@@ -70,7 +70,7 @@ func (r *rewinder) Step(in process.Input, out *process.Output) {
 
 // A miner whose blocks were replaced takes back an earlier state of its own. Else it never applies entries again.
 func TestOwnEarlierState(t *testing.T) {
-	sign, sent := signing(t, 1, 0), make(chan error, 1)
+	sign, sent := withKeys(t, 1, 0), make(chan error, 1)
 	c := newCluster(t, 1, func(o *node.Options) {
 		sign(o)
 		o.Protocol = nakamoto.Protocol

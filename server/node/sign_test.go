@@ -9,23 +9,23 @@ import (
 	"testing"
 	"time"
 
+	"althing/internal/signing"
 	"althing/process"
 	"althing/protocol/pbft"
-	"althing/server/keys"
 	"althing/server/node"
 )
 
-// signing has members run PBFT, each with a key of its own. An impostor signs with another key than
+// withKeys has members run PBFT, each with a key of its own. An impostor signs with another key than
 // the others know.
-func signing(t *testing.T, members int, impostor process.ID) func(*node.Options) {
+func withKeys(t *testing.T, members int, impostor process.ID) func(*node.Options) {
 	private := make(map[process.ID]ed25519.PrivateKey)
-	public := make(map[process.ID]keys.Public)
+	public := make(map[process.ID]signing.Public)
 	for id := process.ID(1); int(id) <= members; id++ {
 		_, k, err := ed25519.GenerateKey(rand.Reader)
 		if err != nil {
 			t.Fatal(err)
 		}
-		private[id], public[id] = k, keys.Of(k)
+		private[id], public[id] = k, signing.Of(k)
 		if id == impostor {
 			if _, private[id], err = ed25519.GenerateKey(rand.Reader); err != nil {
 				t.Fatal(err)
@@ -35,7 +35,7 @@ func signing(t *testing.T, members int, impostor process.ID) func(*node.Options)
 	return func(o *node.Options) {
 		k := private[o.Self]
 		o.Protocol = pbft.Protocol
-		ring, err := keys.NewRing(k, public, o.Cluster, o.Protocol.Name, 1)
+		ring, err := signing.NewRing(k, public, o.Cluster, o.Protocol.Name, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -45,7 +45,7 @@ func signing(t *testing.T, members int, impostor process.ID) func(*node.Options)
 
 // Each request takes effect once, whichever member is asked, also while one of them is away.
 func TestSignedGroup(t *testing.T) {
-	c := newCluster(t, 4, signing(t, 4, 0))
+	c := newCluster(t, 4, withKeys(t, 4, 0))
 	const each = 20
 	ask := func(ids ...process.ID) {
 		var calls sync.WaitGroup
@@ -72,7 +72,7 @@ func TestSignedGroup(t *testing.T) {
 // A member that was away for long gets the state of the application from another, at a checkpoint that
 // a quorum has signed; also when all others were started since.
 func TestCertifiedState(t *testing.T) {
-	keys := signing(t, 4, 0)
+	keys := withKeys(t, 4, 0)
 	var sent atomic.Int64
 	c := newCluster(t, 4, func(o *node.Options) {
 		keys(o)
@@ -109,7 +109,7 @@ func TestCertifiedState(t *testing.T) {
 
 // What a member says without its own key counts for nothing.
 func TestImpostor(t *testing.T) {
-	c := newCluster(t, 4, signing(t, 4, 4))
+	c := newCluster(t, 4, withKeys(t, 4, 4))
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
 	if _, err := c.group(4).Do(ctx, process.Command, []byte("forged")); err == nil {
@@ -124,7 +124,7 @@ func TestImpostor(t *testing.T) {
 
 // A joiner saves nothing until it is sent a state, so its log may be empty when it restarts.
 func TestBlankJoinerRestarts(t *testing.T) {
-	keys, started := signing(t, 5, 0), false
+	keys, started := withKeys(t, 5, 0), false
 	c := newCluster(t, 0, func(o *node.Options) { keys(o); o.Started = started })
 	c.add(5)
 	c.open(5, process.Group{})

@@ -11,7 +11,7 @@ import (
 	"althing/internal/wire"
 	"althing/process"
 	"althing/retry"
-	"althing/server/node/desk"
+	"althing/server/node/recordcache"
 )
 
 // StoreOptions are what the node needs to run a process.Store.
@@ -89,7 +89,7 @@ type Store struct {
 	own      queue[process.Msg]
 	asked    process.Msg // the last that was signed,
 	signed   process.Msg // and with its signature
-	desk     *desk.Desk
+	desk     *recordcache.Desk
 	shelf    *shelf
 	marked   uint64 // LSN of the record that becomes a checkpoint when the records are durable; 0: none
 	logged   int64  // bytes of records written since the last checkpoint
@@ -138,7 +138,7 @@ const maxWaiting = 8192
 func (n *Node) newStore(id uint32, o StoreOptions) *Store {
 	o.Config.Self, o.Config.FrameBytes = n.o.Self, n.o.Config.FrameBytes
 	s := &Store{id: id, n: n, o: o, proc: o.Protocol.New(o.Config), wake: make(chan struct{}, 1),
-		calls: make(map[uint64]*storeCall), seq: rand.Uint64() >> 16, desk: desk.New(o.CacheBytes)}
+		calls: make(map[uint64]*storeCall), seq: rand.Uint64() >> 16, desk: recordcache.New(o.CacheBytes)}
 	s.room.L = &s.mu
 	s.out.Chooser = rand.IntN
 	s.inquiries.n, s.inquiries.group = n, id

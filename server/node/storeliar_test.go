@@ -5,16 +5,16 @@ import (
 	"net"
 	"testing"
 
+	"althing/internal/signing"
 	"althing/process"
 	"althing/protocol/ocr"
-	"althing/server/keys"
 )
 
 // TestStoreTakesNoRequestOfALiar: a request that another member passes on would count as this member's own word. For an
 // oracle operator, that is its observation.
 func TestStoreTakesNoRequestOfALiar(t *testing.T) {
 	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
-	ring, err := keys.NewRing(key, map[process.ID]keys.Public{1: keys.Of(key)}, 1, ocr.Name, 1)
+	ring, err := signing.NewRing(key, map[process.ID]signing.Public{1: signing.Of(key)}, 1, ocr.Name, 1)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"althing/process"
-	"althing/server/node/link"
+	"althing/server/node/transport"
 	"althing/server/node/wal"
 )
 
@@ -17,7 +17,7 @@ func TestStoreDropsAForgedMessage(t *testing.T) {
 		New:    func(process.Config) process.Process { return &writer{} },
 		Decode: func([]byte) (process.Msg, error) { return bulkNote{}, nil }}})
 	for _, from := range []process.ID{3, 2} {
-		if err := s.take(from, &link.Frame{Kind: frameMessage}); err != nil {
+		if err := s.take(from, &transport.Frame{Kind: frameMessage}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -2,7 +2,7 @@
 // in a kv.Store; transactions may span ranges, and all revisions are in one order.
 //
 // A Node is the part of one member. It is pure like a process: it has no goroutine, clock or connection, and acts only
-// through its Host. Package server/ranges/live runs it in a member, and package sim/cluster in a simulation.
+// through its Host. Package server/mode/sharded runs it in a member, and package sim/cluster in a simulation.
 //
 // # Papers
 //

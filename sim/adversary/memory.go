@@ -5,9 +5,9 @@ import (
 	"reflect"
 
 	"althing/blocks"
-	"althing/internal/seal"
 	"althing/process"
-	"althing/sim/dice"
+	"althing/process/simsig"
+	"althing/sim/rng"
 	"althing/world"
 )
 
@@ -49,7 +49,7 @@ func (a *Adversary) CheckMemory() *world.Violation {
 // process and discards the copy's effects, so the run goes on unchanged.
 func (a *Adversary) Flood() (v *world.Violation) {
 	w := a.World
-	from, to := dice.Pick(&a.Dice, a.Replicas), process.ID(1+a.Below(w.Replicas()))
+	from, to := rng.Pick(&a.Dice, a.Replicas), process.ID(1+a.Below(w.Replicas()))
 	if !w.Up(to) || w.Lies(to) {
 		return nil
 	}
@@ -139,7 +139,7 @@ func (f *flood) send() bool {
 		return false
 	}
 	m, err := f.a.Decode(data)
-	if err != nil || len(data) > f.a.Frame || !seal.Holds(m, f.from) {
+	if err != nil || len(data) > f.a.Frame || !simsig.Holds(m, f.from) {
 		return false
 	}
 	w := f.a.World

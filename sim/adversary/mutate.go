@@ -6,12 +6,12 @@ import (
 	"slices"
 
 	"althing/process"
-	"althing/sim/dice"
+	"althing/sim/rng"
 )
 
 // A mutator changes messages.
 type mutator struct {
-	dice.Dice
+	rng.Dice
 	corpus corpus
 	ids    int // replica IDs up to this one exist
 }
@@ -28,8 +28,8 @@ func (u *mutator) choose(m process.Msg, ok func(*node) bool) (node, bool) {
 	if len(sites) == 0 {
 		return node{}, false
 	}
-	at := dice.Pick(&u.Dice, sites)
-	return dice.Pick(&u.Dice, slices.DeleteFunc(nodes, func(n node) bool { return n.site != at })), true
+	at := rng.Pick(&u.Dice, sites)
+	return rng.Pick(&u.Dice, slices.DeleteFunc(nodes, func(n node) bool { return n.site != at })), true
 }
 
 // mutate changes one value inside m, in place.
@@ -103,9 +103,9 @@ func (u *mutator) number(was uint64) uint64 {
 	if u.Below(3) > 0 {
 		near := []uint64{was + 1, was + 1, was - 1, was + 2, was - 2, was + uint64(u.Below(8)),
 			was + uint64(u.Scale(8, 4096))}
-		return dice.Pick(&u.Dice, near)
+		return rng.Pick(&u.Dice, near)
 	}
-	return dice.Pick(&u.Dice, []uint64{0, 0, 1, 1 << 20, 1 << 32, math.MaxInt64, 1 << 63, math.MaxUint64 - 1,
+	return rng.Pick(&u.Dice, []uint64{0, 0, 1, 1 << 20, 1 << 32, math.MaxInt64, 1 << 63, math.MaxUint64 - 1,
 		math.MaxUint64})
 }
 

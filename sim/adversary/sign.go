@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"althing/internal/seal"
 	"althing/process"
+	"althing/process/simsig"
 )
 
 // A signature is one that a message's Verify method asks about. value aliases the bytes inside the message, so
@@ -17,7 +17,7 @@ type signature struct {
 	digest, value []byte
 }
 
-func (s *signature) valid() bool { return bytes.Equal(s.value, seal.Signature(s.by, s.digest)) }
+func (s *signature) valid() bool { return bytes.Equal(s.value, simsig.Signature(s.by, s.digest)) }
 
 // A recorder is a process.Verifier that accepts everything.
 type recorder []signature
@@ -63,7 +63,7 @@ func (s *signer) sign(m process.Msg) {
 			switch {
 			case !stolen && slices.Contains(s.keys, sig.by):
 				confine(owner)
-				copy(sig.value, seal.Signature(sig.by, sig.digest))
+				copy(sig.value, simsig.Signature(sig.by, sig.digest))
 				changed = true
 			case stolen || s.usurp:
 				changed = rename(owner, sig.by, s.self) || changed

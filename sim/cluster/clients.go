@@ -12,7 +12,7 @@ import (
 	"althing/process"
 	"althing/server/kv"
 	"althing/server/ranges"
-	"althing/sim/dice"
+	"althing/sim/rng"
 )
 
 // Clients append to lists, whose history package txn judges, and overwrite and delete plain keys, with and without
@@ -128,17 +128,17 @@ func (c *clients) next(id int) {
 			c.burst()
 		}
 	case 6, 7:
-		c.do(c.put(dice.Pick(d, plainKeys)), again)
+		c.do(c.put(rng.Pick(d, plainKeys)), again)
 	case 8:
 		t := &kv.Txn{Compare: []kv.Compare{{Key: []byte("b"), End: []byte("z"), Target: kv.CompareVersion,
 			Result: kv.Less, Number: int64(d.Below(40))}}}
-		t.Else = []kv.Op{&kv.DeleteRange{Key: dice.Pick(d, plainKeys), PrevKV: true}, c.anyRange()}
+		t.Else = []kv.Op{&kv.DeleteRange{Key: rng.Pick(d, plainKeys), PrevKV: true}, c.anyRange()}
 		for _, key := range c.some(plainKeys) {
 			t.Then = append(t.Then, c.put(key))
 		}
 		c.do(t, again)
 	default:
-		c.do(&kv.DeleteRange{Key: dice.Pick(d, plainKeys)}, again)
+		c.do(&kv.DeleteRange{Key: rng.Pick(d, plainKeys)}, again)
 	}
 }
 
@@ -155,7 +155,7 @@ func (c *clients) burst() {
 // some returns one to three keys.
 func (c *clients) some(keys [][]byte) (some [][]byte) {
 	for range 1 + c.w.dice.Below(3) {
-		some = append(some, dice.Pick(&c.w.dice, keys))
+		some = append(some, rng.Pick(&c.w.dice, keys))
 	}
 	slices.SortFunc(some, bytes.Compare)
 	return slices.CompactFunc(some, bytes.Equal)
@@ -177,9 +177,9 @@ func (c *clients) put(key []byte) *kv.Put {
 func (c *clients) anyRange() *kv.Range {
 	d := &c.w.dice
 	if d.Below(3) == 0 {
-		return &kv.Range{Key: dice.Pick(d, allKeys)}
+		return &kv.Range{Key: rng.Pick(d, allKeys)}
 	}
-	return &kv.Range{Key: dice.Pick(d, allKeys[:3]), End: []byte{0}, Limit: int64(d.Below(6)),
+	return &kv.Range{Key: rng.Pick(d, allKeys[:3]), End: []byte{0}, Limit: int64(d.Below(6)),
 		KeysOnly:  d.Below(4) == 0,
 		CountOnly: d.Below(8) == 0, Target: kv.SortTarget(d.Below(5) * d.Below(2)), Order: kv.SortOrder(d.Below(3))}
 }
@@ -224,7 +224,7 @@ func (c *clients) appendTo(id int, keys [][]byte, then func(*operation)) {
 			then(read)
 			return
 		}
-		other := dice.Pick(&c.w.dice, listKeys)
+		other := rng.Pick(&c.w.dice, listKeys)
 		op, t := &kv.Txn{Then: gets([][]byte{other})}, txn.Txn{Process: id}
 		for i, key := range keys {
 			was, v := got(read, i), c.value()

@@ -14,9 +14,9 @@ import (
 	"althing/process"
 	"althing/server/kv"
 	"althing/server/ranges"
-	"althing/sim/agenda"
-	"althing/sim/dice"
+	"althing/sim/eventqueue"
 	"althing/sim/fault"
+	"althing/sim/rng"
 )
 
 // MaxNodes bounds the members of a simulated cluster.
@@ -63,10 +63,10 @@ type world struct {
 	rate     int       // of each fault of a message, in a million
 
 	now     time.Duration
-	agenda  agenda.Agenda
+	agenda  eventqueue.Agenda
 	events  []func()
 	free    []uint64 // places in events
-	dice    dice.Dice
+	dice    rng.Dice
 	members []*member // by ID-1
 	noRelay bool      // members do not relay packets, like those of release 0.2
 	avoided []*member // clients do not ask these
@@ -87,7 +87,7 @@ func newWorld(p process.Protocol, s Shape) *world {
 		s.Error = s.Uncertainty
 	}
 	beat := max(20*time.Millisecond, 2*s.Delay)
-	w := &world{Shape: s, protocol: p, dice: dice.New(s.Seed, 0), cut: make(map[[2]process.ID]bool),
+	w := &world{Shape: s, protocol: p, dice: rng.New(s.Seed, 0), cut: make(map[[2]process.ID]bool),
 		arrival: make(map[[2]process.ID]time.Duration),
 		config:  process.Config{Heartbeat: beat, Election: process.Span{Min: 5 * beat, Max: 10 * beat}, Trailing: 8}}
 	for id := range process.ID(s.Nodes) {
@@ -107,7 +107,7 @@ func (w *world) after(d time.Duration, f func()) {
 	} else {
 		w.events = append(w.events, f)
 	}
-	w.agenda.Push(agenda.Event{At: w.now + max(d, 0), Arg: at})
+	w.agenda.Push(eventqueue.Event{At: w.now + max(d, 0), Arg: at})
 }
 
 // until lets events happen until done reports true, for a time at most. It returns whether done did.

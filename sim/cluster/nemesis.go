@@ -9,8 +9,8 @@ import (
 	"althing/process"
 	"althing/server/kv"
 	"althing/server/ranges"
-	"althing/sim/dice"
 	"althing/sim/fault"
+	"althing/sim/rng"
 )
 
 // A nemesis causes the faults of members and links, and does what an operator does.
@@ -55,7 +55,7 @@ func (n *nemesis) every(mean time.Duration, do func()) {
 func (n *nemesis) while() time.Duration { return n.w.dice.Span(n.w.patience()/20, 3*n.w.patience()) }
 
 func (n *nemesis) crash() {
-	if m := dice.Pick(&n.w.dice, n.w.members); m.up {
+	if m := rng.Pick(&n.w.dice, n.w.members); m.up {
 		n.result.Crashes++
 		m.crash()
 		n.w.after(n.while(), m.start)
@@ -65,7 +65,7 @@ func (n *nemesis) crash() {
 // partition cuts a member off from some others, in one direction or both.
 func (n *nemesis) partition() {
 	w := n.w
-	one, both, some := dice.Pick(&w.dice, w.members).id, w.dice.Below(3) > 0, w.dice.Below(2) == 0
+	one, both, some := rng.Pick(&w.dice, w.members).id, w.dice.Below(3) > 0, w.dice.Below(2) == 0
 	var links [][2]process.ID
 	for _, id := range w.ids() {
 		if some && w.dice.Below(2) == 0 {
@@ -85,8 +85,8 @@ func (n *nemesis) partition() {
 	})
 }
 
-func (n *nemesis) pause()    { dice.Pick(&n.w.dice, n.w.members).busy = n.w.now + n.while() }
-func (n *nemesis) slowDisk() { dice.Pick(&n.w.dice, n.w.members).slow = n.w.now + n.while() }
+func (n *nemesis) pause()    { rng.Pick(&n.w.dice, n.w.members).busy = n.w.now + n.while() }
+func (n *nemesis) slowDisk() { rng.Pick(&n.w.dice, n.w.members).slow = n.w.now + n.while() }
 
 // loseDisk ends one member for good, if the others can take its replicas.
 func (n *nemesis) loseDisk() {
@@ -95,7 +95,7 @@ func (n *nemesis) loseDisk() {
 	if len(w.members) < 4 || w.settings().Copies < 3 || w.Lost != 0 || lost {
 		return
 	}
-	m := dice.Pick(&w.dice, w.members)
+	m := rng.Pick(&w.dice, w.members)
 	m.crash()
 	m.lost = true
 	w.repeat(func() (*member, kv.Command) {
@@ -126,7 +126,7 @@ func (n *nemesis) propose(m *member, c kv.Command) {
 }
 
 func (n *nemesis) split() {
-	n.propose(n.change(func(d *ranges.Directory) error { return d.Cut(dice.Pick(&n.w.dice, allKeys)) }))
+	n.propose(n.change(func(d *ranges.Directory) error { return d.Cut(rng.Pick(&n.w.dice, allKeys)) }))
 }
 
 func (n *nemesis) move() {
@@ -138,14 +138,14 @@ func (n *nemesis) move() {
 			nodes[i], nodes[j] = nodes[j], nodes[i]
 		}
 		n.result.Moves++
-		return d.Move(dice.Pick(&w.dice, d.Groups).Group, nodes[:min(w.settings().Copies, len(nodes))])
+		return d.Move(rng.Pick(&w.dice, d.Groups).Group, nodes[:min(w.settings().Copies, len(nodes))])
 	}))
 }
 
 // replica returns any replica that runs; nil if it draws a member that does not.
 func (n *nemesis) replica() *replica {
-	if m := dice.Pick(&n.w.dice, n.w.members); m.up {
-		return dice.Pick(&n.w.dice, m.sorted())
+	if m := rng.Pick(&n.w.dice, n.w.members); m.up {
+		return rng.Pick(&n.w.dice, m.sorted())
 	}
 	return nil
 }
@@ -169,7 +169,7 @@ func (n *nemesis) transfer() {
 		return
 	}
 	if voters := r.store.State().Group.Voters; len(voters) > 0 {
-		to := binary.AppendUvarint(nil, uint64(dice.Pick(&n.w.dice, voters)))
+		to := binary.AppendUvarint(nil, uint64(rng.Pick(&n.w.dice, voters)))
 		r.m.post(func() { r.m.Propose(r.group, process.Transfer, to, func(*kv.Result, error) {}) })
 	}
 }

@@ -6,8 +6,8 @@ import (
 
 	"althing/process"
 	"althing/server/kv"
-	"althing/sim/dice"
 	"althing/sim/fault"
+	"althing/sim/rng"
 )
 
 // The faults of a nemesis end before liveness is checked, so they cannot show that a cluster stays unavailable while a
@@ -26,7 +26,7 @@ func (n *nemesis) lastingFaults(faults fault.Set) {
 	if faults.Has(fault.Partition) && w.err == nil {
 		a, b := n.leader(), n.leader()
 		for b == a {
-			b = dice.Pick(&w.dice, w.members)
+			b = rng.Pick(&w.dice, w.members)
 		}
 		what := fmt.Sprintf("member %d cannot send to member %d", a.id, b.id)
 		if w.cut[[2]process.ID{a.id, b.id}] = true; w.dice.Below(3) > 0 {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/sim/dice"
 	"althing/sim/fault"
+	"althing/sim/rng"
 )
 
 // Options say what Run simulates. Nodes and Ranges of 0 are drawn from the seed.
@@ -53,7 +53,7 @@ var ErrOptions = errors.New("cannot simulate")
 // Run simulates a cluster under faults. Then the faults end, and it must answer again, and finish what it had begun.
 // It must also answer while one link stays cut (fault.Partition), and while one disk stays full (fault.SlowDisk).
 func Run(p process.Protocol, o Options) (result Result, err error) {
-	d := dice.New(o.Seed, 1)
+	d := rng.New(o.Seed, 1)
 	o.Nodes, o.Ranges = cmp.Or(o.Nodes, 3+d.Below(3)), cmp.Or(o.Ranges, 1+d.Below(4))
 	if err := o.check(); err != nil {
 		return result, fmt.Errorf("%w: %w", ErrOptions, err)

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"althing/confirm"
-	"althing/sim/dice"
+	"althing/sim/rng"
 )
 
 // Strategy is what the attacker does with its blocks.
@@ -81,7 +81,7 @@ func Run(o Options) (r Result, err error) {
 	case o.Interval <= 0 || o.Delay < 0:
 		return r, errors.New("race: want an interval above 0, and a delay of at least 0")
 	}
-	d := dice.New(o.Seed, 0)
+	d := rng.New(o.Seed, 0)
 	switch o.Strategy {
 	case Private:
 		return o.private(&d)

@@ -15,8 +15,8 @@ import (
 
 	"althing/process"
 	"althing/region"
-	"althing/sim/agenda"
-	"althing/sim/dice"
+	"althing/sim/eventqueue"
+	"althing/sim/rng"
 	"althing/world"
 )
 
@@ -63,8 +63,8 @@ const effort = 16
 
 // Kinds of events.
 const (
-	deliver agenda.Kind = iota // arg: the message
-	timeout                    // arg: the timer
+	deliver eventqueue.Kind = iota // arg: the message
+	timeout                        // arg: the timer
 	sync
 	seal   // arg: the number of what is sealed
 	submit // arg: the request
@@ -91,8 +91,8 @@ type run struct {
 	protocol process.Protocol
 	ways     [][]time.Duration // from region to region
 	w        *world.World
-	heap     agenda.Agenda
-	dice     dice.Dice
+	heap     eventqueue.Agenda
+	dice     rng.Dice
 	now      time.Duration
 	nodes    []node
 	requests []request
@@ -133,7 +133,7 @@ func Measure(p process.Protocol, o Options) (Result, error) {
 
 func newRun(p process.Protocol, o Options) *run {
 	return &run{Options: o, protocol: p, ways: region.Between(o.Regions, len(o.Regions)), nodes: make([]node, o.Nodes),
-		dice: dice.New(o.Seed, 0), waiting: o.Requests,
+		dice: rng.New(o.Seed, 0), waiting: o.Requests,
 		w: world.New(p, world.Config{Replicas: o.Nodes, Process: o.config(), Seed: o.Seed})}
 }
 
@@ -160,7 +160,7 @@ func (r *run) live() error {
 	for i := range r.Requests {
 		home := process.ID(1 + i*r.stride()%r.Nodes)
 		r.requests = append(r.requests, request{at: begin + time.Duration(i)*r.Every, home: home})
-		r.heap.Push(agenda.Event{At: r.requests[i].at, Kind: submit, Node: uint16(home), Arg: uint64(i)})
+		r.heap.Push(eventqueue.Event{At: r.requests[i].at, Kind: submit, Node: uint16(home), Arg: uint64(i)})
 	}
 	last := r.requests[r.Requests-1].at + 100*max(r.Round(), r.Interval*time.Duration(r.Depth))
 	return r.until(last, func() bool { return r.waiting == 0 })
@@ -189,7 +189,7 @@ func (r *run) stride() int {
 	return 1
 }
 
-func (r *run) happen(e *agenda.Event) error {
+func (r *run) happen(e *eventqueue.Event) error {
 	id := process.ID(e.Node)
 	switch e.Kind {
 	case deliver:
@@ -230,7 +230,7 @@ func (r *run) end(err error, id process.ID) error {
 	for _, t := range news.Timers {
 		at := r.now + r.dice.Between(t.Span.Min, t.Span.Max)
 		r.nodes[t.Node-1].timers[t.Timer] = at
-		r.heap.Push(agenda.Event{At: at, Kind: timeout, Node: uint16(t.Node), Arg: uint64(t.Timer)})
+		r.heap.Push(eventqueue.Event{At: at, Kind: timeout, Node: uint16(t.Node), Arg: uint64(t.Timer)})
 	}
 	for _, f := range news.Sent {
 		r.send(f)
@@ -247,7 +247,7 @@ func (r *run) end(err error, id process.ID) error {
 	if n := &r.nodes[id-1]; n.syncing == 0 && r.w.Unsynced(id) > 0 {
 		n.syncing = r.w.Unsynced(id)
 		at := r.now + r.Flush/2 + r.dice.Around(r.Flush/2)
-		r.heap.Push(agenda.Event{At: at, Kind: sync, Node: uint16(id)})
+		r.heap.Push(eventqueue.Event{At: at, Kind: sync, Node: uint16(id)})
 	}
 	return nil
 }
@@ -270,7 +270,7 @@ func (r *run) send(id world.FlightID) {
 			r.messages++
 		}
 	}
-	r.heap.Push(agenda.Event{At: at, Kind: deliver, Node: uint16(f.To), Arg: uint64(id)})
+	r.heap.Push(eventqueue.Event{At: at, Kind: deliver, Node: uint16(f.To), Arg: uint64(id)})
 }
 
 // mine has a replica seal a block. All have the same power, and find a block in each interval together.
@@ -282,7 +282,7 @@ func (r *run) mine(id process.ID) {
 	}
 	perTry := float64(r.Interval) / effort * float64(r.Nodes)
 	at := r.now + 1 + r.dice.Around(time.Duration(r.w.Mining(id).Work()*perTry))
-	r.heap.Push(agenda.Event{At: at, Kind: seal, Node: uint16(id), Arg: n.mining})
+	r.heap.Push(eventqueue.Event{At: at, Kind: seal, Node: uint16(id), Arg: n.mining})
 }
 
 // answered lets an answer travel to the replica where the request was made. A refused request goes to the leader.
@@ -291,7 +291,7 @@ func (r *run) answered(a *world.Answer) error {
 	if _, err := fmt.Sscanf(string(a.Req.Cmd), "put k%d v", &i); err != nil {
 		return fmt.Errorf("an answer to %q: %w", a.Req.Cmd, err)
 	}
-	e := agenda.Event{At: r.now, Kind: answer, Arg: uint64(i)}
+	e := eventqueue.Event{At: r.now, Kind: answer, Arg: uint64(i)}
 	home := r.requests[i].home
 	if a.Outcome != world.Done {
 		e.Kind, e.Node = submit, uint16(cmp.Or(a.Leader, home))

@@ -29,7 +29,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"althing/server/front"
+	"althing/server/grpcserver"
 )
 
 // A member is one process of a cluster.
@@ -76,7 +76,7 @@ func (m *member) run() error {
 	if err != nil {
 		return errors.Join(err, n.Stop())
 	}
-	clients := front.New(front.Options{})
+	clients := grpcserver.New(grpcserver.Options{})
 	pb.RegisterKVServer(clients, &keyValue{app: app, pool: n.Mempool()})
 	ended := make(chan error, 1)
 	go func() { ended <- clients.Serve(l) }()
@@ -121,7 +121,7 @@ func (m *member) node(app *counter) (*node.Node, error) {
 	}
 	validator := privval.NewFilePV(validatorKey(m.name), filepath.Join(m.dir, c.PrivValidatorKey),
 		filepath.Join(m.dir, c.PrivValidatorState))
-	return node.NewNode(c, validator, nodeKey(m.name), proxy.NewLocalClientCreator(app),
+	return node.NewNode(c, validator, nodeKey(m.name), bftproxy.NewLocalClientCreator(app),
 		func() (*types.GenesisDoc, error) { return genesis, nil }, config.DefaultDBProvider,
 		node.DefaultMetricsProvider(c.Instrumentation),
 		log.NewFilter(log.NewTMLogger(log.NewSyncWriter(os.Stderr)), log.AllowError()))

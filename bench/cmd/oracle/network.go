@@ -16,7 +16,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"althing/bench/child"
-	"althing/server/keys"
+	"althing/internal/signing"
 )
 
 // A load has each feed in three of the documents, or in all if they are fewer.
@@ -44,7 +44,7 @@ func (f *flags) configure(l load, dir, sources string) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "network: bench\nperiod: %v\nallow: [127.0.0.1]\noperators:\n", l.period)
 	for i := range l.operators {
-		key, err := keys.Create(fmt.Sprintf("%s/%d.key", dir, i))
+		key, err := signing.Create(fmt.Sprintf("%s/%d.key", dir, i))
 		if err != nil {
 			return err
 		}

@@ -12,12 +12,12 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"althing/cmd/internal/usable"
 	"althing/internal/terminal"
-	"althing/internal/usable"
+	"althing/internal/webui"
 	"althing/process"
 	"althing/protocol"
 	"althing/region"
-	"althing/server/web"
 	"althing/sim"
 )
 
@@ -213,7 +213,7 @@ func (c *Command) Run(to *terminal.Output) error {
 		return err
 	}
 	var all []sim.Measured
-	var sections []web.Section
+	var sections []webui.Section
 	broken := false
 	for _, s := range ss {
 		for _, p := range ps {
@@ -238,7 +238,7 @@ func (c *Command) Run(to *terminal.Output) error {
 	} else if err := to.JSON(all); err != nil {
 		return err
 	}
-	sections = append(sections, web.Section{Title: "Method", Text: []string{method}})
+	sections = append(sections, webui.Section{Title: "Method", Text: []string{method}})
 	if err := c.page("Protocols under the same fault", sections); err != nil {
 		return err
 	}
@@ -249,13 +249,13 @@ func (c *Command) Run(to *terminal.Output) error {
 }
 
 // table returns the measurements under one scenario.
-func table(s *sim.Scenario, ms []sim.Measured) web.Section {
-	t := web.Section{Title: s.Name, Text: []string{s.About}, Columns: []string{"protocol", "p50", "p99", "p50 during",
+func table(s *sim.Scenario, ms []sim.Measured) webui.Section {
+	t := webui.Section{Title: s.Name, Text: []string{s.About}, Columns: []string{"protocol", "p50", "p99", "p50 during",
 		"p99 during", "outage", "elections", "messages", "bytes", "flushes", "lost"}}
 	for i := range ms {
 		m := &ms[i]
 		if m.Unable != "" {
-			row := make([]web.Cell, len(t.Columns))
+			row := make([]webui.Cell, len(t.Columns))
 			row[0].Text, row[len(row)-1].Text = m.Protocol, "not run: "+m.Unable
 			t.Rows = append(t.Rows, row)
 			continue
@@ -274,7 +274,7 @@ func table(s *sim.Scenario, ms []sim.Measured) web.Section {
 		if m.Violation != "" {
 			lost += ", BROKEN: " + m.Violation
 		}
-		t.Rows = append(t.Rows, []web.Cell{{Text: m.Protocol}, timeCell(m.Phases[0].P50), timeCell(m.Phases[0].P99),
+		t.Rows = append(t.Rows, []webui.Cell{{Text: m.Protocol}, timeCell(m.Phases[0].P50), timeCell(m.Phases[0].P99),
 			timeCell(m.Phases[1].P50), timeCell(m.Phases[1].P99), timeCell(m.Outage),
 			numberCell(float64(m.Elections), 0), numberCell(m.Messages, 1), numberCell(m.Bytes, 0),
 			numberCell(m.Flushes, 1), {Text: lost, Bad: keys > 0 || m.Stale > 0 || m.Violation != ""}})

@@ -8,16 +8,16 @@ import (
 	"time"
 
 	"althing/internal/terminal"
-	"althing/server/web"
+	"althing/internal/webui"
 )
 
 // page writes the sections to the file that --page names, if it names one.
-func (c *Command) page(title string, sections []web.Section) error {
-	return terminal.WriteFile("page", c.Page, (&web.Document{Title: title, Sections: sections}).Write)
+func (c *Command) page(title string, sections []webui.Section) error {
+	return terminal.WriteFile("page", c.Page, (&webui.Document{Title: title, Sections: sections}).Write)
 }
 
 // printTable prints the table of a section. With tabwriter.AlignRight, its last column is aligned, too.
-func printTable(w io.Writer, s web.Section, flags uint) {
+func printTable(w io.Writer, s webui.Section, flags uint) {
 	t, end := tabwriter.NewWriter(w, 0, 0, 2, ' ', flags), "\n"
 	if flags&tabwriter.AlignRight != 0 {
 		end = "\t\n"
@@ -33,8 +33,8 @@ func printTable(w io.Writer, s web.Section, flags uint) {
 	t.Flush()
 }
 
-func timeCell(d time.Duration) web.Cell { return web.Cell{Text: brief(d), Amount: float64(d)} }
+func timeCell(d time.Duration) webui.Cell { return webui.Cell{Text: brief(d), Amount: float64(d)} }
 
-func numberCell(x float64, decimals int) web.Cell {
-	return web.Cell{Text: fmt.Sprintf("%.*f", decimals, x), Amount: x}
+func numberCell(x float64, decimals int) webui.Cell {
+	return webui.Cell{Text: fmt.Sprintf("%.*f", decimals, x), Amount: x}
 }

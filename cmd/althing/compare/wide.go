@@ -10,11 +10,11 @@ import (
 
 	"althing/confirm"
 	"althing/internal/terminal"
+	"althing/internal/webui"
 	"althing/process"
 	"althing/protocol"
 	"althing/quorum"
 	"althing/region"
-	"althing/server/web"
 	"althing/sim/wide"
 	"althing/world"
 )
@@ -134,7 +134,7 @@ func (c *Command) besides(to *terminal.Output) error {
 	} else if err := to.JSON(a); err != nil {
 		return err
 	}
-	return c.page("Protocols over a wide area", []web.Section{times, attackers})
+	return c.page("Protocols over a wide area", []webui.Section{times, attackers})
 }
 
 // sides returns the protocols to compare over a wide area.
@@ -248,10 +248,10 @@ func short(d time.Duration) string {
 }
 
 // times returns how long decisions took. Those of a chain have no bars: the others' would be too short to see.
-func (a *comparison) times(share float64) web.Section {
-	t := web.Section{Title: "Time to a decision", Columns: []string{"protocol", "mean", "p50", "p99", "messages"}}
+func (a *comparison) times(share float64) webui.Section {
+	t := webui.Section{Title: "Time to a decision", Columns: []string{"protocol", "mean", "p50", "p99", "messages"}}
 	for _, d := range a.Protocols {
-		row := web.Cells(d.Protocol, long(d.Mean), long(d.P50), long(d.P99))
+		row := webui.Cells(d.Protocol, long(d.Mean), long(d.P50), long(d.P99))
 		if !d.facts.Seals {
 			row[1].Amount, row[2].Amount, row[3].Amount = float64(d.Mean), float64(d.P50), float64(d.P99)
 		}
@@ -277,7 +277,7 @@ func (a *comparison) times(share float64) web.Section {
 }
 
 // attackers returns what they can do, with one column for all protocols of which the same is true.
-func (a *comparison) attackers() web.Section {
+func (a *comparison) attackers() webui.Section {
 	var heads []string // names of protocols, with commas
 	var firsts []string
 	for _, d := range a.Protocols {
@@ -290,14 +290,14 @@ func (a *comparison) attackers() web.Section {
 			heads[i] += ", " + d.Protocol
 		}
 	}
-	t := web.Section{Title: "What an attacker can do", Columns: append([]string{"members"}, heads...), Text: []string{
+	t := webui.Section{Title: "What an attacker can do", Columns: append([]string{"members"}, heads...), Text: []string{
 		"anything: each member is believed; stop: nothing is decided any more; divide: members decide\n" +
 			"differently; undo: that share of the answers, and less if one waits for longer. Who has a share of\n" +
 			"the members has the same share of the power.\n"}}
 	for _, x := range a.Attackers {
-		row := web.Cells(fmt.Sprintf("%d (%.3g%%)", x.Members, 100*float64(x.Members)/float64(a.Nodes)))
+		row := webui.Cells(fmt.Sprintf("%d (%.3g%%)", x.Members, 100*float64(x.Members)/float64(a.Nodes)))
 		for _, name := range firsts {
-			row = append(row, web.Cell{Text: x.Can[name]})
+			row = append(row, webui.Cell{Text: x.Can[name]})
 		}
 		t.Rows = append(t.Rows, row)
 	}

@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"althing/blocks/headers"
+	"althing/cmd/internal/maelstrom"
+	"althing/cmd/internal/usable"
 	"althing/explore/flp"
 	"althing/history/format"
 	"althing/history/judge"
-	"althing/internal/maelstrom"
-	"althing/internal/usable"
 	"althing/plan"
 	"althing/plan/emit"
 )

@@ -8,7 +8,7 @@ import (
 
 	"althing/oracle"
 	"althing/oracle/feeds"
-	"althing/server/operator/client"
+	"althing/server/oraclenode/client"
 )
 
 // A feedState says whether a feed still gets reports.

@@ -8,7 +8,7 @@ import (
 	"althing/oracle"
 	"althing/oracle/feeds"
 	"althing/oracle/oracletest"
-	"althing/server/operator/client"
+	"althing/server/oraclenode/client"
 )
 
 // TestFeedStates has four operators, of which one may be Byzantine, and a feed with a heartbeat of an hour.

@@ -11,7 +11,7 @@ import (
 
 	"althing/internal/terminal"
 	"althing/oracle"
-	"althing/server/operator/client"
+	"althing/server/oraclenode/client"
 )
 
 type getCommand struct {

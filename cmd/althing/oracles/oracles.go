@@ -13,7 +13,7 @@ import (
 	"althing/internal/terminal"
 	"althing/internal/textfile"
 	"althing/oracle/feeds"
-	"althing/server/operator/client"
+	"althing/server/oraclenode/client"
 	"althing/server/telemetry"
 )
 

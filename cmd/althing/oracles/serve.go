@@ -13,14 +13,14 @@ import (
 	"slices"
 
 	"althing/internal/fdlimit"
+	"althing/internal/signing"
 	"althing/internal/terminal"
 	"althing/oracle/feeds"
-	"althing/oracle/trial"
 	"althing/process"
-	"althing/server/keys"
-	"althing/server/operator"
-	"althing/server/operator/fetch"
+	"althing/server/oraclenode"
+	"althing/server/oraclenode/fetch"
 	"althing/server/telemetry"
+	"althing/sim/oraclesim"
 )
 
 const keyName = "signing.key"
@@ -49,30 +49,30 @@ func (s *serveCommand) Run(to *terminal.Output) error {
 	if err != nil {
 		return err
 	}
-	return operator.Run(ctx, o)
+	return oraclenode.Run(ctx, o)
 }
 
 // options finds the operator by its key, and opens its ports.
-func (s *serveCommand) options(c *feeds.Config, to *terminal.Output) (o operator.Options, err error) {
-	o = operator.Options{Config: c, Dir: s.DataDir, HistoryBytes: s.HistorySize}
+func (s *serveCommand) options(c *feeds.Config, to *terminal.Output) (o oraclenode.Options, err error) {
+	o = oraclenode.Options{Config: c, Dir: s.DataDir, HistoryBytes: s.HistorySize}
 	if err := s.check(c); err != nil {
 		return o, err
 	}
 	file := cmp.Or(s.SigningKey, filepath.Join(s.DataDir, keyName))
-	if o.Key, err = keys.Load(file); errors.Is(err, fs.ErrNotExist) {
+	if o.Key, err = signing.Load(file); errors.Is(err, fs.ErrNotExist) {
 		return o, terminal.Wrong("signing-key", file, "the file does not exist; create the operator's key with\n\n"+
 			"    althing keys new %s", file)
 	} else if err != nil {
 		return o, terminal.Ending(err, terminal.ExitUsage)
 	}
-	public := keys.Of(o.Key)
+	public := signing.Of(o.Key)
 	number := c.Network.Number(public[:])
 	if number == 0 {
 		return o, badFile(s.Config, "no operator has the key %s, which is that of %s: add it, or name another with "+
 			"--signing-key", public, file)
 	}
 	if s.Lie {
-		o.Wrap = func(p process.Process) process.Process { return trial.Liar(p, process.ID(number)) }
+		o.Wrap = func(p process.Process) process.Process { return oraclesim.Liar(p, process.ID(number)) }
 	}
 	if o.Fetcher, err = fetch.New(c, os.Getenv); err != nil {
 		return o, badFile(s.Config, "%w", err)

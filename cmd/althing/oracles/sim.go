@@ -14,9 +14,9 @@ import (
 	"althing/internal/parallel"
 	"althing/internal/terminal"
 	"althing/oracle"
-	"althing/oracle/trial"
 	"althing/protocol/ocr"
 	"althing/quorum"
+	"althing/sim/oraclesim"
 )
 
 // Sim is the command althing sim oracle.
@@ -57,8 +57,8 @@ func (s *Sim) check() error {
 	return nil
 }
 
-func (s *Sim) options(i int) trial.Options {
-	return trial.Options{Seed: s.Seed + uint64(i), Operators: s.Nodes, Liars: s.Liars, Sources: s.Sources,
+func (s *Sim) options(i int) oraclesim.Options {
+	return oraclesim.Options{Seed: s.Seed + uint64(i), Operators: s.Nodes, Liars: s.Liars, Sources: s.Sources,
 		LyingSources: s.LyingSources, Rounds: s.Rounds}
 }
 
@@ -72,14 +72,14 @@ func (s *Sim) Run(to *terminal.Output) error {
 			return terminal.Wrong("trace", s.Trace, "%v", err)
 		}
 	}
-	var last trial.Result
-	sum := trial.Result{Faults: map[string]int{}, Deviations: map[ocr.DeviationKind]int{}}
+	var last oraclesim.Result
+	sum := oraclesim.Result{Faults: map[string]int{}, Deviations: map[ocr.DeviationKind]int{}}
 	began, show := time.Now(), terminal.Interactive(to.Err)
 	first, share := s.Part.Share(uint64(s.Seeds))
-	seeds := parallel.InOrder(int(share), func(i int) trial.Result {
-		r, _ := trial.Run(s.options(int(first) + i)) // without a trace there is no error
+	seeds := parallel.InOrder(int(share), func(i int) oraclesim.Result {
+		r, _ := oraclesim.Run(s.options(int(first) + i)) // without a trace there is no error
 		return r
-	}, func(r trial.Result) bool {
+	}, func(r oraclesim.Result) bool {
 		last = r
 		if add(&sum, &r); show {
 			done := int(r.Seed-s.Seed-first) + 1
@@ -130,7 +130,7 @@ func (s *Sim) line(seed uint64) string {
 }
 
 // result returns what a part of the seeds has found.
-func (s *Sim) result(seeds int, sum, last *trial.Result) campaign.Result {
+func (s *Sim) result(seeds int, sum, last *oraclesim.Result) campaign.Result {
 	r := campaign.Result{Part: s.Part, Work: fmt.Sprintf("%s --seeds %d", s.line(s.Seed), s.Seeds),
 		Counts: map[string]uint64{"seeds": uint64(seeds), "events": sum.Events, "reports": uint64(sum.Reports)}}
 	if last.Violation != nil {
@@ -147,11 +147,11 @@ func (s *Sim) record() error {
 	}
 	o := s.options(0)
 	o.Trace = f
-	_, err = trial.Run(o)
+	_, err = oraclesim.Run(o)
 	return errors.Join(err, f.Close())
 }
 
-func add(sum, r *trial.Result) {
+func add(sum, r *oraclesim.Result) {
 	sum.Operators += r.Operators
 	sum.Liars += r.Liars
 	sum.Sources += r.Sources

@@ -12,7 +12,7 @@ import (
 	"althing/internal/terminal"
 	"althing/oracle"
 	"althing/oracle/feeds"
-	"althing/server/operator/client"
+	"althing/server/oraclenode/client"
 )
 
 type statusCommand struct {

@@ -15,7 +15,7 @@ import (
 	"althing/internal/connect"
 	"althing/internal/terminal"
 	"althing/oracle"
-	"althing/server/operator/client"
+	"althing/server/oraclenode/client"
 	"althing/server/telemetry"
 )
 

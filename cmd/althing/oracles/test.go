@@ -10,8 +10,8 @@ import (
 
 	"althing/internal/terminal"
 	"althing/oracle/feeds"
-	"althing/server/operator/client"
-	"althing/server/operator/fetch"
+	"althing/server/oraclenode/client"
+	"althing/server/oraclenode/fetch"
 )
 
 type testCommand struct {

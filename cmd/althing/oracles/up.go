@@ -13,12 +13,12 @@ import (
 	"sync"
 	"time"
 
+	"althing/internal/signing"
 	"althing/internal/terminal"
 	"althing/oracle"
 	"althing/oracle/feeds"
-	"althing/server/keys"
-	"althing/server/operator"
-	"althing/server/operator/client"
+	"althing/server/oraclenode"
+	"althing/server/oraclenode/client"
 )
 
 type upCommand struct {
@@ -52,10 +52,10 @@ func (u *upCommand) Run(to *terminal.Output) (err error) {
 	var running sync.WaitGroup
 	failures := make([]error, c.Network.Size())
 	defer func() { stop(); running.Wait(); err = errors.Join(append(failures, err)...) }()
-	all := make([]operator.Options, c.Network.Size())
+	all := make([]oraclenode.Options, c.Network.Size())
 	for i := range all {
 		s := serveCommand{networkFlags: networkFlags{file}, DataDir: u.dir(i), LogFormat: "text", LogLevel: "error",
-			HistorySize: operator.DefaultHistoryBytes, Lie: i >= len(all)-u.Liars}
+			HistorySize: oraclenode.DefaultHistoryBytes, Lie: i >= len(all)-u.Liars}
 		if i == 0 {
 			s.LogLevel = "warn" // all would say the same
 		}
@@ -64,7 +64,7 @@ func (u *upCommand) Run(to *terminal.Output) (err error) {
 		}
 	}
 	for i, o := range all {
-		running.Go(func() { failures[i] = operator.Run(ctx, o); stop() })
+		running.Go(func() { failures[i] = oraclenode.Run(ctx, o); stop() })
 	}
 	return u.greet(ctx, c, file, to)
 }
@@ -135,14 +135,14 @@ func (u *upCommand) found(file string) error {
 }
 
 // keyIn returns the public key of the operator in a directory, and creates both if need be.
-func keyIn(dir string) (keys.Public, error) {
-	if key, err := keys.Load(filepath.Join(dir, keyName)); err == nil {
-		return keys.Of(key), nil
+func keyIn(dir string) (signing.Public, error) {
+	if key, err := signing.Load(filepath.Join(dir, keyName)); err == nil {
+		return signing.Of(key), nil
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return keys.Public{}, err
+		return signing.Public{}, err
 	}
-	return keys.Create(filepath.Join(dir, keyName))
+	return signing.Create(filepath.Join(dir, keyName))
 }
 
 // greet prints what to try as soon as it works, and then waits for the end.

@@ -11,7 +11,7 @@ import (
 	"althing/internal/terminal"
 	"althing/internal/textfile"
 	"althing/oracle"
-	"althing/server/operator/client"
+	"althing/server/oraclenode/client"
 )
 
 type verifyCommand struct {

@@ -18,8 +18,8 @@ import (
 
 	"althing/internal/connect"
 	"althing/internal/terminal"
+	"althing/server/mode/sharded/admin"
 	"althing/server/ranges"
-	"althing/server/ranges/live/admin"
 )
 
 // Commands are the commands of althing ranges.

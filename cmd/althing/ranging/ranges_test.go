@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"althing/server/mode/sharded/admin"
 	"althing/server/ranges"
-	"althing/server/ranges/live/admin"
 )
 
 func TestShortfallsAreShown(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/etcd/api/v3/authpb"
 	"google.golang.org/protobuf/proto"
 
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 // Keys in the bucket auth; the buckets of users and roles have one record for each name.
@@ -24,8 +24,8 @@ const (
 type accessReader struct {
 	on       bool
 	revision uint64
-	users    []*access.User
-	roles    []*access.Role
+	users    []*auth.User
+	roles    []*auth.Role
 }
 
 func (r *accessReader) auth(k, v []byte) error {
@@ -47,7 +47,7 @@ func (r *accessReader) user(_, v []byte) error {
 	if err == nil && len(u.Name) == 0 {
 		return errRecord
 	}
-	r.users = append(r.users, &access.User{Name: string(u.Name), Hash: u.Password, Roles: u.Roles,
+	r.users = append(r.users, &auth.User{Name: string(u.Name), Hash: u.Password, Roles: u.Roles,
 		NoPassword: u.GetOptions().GetNoPassword()})
 	return err
 }
@@ -58,9 +58,9 @@ func (r *accessReader) role(_, v []byte) error {
 	if err == nil && len(role.Name) == 0 {
 		return errRecord
 	}
-	to := &access.Role{Name: string(role.Name)}
+	to := &auth.Role{Name: string(role.Name)}
 	for _, p := range role.KeyPermission {
-		to.Grants = append(to.Grants, access.Grant{Key: p.Key, End: p.RangeEnd,
+		to.Grants = append(to.Grants, auth.Grant{Key: p.Key, End: p.RangeEnd,
 			Read:  p.PermType != authpb.Permission_WRITE,
 			Write: p.PermType != authpb.Permission_READ})
 	}
@@ -69,15 +69,15 @@ func (r *accessReader) role(_, v []byte) error {
 }
 
 // table returns what was gathered.
-func (r *accessReader) table() *access.Table {
-	t := access.New()
+func (r *accessReader) table() *auth.Table {
+	t := auth.New()
 	t.On, t.Revision = r.on, max(r.revision, 1)
 	t.Fill(r.users, r.roles)
 	return t
 }
 
 // PermissionOf returns a grant as clients of etcd know it.
-func PermissionOf(g *access.Grant) *authpb.Permission {
+func PermissionOf(g *auth.Grant) *authpb.Permission {
 	p := &authpb.Permission{Key: g.Key, RangeEnd: g.End, PermType: authpb.Permission_READWRITE}
 	switch {
 	case !g.Write:
@@ -89,7 +89,7 @@ func PermissionOf(g *access.Grant) *authpb.Permission {
 }
 
 // writeAccess writes users and roles. Who has them has no password in clear text.
-func writeAccess(tx *bbolt.Tx, t *access.Table) error {
+func writeAccess(tx *bbolt.Tx, t *auth.Table) error {
 	on := []byte{0}
 	if t.On {
 		on[0] = 1

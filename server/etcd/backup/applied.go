@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"althing/server/kv"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 // fieldV2 is set in a request for the v2 store, whether or not an InternalRaftRequest wraps it. etcd keeps the names
@@ -87,7 +87,7 @@ func (s *dryRun) changes(e *entry, updated map[uint64]bool) (bool, error) {
 
 func (s *dryRun) request(r *pb.InternalRaftRequest) bool {
 	t := s.f.Access
-	who := access.Identity{User: r.GetHeader().GetUsername(), Revision: r.GetHeader().GetAuthRevision()}
+	who := auth.Identity{User: r.GetHeader().GetUsername(), Revision: r.GetHeader().GetAuthRevision()}
 	admin := t.Rules(who) == nil
 	if who.Revision < t.Revision {
 		who.User = "" // For keys, etcd refuses a token that is older than the last change of users or roles.
@@ -178,19 +178,19 @@ func CompareOf(from *pb.Compare, c *kv.Compare) {
 }
 
 // writes reports whether operations that succeed or fail together would change a key.
-func (s *dryRun) writes(who access.Identity, ops []*pb.RequestOp, needsSpace bool) (changes bool) {
+func (s *dryRun) writes(who auth.Identity, ops []*pb.RequestOp, needsSpace bool) (changes bool) {
 	if needsSpace && s.noSpace {
 		return false
 	}
 	for _, op := range ops {
 		if p := op.GetRequestPut(); p != nil {
-			if p.Lease != 0 && !s.leases[p.Lease] || s.f.Access.Permit(who, access.Write, p.Key, nil) != nil ||
+			if p.Lease != 0 && !s.leases[p.Lease] || s.f.Access.Permit(who, auth.Write, p.Key, nil) != nil ||
 				(p.IgnoreValue || p.IgnoreLease) && len(s.within(p.Key, nil)) == 0 {
 				return false
 			}
 			changes = true
 		} else if d := op.GetRequestDeleteRange(); d != nil {
-			if s.f.Access.Permit(who, access.Write, d.Key, d.RangeEnd) != nil {
+			if s.f.Access.Permit(who, auth.Write, d.Key, d.RangeEnd) != nil {
 				return false
 			}
 			changes = changes || len(s.within(d.Key, d.RangeEnd)) > 0
@@ -259,22 +259,22 @@ func (s *dryRun) each(do func(*kv.Event)) {
 }
 
 // changesAccess reports whether a request of an administrator would change users or roles.
-func changesAccess(t *access.Table, r *pb.InternalRaftRequest) bool {
+func changesAccess(t *auth.Table, r *pb.InternalRaftRequest) bool {
 	has := func(user, role string) bool { return t.User(user) != nil && t.User(user).Has(role) }
 	switch {
 	case r.AuthEnable != nil:
-		return !t.On && has(access.Root, access.Root)
+		return !t.On && has(auth.Root, auth.Root)
 	case r.AuthDisable != nil:
 		return t.On
 	case r.AuthUserAdd != nil:
 		return r.AuthUserAdd.Name != "" && t.User(r.AuthUserAdd.Name) == nil
 	case r.AuthUserDelete != nil:
-		return t.User(r.AuthUserDelete.Name) != nil && !(t.On && r.AuthUserDelete.Name == access.Root)
+		return t.User(r.AuthUserDelete.Name) != nil && !(t.On && r.AuthUserDelete.Name == auth.Root)
 	case r.AuthUserChangePassword != nil:
 		return t.User(r.AuthUserChangePassword.Name) != nil
 	case r.AuthUserGrantRole != nil:
 		g := r.AuthUserGrantRole
-		return t.User(g.User) != nil && !has(g.User, g.Role) && (g.Role == access.Root || t.Role(g.Role) != nil)
+		return t.User(g.User) != nil && !has(g.User, g.Role) && (g.Role == auth.Root || t.Role(g.Role) != nil)
 	case r.AuthUserRevokeRole != nil:
 		return has(r.AuthUserRevokeRole.Name, r.AuthUserRevokeRole.Role)
 	case r.AuthRoleAdd != nil:
@@ -284,11 +284,11 @@ func changesAccess(t *access.Table, r *pb.InternalRaftRequest) bool {
 	case r.AuthRoleGrantPermission != nil:
 		g := r.AuthRoleGrantPermission
 		return t.Role(g.Name) != nil && !slices.ContainsFunc(t.Role(g.Name).Grants,
-			func(has access.Grant) bool { return proto.Equal(PermissionOf(&has), g.Perm) })
+			func(has auth.Grant) bool { return proto.Equal(PermissionOf(&has), g.Perm) })
 	case r.AuthRoleRevokePermission != nil:
 		g := r.AuthRoleRevokePermission
 		return t.Role(g.Role) != nil && slices.ContainsFunc(t.Role(g.Role).Grants,
-			func(has access.Grant) bool { return slices.Equal(has.Key, g.Key) && slices.Equal(has.End, g.RangeEnd) })
+			func(has auth.Grant) bool { return slices.Equal(has.Key, g.Key) && slices.Equal(has.End, g.RangeEnd) })
 	}
 	return false // Reads, logins, lease checkpoints and version changes leave nothing to convert.
 }

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"althing/server/etcd/backup"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 // directory unpacks data directories that etcd wrote. The files of the WAL are cut behind their last record.
@@ -64,11 +64,11 @@ func TestDirectory(t *testing.T) {
 	if len(got) != 3 || f.Revision != 4 {
 		t.Errorf("revision %d: %q", f.Revision, got)
 	}
-	ann := access.Identity{User: "ann", Revision: f.Access.Revision}
+	ann := auth.Identity{User: "ann", Revision: f.Access.Revision}
 	if !f.Access.On || !slices.Equal(f.Access.Users(), []string{"ann", "root"}) ||
-		f.Access.Permit(ann, access.Write, []byte("a"), nil) != nil ||
-		f.Access.Permit(ann, access.Read, []byte("b"), []byte("c")) != nil ||
-		f.Access.Permit(ann, access.Write, []byte("b"), nil) == nil {
+		f.Access.Permit(ann, auth.Write, []byte("a"), nil) != nil ||
+		f.Access.Permit(ann, auth.Read, []byte("b"), []byte("c")) != nil ||
+		f.Access.Permit(ann, auth.Write, []byte("b"), nil) == nil {
 		t.Errorf("users and roles: %+v", f.Access)
 	}
 }

@@ -18,7 +18,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"althing/server/kv"
-	"althing/server/kv/access"
+	"althing/server/kv/auth"
 )
 
 // sector is what the size of a database is a multiple of: 32 bytes more are a digest.
@@ -34,12 +34,12 @@ type File struct {
 	Leases    []kv.Lease
 	Members   []kv.Member // of the cluster that it is of
 	Alarms    []kv.Alarm
-	Access    *access.Table // its users and roles
-	Version   string        // of etcd's storage, if the file says it
-	Size      int64         // without a digest
-	Index     uint64        // of the last log entry in it
-	Protocol  string        // of the cluster; empty in files of etcd, and of releases 0.1 and 0.2
-	Directory *Directory    // nil for a file
+	Access    *auth.Table // its users and roles
+	Version   string      // of etcd's storage, if the file says it
+	Size      int64       // without a digest
+	Index     uint64      // of the last log entry in it
+	Protocol  string      // of the cluster; empty in files of etcd, and of releases 0.1 and 0.2
+	Directory *Directory  // nil for a file
 
 	file    *os.File
 	lock    *os.File // keeps etcd from its data directory; nil for a file

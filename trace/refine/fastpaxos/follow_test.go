@@ -9,8 +9,8 @@ import (
 	"althing/process"
 	"althing/protocol/fastpaxos"
 	"althing/sim"
+	"althing/sim/refinetest"
 	"althing/trace"
-	"althing/trace/refine/refinetest"
 	"althing/trace/refine/steps"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"althing/protocol/multipaxos"
 	"althing/sim"
+	"althing/sim/refinetest"
 	"althing/trace"
-	"althing/trace/refine/refinetest"
 )
 
 // TestRuns: each run of Multi-Paxos, under all faults, is one of the specification.

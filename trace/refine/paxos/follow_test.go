@@ -10,8 +10,8 @@ import (
 	"althing/process"
 	"althing/protocol/paxos"
 	"althing/sim"
+	"althing/sim/refinetest"
 	"althing/trace"
-	"althing/trace/refine/refinetest"
 	"althing/trace/refine/steps"
 )
 

@@ -9,8 +9,8 @@ import (
 	"althing/internal/testsuite"
 	"althing/protocol/pbft"
 	"althing/sim"
+	"althing/sim/refinetest"
 	"althing/trace"
-	"althing/trace/refine/refinetest"
 )
 
 // faults are all but changes of the group: the specification has one group.

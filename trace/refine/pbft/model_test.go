@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"althing/process"
-	"althing/trace/refine/refinetest"
+	"althing/sim/refinetest"
 	"althing/trace/refine/steps"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"althing/protocol/raft"
 	"althing/sim"
+	"althing/sim/refinetest"
 	"althing/trace"
-	"althing/trace/refine/refinetest"
 )
 
 // TestRuns: each run of Raft, under all faults, is one of the specification.

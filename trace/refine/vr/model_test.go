@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"althing/process"
-	"althing/trace/refine/refinetest"
+	"althing/sim/refinetest"
 	"althing/trace/refine/steps"
 )
 

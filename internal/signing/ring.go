@@ -1,0 +1,145 @@
+package signing
+
+import (
+	"crypto/ed25519"
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"sync"
+	"sync/atomic"
+
+	fast "github.com/oasisprotocol/curve25519-voi/primitives/ed25519"
+
+	"althing/internal/wire"
+	"althing/process"
+)
+
+// A Ring signs and verifies for one member of one group. Any goroutine may use it.
+type Ring struct {
+	context []byte // what each signed message begins with
+	private fast.PrivateKey
+	public  atomic.Pointer[map[process.ID]*memberKey]
+	self    atomic.Uint32 // who has the public part of private; 0: nobody yet
+	failed  atomic.Uint64 // calls of Verify
+
+	mu     sync.Mutex
+	recent [2]map[checked]struct{} // signatures that were verified: the newer, and the older
+}
+
+// checked is a signature that was verified. The same one comes again and again: in the request, in
+// the proposal, and in what proves the proposal.
+type checked struct {
+	by        process.ID
+	digest    [32]byte
+	signature [ed25519.SignatureSize]byte
+}
+
+// maxChecked bounds each half of Ring.recent: a few seconds of full load, in 2 MB.
+const maxChecked = 1 << 14
+
+// NewRing returns the ring of the member that has the private key. Signatures for another cluster,
+// protocol or group are worth nothing here.
+func NewRing(
+	k ed25519.PrivateKey, public map[process.ID]Public, cluster uint64, protocol string, group uint32,
+) (*Ring, error) {
+	r := &Ring{private: fast.PrivateKey(k)}
+	r.public.Store(new(map[process.ID]*memberKey))
+	for id, p := range public {
+		if err := r.Learn(id, p); err != nil {
+			return nil, err
+		}
+	}
+	r.context = binary.BigEndian.AppendUint64([]byte("althing member\x00"), cluster)
+	r.context = wire.AppendString(binary.BigEndian.AppendUint32(r.context, group), protocol)
+	r.recent[0] = make(map[checked]struct{})
+	return r, nil
+}
+
+// Learn takes in the public key of a member that has joined. One call runs at a time.
+func (r *Ring) Learn(id process.ID, p Public) error {
+	x, err := newMemberKey(p)
+	if err != nil {
+		return fmt.Errorf("the public key %s of member %d is none: %w", p, id, err)
+	}
+	public := maps.Clone(*r.public.Load())
+	if public == nil {
+		public = make(map[process.ID]*memberKey)
+	}
+	public[id] = x
+	r.public.Store(&public)
+	if r.private != nil && p == Of(ed25519.PrivateKey(r.private)) {
+		r.self.Store(uint32(id))
+	}
+	return nil
+}
+
+// rules are those of ZIP 215: a signature that is verified with others holds exactly if it holds alone. By the rules of
+// the standard library it may not, if its signer wants that.
+var rules = &fast.Options{Verify: fast.VerifyOptionsZIP_215}
+
+func (r *Ring) message(digest []byte) []byte {
+	return append(r.context[:len(r.context):len(r.context)], digest...)
+}
+
+// Sign implements process.Signer. It remembers the signature, which others will quote.
+func (r *Ring) Sign(digest []byte) []byte {
+	s := fast.Sign(r.private, r.message(digest))
+	r.remember(&checked{process.ID(r.self.Load()), hash(digest), [ed25519.SignatureSize]byte(s)})
+	return s
+}
+
+// Has reports whether the ring has the key of a member.
+func (r *Ring) Has(id process.ID) bool { return (*r.public.Load())[id] != nil }
+
+// Failures returns how many signatures did not verify. The cause may be a missing key.
+func (r *Ring) Failures() uint64 { return r.failed.Load() }
+
+// Verify implements process.Verifier.
+func (r *Ring) Verify(by process.ID, digest, signature []byte) bool {
+	ok := r.verify(by, digest, signature)
+	if !ok {
+		r.failed.Add(1)
+	}
+	return ok
+}
+
+func (r *Ring) verify(by process.ID, digest, signature []byte) bool {
+	c := checked{by: by}
+	k := (*r.public.Load())[by]
+	if k == nil || len(digest) != len(c.digest) || len(signature) < len(c.signature) {
+		return false
+	}
+	var ok bool
+	if c.digest, ok = climb(hash(digest), signature[len(c.signature):]); !ok {
+		return false
+	}
+	copy(c.signature[:], signature)
+	if r.knows(&c) {
+		return true
+	}
+	if !k.verify(r.message(c.digest[:]), &c.signature) {
+		return false
+	}
+	r.remember(&c)
+	return true
+}
+
+func (r *Ring) remember(c *checked) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.recent[0]) >= maxChecked {
+		r.recent[0], r.recent[1] = make(map[checked]struct{}), r.recent[0]
+	}
+	r.recent[0][*c] = struct{}{}
+}
+
+func (r *Ring) knows(c *checked) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, m := range r.recent {
+		if _, ok := m[*c]; ok {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,262 @@
+package bftproxy
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"sync/atomic"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
+)
+
+// A step is what a member says happened next: the events of one revision, or the end of the watch. Its
+// chain is a digest of all steps so far, so members that agree on it agree on all before it, too. One that has
+// neither says that nothing happened up to its revision, and does not count.
+type step struct {
+	from     int
+	chain    [sha256.Size]byte
+	revision int64
+	events   []*mvccpb.Event
+	end      *pb.WatchResponse
+}
+
+// maxAhead bounds the steps of one member that wait for the others.
+const maxAhead = 1024
+
+// follow passes on the steps that f+1 members agree on.
+func (w *watchStream) follow(ctx context.Context, x *watch, q *pb.WatchCreateRequest) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	steps := make(chan step)
+	m := merger{need: w.faults + 1, ahead: make([]chan struct{}, len(w.members)), taken: make([]int, len(w.members)),
+		claims: make([]claim, len(w.members)), distinct: w.distinct}
+	for i := range w.members {
+		m.ahead[i] = make(chan struct{}, maxAhead)
+		r := &reader{from: i, next: q.GetStartRevision(), ctx: w.outgoing(ctx, i), to: steps, ahead: m.ahead[i],
+			ask: x.asks[i]}
+		w.work.Go(func() { w.listen(r, q) })
+	}
+	for {
+		select {
+		case s := <-steps:
+			if !w.pass(x, m.add(&s)) {
+				w.forget(x.id)
+				return
+			}
+			if n := m.reached(); n > 0 && w.passed(x, n) != nil {
+				return
+			}
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// pass sends steps of a watch to its client. It returns false when the watch has ended.
+func (w *watchStream) pass(x *watch, agreed []*step) bool {
+	for _, s := range agreed {
+		r := &pb.WatchResponse{Header: &pb.ResponseHeader{Revision: s.revision}, Events: s.events}
+		if s.end != nil {
+			r = s.end
+		}
+		r.WatchId = x.id
+		w.mu.Lock()
+		x.idle, w.sent = false, max(w.sent, s.revision)
+		w.mu.Unlock()
+		if w.send(r) != nil || s.end != nil {
+			return false
+		}
+		w.mu.Lock()
+		x.reached = max(x.reached, s.revision)
+		w.stir()
+		w.mu.Unlock()
+	}
+	return true
+}
+
+// listen reads the steps of one member, and begins anew where it was when the connection is lost.
+func (w *watchStream) listen(r *reader, q *pb.WatchCreateRequest) {
+	for try := 2; r.ctx.Err() == nil; try++ {
+		q := proto.CloneOf(q)
+		q.StartRevision = r.next
+		err := r.read(w.members[r.from], q)
+		if errors.Is(err, errEnded) {
+			return
+		}
+		w.log.Debug("a watch of a member ended", "member", w.members[r.from].name, "error", err)
+		if !rest(r.ctx, try) {
+			return
+		}
+	}
+}
+
+// A reader turns the responses of one member into steps.
+type reader struct {
+	from  int
+	next  int64 // revision
+	chain [sha256.Size]byte
+	ctx   context.Context
+	to    chan<- step
+	ahead chan struct{}
+	ask   <-chan struct{} // the member is to say how far it is
+	asked atomic.Int32    // answers that the member owes, at most
+}
+
+var errEnded = errors.New("the watch has ended")
+
+// askProgress passes on questions until the stream ends.
+func (r *reader) askProgress(ctx context.Context, to pb.Watch_WatchClient) {
+	for {
+		select {
+		case <-r.ask:
+			r.asked.Add(1)
+			q := &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}
+			if to.Send(&pb.WatchRequest{RequestUnion: q}) != nil {
+				return // Recv says why
+			}
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (r *reader) read(m *member, q *pb.WatchCreateRequest) error {
+	if err := m.identify(r.ctx); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(r.ctx)
+	defer cancel()
+	stream, err := pb.NewWatchClient(m.conn).Watch(ctx)
+	if err != nil {
+		return err
+	}
+	err = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: q}})
+	if err != nil {
+		return err
+	}
+	r.asked.Store(1) // it says that the watch was created
+	go r.askProgress(ctx, stream)
+	for {
+		w, err := stream.Recv()
+		if err != nil {
+			return err
+		}
+		if w.GetCanceled() {
+			end := &pb.WatchResponse{Canceled: true, CompactRevision: w.GetCompactRevision(),
+				CancelReason: w.GetCancelReason()}
+			if err := r.give(step{end: end}, end); err != nil {
+				return err
+			}
+			return errEnded
+		}
+		if len(w.GetEvents()) == 0 {
+			if r.asked.Add(-1) < 0 {
+				return errEndless
+			}
+			if w.GetCreated() {
+				continue
+			}
+			if err := r.pass(step{revision: w.GetHeader().GetRevision()}); err != nil {
+				return err
+			}
+		}
+		for es := w.GetEvents(); len(es) > 0; {
+			n, revision := 1, es[0].GetKv().GetModRevision()
+			for n < len(es) && es[n].GetKv().GetModRevision() == revision {
+				n++
+			}
+			if revision < r.next {
+				return errors.New("the member repeats a revision")
+			}
+			if err := r.give(step{revision: revision, events: es[:n]}, &pb.WatchResponse{Events: es[:n]}); err != nil {
+				return err
+			}
+			r.next, es = revision+1, es[n:]
+		}
+	}
+}
+
+func (r *reader) give(s step, content proto.Message) error {
+	b, err := proto.MarshalOptions{Deterministic: true}.MarshalAppend(r.chain[:], content)
+	if err != nil {
+		return err
+	}
+	r.chain = sha256.Sum256(b)
+	select {
+	case r.ahead <- struct{}{}: // there is room
+	case <-r.ctx.Done():
+		return r.ctx.Err()
+	}
+	return r.pass(s)
+}
+
+func (r *reader) pass(s step) error {
+	s.from, s.chain = r.from, r.chain
+	select {
+	case r.to <- s:
+		return nil
+	case <-r.ctx.Done():
+		return r.ctx.Err()
+	}
+}
+
+// A merger finds out which steps members agree on.
+type merger struct {
+	need     int
+	distinct func([]int) []int // see Proxy.distinct; nil: all endpoints are
+	ahead    []chan struct{}   // of each member: steps that are not agreed on yet
+	taken    []int             // of each member: all its steps
+	done     int               // steps agreed on
+	chain    [sha256.Size]byte // of the last of them
+	claims   []claim           // of each member: the last
+	open     []map[[sha256.Size]byte][]*step
+}
+
+// enough reports whether some endpoints are f+1 members.
+func (m *merger) enough(endpoints []int) bool {
+	if m.distinct != nil {
+		endpoints = m.distinct(endpoints)
+	}
+	return len(endpoints) >= m.need
+}
+
+// add takes in the next step of a member, and returns those that are agreed on now.
+func (m *merger) add(s *step) (agreed []*step) {
+	if s.events == nil && s.end == nil {
+		m.claims[s.from] = claim{steps: m.taken[s.from], chain: s.chain, revision: s.revision}
+		return nil
+	}
+	at := m.taken[s.from] - m.done
+	m.taken[s.from]++
+	if at < 0 { // the others were faster
+		<-m.ahead[s.from]
+		return nil
+	}
+	for len(m.open) <= at {
+		m.open = append(m.open, make(map[[sha256.Size]byte][]*step))
+	}
+	m.open[at][s.chain] = append(m.open[at][s.chain], s)
+	var from []int
+	for _, o := range m.open[at][s.chain] {
+		from = append(from, o.from)
+	}
+	if !m.enough(from) {
+		return nil
+	}
+	// Whoever agrees on a step has agreed on all before it: they are there.
+	for i := range at + 1 {
+		for _, same := range m.open[i] {
+			for _, o := range same {
+				<-m.ahead[o.from]
+				if o.from == s.from {
+					agreed = append(agreed, o)
+				}
+			}
+		}
+	}
+	m.open = m.open[at+1:]
+	m.done, m.chain = m.done+at+1, s.chain
+	return agreed
+}

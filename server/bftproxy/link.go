@@ -1,0 +1,149 @@
+package bftproxy
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+
+	"althing/internal/signing"
+	"althing/server/etcd/bftstream"
+)
+
+// A link is the stream of a signer to one member.
+type link struct {
+	*signer
+	from  int // which member it is
+	conn  *grpc.ClientConn
+	log   *slog.Logger
+	out   chan bftstream.Request
+	ready atomic.Bool // the member listens
+	said  atomic.Uint64
+}
+
+const (
+	// maxUnsaid bounds what waits for a member that takes nothing; the rest is lost, and said again to
+	// another member.
+	maxUnsaid = 64
+	// slack is how many more answers a member may send than it was told of batches.
+	slack = 1024
+	// calm is how long a stream must have lasted to be opened again soon.
+	calm = 10 * time.Second
+)
+
+var errEndless = errors.New("the member says more than it was asked")
+
+// say sends a request, if the member takes any.
+func (l *link) say(r bftstream.Request) {
+	select {
+	case l.out <- r:
+	default:
+	}
+}
+
+// identity returns the metadata that open a stream.
+func (l *link) identity(ctx context.Context) context.Context {
+	return metadata.NewOutgoingContext(ctx, metadata.Pairs(signing.HeaderClient, l.client,
+		signing.HeaderSignature, string(signing.Prove(l.key, l.cluster))))
+}
+
+// run keeps the stream open until ctx ends.
+func (l *link) run(ctx context.Context) {
+	for try := 2; ctx.Err() == nil; try++ {
+		began := time.Now()
+		err := l.talk(ctx)
+		l.ready.Store(false)
+		l.log.Debug("the stream to a member ended", "error", err)
+		if time.Since(began) > calm {
+			try = 2
+		}
+		if !rest(ctx, try) {
+			return
+		}
+	}
+}
+
+func (l *link) talk(ctx context.Context) error {
+	if err := l.members[l.from].identify(ctx); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(l.identity(ctx))
+	defer cancel()
+	stream, err := bftstream.OpenTalk(ctx, l.conn)
+	if err != nil {
+		return err
+	}
+	first := l.taken.Load()
+	l.said.Store(0)
+	for heard := uint64(0); ; heard++ {
+		b, err := bftstream.Receive(stream)
+		if err != nil {
+			return err
+		}
+		a, err := bftstream.ParseAnswer(b)
+		if err != nil {
+			return err
+		}
+		switch {
+		case heard > l.taken.Load()-first+l.said.Load()+slack:
+			return errEndless
+		case a.Number != 0:
+			l.hear(l.from, &a)
+		case !l.ready.Swap(true):
+			go l.speak(ctx, stream)
+		}
+	}
+}
+
+// speak sends requests until the stream ends. It begins with questions for what the member may have said
+// before.
+func (l *link) speak(ctx context.Context, to grpc.ClientStream) {
+	l.mu.Lock()
+	var missed []bftstream.Request
+	for number := range l.pending {
+		missed = append(missed, bftstream.Request{Number: number})
+	}
+	l.mu.Unlock()
+	for _, r := range missed {
+		if bftstream.Send(to, r.Append(nil)) != nil {
+			return // Receive says why
+		}
+	}
+	for {
+		select {
+		case r := <-l.out:
+			l.said.Add(1)
+			if bftstream.Send(to, r.Append(nil)) != nil {
+				return
+			}
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// fetch gets the results of a command, of that many bytes.
+func (l *link) fetch(ctx context.Context, number uint64, size int) ([]byte, error) {
+	ctx, cancel := context.WithCancel(l.identity(ctx))
+	defer cancel()
+	s, err := bftstream.OpenFetch(ctx, l.conn, number)
+	if err != nil {
+		return nil, err
+	}
+	var results []byte
+	for len(results) < size {
+		b, err := bftstream.Receive(s)
+		if err != nil {
+			return nil, err
+		}
+		if len(b) == 0 || len(results)+len(b) > size {
+			return nil, errEndless
+		}
+		results = append(results, b...)
+	}
+	return results, nil
+}

@@ -1,0 +1,71 @@
+package bftproxy
+
+import (
+	"sync"
+	"time"
+
+	"althing/internal/signing"
+)
+
+// A pen signs commands for calls that each go to all members: those of a release that knows no
+// batches, and requests that are no part of one. It signs all that wait at one time together.
+type pen struct {
+	*signer
+
+	mu      sync.Mutex
+	waiting []*unsigned
+	busy    bool
+}
+
+// unsigned is a command that waits for its signature.
+type unsigned struct {
+	cmd       []byte
+	number    uint64
+	signature []byte
+	done      chan struct{}
+}
+
+func (p *pen) sign(cmd []byte) (number uint64, signature []byte) {
+	u := &unsigned{cmd: cmd, done: make(chan struct{})}
+	p.mu.Lock()
+	p.waiting = append(p.waiting, u)
+	if !p.busy {
+		p.busy = true
+		go p.write()
+	}
+	p.mu.Unlock()
+	<-u.done
+	return u.number, u.signature
+}
+
+// gathering is how long commands are gathered for one signature while there are many: each member
+// verifies it, which takes longer than all else that it does for a command.
+const gathering = time.Millisecond
+
+// write signs until nothing waits.
+func (p *pen) write() {
+	for many := false; ; {
+		if many {
+			time.Sleep(gathering)
+		}
+		p.mu.Lock()
+		batch := p.waiting[:min(len(p.waiting), signing.MaxTogether)]
+		if len(batch) == 0 {
+			p.busy = false
+			p.mu.Unlock()
+			return
+		}
+		many = len(batch) > 1
+		p.waiting = p.waiting[len(batch):]
+		first := p.takeNumbers(uint64(len(batch)), time.Now())
+		p.mu.Unlock()
+		cmds := make([][]byte, len(batch))
+		for i, u := range batch {
+			cmds[i] = u.cmd
+		}
+		for i, s := range signing.SignCommands(p.key, p.cluster, first, cmds) {
+			batch[i].number, batch[i].signature = first+uint64(i), s
+			close(batch[i].done)
+		}
+	}
+}

@@ -1,0 +1,248 @@
+// Package api is the HTTP API of a store that a consortium keeps: package pnyx.
+//
+//	POST /tx               operations, as pnyx.ParseCommand reads them: an Answer, when they are done or refused
+//	GET  /tx?key=KEY       a Value
+//	GET  /tx/ID            an Answer: what became of a transaction, or what it waits for
+//	GET  /tx/ID/receipt    a Receipt
+//	GET  /tx/troubled      Answers about the last transactions that changed nothing, and those that are open
+//	GET  /tx/export        all data; see WriteExport
+//
+// A client that asks one member trusts that member; but a Receipt proves by itself what became of a transaction.
+package api
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"althing/process"
+	"althing/protocol/pnyx"
+	"althing/server/node"
+	"althing/server/objects"
+)
+
+// maxBody bounds the operations of a request, in bytes.
+const maxBody = 4 << 20
+
+// Options are what the API needs.
+type Options struct {
+	Store *node.Store
+	Guard objects.Guard
+	// Receipt returns one without its proof: with the cluster and the keys of its members.
+	Receipt func() Receipt
+	// Served is told of each transaction that is done and of each read, with the time that it took.
+	Served func(kind process.Kind, took time.Duration)
+}
+
+// An Answer says what became of a transaction.
+type Answer struct {
+	ID string `json:"id,omitempty"`
+	// Outcome is "done", "refused", "dropped" or "void": nothing of it was or will be done; "open", "unknown", or
+	// "forgotten": it is finished, and this member does not know how.
+	Outcome string `json:"outcome"`
+	Text    string `json:"text,omitempty"`
+	// Operations has those of a transaction that was asked about, shortened.
+	Operations string `json:"operations,omitempty"`
+}
+
+// NoncePrefix begins the keys by which clients make a transaction unique, so that no earlier receipt fits it. Every
+// user may require that such a key was never written.
+const NoncePrefix = "althing/nonce/"
+
+func isNonce(o *pnyx.Op) bool {
+	return o.Verb == pnyx.At && string(o.Value) == "0" && strings.HasPrefix(o.Key, NoncePrefix)
+}
+
+// New returns the API.
+func New(o Options) http.Handler {
+	a := &api{o}
+	mux := http.NewServeMux()
+	mux.HandleFunc("POST /tx", a.submit)
+	mux.HandleFunc("GET /tx", a.get)
+	mux.HandleFunc("GET /tx/{id}", a.explain)
+	mux.HandleFunc("GET /tx/{id}/receipt", a.receipt)
+	mux.HandleFunc("GET /tx/troubled", a.troubled)
+	mux.HandleFunc("GET /tx/export", a.export)
+	return mux
+}
+
+type api struct{ Options }
+
+// may reports whether the user of a request may read or write these keys, and answers if not. Roles name the path
+// /tx/KEY.
+func (a *api) may(w http.ResponseWriter, r *http.Request, write bool, keys ...string) bool {
+	if !a.Guard.Enabled() {
+		return true
+	}
+	name, password, _ := r.BasicAuth()
+	if err := a.Guard.Login(r.Context(), name, password); err != nil {
+		w.Header().Set("WWW-Authenticate", `Basic realm="althing"`)
+		http.Error(w, err.Error(), http.StatusUnauthorized)
+		return false
+	}
+	for _, key := range keys {
+		if !a.Guard.Allows(name, "/tx/"+key, write) {
+			http.Error(w, fmt.Sprintf("user %s has no right to do that with %s", name, key), http.StatusForbidden)
+			return false
+		}
+	}
+	return true
+}
+
+// reads reports whether the user of a request, who has logged in, may read a key.
+func (a *api) reads(r *http.Request, key string) bool {
+	name, _, _ := r.BasicAuth()
+	return !a.Guard.Enabled() || a.Guard.Allows(name, "/tx/"+key, false)
+}
+
+// sees is reads for all keys of a transaction: its receipt and its explanation show them, with values.
+func (a *api) sees(r *http.Request, t *pnyx.Transaction) bool {
+	return t == nil || !slices.ContainsFunc(t.Ops, func(o pnyx.Op) bool { return !isNonce(&o) && !a.reads(r, o.Key) })
+}
+
+func answer(w http.ResponseWriter, code int, x any) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(code)
+	_ = json.NewEncoder(w).Encode(x) // whoever asked is gone: nobody to tell
+}
+
+func (a *api) submit(w http.ResponseWriter, r *http.Request) {
+	if !a.may(w, r, false) {
+		return
+	}
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
+	if err != nil {
+		http.Error(w, fmt.Sprintf("the operations have more than %d bytes, or did not come whole", maxBody),
+			http.StatusRequestEntityTooLarge)
+		return
+	}
+	ops, err := pnyx.ParseCommand(string(body))
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	for i := range ops {
+		if !isNonce(&ops[i]) && !a.may(w, r, !ops[i].Verb.Requires(), ops[i].Key) {
+			return
+		}
+	}
+	began := time.Now()
+	data, err := a.Store.Do(r.Context(), process.Command, append([]byte("do "), body...))
+	var refused *node.RefusedError
+	switch {
+	case err == nil:
+		a.Served(process.Command, time.Since(began))
+		_, id, _ := strings.Cut(string(data[strings.LastIndexByte(string(data), ' '):]), " ")
+		answer(w, http.StatusOK, Answer{ID: id, Outcome: "done"})
+	case errors.As(err, &refused):
+		answer(w, http.StatusConflict, Answer{Outcome: "refused", Text: refused.Text})
+	case errors.Is(err, node.ErrBusy):
+		answer(w, http.StatusServiceUnavailable, Answer{Outcome: "refused", Text: "this member has too much to do"})
+	default:
+		answer(w, http.StatusGatewayTimeout, Answer{Outcome: "unknown", Text: err.Error()})
+	}
+}
+
+// look has f see the store.
+func (a *api) look(w http.ResponseWriter, f func(*pnyx.Replica)) bool {
+	known := false
+	err := a.Store.Look(func(p process.Process) {
+		if r, ok := p.(*pnyx.Replica); ok {
+			known = true
+			f(r)
+		}
+	})
+	if err != nil || !known {
+		http.Error(w, fmt.Sprintf("this member cannot look at its transactions: %v", err),
+			http.StatusServiceUnavailable)
+	}
+	return known
+}
+
+func (a *api) get(w http.ResponseWriter, r *http.Request) {
+	v := pnyx.Item{Key: r.URL.Query().Get("key")}
+	if v.Key == "" {
+		http.Error(w, "expected a key, as in /tx?key=KEY", http.StatusBadRequest)
+		return
+	}
+	began := time.Now()
+	if a.may(w, r, false, v.Key) && a.look(w, func(p *pnyx.Replica) { v.Value, v.Version = p.Value(v.Key) }) {
+		a.Served(process.Read, time.Since(began))
+		answer(w, http.StatusOK, valueOf(v))
+	}
+}
+
+// account returns what this member knows of the transaction in the path.
+func (a *api) account(w http.ResponseWriter, r *http.Request) (id pnyx.ID, known pnyx.Account, ok bool) {
+	id, err := pnyx.ParseID(r.PathValue("id"))
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return id, known, false
+	}
+	ok = a.may(w, r, false) && a.look(w, func(p *pnyx.Replica) { known = p.Account(id) })
+	if ok && !a.sees(r, known.Transaction) {
+		http.Error(w, fmt.Sprintf("this user may not read all keys of transaction %v", id), http.StatusForbidden)
+		return id, known, false
+	}
+	return id, known, ok
+}
+
+// maxShown bounds Answer.Operations, in characters.
+const maxShown = 200
+
+func answerOf(id pnyx.ID, known *pnyx.Account) Answer {
+	x := Answer{ID: id.String(), Outcome: known.Outcome, Text: known.Text}
+	if known.Transaction != nil {
+		text := known.Transaction.Text()
+		if x.Operations = fmt.Sprintf("%.*s", maxShown, text); x.Operations != text {
+			x.Operations += "…"
+		}
+	}
+	return x
+}
+
+func (a *api) troubled(w http.ResponseWriter, r *http.Request) {
+	var ids []pnyx.ID
+	var known []pnyx.Account
+	if !a.may(w, r, false) || !a.look(w, func(p *pnyx.Replica) {
+		ids = p.Troubled()
+		for _, id := range ids {
+			known = append(known, p.Account(id))
+		}
+	}) {
+		return
+	}
+	all := []Answer{}
+	for i, id := range ids {
+		if a.sees(r, known[i].Transaction) {
+			all = append(all, answerOf(id, &known[i]))
+		}
+	}
+	answer(w, http.StatusOK, all)
+}
+
+func (a *api) explain(w http.ResponseWriter, r *http.Request) {
+	if id, known, ok := a.account(w, r); ok {
+		answer(w, http.StatusOK, answerOf(id, &known))
+	}
+}
+
+func (a *api) receipt(w http.ResponseWriter, r *http.Request) {
+	id, known, ok := a.account(w, r)
+	if !ok {
+		return
+	}
+	if known.Receipt == nil {
+		http.Error(w, fmt.Sprintf("this member has no proof of transaction %v, which is %s to it: members keep "+
+			"proofs for some hundred transactions", id, known.Outcome), http.StatusNotFound)
+		return
+	}
+	x := a.Receipt()
+	x.Transaction, x.Proof = id.String(), known.Receipt
+	answer(w, http.StatusOK, x)
+}

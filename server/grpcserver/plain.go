@@ -1,0 +1,71 @@
+package grpcserver
+
+import (
+	"io"
+	"net"
+)
+
+// Plain returns a listener whose connections have no TLS, for a server that has it at others.
+func Plain(l net.Listener) net.Listener { return &listener{l, without} }
+
+// Mixed returns a listener whose connections have TLS or not, as each client chooses.
+func Mixed(l net.Listener) net.Listener { return &listener{l, perhaps} }
+
+// A choice says whether the connections of a listener have TLS, if the server has it.
+type choice int
+
+const (
+	without choice = iota
+	perhaps
+)
+
+type listener struct {
+	net.Listener
+	choice choice
+}
+
+func (l *listener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return &chosenConn{Conn: c, choice: l.choice}, nil
+}
+
+// A chosenConn is a connection of a listener with a choice.
+type chosenConn struct {
+	net.Conn
+	choice choice
+	first  []byte // read to find out, and not yet by others
+}
+
+func (c *chosenConn) Read(p []byte) (int, error) {
+	if len(c.first) > 0 {
+		n := copy(p, c.first)
+		c.first = c.first[n:]
+		return n, nil
+	}
+	return c.Conn.Read(p)
+}
+
+// handshakeRecord is the first byte of a TLS connection: the type of the record (RFC 8446, 5.1). HTTP
+// begins with a letter.
+const handshakeRecord = 22
+
+// beginsTLS reports whether a connection to a server with TLS has it. It may wait for the first byte.
+func beginsTLS(nc net.Conn) (bool, error) {
+	switch c := nc.(type) {
+	case *memoryConn:
+		return false, nil
+	case *chosenConn:
+		if c.choice == without {
+			return false, nil
+		}
+		c.first = make([]byte, 1)
+		if _, err := io.ReadFull(c.Conn, c.first); err != nil {
+			return false, err
+		}
+		return c.first[0] == handshakeRecord, nil
+	}
+	return true, nil
+}

@@ -1,0 +1,133 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// A Fault holds why the storage engine of a store cannot go on.
+type Fault struct {
+	once sync.Once
+	seen chan struct{}
+	err  error // set before seen is closed
+}
+
+// NewFault returns one that has not happened.
+func NewFault() *Fault { return &Fault{seen: make(chan struct{})} }
+
+// Seen is closed when the engine cannot go on: Err then says why.
+func (f *Fault) Seen() <-chan struct{} { return f.seen }
+
+// Err returns why the engine cannot go on, nil if it can.
+func (f *Fault) Err() error {
+	select {
+	case <-f.seen:
+		return f.err
+	default:
+		return nil
+	}
+}
+
+func (f *Fault) set(err error) {
+	f.once.Do(func() {
+		f.err = err
+		close(f.seen)
+	})
+}
+
+// unless does f, which may never return if there is a fault; then the fault is returned.
+func (f *Fault) unless(do func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- do() }()
+	select {
+	case err := <-done:
+		return err
+	case <-f.seen:
+		return f.err
+	}
+}
+
+// ErrDamaged says that a file does not read back as it was written.
+var ErrDamaged = errors.New("a file of the store is damaged")
+
+// isDamage reports whether the engine cannot open a state because of what its files hold. A manifest that ends too
+// early names files that are gone since.
+func isDamage(err error) bool {
+	return err != nil && (pebble.IsCorruptionError(err) || errors.Is(err, fs.ErrNotExist) ||
+		strings.Contains(err.Error(), "object size mismatch")) // which has no error of its own
+}
+
+// logger passes on what the storage engine complains of.
+type logger struct {
+	to    *slog.Logger
+	fault *Fault
+	said  *complaints
+}
+
+func (l logger) Infof(string, ...any) {}
+
+func (l logger) Errorf(format string, args ...any) {
+	ended := func(a any) bool { err, ok := a.(error); return ok && errors.Is(err, errEnded) }
+	if !slices.ContainsFunc(args, ended) && l.said.isNew(format) {
+		l.to.Error("storage engine", "error", fmt.Sprintf(format, args...))
+	}
+}
+
+// Fatalf must not return: the engine cannot go on. So its goroutine stays here, with
+// the locks that it holds, until the process ends.
+func (l logger) Fatalf(format string, args ...any) {
+	f := &fatal{text: fmt.Sprintf(format, args...)}
+	for _, a := range args {
+		if err, ok := a.(error); ok {
+			f.causes = append(f.causes, err)
+		}
+	}
+	l.fault.set(fmt.Errorf("storage engine: %w", f))
+	select {}
+}
+
+// A fatal is what the engine said last.
+type fatal struct {
+	text   string
+	causes []error
+}
+
+func (f *fatal) Error() string   { return f.text }
+func (f *fatal) Unwrap() []error { return f.causes }
+
+// complaintInterval is how often the same complaint is passed on.
+const complaintInterval = time.Minute
+
+// complaints are when the engine last complained, by the format of its words.
+type complaints struct {
+	mu   sync.Mutex
+	last map[string]time.Time
+}
+
+func (c *complaints) isNew(format string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if at, ok := c.last[format]; ok && time.Since(at) < complaintInterval {
+		return false
+	}
+	if c.last == nil {
+		c.last = make(map[string]time.Time)
+	}
+	c.last[format] = time.Now()
+	return true
+}
+
+// listen has the engine tell the fault of files that are damaged.
+func (f *Fault) listen() *pebble.EventListener {
+	return &pebble.EventListener{DataCorruption: func(i pebble.DataCorruptionInfo) {
+		f.set(fmt.Errorf("%w: %s: %w", ErrDamaged, i.Path, i.Details))
+	}}
+}

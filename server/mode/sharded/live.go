@@ -1,0 +1,336 @@
+// Package sharded runs a ranges.Node in a member: over the member's node, its disk and its clock.
+//
+// One goroutine gives the Node its inputs. Another starts and removes replicas as the directory says. Each replica has
+// a store in a directory of its own, named after its group and its ID.
+package sharded
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"runtime"
+	"runtime/debug"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"althing/process"
+	"althing/server/kv"
+	"althing/server/node"
+	"althing/server/ranges"
+)
+
+// Options say whose ranges these are.
+type Options struct {
+	Self     process.ID
+	Dir      string // of the stores
+	Protocol process.Protocol
+
+	// Roster is what Save has saved last. Save makes a roster durable.
+	Roster Roster
+	Save   func(Roster) error
+
+	// Election is the longest election timeout, and Timeout how long an operation is tried.
+	Election, Timeout time.Duration
+	// Uncertainty is how far this member's clock is from the true time at most. 0: what the kernel says.
+	Uncertainty time.Duration
+
+	// Relays and Full are those of ranges.Host.
+	Relays, Full func(process.ID) bool
+	// Resign has another member lead the home group, if this one does.
+	Resign func(context.Context) error
+
+	// MayDivide returns why the cluster cannot have ranges now.
+	MayDivide func() error
+	// Coming are the settings with which the member divides the cluster as soon as it may; nil if it does not.
+	Coming *ranges.Settings
+	Log    *slog.Logger
+}
+
+// Ranges are the ranges of one member. Until the store is divided, they only wait for that.
+type Ranges struct {
+	Options
+	home   *kv.Store
+	node   *node.Node
+	origin time.Time
+
+	directory  atomic.Pointer[ranges.Directory]
+	known      atomic.Int64 // see ranges.Node.Known
+	operations operations
+	here, all  atomic.Int64 // see Bytes
+	leaderless atomic.Int64 // see Count
+
+	shelf
+
+	mu      sync.Mutex
+	inbox   []func(*ranges.Node)
+	wake    chan struct{} // holds one
+	changed atomic.Bool   // the node has to look
+
+	kernel kernelClock // the loop's own
+
+	life     context.Context
+	end      context.CancelFunc
+	work     sync.WaitGroup
+	failOnce sync.Once
+	failed   chan struct{}
+	err      error // set before failed is closed
+}
+
+// New returns ranges that wait for Open.
+func New(o Options) *Ranges {
+	r := &Ranges{Options: o, origin: time.Now(), wake: make(chan struct{}, 1), failed: make(chan struct{})}
+	r.rearrange = make(chan struct{}, 1)
+	r.life, r.end = context.WithCancel(context.Background())
+	return r
+}
+
+// Start begins to serve. The node was opened with the guests of Open, and with OnNote.
+func (r *Ranges) Start(n *node.Node) {
+	r.node = n
+	r.work.Go(r.run)
+	r.work.Go(r.keepArranged)
+}
+
+// Stop ends all work. Then the node can be closed, and after it the ranges.
+func (r *Ranges) Stop() {
+	r.end()
+	r.work.Wait()
+}
+
+// Failed is closed when the ranges can go on no longer; Err then says why.
+func (r *Ranges) Failed() <-chan struct{} { return r.failed }
+
+// Err returns why the ranges failed.
+func (r *Ranges) Err() error {
+	<-r.failed
+	return r.err
+}
+
+func (r *Ranges) fail(err error) {
+	r.failOnce.Do(func() {
+		r.err = err
+		close(r.failed)
+	})
+}
+
+// Changed is told when the home store or the leader of a group has changed.
+func (r *Ranges) Changed() {
+	r.changed.Store(true)
+	signal(r.wake)
+}
+
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// OnNote is node.Options.OnNote.
+func (r *Ranges) OnNote(from process.ID, note []byte) error {
+	p, err := ranges.DecodePacket(note)
+	if err == nil && r.directory.Load() != nil { // or it is sent again
+		r.post(func(n *ranges.Node) { n.Receive(from, p) })
+	}
+	return err
+}
+
+// post gives the node an input.
+func (r *Ranges) post(f func(*ranges.Node)) {
+	r.mu.Lock()
+	first := len(r.inbox) == 0
+	r.inbox = append(r.inbox, f)
+	r.mu.Unlock()
+	if first {
+		signal(r.wake)
+	}
+}
+
+// Directory returns the directory as this member has applied it; nil if the store is not divided.
+func (r *Ranges) Directory() *ranges.Directory {
+	p, d := r.home.PartState().Part, r.directory.Load()
+	if p == nil || d != nil && d.Version >= p.Version {
+		return d
+	}
+	next, err := ranges.DecodeDirectory(p.Directory)
+	if err != nil {
+		r.fail(err)
+		return d
+	}
+	if r.directory.CompareAndSwap(d, next) {
+		signal(r.rearrange)
+	}
+	return r.Directory()
+}
+
+func (r *Ranges) clock() time.Duration { return time.Since(r.origin) }
+
+// run gives the node its inputs.
+func (r *Ranges) run() {
+	defer func() {
+		if broken := recover(); broken != nil {
+			r.fail(fmt.Errorf("ranges: %v\n%s", broken, debug.Stack()))
+		}
+		r.end()
+		r.operations.stop()
+	}()
+	for r.Directory() == nil {
+		select {
+		case <-r.wake:
+		case <-r.life.Done():
+			return
+		}
+	}
+	n := ranges.New(ranges.Config{Self: r.Self, Life: rand.Uint64(), Patience: r.Election, Timeout: r.Timeout},
+		(*host)(r), r.clock())
+	alarm := time.NewTimer(0)
+	defer alarm.Stop()
+	var inputs []func(*ranges.Node)
+	for due := time.Duration(0); ; {
+		select {
+		case <-r.wake:
+		case <-alarm.C:
+			due = 0
+		case <-r.life.Done():
+			return
+		}
+		runtime.Gosched() // whoever else can run brings more first: fewer, larger batches
+		r.mu.Lock()
+		inputs, r.inbox = r.inbox, inputs[:0]
+		r.mu.Unlock()
+		if n.Advance(r.clock()); r.changed.Swap(false) {
+			n.Look()
+		}
+		for _, f := range inputs {
+			f(n)
+		}
+		clear(inputs)
+		n.Flush()
+		if r.known.Store(n.Known()); n.Due() != due {
+			due = n.Due()
+			alarm.Reset(due - r.clock())
+		}
+	}
+}
+
+// host is the ranges.Host of a member.
+type host Ranges
+
+func (h *host) Send(to process.ID, p *ranges.Packet) { h.node.Note(to, p, p.Large()) }
+func (h *host) Connected(id process.ID) bool         { return h.node.Connected(id) }
+func (h *host) Relays(id process.ID) bool            { return h.Options.Relays(id) }
+func (h *host) Full(id process.ID) bool              { return h.Options.Full(id) }
+
+func (h *host) Home() ranges.Home {
+	state := h.home.PartState()
+	status, _ := h.node.Group(kv.HomeGroup).Status()
+	home := ranges.Home{Directory: (*Ranges)(h).Directory(), Compacted: state.Compacted, Leader: status.Leader,
+		Members: state.Members.Voters}
+	if home.Leader == h.Self {
+		home.Ending = h.home.Ending()
+	}
+	return home
+}
+
+func (h *host) Replica(group uint32) (ranges.Replica, bool) {
+	x, g := h.replica(group), h.node.Group(group)
+	if x == nil || g == nil {
+		return ranges.Replica{}, false
+	}
+	status, _ := g.Status()
+	rep := ranges.Replica{PartState: x.PartState(), ID: x.id, Leader: status.Leader, Bytes: -1}
+	if x.Measured() {
+		rep.Bytes = x.InUse()
+	}
+	return rep, rep.Part != nil
+}
+
+func (h *host) Standing(group uint32) process.Status {
+	if g := h.node.Group(group); g != nil {
+		return g.Standing()
+	}
+	return ranges.NoStanding
+}
+
+func (h *host) Tenancy(lease int64) (kv.Tenancy, bool) { return h.home.Tenancy(lease) }
+
+func (h *host) Progress(group uint32) []process.Progress {
+	if g := h.node.Group(group); g != nil {
+		return g.Progress()
+	}
+	return nil
+}
+
+// A deadline is a context that needs no timer: a group looks at Err of its requests by itself.
+type deadline struct {
+	context.Context
+	at time.Time
+}
+
+func (d *deadline) Err() error {
+	if time.Now().After(d.at) {
+		return context.DeadlineExceeded
+	}
+	return d.Context.Err()
+}
+
+func (h *host) Propose(group uint32, kind process.Kind, cmd []byte, done func(*kv.Result, error)) {
+	answer := func(v any, err error) {
+		result, ok := v.(*kv.Result)
+		if !ok { // a Transfer has none
+			result = new(kv.Result)
+		}
+		(*Ranges)(h).post(func(*ranges.Node) { done(result, err) })
+	}
+	if g := h.node.Group(group); g != nil {
+		g.Submit(&deadline{h.life, time.Now().Add(h.Timeout)}, kind, cmd, answer)
+	} else {
+		answer(nil, node.ErrClosed)
+	}
+}
+
+func (h *host) Confirm(group uint32, done func(error)) {
+	answer := func(err error) { (*Ranges)(h).post(func(*ranges.Node) { done(err) }) }
+	if g := h.node.Group(group); g != nil {
+		g.Confirm(answer)
+	} else {
+		answer(node.ErrClosed)
+	}
+}
+
+func (h *host) Glance(group uint32, q *kv.Query) (*kv.Answer, bool) {
+	if x := h.replica(group); x != nil {
+		return x.Glance(q)
+	}
+	return nil, false
+}
+
+func (h *host) Query(group uint32, q *kv.Query, done func(*kv.Answer, error)) {
+	answer := func(a *kv.Answer, err error) { (*Ranges)(h).post(func(*ranges.Node) { done(a, err) }) }
+	x := h.replica(group)
+	if x == nil {
+		answer(nil, kv.ErrClosed)
+	} else if a, ok := x.Glance(q); ok {
+		answer(a, nil)
+	} else {
+		go func() { answer(x.Query(q)) }() // a store that is closed waits for it
+	}
+}
+
+func (h *host) Time() (earliest, latest time.Duration, ok bool) {
+	return h.kernel.bounds(h.Uncertainty)
+}
+
+// hostError returns an error of the ranges as the etcd API knows it.
+func hostError(err error) error {
+	if errors.Is(err, ranges.ErrTimeout) {
+		return node.ErrLost
+	}
+	if errors.Is(err, ranges.ErrClock) {
+		return errClock
+	}
+	return err
+}

@@ -1,0 +1,283 @@
+package sharded
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"althing/process"
+	"althing/server/kv"
+	"althing/server/node"
+	"althing/server/ranges"
+)
+
+// A Roster says which replicas a member has, by their groups. It keeps a replica from ever starting twice without its
+// data: that one could vote twice.
+type Roster struct {
+	Running map[uint32]process.ID `json:"running,omitempty"` // their stores and their records in the log must be there
+	Gone    map[uint32]process.ID `json:"gone,omitempty"`    // the last one that was removed
+}
+
+func (r Roster) clone() Roster {
+	c := Roster{make(map[uint32]process.ID), make(map[uint32]process.ID)}
+	maps.Copy(c.Running, r.Running)
+	maps.Copy(c.Gone, r.Gone)
+	return c
+}
+
+// DirOf returns the name of the directory of a replica's store.
+func DirOf(group uint32, id process.ID) string { return fmt.Sprintf("%d-%d", group, id) }
+
+// shelf has the replicas of a member.
+type shelf struct {
+	// files is held while a store is made or opened, and while Roster changes.
+	files     sync.Mutex
+	replicas  atomic.Pointer[map[uint32]*replica]
+	rearrange chan struct{}     // holds one
+	tidied    *ranges.Directory // for which stores were last looked for
+}
+
+type replica struct {
+	*kv.Store
+	id     process.ID
+	closed chan struct{}
+}
+
+func (s *shelf) replicasNow() map[uint32]*replica {
+	if all := s.replicas.Load(); all != nil {
+		return *all
+	}
+	return nil
+}
+
+func (s *shelf) replica(group uint32) *replica { return s.replicasNow()[group] }
+
+// shelve adds a replica, or removes it if x is nil.
+func (s *shelf) shelve(group uint32, x *replica) {
+	next := make(map[uint32]*replica)
+	maps.Copy(next, s.replicasNow())
+	if next[group] = x; x == nil {
+		delete(next, group)
+	}
+	s.replicas.Store(&next)
+}
+
+func (r *Ranges) path(group uint32, id process.ID) string {
+	return filepath.Join(r.Dir, DirOf(group, id))
+}
+
+// Child is kv.Options.Child, for the home store too.
+func (r *Ranges) Child(c kv.Child, build func(dir string) error) error {
+	r.files.Lock()
+	defer r.files.Unlock()
+	id := ranges.ChildOn(c, r.Self, r.replica(c.Group) != nil, r.Roster.Gone)
+	if id == 0 {
+		return nil
+	}
+	if err := r.makeDir(); err != nil {
+		return err
+	}
+	return build(r.path(c.Group, id))
+}
+
+// makeDir makes the directory of the stores, durably.
+func (r *Ranges) makeDir() error {
+	if err := os.Mkdir(r.Dir, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
+		return err
+	}
+	parent, err := os.Open(filepath.Dir(r.Dir))
+	if err != nil {
+		return err
+	}
+	return errors.Join(parent.Sync(), parent.Close())
+}
+
+// Open opens the stores of the roster, and returns them as the guests of the member's node.
+func (r *Ranges) Open(home *kv.Store) (map[uint32]node.Guest, error) {
+	r.home = home
+	guests := make(map[uint32]node.Guest)
+	for group, id := range r.Roster.Running {
+		g, err := r.open(group, id, false)
+		if err != nil {
+			return nil, err
+		}
+		guests[group] = g
+	}
+	return guests, nil
+}
+
+func (r *Ranges) open(group uint32, id process.ID, eager bool) (node.Guest, error) {
+	r.files.Lock()
+	defer r.files.Unlock()
+	err := r.makeDir()
+	if err != nil {
+		return node.Guest{}, err
+	}
+	x := &replica{id: id, closed: make(chan struct{})}
+	o := kv.Options{Dir: r.path(group, id), Home: r.home, Heir: group == ranges.SequencerGroup+1, Child: r.Child}
+	if x.Store, err = kv.Open(o); err != nil {
+		return node.Guest{}, fmt.Errorf("range %d: %w", group, err)
+	}
+	r.shelve(group, x)
+	go func() {
+		select {
+		case <-x.Failed():
+			r.fail(fmt.Errorf("range %d: %w", group, x.Err()))
+		case <-x.closed:
+		}
+	}()
+	return node.Guest{Machine: x.Store, Protocol: ranges.Protocol(r.Protocol, id, eager), Patient: kv.IsSteps}, nil
+}
+
+// Close closes the stores, after the node.
+func (r *Ranges) Close() error {
+	replicas := slices.Collect(maps.Values(r.replicasNow()))
+	errs := make([]error, len(replicas))
+	var work sync.WaitGroup
+	for i, x := range replicas {
+		close(x.closed)
+		work.Go(func() { errs[i] = x.Stop() })
+	}
+	work.Wait()
+	return errors.Join(errs...)
+}
+
+// arrangeEvery is how often the replicas are looked at without a new directory: a split may have made a store.
+const arrangeEvery = 100 * time.Millisecond
+
+func (r *Ranges) keepArranged() {
+	for {
+		var tick <-chan time.Time
+		if d := r.directory.Load(); d != nil {
+			if err := r.arrange(d); err != nil {
+				r.fail(err)
+				return
+			}
+			tick = time.After(arrangeEvery)
+		}
+		select {
+		case <-tick:
+		case <-r.rearrange:
+		case <-r.life.Done():
+			return
+		}
+	}
+}
+
+// arrange runs the replicas that a directory names, and no others.
+func (r *Ranges) arrange(d *ranges.Directory) error {
+	held, inUse := make(map[uint32]ranges.Held), int64(0)
+	for group, x := range r.replicasNow() {
+		held[group] = ranges.Held{ID: x.id, Part: x.PartState().Part}
+		inUse += x.InUse()
+	}
+	r.here.Store(inUse)
+	r.post(r.sumUp)
+	start, remove := ranges.Arrange(d, r.Self, held, func(group uint32, id process.ID) bool {
+		_, err := os.Stat(r.path(group, id))
+		return err == nil
+	}, r.Roster.Gone)
+	for _, group := range remove {
+		if err := r.remove(group); err != nil {
+			return fmt.Errorf("remove the replica of range %d: %w", group, err)
+		}
+	}
+	for _, group := range start {
+		if err := r.start(d.Group(group)); err != nil {
+			return fmt.Errorf("start a replica of range %d: %w", group, err)
+		}
+	}
+	if r.tidied == d {
+		return nil
+	}
+	r.tidied = d
+	return r.tidy(d)
+}
+
+// sumUp adds up what the leaders have reported.
+func (r *Ranges) sumUp(n *ranges.Node) {
+	all, reports := int64(0), n.Survey().Reports
+	for _, report := range reports {
+		all += max(report.Bytes, 0)
+	}
+	r.all.Store(all)
+	r.leaderless.Store(int64(max(0, len(r.Directory().Groups)-len(reports))))
+}
+
+// Count returns how many ranges the cluster has, and of how many groups no leader is heard.
+func (r *Ranges) Count() (all, leaderless int) {
+	if d := r.directory.Load(); d != nil {
+		all = len(d.WithKeys())
+	}
+	return all, int(r.leaderless.Load())
+}
+
+// record changes the roster durably.
+func (r *Ranges) record(change func(Roster)) error {
+	r.files.Lock()
+	defer r.files.Unlock()
+	next := r.Roster.clone()
+	change(next)
+	if err := r.Save(next); err != nil {
+		return err
+	}
+	r.Roster = next
+	return nil
+}
+
+func (r *Ranges) start(of *ranges.Range) error {
+	id := of.On(r.Self)
+	guest, err := r.open(of.Group, id, of.Leader == r.Self)
+	if err != nil {
+		return err
+	}
+	r.Log.Info("starting a replica", "range", of.Group, "keys", of.Span.String())
+	return r.node.Add(of.Group, guest, func() error {
+		return r.record(func(next Roster) { next.Running[of.Group] = id })
+	})
+}
+
+func (r *Ranges) remove(group uint32) error {
+	x := r.replica(group)
+	r.Log.Info("removing a replica that has moved to another member", "range", group)
+	if err := r.record(func(next Roster) {
+		delete(next.Running, group)
+		next.Gone[group] = x.id
+	}); err != nil {
+		return err
+	}
+	if err := r.node.Remove(group); err != nil {
+		return err
+	}
+	r.shelve(group, nil)
+	r.Changed()
+	close(x.closed)
+	return errors.Join(x.Close(), os.RemoveAll(r.path(group, x.id)))
+}
+
+// tidy removes the stores of replicas that have moved away before they ran, or whose removal a crash has interrupted.
+func (r *Ranges) tidy(d *ranges.Directory) error {
+	r.files.Lock()
+	defer r.files.Unlock()
+	entries, err := os.ReadDir(r.Dir)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	for _, e := range entries {
+		var group uint32
+		var id process.ID
+		if _, bad := fmt.Sscanf(e.Name(), "%d-%d", &group, &id); bad != nil || e.Name() != DirOf(group, id) {
+			continue // not ours
+		}
+		if of := d.Group(group); of != nil && of.Retired(id) && r.Roster.Running[group] != id {
+			err = errors.Join(err, os.RemoveAll(r.path(group, id)))
+		}
+	}
+	return err
+}

@@ -1,0 +1,53 @@
+package recorddb
+
+import (
+	"errors"
+	"hash/maphash"
+	"sync"
+)
+
+// present has hashes of all keys, as long as there are few: to look up a new key in the database takes as long as all
+// else that a node does for it.
+type present struct {
+	mu   sync.RWMutex
+	all  map[uint64]struct{} // nil: unknown
+	seed maphash.Seed
+}
+
+func (p *present) add(key string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.all != nil {
+		p.all[maphash.String(p.seed, key)] = struct{}{}
+	}
+}
+
+// lacks reports whether there is certainly no such key.
+func (p *present) lacks(key string) bool {
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	if p.all == nil {
+		return false
+	}
+	_, maybe := p.all[maphash.String(p.seed, key)]
+	return !maybe
+}
+
+func (p *present) forget() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.all = nil
+}
+
+// note fills present from the database, before anything else uses it.
+func (d *DB) note() (err error) {
+	d.present.all, d.present.seed = make(map[uint64]struct{}), maphash.MakeSeed()
+	it, err := d.state.DB().NewIter(nil)
+	if err != nil {
+		return err
+	}
+	for ok := it.First(); ok; ok = it.Next() {
+		d.present.add(string(it.Key()))
+	}
+	return errors.Join(it.Error(), it.Close())
+}

@@ -1,0 +1,75 @@
+package oraclenode
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"althing/oracle"
+	"althing/process"
+	"althing/protocol/ocr"
+	"althing/server/oraclenode/fetch"
+)
+
+// observe begins a round at each multiple of the period, until ctx ends. It skips rounds for which it is late.
+func (o *operator) observe(ctx context.Context) {
+	log := newQuietLog(o.Log)
+	period := uint64(o.Config.Period.Milliseconds())
+	for began, round := time.Now(), uint64(0); ; {
+		next := (uint64(time.Now().UnixMilli())/period + 1) * period
+		if next == round { // the timer was a little faster than the clock
+			next += period
+		}
+		round = next
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(time.Until(oracle.Time(round))):
+		}
+		if time.Since(oracle.Time(round)).Abs() >= o.Config.Period { // values of now are not those of the round
+			continue
+		}
+		responses := o.Fetcher.Fetch(ctx, oracle.Time(round))
+		if ctx.Err() != nil {
+			return
+		}
+		_, err := o.node.Store(storeID).Do(ctx, process.Command, ocr.Observe(round, o.evaluate(responses, log)))
+		if err != nil && ctx.Err() == nil {
+			log.warn("submit", "could not begin a round", "round", round, "error", err)
+		}
+		if why := o.trouble(); why != "" && time.Since(began) > o.patience() {
+			log.warn("trouble", "this operator does not take part in rounds", "why", why)
+		}
+	}
+}
+
+// evaluate returns the values of all feeds, and logs the sources that are of no use.
+func (o *operator) evaluate(responses []fetch.Response, log *quietLog) []ocr.Reading {
+	contents := fetch.Contents(responses)
+	readings := make([]ocr.Reading, 0, len(o.Config.Feeds))
+	for i := range o.Config.Feeds {
+		f := &o.Config.Feeds[i]
+		r := f.Evaluate(contents)
+		for j, a := range r.Answers {
+			switch s := &f.Sources[j]; {
+			case a.Err != nil:
+				o.metrics.sources.WithLabelValues(s.Name, "failed").Inc()
+				from := &responses[s.Document]
+				log.warn(fmt.Sprint("failed", s.Document, from.Status, from.Err == nil), "a source gave no value",
+					"source", s.Name, "feed", f.Name, "why", a.Err)
+			case a.Rejected != "":
+				o.metrics.sources.WithLabelValues(s.Name, "rejected").Inc()
+				log.warn(fmt.Sprint("rejected", s.Document), "a source deviates", "source", s.Name, "feed", f.Name,
+					"value", a.Value.String(), "why", a.Rejected)
+			}
+		}
+		if o.board.observed(f.Name, r.Err == nil); r.Err != nil {
+			log.warn("feed", "this operator has no value for a feed; althing oracle test shows all answers",
+				"feed", f.Name, "why", r.Err)
+			continue
+		}
+		readings = append(readings, ocr.Reading{Feed: f.Name, Value: r.Value})
+	}
+	o.metrics.blind.Set(float64(len(o.Config.Feeds) - len(readings)))
+	return readings
+}

@@ -1,0 +1,181 @@
+// Package oraclenode runs one operator of an oracle network: it fetches the sources in each round, hosts the protocol
+// (protocol/ocr) on a node, keeps the reports, and serves them over HTTP.
+//
+// Its data are in a folder of the data directory that is named after the network's ID, so other operators or another
+// name begin anew beside the old data:
+//
+//	wal          the last round in which it voted, and the latest report of each feed
+//	history.db   earlier reports, up to a size
+//	evidence     proofs that an operator signed two reports for one round
+package oraclenode
+
+import (
+	"cmp"
+	"context"
+	"crypto/ed25519"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"althing/oracle"
+	"althing/oracle/feeds"
+	"althing/process"
+	"althing/protocol/ocr"
+	"althing/server/node"
+	"althing/server/oraclenode/fetch"
+)
+
+// DefaultHistoryBytes holds half a million reports of a few feeds.
+const DefaultHistoryBytes = 256 << 20
+
+// Options say which operator runs, and where.
+type Options struct {
+	Config       *feeds.Config // with a network that has Key
+	Key          ed25519.PrivateKey
+	Fetcher      *fetch.Fetcher
+	Dir          string
+	Peers, API   net.Listener // Run closes them
+	HistoryBytes int64        // 0: DefaultHistoryBytes
+	Log          *slog.Logger
+	// Wrap, if set, returns the process that runs in place of the honest one: a liar, for tests and demonstrations.
+	Wrap func(process.Process) process.Process
+}
+
+// An operator is one that runs.
+type operator struct {
+	Options
+	network *oracle.Network
+	self    process.ID
+	node    *node.Node
+	board   *board
+	history *history
+	suspect *suspects
+	metrics *metrics
+}
+
+// storeID is the number of the protocol's process on its node.
+const storeID = 1
+
+// Run runs an operator until ctx ends, or until its log cannot be written.
+func Run(ctx context.Context, options Options) (err error) {
+	defer options.API.Close()
+	defer options.Peers.Close()
+	defer options.Fetcher.Close()
+	o := &operator{Options: options, network: options.Config.Network, board: newBoard(options.Config)}
+	o.self = process.ID(o.network.Number(o.Key.Public().(ed25519.PublicKey)))
+	id := o.network.ID()
+	o.Dir = filepath.Join(o.Dir, fmt.Sprintf("%x", id[:8]))
+	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
+		return err
+	}
+	o.metrics = newMetrics(o.board)
+	o.suspect = newSuspects(o)
+	o.history, err = openHistory(filepath.Join(o.Dir, "history.db"), cmp.Or(o.HistoryBytes, DefaultHistoryBytes), o.Log)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, o.history.close()) }()
+	if err := o.openNode(); err != nil {
+		return fmt.Errorf("%w; if the files are damaged, remove %s: the other operators send the latest reports", err,
+			filepath.Join(o.Dir, "wal"))
+	}
+	return errors.Join(o.serve(ctx), o.node.Close())
+}
+
+func (o *operator) serve(ctx context.Context) (err error) {
+	o.Log.Info("started", "network", o.network.Name(), "operators", o.network.Size(), "may_lie", o.network.Faults(),
+		"feeds", len(o.Config.Feeds), "period", o.Config.Period, "api", o.API.Addr().String())
+	server := &http.Server{Handler: o.routes(), ReadTimeout: 10 * time.Second, WriteTimeout: time.Minute,
+		IdleTimeout: 2 * time.Minute}
+	ctx, stop := context.WithCancel(ctx)
+	served := make(chan error, 1)
+	var running sync.WaitGroup
+	running.Go(func() { served <- server.Serve(o.API) })
+	running.Go(func() { o.observe(ctx) })
+	select {
+	case <-ctx.Done():
+	case err = <-served:
+	case <-o.node.Failed():
+		err = o.node.Err()
+	}
+	stop()
+	server.Close()
+	running.Wait()
+	return err
+}
+
+func (o *operator) openNode() error {
+	// An earlier life may have voted in the round that is due by the others' clocks, and its disk may be lost.
+	after := time.Now().Add(o.Config.Period / 2)
+	p := ocr.New(ocr.Options{Period: o.Config.Period, Feeds: o.Config.Rules(), After: uint64(after.UnixMilli())})
+	plain := p.New
+	p.New = func(c process.Config) process.Process {
+		w := watched{plain(c).(*ocr.Operator), o.take}
+		if o.Wrap != nil {
+			return o.Wrap(w)
+		}
+		return w
+	}
+	var group process.Group
+	for id := range process.ID(o.network.Size()) {
+		group.Voters = append(group.Voters, id+1)
+	}
+	k := &keys{o.network, o.Key, o.metrics}
+	config, err := k.tls()
+	if err != nil {
+		return err
+	}
+	cluster := sha256.Sum256(fmt.Appendf(nil, "%x %d", [32]byte(o.network.ID()), o.Config.Period))
+	o.node, err = node.Open(node.Options{Self: o.self, Cluster: binary.BigEndian.Uint64(cluster[:]), Dir: o.Dir,
+		Listener: o.Peers, TLS: config, Verify: k.verifyPeer, Keys: func(uint32) node.Keys { return k },
+		Stores: map[uint32]node.StoreOptions{storeID: {Protocol: p, Group: group}},
+		Log:    o.Log, Limits: node.Limits{SegmentBytes: 4 << 20}})
+	if err != nil {
+		return err
+	}
+	for _, id := range group.Voters {
+		if id != o.self {
+			o.node.SetPeer(id, o.Config.Addresses[o.name(id)].Peer)
+		}
+	}
+	return nil
+}
+
+func (o *operator) name(id process.ID) string { return o.network.Operator(int(id)).Name }
+
+// watched passes on what the process finds in each step.
+type watched struct {
+	*ocr.Operator
+	take func(process.InputKind, ocr.News)
+}
+
+func (w watched) Step(in process.Input, out *process.Output) {
+	w.Operator.Step(in, out)
+	w.take(in.Kind, w.News())
+}
+
+// take runs in the loop of the process. A report is served before it is durable here: its signatures make it final.
+func (o *operator) take(after process.InputKind, news ocr.News) {
+	if news.Settled != 0 {
+		o.board.settle(news.Settled)
+		o.metrics.rounds.Inc()
+	}
+	for _, r := range news.Reports {
+		o.history.add(r)
+		if o.board.post(r); after != process.Start {
+			o.metrics.delay.Observe(time.Since(oracle.Time(r.Round)).Seconds())
+			o.metrics.values.Add(float64(len(r.Entries)))
+		}
+	}
+	for i := range news.Deviations {
+		o.suspect.note(&news.Deviations[i])
+	}
+}

@@ -1,0 +1,38 @@
+package oraclenode
+
+import (
+	"log/slog"
+	"time"
+)
+
+// quietTime is how long a warning is not repeated. A bad source would otherwise write a line for each of its feeds in
+// each round.
+const quietTime = time.Minute
+
+// A quietLog writes one warning of each topic in a quietTime, and counts the others. One goroutine uses it, with a
+// bounded set of topics.
+type quietLog struct {
+	log    *slog.Logger
+	topics map[string]topic
+}
+
+type topic struct {
+	lastWritten time.Time
+	skipped     int
+}
+
+func newQuietLog(log *slog.Logger) *quietLog { return &quietLog{log, map[string]topic{}} }
+
+func (q *quietLog) warn(about, message string, args ...any) {
+	t := q.topics[about]
+	if time.Since(t.lastWritten) < quietTime {
+		t.skipped++
+		q.topics[about] = t
+		return
+	}
+	if t.skipped > 0 {
+		args = append(args, "similar", t.skipped)
+	}
+	q.log.Warn(message, args...)
+	q.topics[about] = topic{lastWritten: time.Now()}
+}

@@ -1,8 +1,0 @@
-//go:build !linux
-
-package live
-
-import "time"
-
-// maxError knows no bound: only Linux is asked for one.
-func maxError() (time.Duration, bool) { return 0, false }
