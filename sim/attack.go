@@ -67,20 +67,20 @@ func (p *plan) drawAttack(o *Options) {
 	switch {
 	case a.network == timely:
 		p.faults &= Compact
-		p.loss, p.duplicate, p.tail, p.ppm, p.strikes = 0, 0, 0, 0, strikes{}
+		p.loss, p.duplicate, p.tail, p.ppm, p.targeted = 0, 0, 0, 0, targetedFaults{}
 		p.election, p.heartbeat = process.Span{Min: electionMin, Max: 2 * electionMin}, electionMin/5
 		p.delayMin, p.delayMean, p.sync = min(p.delayMin, time.Millisecond), time.Millisecond/2, time.Millisecond/2
 		p.batch = 0 // One bundle for each slot would overload the leader.
 	case a.network == selective && (o.Faults &^ o.off).Has(Partition):
 		p.faults &= Compact | Crash | Reorder | Duplicate
-		p.loss, p.tail, p.strikes = 0, 0, strikes{}
+		p.loss, p.tail, p.targeted = 0, 0, targetedFaults{}
 		p.every[Crash.Number()] = max(p.every[Crash.Number()], 2*time.Second)
 		p.hasten(&d)
 		p.delayMean, p.sync = p.election.Min/40, p.election.Min/40
 		a.window, a.blocked = d.Span(p.election.Max, 4*p.election.Max), d.Scale(300_000, 700_000)
 	case a.network == churning && (o.Faults &^ o.off).Has(Members):
 		p.faults = p.faults&(Compact|Reorder|Duplicate) | Members
-		p.loss, p.tail, p.strikes, p.mood = 0, 0, strikes{}, calm
+		p.loss, p.tail, p.targeted, p.profile = 0, 0, targetedFaults{}, calm
 		if a.idle = d.Below(2) == 0; a.idle {
 			p.rate = max(p.rate, idleRate)
 		}
@@ -91,7 +91,7 @@ func (p *plan) drawAttack(o *Options) {
 
 // idle reports whether a client only reads this time. Slots then pass without entries, so that a checkpoint can have
 // the index of the one before it, or of a membership change.
-func (s *sim) idle(d *rng.Dice) bool {
+func (s *sim) idle(d *rng.Source) bool {
 	return s.plan.attack.idle && s.operator.asked > 0 && !s.settling.on && d.Below(25) != 0
 }
 

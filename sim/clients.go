@@ -18,7 +18,7 @@ import (
 // thing after the other; it asks again, elsewhere, what is not answered. For
 // groups without a total order, see tell.
 type client struct {
-	rng.Dice
+	rng.Source
 	session uint64 // 0: not open yet
 	seq     uint64
 	wake    uint64 // number of the wake-up that counts
@@ -53,7 +53,7 @@ type reply struct {
 
 func (s *sim) startClients() {
 	for i := range s.plan.clients {
-		c := client{Dice: rng.New(s.opt.Seed, clientStream+uint64(i)), target: 1}
+		c := client{Source: rng.New(s.opt.Seed, clientStream+uint64(i)), target: 1}
 		if !s.total {
 			c.target = process.ID(1 + i%s.plan.nodes)
 		}
@@ -182,7 +182,7 @@ func (s *sim) begin(i int) {
 	key := c.Below(min(s.plan.keys, maxKeys))
 	o := history.Op{Client: i, Key: "k" + strconv.Itoa(key), Arg: fmt.Sprintf("%d.%d", i, c.seq)}
 	kind := process.Command
-	switch n, idle := c.Below(100), s.idle(&c.Dice); {
+	switch n, idle := c.Below(100), s.idle(&c.Source); {
 	case c.Below(100) < s.plan.reads || s.loyal(i) || idle:
 		o.Kind, o.Arg = history.Get, ""
 		if n < 85 || s.onlooker(i) || idle { // the others go through the log
@@ -229,7 +229,7 @@ func command(o *history.Op) []byte {
 // ask sends the request on its way, and sets a time to wait for the answer.
 func (s *sim) ask(i int) {
 	c := &s.clients[i]
-	s.send(schedule.Call{Client: i, Op: c.op, Req: c.req, To: c.target}, s.travel(s.home(i), c.target, &c.Dice))
+	s.send(schedule.Call{Client: i, Op: c.op, Req: c.req, To: c.target}, s.travel(s.home(i), c.target, &c.Source))
 	s.sleep(i, s.plan.retry+c.Around(s.plan.retry/4))
 }
 
@@ -288,7 +288,7 @@ func (s *sim) reply(a *world.Answer) {
 	if c.Chance(s.plan.loss) {
 		return
 	}
-	at := s.now + s.travel(a.Node, s.home(i), &c.Dice)
+	at := s.now + s.travel(a.Node, s.home(i), &c.Source)
 	s.heap.Push(eventqueue.Event{At: at, Kind: evAnswer, Arg: s.replies.Add(reply{i, s.now, *a})})
 }
 

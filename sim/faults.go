@@ -28,7 +28,7 @@ func (s *sim) startFaults() {
 
 // bringAnother lets a second fault follow soon, if the seed is so inclined: most
 // of what goes wrong takes two that meet.
-func (s *sim) bringAnother(d *rng.Dice) {
+func (s *sim) bringAnother(d *rng.Source) {
 	if !d.Chance(s.plan.together) {
 		return
 	}
@@ -105,7 +105,7 @@ func (s *sim) fault(i int) {
 
 // victim returns the replica that a fault meets: any, or rather often one that
 // leads, for that is where most is at stake.
-func (s *sim) victim(d *rng.Dice) process.ID {
+func (s *sim) victim(d *rng.Source) process.ID {
 	id := process.ID(1 + d.Below(s.w.Replicas()))
 	if d.Chance(400_000) {
 		for i := range s.w.Replicas() {
@@ -118,12 +118,12 @@ func (s *sim) victim(d *rng.Dice) process.ID {
 }
 
 // partition cuts some links, and mends them later.
-func (s *sim) partition(d *rng.Dice) {
+func (s *sim) partition(d *rng.Source) {
 	n := s.w.Replicas()
 	victim, other := s.victim(d), process.ID(1+d.Below(n))
 	side := d.Uint64()
 	shape := d.Below(6)
-	if s.plan.mood == leases && n > 1 && d.Chance(800_000) { // one hears no leader that others hear
+	if s.plan.profile == leases && n > 1 && d.Chance(800_000) { // one hears no leader that others hear
 		if old := s.leading(0); old != 0 {
 			shape, victim = 4, old
 			other = process.ID(1 + (int(old)+d.Below(n-1))%n)

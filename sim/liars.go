@@ -37,7 +37,7 @@ func (s *sim) startLiars() {
 // relapseEvery is the mean time between two restarts of a twin.
 const relapseEvery = time.Second
 
-func (s *sim) relapseLater(twin process.ID, d *rng.Dice) {
+func (s *sim) relapseLater(twin process.ID, d *rng.Source) {
 	s.heap.Push(eventqueue.Event{At: s.now + d.Around(relapseEvery), Kind: evRelapse, Node: uint16(twin)})
 }
 

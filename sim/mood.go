@@ -9,25 +9,25 @@ import (
 	"althing/sim/schedule"
 )
 
-// A mood is a kind of situation that a seed causes on purpose, because it is rare by
+// A faultProfile is a kind of situation that a seed causes on purpose, because it is rare by
 // chance. Most seeds are calm, and have only random faults.
-type mood uint8
+type faultProfile uint8
 
 const (
-	calm    mood = iota
-	storm        // election timeouts are hardly longer than message delays: candidates compete
-	ambush       // leaders fail at critical moments
-	leases       // old leaders are cut off while they may still believe that they lead
-	changes      // the group changes as soon as there is a new leader, again and again
+	calm    faultProfile = iota
+	storm                // election timeouts are hardly longer than message delays: candidates compete
+	ambush               // leaders fail at critical moments
+	leases               // old leaders are cut off while they may still believe that they lead
+	changes              // the group changes as soon as there is a new leader, again and again
 )
 
-func (m mood) String() string {
+func (m faultProfile) String() string {
 	return [...]string{"calm", "storm", "ambush", "leases", "changes"}[m]
 }
 
-// strikes are the probabilities, in ppm, of a fault at a critical moment, which the Status
+// targetedFaults are the probabilities, in ppm, of a fault at a critical moment, which the Status
 // of a replica shows.
-type strikes struct {
+type targetedFaults struct {
 	epoch  int // a replica is the first in a new epoch: the old leader is cut off
 	enter  int // a replica enters an epoch after others: it fails
 	office int // a replica becomes leader: it fails
@@ -38,8 +38,8 @@ type strikes struct {
 }
 
 // drawMood draws the mood of a seed, and sets the parameters for it.
-func (p *plan) drawMood(d *rng.Dice, o *Options) {
-	p.strikes, p.hurry = strikes{hurry: 200_000}, 2*time.Millisecond
+func (p *plan) drawMood(d *rng.Source, o *Options) {
+	p.targeted, p.hurry = targetedFaults{hurry: 200_000}, 2*time.Millisecond
 	on := func(kinds Faults) {
 		for i := range faultKinds {
 			if kind := kinds & o.Faults &^ o.off &^ p.faults & (1 << i); kind != 0 {
@@ -49,13 +49,13 @@ func (p *plan) drawMood(d *rng.Dice, o *Options) {
 		}
 	}
 	p.single, p.stray = 600_000, 250_000
-	p.mood = rng.Pick(d, []mood{calm, calm, calm, calm, calm, storm, storm, ambush, ambush, ambush,
+	p.profile = rng.Pick(d, []faultProfile{calm, calm, calm, calm, calm, storm, storm, ambush, ambush, ambush,
 		leases, leases, leases, leases, leases, changes, changes, changes, changes, changes})
-	switch p.mood {
+	switch p.profile {
 	case storm:
 		on(Crash | Duplicate | Reorder)
 		p.hasten(d)
-		p.strikes.enter, p.strikes.crash = d.Scale(50_000, 400_000), 1_000_000
+		p.targeted.enter, p.targeted.crash = d.Scale(50_000, 400_000), 1_000_000
 		p.duplicate = p.ifEnabled(Duplicate, d.Scale(100_000, 500_000))
 		p.lease = d.Chance(100_000)
 		p.reads, p.stray = 50, 500_000
@@ -64,8 +64,8 @@ func (p *plan) drawMood(d *rng.Dice, o *Options) {
 		p.hasten(d)
 		p.batch, p.window = 1, rng.Pick(d, []int{0, 1})
 		p.rate = d.Scale(5, 80)
-		p.strikes.office, p.strikes.first = d.Scale(200_000, 800_000), d.Scale(200_000, 800_000)
-		p.strikes.crash = rng.Pick(d, []int{0, 300_000, 700_000})
+		p.targeted.office, p.targeted.first = d.Scale(200_000, 800_000), d.Scale(200_000, 800_000)
+		p.targeted.crash = rng.Pick(d, []int{0, 300_000, 700_000})
 	case leases:
 		p.oldLeaders(d, on)
 	case changes:
@@ -76,15 +76,15 @@ func (p *plan) drawMood(d *rng.Dice, o *Options) {
 		p.hasten(d)
 		p.single = 900_000
 		p.hurry = d.Span(100*time.Microsecond, 2*time.Millisecond)
-		p.strikes.hurry, p.strikes.crash = 600_000, rng.Pick(d, []int{0, 200_000})
-		p.strikes.office, p.strikes.first = d.Scale(150_000, 600_000), d.Scale(50_000, 400_000)
+		p.targeted.hurry, p.targeted.crash = 600_000, rng.Pick(d, []int{0, 200_000})
+		p.targeted.office, p.targeted.first = d.Scale(150_000, 600_000), d.Scale(50_000, 400_000)
 		p.apart = 3 * p.election.Max
 	}
 }
 
 // oldLeaders sets up leaders that are cut off or paused while others elect a new one,
 // and clients that still send them requests.
-func (p *plan) oldLeaders(d *rng.Dice, on func(Faults)) {
+func (p *plan) oldLeaders(d *rng.Source, on func(Faults)) {
 	p.lease = true
 	p.delayMin, p.delayMean = time.Millisecond, d.Span(100*time.Microsecond, 2*time.Millisecond)
 	p.sync, p.tail, p.loss = min(p.sync, time.Millisecond), 0, 0
@@ -92,7 +92,7 @@ func (p *plan) oldLeaders(d *rng.Dice, on func(Faults)) {
 	p.election.Max = electionMin + d.Span(5*time.Millisecond, 40*time.Millisecond)
 	p.keys, p.stray, p.retry = 1, 700_000, 60*time.Millisecond
 	p.reads, p.pace = 20, d.Span(30*time.Millisecond, 300*time.Millisecond)
-	p.strikes.epoch = d.Scale(300_000, 1_000_000)
+	p.targeted.epoch = d.Scale(300_000, 1_000_000)
 	on(Partition)
 	p.every[Partition.Number()] = d.Span(300*time.Millisecond, 2*time.Second)
 	p.last[Partition.Number()] = d.Span(200*time.Millisecond, 800*time.Millisecond)
@@ -113,12 +113,12 @@ func (p *plan) oldLeaders(d *rng.Dice, on func(Faults)) {
 		p.last[Crash.Number()] = d.Span(100*time.Microsecond, time.Millisecond)
 		p.every[Partition.Number()] = d.Span(300*time.Millisecond, time.Second)
 		p.last[Partition.Number()] = d.Span(200*time.Millisecond, 400*time.Millisecond)
-		p.strikes.alarm = 900_000
+		p.targeted.alarm = 900_000
 	}
 }
 
 // hasten makes election timeouts and crashes short compared with message delays.
-func (p *plan) hasten(d *rng.Dice) {
+func (p *plan) hasten(d *rng.Source) {
 	low := d.Span(30*time.Millisecond, 80*time.Millisecond)
 	p.election = process.Span{Min: low, Max: low + d.Span(low/8, low)}
 	p.heartbeat = d.Between(low/3, low*2/3)
@@ -139,7 +139,7 @@ func (p *plan) ifEnabled(kind Faults, ppm int) int {
 // turn causes a fault if the Status of a replica shows a critical moment after its step.
 func (s *sim) turn(id process.ID) {
 	st, n, d := s.w.Status(id), s.node(id), &s.mood
-	k := &s.plan.strikes
+	k := &s.plan.targeted
 	entered := st.Epoch > n.epoch
 	n.epoch = st.Epoch
 	switch {
@@ -165,7 +165,7 @@ func (s *sim) turn(id process.ID) {
 		}
 	} else if st.Epoch == s.epoch && st.Commit > n.first {
 		n.first = ^uint64(0)
-		if s.plan.mood == changes && s.random() && d.Chance(k.hurry) {
+		if s.plan.profile == changes && s.random() && d.Chance(k.hurry) {
 			s.heap.Push(eventqueue.Event{At: s.now, Kind: evHurry})
 		}
 		if d.Chance(k.first) {
@@ -204,7 +204,7 @@ func (s *sim) leading(id process.ID) process.ID {
 func (s *sim) strike(id process.ID) {
 	d := &s.mood
 	switch {
-	case !d.Chance(s.plan.strikes.crash):
+	case !d.Chance(s.plan.targeted.crash):
 		s.split(id, 0)
 	case s.settling.on || !s.plan.faults.Has(Crash):
 	case d.Chance(500_000):

@@ -17,7 +17,7 @@ import (
 // changes the members for no reason if that is among the faults. It wants one
 // thing at a time, and looks at what was decided rather than at answers.
 type operator struct {
-	rng.Dice
+	rng.Source
 	lost   int // replicas that will never come back
 	asked  int // changes asked for
 	waits  bool
@@ -63,7 +63,7 @@ func (s *sim) operate() {
 	if o.waits && s.now < o.until || g.Joint() || !s.change(&g) {
 		return
 	}
-	s.request(&g, s.somebody(&o.Dice), 0)
+	s.request(&g, s.somebody(&o.Source), 0)
 }
 
 // maxReplacements bounds the cost of a run: replicas that were replaced keep running.
@@ -72,13 +72,13 @@ const maxReplacements = 5
 // replace asks to exchange an honest voter for one that does not run yet, as "althing member replace" does. The new
 // one then knows the group that it is part of.
 func (s *sim) replace(g *process.Group) {
-	o, out := &s.operator, rng.Pick(&s.operator.Dice, g.Voters)
+	o, out := &s.operator, rng.Pick(&s.operator.Source, g.Voters)
 	if s.settling.on || o.waits && s.now < o.until || s.w.Lies(out) || s.counts["replacement"] == maxReplacements {
 		return
 	}
 	remove(g, out)
 	g.Voters = insert(g.Voters, process.ID(s.w.Replicas()+1))
-	s.request(g, s.somebody(&o.Dice), 0)
+	s.request(g, s.somebody(&o.Source), 0)
 }
 
 // startAwaited starts the replica that a replacement has added to the group, if there is one.
@@ -126,15 +126,15 @@ func (s *sim) request(g *process.Group, to process.ID, after time.Duration) {
 // is wrong with changes shows when they cannot be decided.
 func (s *sim) hurry() {
 	o, g := &s.operator, s.w.Members()
-	to := s.somebody(&o.Dice)
-	if s.plan.mood == changes && s.plan.faults.Has(Partition) && o.Chance(500_000) && s.rival(g, to) {
+	to := s.somebody(&o.Source)
+	if s.plan.profile == changes && s.plan.faults.Has(Partition) && o.Chance(500_000) && s.rival(g, to) {
 		return
 	}
 	if s.plan.faults.Has(Partition) && o.Chance(500_000) {
-		if s.plan.mood == changes {
+		if s.plan.profile == changes {
 			s.split(to, 0)
 		} else {
-			s.partition(&o.Dice)
+			s.partition(&o.Source)
 		}
 	}
 	for i := range 1 + o.Below(3) {
@@ -171,7 +171,7 @@ func (s *sim) rival(g process.Group, to process.ID) bool {
 }
 
 // somebody returns the replica that gets a request: usually the leader.
-func (s *sim) somebody(d *rng.Dice) process.ID {
+func (s *sim) somebody(d *rng.Source) process.ID {
 	id, epoch := process.ID(1+d.Below(s.w.Replicas())), uint64(0)
 	if d.Chance(100_000) {
 		return id
@@ -209,7 +209,7 @@ func (s *sim) change(g *process.Group) bool {
 			return remove(g, id)
 		}
 		if random && o.Chance(300_000) && len(g.Voters) > 1 { // in place of another: two changes at once
-			remove(g, rng.Pick(&o.Dice, g.Voters))
+			remove(g, rng.Pick(&o.Source, g.Voters))
 		}
 		remove(g, id)
 		g.Voters = insert(g.Voters, id)
@@ -219,7 +219,7 @@ func (s *sim) change(g *process.Group) bool {
 	case !random:
 		return false
 	case len(g.Voters) > 2 && o.Chance(500_000):
-		return remove(g, rng.Pick(&o.Dice, g.Voters))
+		return remove(g, rng.Pick(&o.Source, g.Voters))
 	case len(g.Voters) < maxVoters:
 		return s.admit(g)
 	}
@@ -232,7 +232,7 @@ func (s *sim) shuffle(g *process.Group) bool {
 	o := &s.operator
 	if o.Chance(s.plan.single) {
 		if o.Chance(500_000) {
-			return len(g.Voters) > 1 && remove(g, rng.Pick(&o.Dice, g.Voters))
+			return len(g.Voters) > 1 && remove(g, rng.Pick(&o.Source, g.Voters))
 		}
 		id := process.ID(1 + o.Below(s.w.Replicas()))
 		for n := s.w.Replicas(); n > 0 && (!s.runs(id) || g.Votes(id)); n-- {

@@ -104,8 +104,8 @@ type plan struct {
 	election            process.Span
 	trailing            uint64
 	batch, window       int // process.Config.BatchBytes and Window
-	mood                mood
-	strikes             strikes
+	profile             faultProfile
+	targeted            targetedFaults
 	single              int           // ppm of random changes that are of one voter
 	stray               int           // ppm of operations that begin at any replica
 	pace                time.Duration // if set, half of the clients act so often, and half are loyal
@@ -221,7 +221,7 @@ func override(p *int, v int) {
 }
 
 // drawFault draws how often a kind happens, and how long it lasts.
-func (p *plan) drawFault(kind Faults, d *rng.Dice, o *Options) {
+func (p *plan) drawFault(kind Faults, d *rng.Source, o *Options) {
 	i := kind.Number()
 	p.every[i], p.last[i] = d.Span(50*time.Millisecond, 8*time.Second), d.Span(20*time.Millisecond, 2*time.Second)
 	switch kind {
@@ -251,7 +251,7 @@ func (o *Options) String() string {
 	s := fmt.Sprintf("seed=%d duration=%v settle=%v faults=%s drift=%g | drawn: mood=%v nodes=%d clients=%d keys=%d "+
 		"rate=%d reads=%d%% lease=%t wire=%t delay=%v+%v sync=%v retry=%v heartbeat=%v election=%v..%v trailing=%d "+
 		"batch=%d window=%d",
-		c.Seed, c.Duration, c.Settle, c.Faults&^c.off, c.Process.Drift, p.mood,
+		c.Seed, c.Duration, c.Settle, c.Faults&^c.off, c.Process.Drift, p.profile,
 		p.nodes, p.clients, p.keys, p.rate,
 		p.reads, p.lease, p.wire, p.delayMin, p.delayMean, p.sync, p.retry, p.heartbeat, p.election.Min, p.election.Max,
 		p.trailing, p.batch, p.window)

@@ -25,7 +25,7 @@ func (s *sim) drawOutage() {
 	}
 	p.absent = process.ID(1 + d.Below(p.nodes))
 	p.faults &= Compact | Reorder | Duplicate // Any other fault would stop the remaining quorum.
-	p.loss, p.tail, p.strikes, p.pace = 0, 0, strikes{}, 0
+	p.loss, p.tail, p.targeted, p.pace = 0, 0, targetedFaults{}, 0
 }
 
 // beginOutage stops the absent replica. It restarts when the faults end.

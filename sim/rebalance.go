@@ -33,7 +33,7 @@ func (s *sim) rebalance(g *process.Group) bool {
 		remove(g, g.Voters[lost])
 	case random && n > 2 && (n > s.plan.nodes || n >= s.plan.nodes-1 && o.Chance(500_000)):
 		// No log orders the changes, so concurrent removals could empty the group. The oldest member therefore stays.
-		remove(g, rng.Pick(&o.Dice, g.Voters[1:]))
+		remove(g, rng.Pick(&o.Source, g.Voters[1:]))
 	case !random && (o.lost == 0 || n >= s.plan.nodes), !s.admit(g):
 		o.cold = 0
 		return false

@@ -68,9 +68,9 @@ type sim struct {
 	clients  []client
 	calls    eventqueue.Pool[schedule.Call]
 	replies  eventqueue.Pool[reply]
-	faults   [faultKinds]rng.Dice
-	settle   rng.Dice
-	mood     rng.Dice // strikes
+	faults   [faultKinds]rng.Source
+	settle   rng.Source
+	mood     rng.Source // strikes
 	operator operator
 	settling settling
 
@@ -89,7 +89,7 @@ type sim struct {
 
 // A node is what the dice know of a replica.
 type node struct {
-	timer, disk, net rng.Dice
+	timer, disk, net rng.Source
 	timers           [process.MaxTimer + 1]deadline
 	life             uint64 // counts crashes: events of an earlier life are void
 	syncing          int    // records on their way to the disk
@@ -146,7 +146,7 @@ func newSim(p process.Protocol, o Options) *sim {
 	s.drawOutage()
 	s.w = world.New(p, s.config())
 	s.settle, s.mood = rng.New(o.Seed, settleStream), rng.New(o.Seed, strikeStream)
-	s.operator.Dice = rng.New(o.Seed, operatorStream)
+	s.operator.Source = rng.New(o.Seed, operatorStream)
 	for i := range s.faults {
 		s.faults[i] = rng.New(o.Seed, faultStream+uint64(i))
 	}
@@ -359,7 +359,7 @@ func (s *sim) timeout(e *eventqueue.Event) {
 		return
 	}
 	if s.do(&schedule.Action{Kind: schedule.Timeout, Node: id, Timer: t}); s.violation == nil &&
-		s.w.Status(id).Leader == 0 && s.mood.Chance(s.plan.strikes.alarm) {
+		s.w.Status(id).Leader == 0 && s.mood.Chance(s.plan.targeted.alarm) {
 		s.alarm(id)
 	}
 }

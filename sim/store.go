@@ -54,7 +54,7 @@ func (s *sim) useStore(i int) {
 		key, read = c.reread, true
 		c.reread++
 	}
-	c.op, c.req = c.guest.Ask(i, MaxClients, key, c.seq, read, &c.Dice)
+	c.op, c.req = c.guest.Ask(i, MaxClients, key, c.seq, read, &c.Source)
 	s.ask(i)
 }
 

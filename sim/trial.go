@@ -140,7 +140,7 @@ func (t *Trial) plan() plan {
 const jitter = 10
 
 // travel is how long a message takes.
-func (s *sim) travel(from, to process.ID, d *rng.Dice) time.Duration {
+func (s *sim) travel(from, to process.ID, d *rng.Source) time.Duration {
 	if m := s.opt.meter; m != nil && m.trial.Between != nil {
 		mean := m.trial.Between[(int(from)-1)%len(m.trial.Between)][(int(to)-1)%len(m.trial.Between)]
 		return s.overtaken(mean+d.Around(mean/jitter), d)
@@ -149,7 +149,7 @@ func (s *sim) travel(from, to process.ID, d *rng.Dice) time.Duration {
 }
 
 // overtaken is how long a message takes where others overtake it in a trial.
-func (s *sim) overtaken(d time.Duration, draw *rng.Dice) time.Duration {
+func (s *sim) overtaken(d time.Duration, draw *rng.Source) time.Duration {
 	if s.opt.meter != nil && s.plan.faults.Has(Reorder) {
 		d += draw.Around(2 * d)
 	}

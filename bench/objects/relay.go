@@ -107,7 +107,7 @@ func (*relay) AppendState(b []byte) []byte                      { return b }
 const usualToken = "1:1200-1200,3:1500-1500;3:1500;1798000000000+1;c0de"
 
 // writer is the way of the HTTP API to the relay.
-type writer struct{ *node.Store }
+type writer struct{ *node.LeaderlessReplica }
 
 func (w writer) Do(ctx context.Context, c *dynamo.Command) (*dynamo.Answer, error) {
 	cmd, _ := c.AppendBinary(nil) // never fails
@@ -156,7 +156,7 @@ func Relay(p *Place, in io.Reader) error {
 	for i := range p.Peers {
 		g.Voters = append(g.Voters, process.ID(i+1))
 	}
-	o.Stores = map[uint32]node.StoreOptions{1: {Protocol: relaying, Group: g}}
+	o.Leaderless = map[uint32]node.LeaderlessOptions{1: {Protocol: relaying, Group: g}}
 	var err error
 	if o.Listener, err = net.Listen("tcp", p.Peers[self-1]); err != nil {
 		return err
@@ -174,7 +174,7 @@ func Relay(p *Place, in io.Reader) error {
 			n.SetPeer(id, addr)
 		}
 	}
-	s := http.Server{Handler: riak.New(riak.Options{Store: writer{n.Store(1)}, Buckets: usual{}, Guard: anybody{}})}
+	s := http.Server{Handler: riak.New(riak.Options{Store: writer{n.Leaderless(1)}, Buckets: usual{}, Guard: anybody{}})}
 	go func() {
 		_, _ = io.Copy(io.Discard, in) // until the parent ends, or wants us to
 		s.Close()

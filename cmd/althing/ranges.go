@@ -39,7 +39,7 @@ func (s *serveCommand) ranges(p *plan) error {
 	}
 	if p.config.Ranges.Uncertainty = s.ClockUncertainty; s.Ranges > 0 {
 		settings := ranges.DefaultSettings(s.Ranges)
-		settings.Copies, settings.Clock, p.config.Ranges.Divide = s.RangeCopies, byClock, &settings
+		settings.Copies, settings.Clock, p.config.Ranges.Shard = s.RangeCopies, byClock, &settings
 	}
 	return checkRanges(s.Ranges, s.Protocol)
 }

@@ -17,7 +17,7 @@ import (
 
 // A joint signer gathers up to most digests. The signatures that Sign returns are empty until done.
 type joint struct {
-	ring       *Ring
+	ring       *Keyring
 	most       int
 	leaves     []hash
 	signatures [][]byte
@@ -25,7 +25,7 @@ type joint struct {
 
 // Together returns a signer for up to n digests, with one signature for all of them. The bytes that it returns become
 // signatures when done is called.
-func (r *Ring) Together(n int) (s process.Signer, done func()) {
+func (r *Keyring) Together(n int) (s process.Signer, done func()) {
 	if n < 2 {
 		return r, func() {}
 	}

@@ -12,7 +12,7 @@ import (
 // frame, so only the paths of trees with up to MaxTogether leaves verify.
 func TestSignatureLengthIsBounded(t *testing.T) {
 	k := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
-	r, err := NewRing(k, map[process.ID]Public{1: Of(k)}, 7, "pbft", 1)
+	r, err := NewKeyring(k, map[process.ID]Public{1: Of(k)}, 7, "pbft", 1)
 	if err != nil {
 		t.Fatal(err)
 	}

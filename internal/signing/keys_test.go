@@ -58,12 +58,12 @@ func TestRing(t *testing.T) {
 		}
 		public[id] = p
 	}
-	ring := func(id process.ID, cluster uint64, protocol string, group uint32) *Ring {
+	ring := func(id process.ID, cluster uint64, protocol string, group uint32) *Keyring {
 		k, err := Load(private[id])
 		if err != nil {
 			t.Fatal(err)
 		}
-		r, err := NewRing(k, public, cluster, protocol, group)
+		r, err := NewKeyring(k, public, cluster, protocol, group)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -84,7 +84,7 @@ func TestRing(t *testing.T) {
 			t.Error("a signature holds for something else")
 		}
 	}
-	for name, r := range map[string]*Ring{"cluster": ring(2, 8, "pbft", 1), "protocol": ring(2, 7, "hotstuff", 1),
+	for name, r := range map[string]*Keyring{"cluster": ring(2, 8, "pbft", 1), "protocol": ring(2, 7, "hotstuff", 1),
 		"group": ring(2, 7, "pbft", 2)} {
 		if r.Verify(1, digest[:], sig) {
 			t.Errorf("a signature holds in another %s", name)
@@ -100,8 +100,8 @@ func TestTogether(t *testing.T) {
 	}
 	digest := func(i int) []byte { d := sha256.Sum256([]byte{byte(i), byte(i >> 8)}); return d[:] }
 	for _, n := range []int{1, 2, 3, 4, 5, 8, MaxTogether - 1, MaxTogether, MaxTogether + 2} {
-		ring := func() *Ring {
-			r, err := NewRing(k, map[process.ID]Public{1: Of(k)}, 7, "pbft", 1)
+		ring := func() *Keyring {
+			r, err := NewKeyring(k, map[process.ID]Public{1: Of(k)}, 7, "pbft", 1)
 			if err != nil {
 				t.Fatal(err)
 			}

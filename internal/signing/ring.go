@@ -14,8 +14,8 @@ import (
 	"althing/process"
 )
 
-// A Ring signs and verifies for one member of one group. Any goroutine may use it.
-type Ring struct {
+// A Keyring signs and verifies for one member of one group. Any goroutine may use it.
+type Keyring struct {
 	context []byte // what each signed message begins with
 	private fast.PrivateKey
 	public  atomic.Pointer[map[process.ID]*memberKey]
@@ -37,12 +37,12 @@ type checked struct {
 // maxChecked bounds each half of Ring.recent: a few seconds of full load, in 2 MB.
 const maxChecked = 1 << 14
 
-// NewRing returns the ring of the member that has the private key. Signatures for another cluster,
+// NewKeyring returns the ring of the member that has the private key. Signatures for another cluster,
 // protocol or group are worth nothing here.
-func NewRing(
+func NewKeyring(
 	k ed25519.PrivateKey, public map[process.ID]Public, cluster uint64, protocol string, group uint32,
-) (*Ring, error) {
-	r := &Ring{private: fast.PrivateKey(k)}
+) (*Keyring, error) {
+	r := &Keyring{private: fast.PrivateKey(k)}
 	r.public.Store(new(map[process.ID]*memberKey))
 	for id, p := range public {
 		if err := r.Learn(id, p); err != nil {
@@ -56,7 +56,7 @@ func NewRing(
 }
 
 // Learn takes in the public key of a member that has joined. One call runs at a time.
-func (r *Ring) Learn(id process.ID, p Public) error {
+func (r *Keyring) Learn(id process.ID, p Public) error {
 	x, err := newMemberKey(p)
 	if err != nil {
 		return fmt.Errorf("the public key %s of member %d is none: %w", p, id, err)
@@ -77,25 +77,25 @@ func (r *Ring) Learn(id process.ID, p Public) error {
 // the standard library it may not, if its signer wants that.
 var rules = &fast.Options{Verify: fast.VerifyOptionsZIP_215}
 
-func (r *Ring) message(digest []byte) []byte {
+func (r *Keyring) message(digest []byte) []byte {
 	return append(r.context[:len(r.context):len(r.context)], digest...)
 }
 
 // Sign implements process.Signer. It remembers the signature, which others will quote.
-func (r *Ring) Sign(digest []byte) []byte {
+func (r *Keyring) Sign(digest []byte) []byte {
 	s := fast.Sign(r.private, r.message(digest))
 	r.remember(&checked{process.ID(r.self.Load()), hash(digest), [ed25519.SignatureSize]byte(s)})
 	return s
 }
 
 // Has reports whether the ring has the key of a member.
-func (r *Ring) Has(id process.ID) bool { return (*r.public.Load())[id] != nil }
+func (r *Keyring) Has(id process.ID) bool { return (*r.public.Load())[id] != nil }
 
 // Failures returns how many signatures did not verify. The cause may be a missing key.
-func (r *Ring) Failures() uint64 { return r.failed.Load() }
+func (r *Keyring) Failures() uint64 { return r.failed.Load() }
 
 // Verify implements process.Verifier.
-func (r *Ring) Verify(by process.ID, digest, signature []byte) bool {
+func (r *Keyring) Verify(by process.ID, digest, signature []byte) bool {
 	ok := r.verify(by, digest, signature)
 	if !ok {
 		r.failed.Add(1)
@@ -103,7 +103,7 @@ func (r *Ring) Verify(by process.ID, digest, signature []byte) bool {
 	return ok
 }
 
-func (r *Ring) verify(by process.ID, digest, signature []byte) bool {
+func (r *Keyring) verify(by process.ID, digest, signature []byte) bool {
 	c := checked{by: by}
 	k := (*r.public.Load())[by]
 	if k == nil || len(digest) != len(c.digest) || len(signature) < len(c.signature) {
@@ -124,7 +124,7 @@ func (r *Ring) verify(by process.ID, digest, signature []byte) bool {
 	return true
 }
 
-func (r *Ring) remember(c *checked) {
+func (r *Keyring) remember(c *checked) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.recent[0]) >= maxChecked {
@@ -133,7 +133,7 @@ func (r *Ring) remember(c *checked) {
 	r.recent[0][*c] = struct{}{}
 }
 
-func (r *Ring) knows(c *checked) bool {
+func (r *Keyring) knows(c *checked) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, m := range r.recent {

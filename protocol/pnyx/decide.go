@@ -11,7 +11,7 @@ import (
 // A seat is that of this replica in the decision about one matter: a singleshot.Host.
 type seat struct {
 	r   *Replica
-	m   *matter
+	m   *pendingTxn
 	out *process.Output
 }
 
@@ -117,7 +117,7 @@ func (r *Replica) onDecision(d *Decision) {
 
 // decide finishes a transaction once a quorum has locked it, or the decision about it has been made. It reports
 // whether it did.
-func (r *Replica) decide(m *matter, out *process.Output) bool {
+func (r *Replica) decide(m *pendingTxn, out *process.Output) bool {
 	s := seat{r, m, out}
 	if c := m.certificate; m.decided == nil && c != nil {
 		if locks := m.pledged(c.Transaction.Digest()); len(locks.Votes) >= r.group.Quorum() {
@@ -149,7 +149,7 @@ func (r *Replica) decide(m *matter, out *process.Output) bool {
 
 // begins reports whether this replica takes part in the decision about a transaction: it has waited for too long,
 // or so many others take part that one of them is honest.
-func (r *Replica) begins(m *matter) bool {
+func (r *Replica) begins(m *pendingTxn) bool {
 	few := r.group.Faults()
 	return m.vote.Began() || m.known() && r.expired(m) || len(m.pledged(drop).Votes) > few ||
 		m.vote.Others() > few
@@ -157,7 +157,7 @@ func (r *Replica) begins(m *matter) bool {
 
 // expired reports whether a transaction has waited for too long. One that is in the way of a senior one has less
 // time; and that one waits until the others are dropped, so that one of them is done.
-func (r *Replica) expired(m *matter) bool {
+func (r *Replica) expired(m *pendingTxn) bool {
 	limit := uint64(patience)
 	for _, o := range r.open {
 		if o != m && m.transaction != nil && o.transaction != nil && o.transaction.Conflicts(m.transaction) {
@@ -171,7 +171,7 @@ func (r *Replica) expired(m *matter) bool {
 }
 
 // finish does a transaction or drops it, and answers its client.
-func (r *Replica) finish(m *matter, d *Decision, out *process.Output) {
+func (r *Replica) finish(m *pendingTxn, d *Decision, out *process.Output) {
 	held := r.conclude(d)
 	if !held {
 		r.noteFailure(m)

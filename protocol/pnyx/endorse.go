@@ -11,7 +11,7 @@ import (
 // advance goes on with the matters of which there is news, until nothing more follows from what is known.
 func (r *Replica) advance(out *process.Output) {
 	for {
-		i := slices.IndexFunc(r.open, func(m *matter) bool { return m.news })
+		i := slices.IndexFunc(r.open, func(m *pendingTxn) bool { return m.news })
 		if i < 0 {
 			return
 		}
@@ -29,7 +29,7 @@ func (r *Replica) advance(out *process.Output) {
 
 // endorse accepts a transaction, once only, if nothing speaks against it: after all that is done and conflicts with
 // it, and on condition that what this replica endorsed before it and conflicts with it is dropped.
-func (r *Replica) endorse(m *matter, out *process.Output) {
+func (r *Replica) endorse(m *pendingTxn, out *process.Output) {
 	t := m.transaction
 	if t == nil || m.endorsed != nil || m.pledge != nil || m.decided != nil {
 		return
@@ -54,7 +54,7 @@ func (r *Replica) endorse(m *matter, out *process.Output) {
 }
 
 // tell tells the submitter why this replica does not endorse its transaction yet, or never will.
-func (r *Replica) tell(m *matter, out *process.Output) {
+func (r *Replica) tell(m *pendingTxn, out *process.Output) {
 	f, last := Refusal{By: r.cfg.Self, ID: m.id, After: m.after, Why: m.why}, Refusal{}
 	if m.told != nil {
 		last = *m.told
@@ -110,7 +110,7 @@ func (r *Replica) objection(t *Transaction) (why string, never bool) {
 
 // conditions returns what must be dropped for the transaction to be done: what this replica endorsed, conflicts
 // with it, and has expired. If the replica has to wait, it returns for what.
-func (r *Replica) conditions(m *matter) (conds []ID, after ID) {
+func (r *Replica) conditions(m *pendingTxn) (conds []ID, after ID) {
 	for _, o := range r.open {
 		switch {
 		case o == m:
@@ -142,7 +142,7 @@ func (r *Replica) dependencies(t *Transaction) (deps []ID) {
 }
 
 // lock notes the certificate of a transaction, and promises to keep to it, unless this replica promised the contrary.
-func (r *Replica) lock(m *matter, out *process.Output) {
+func (r *Replica) lock(m *pendingTxn, out *process.Output) {
 	if m.certificate == nil && m.transaction != nil {
 		m.certificate = r.certified(m.transaction, m.said)
 	}
@@ -160,7 +160,7 @@ func (r *Replica) lock(m *matter, out *process.Output) {
 }
 
 // pledge says that this replica locks the transaction, with its certificate; or that it never will.
-func (r *Replica) pledge(m *matter, d bft.Digest, out *process.Output) {
+func (r *Replica) pledge(m *pendingTxn, d bft.Digest, out *process.Output) {
 	m.pledge = &bft.Vote{Phase: bft.Pledge, By: r.cfg.Self, N: uint64(m.id), Digest: d}
 	if d == drop {
 		r.save(m.pledge, out)

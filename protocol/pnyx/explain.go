@@ -21,7 +21,7 @@ func (r *Replica) Explain(now time.Duration) string {
 }
 
 // explain says who endorsed the transaction, who did not and why, and what it waits for.
-func (m *matter) explain(g bft.Group) string {
+func (m *pendingTxn) explain(g bft.Group) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "transaction %v is endorsed by %d of %d", m.id, len(m.said), g.Quorum())
 	b.WriteString(opinions(m.said, m.refusals))
@@ -69,7 +69,7 @@ type failure struct {
 // maxFailures bounds the failures that a replica keeps in memory. Their bytes are bounded by one share.
 const maxFailures = 64
 
-func (r *Replica) noteFailure(m *matter) {
+func (r *Replica) noteFailure(m *pendingTxn) {
 	kept := r.failures[max(0, len(r.failures)-maxFailures+1):]
 	r.failures = append(kept, failure{m.id, m.transaction, m.said, m.refusals})
 	size := 0

@@ -14,8 +14,8 @@ import (
 // drop is the digest in a promise never to lock a transaction, and in the decision to drop it.
 var drop = bft.Hash("drop", nil)
 
-// A matter is what a replica knows of an unfinished transaction.
-type matter struct {
+// A pendingTxn is what a replica knows of an unfinished transaction.
+type pendingTxn struct {
 	id          ID
 	transaction *Transaction   // nil: it was only heard of
 	noRoom      bool           // it came, but its submitter had used up its share
@@ -40,7 +40,7 @@ type matter struct {
 }
 
 // records returns those that a snapshot needs.
-func (m *matter) records() (all []process.Msg) {
+func (m *pendingTxn) records() (all []process.Msg) {
 	if m.own != nil {
 		all = append(all, m.own)
 	}
@@ -67,7 +67,7 @@ func (m *matter) records() (all []process.Msg) {
 }
 
 // lock returns this replica's vote to lock the transaction, with the certificate.
-func (m *matter) lock() *Report {
+func (m *pendingTxn) lock() *Report {
 	return &Report{By: m.pledge.By, Case: m.certificate, Votes: []*bft.Vote{m.pledge}}
 }
 
@@ -76,10 +76,10 @@ func (e *Endorsement) of(by process.ID) int { return cmp.Compare(e.By, by) }
 func (m *Refusal) of(by process.ID) int { return cmp.Compare(m.By, by) }
 
 // known reports whether the submitter has signed a transaction with this ID, so that it has to be decided.
-func (m *matter) known() bool { return m.transaction != nil || m.noRoom }
+func (m *pendingTxn) known() bool { return m.transaction != nil || m.noRoom }
 
 // hear keeps the first endorsement of each replica.
-func (m *matter) hear(e *Endorsement) {
+func (m *pendingTxn) hear(e *Endorsement) {
 	i, found := slices.BinarySearchFunc(m.said, e.By, (*Endorsement).of)
 	if !found && e.wellFormed() {
 		m.said = slices.Insert(m.said, i, e)
@@ -87,7 +87,7 @@ func (m *matter) hear(e *Endorsement) {
 }
 
 // refused keeps the last refusal of each replica.
-func (m *matter) refused(f *Refusal) {
+func (m *pendingTxn) refused(f *Refusal) {
 	if len(f.Why) > maxWhy {
 		f = &Refusal{By: f.By, ID: f.ID, After: f.After, Why: strings.Clone(f.Why[:maxWhy])}
 	}
@@ -101,7 +101,7 @@ func (m *matter) refused(f *Refusal) {
 }
 
 // promise keeps the first pledge of each replica.
-func (m *matter) promise(v *bft.Vote, e *bft.Evidence) {
+func (m *pendingTxn) promise(v *bft.Vote, e *bft.Evidence) {
 	i, found := slices.BinarySearchFunc(m.pledges, v.By, func(v *bft.Vote, by process.ID) int {
 		return cmp.Compare(v.By, by)
 	})
@@ -113,11 +113,11 @@ func (m *matter) promise(v *bft.Vote, e *bft.Evidence) {
 }
 
 // pledged returns the equal pledges of replicas.
-func (m *matter) pledged(d bft.Digest) *bft.Certificate {
+func (m *pendingTxn) pledged(d bft.Digest) *bft.Certificate {
 	return (&bft.Vote{Phase: bft.Pledge, N: uint64(m.id), Digest: d}).Collect(m.pledges)
 }
 
-func (m *matter) clone() *matter {
+func (m *pendingTxn) clone() *pendingTxn {
 	c := *m
 	c.said, c.pledges, c.refusals = slices.Clone(m.said), slices.Clone(m.pledges), slices.Clone(m.refusals)
 	c.vote = m.vote.Clone()
@@ -125,7 +125,7 @@ func (m *matter) clone() *matter {
 }
 
 // append appends what records does not have, in one canonical form.
-func (m *matter) append(b []byte) []byte {
+func (m *pendingTxn) append(b []byte) []byte {
 	b = bft.AppendOptional(wire.AppendUints(b, uint64(m.id), m.age), m.transaction, bft.Append)
 	b = bft.AppendOptional(bft.AppendList(b, m.said, bft.Append), m.offer, bft.Append)
 	b = bft.AppendOptional(bft.AppendList(b, m.pledges, bft.Append), m.decided, bft.Append)

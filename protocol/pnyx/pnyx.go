@@ -90,8 +90,8 @@ type Replica struct {
 	sinceSize  int        // of the transactions in since
 
 	// Volatile, but for what the records of open say.
-	open     []*matter // ascending by ID
-	records  int       // since the last snapshot
+	open     []*pendingTxn // ascending by ID
+	records  int           // since the last snapshot
 	marks    []*bft.Vote
 	drops    uint64 // transactions dropped since the last barrier
 	overdue  uint64 // ticks since a barrier is due
@@ -306,7 +306,7 @@ func (r *Replica) Clone() process.Process {
 	c := *r
 	c.lines, c.since, c.history = slices.Clone(r.lines), slices.Clone(r.since), slices.Clone(r.history)
 	c.data, c.decided = maps.Clone(r.data), maps.Clone(r.decided)
-	c.open = make([]*matter, len(r.open))
+	c.open = make([]*pendingTxn, len(r.open))
 	for i, m := range r.open {
 		c.open[i] = m.clone()
 	}
@@ -320,7 +320,7 @@ func (r *Replica) Clone() process.Process {
 func (r *Replica) AppendState(b []byte) []byte {
 	b, _ = r.snapshot().AppendBinary(wire.AppendUints(b, uint64(r.cfg.Self))) // never fails, by its contract
 	b = wire.AppendUints(b, uint64(r.records), r.drops, r.overdue, r.answered, r.stored)
-	b = bft.AppendList(b, r.open, func(b []byte, m *matter) []byte { return m.append(b) })
+	b = bft.AppendList(b, r.open, func(b []byte, m *pendingTxn) []byte { return m.append(b) })
 	b = bft.AppendList(b, r.marks, bft.Append)
 	b = bft.AppendList(b, r.clients, func(b []byte, c client) []byte {
 		return appendRequest(wire.AppendUints(b, uint64(c.id), c.pause, uint64(c.tries)), &c.req)
@@ -337,14 +337,14 @@ func appendRequest(b []byte, q *process.Request) []byte {
 
 // find returns where a matter is, or would be.
 func (r *Replica) find(id ID) (int, bool) {
-	return slices.BinarySearchFunc(r.open, id, func(m *matter, id ID) int { return cmp.Compare(m.id, id) })
+	return slices.BinarySearchFunc(r.open, id, func(m *pendingTxn, id ID) int { return cmp.Compare(m.id, id) })
 }
 
 // matter returns what is known of an unfinished transaction.
-func (r *Replica) matter(id ID) *matter {
+func (r *Replica) matter(id ID) *pendingTxn {
 	i, found := r.find(id)
 	if !found {
-		m := &matter{id: id}
+		m := &pendingTxn{id: id}
 		m.vote.N = uint64(id)
 		r.open = slices.Insert(r.open, i, m)
 	}
@@ -352,7 +352,7 @@ func (r *Replica) matter(id ID) *matter {
 }
 
 // accept is matter for what others say: nil if the transaction is finished, or not within the window.
-func (r *Replica) accept(id ID) *matter {
+func (r *Replica) accept(id ID) *pendingTxn {
 	if !r.group.Has(id.By()) || id.Number() > r.line(id.By()).upto+window || r.outcome(id) != unfinished {
 		return nil
 	}

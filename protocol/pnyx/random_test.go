@@ -236,7 +236,7 @@ func (c *consortium) end() error {
 		for _, p := range c.honest {
 			r := p.(*Replica)
 			if len(r.clients) > 0 || !bytes.Equal(r.AppendContents(nil), first.AppendContents(nil)) ||
-				slices.ContainsFunc(r.open, func(m *matter) bool { return m.transaction != nil }) {
+				slices.ContainsFunc(r.open, func(m *pendingTxn) bool { return m.transaction != nil }) {
 				waits += fmt.Sprintf(" [%d: %d open, %s]", r.cfg.Self, len(r.open), r.Explain(0))
 			}
 		}

@@ -199,7 +199,7 @@ func (r *Replica) issueWaiting(out *process.Output) {
 	for i := range r.clients {
 		c := &r.clients[i]
 		if c.id != 0 || c.pause > 0 || r.number >= r.line(r.cfg.Self).upto+window || !r.hasRoom(&c.wanted) ||
-			slices.ContainsFunc(r.open, func(m *matter) bool {
+			slices.ContainsFunc(r.open, func(m *pendingTxn) bool {
 				return m.transaction != nil && m.transaction.Conflicts(&c.wanted) ||
 					m.own != nil && m.own.Conflicts(&c.wanted)
 			}) {
@@ -235,7 +235,7 @@ func (r *Replica) release(upto uint64, out *process.Output) {
 }
 
 // refusal says why a transaction was dropped, if there was another reason than transactions that conflict with it.
-func (m *matter) refusal() string {
+func (m *pendingTxn) refusal() string {
 	for _, f := range m.refusals {
 		if f.Why != "" {
 			return fmt.Sprintf("replica %d: %s", f.By, f.Why)

@@ -46,7 +46,7 @@ func (r *Replica) onTick(out *process.Output) {
 }
 
 // repeat says again what this replica knows and has signed of a matter.
-func (r *Replica) repeat(m *matter, out *process.Output) {
+func (r *Replica) repeat(m *pendingTxn, out *process.Output) {
 	if m.own != nil && m.transaction == nil {
 		r.toAll(m.own, out)
 	}

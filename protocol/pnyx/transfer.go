@@ -232,7 +232,7 @@ func (r *Replica) load(m *State, out *process.Output) {
 		r.line(id.By()).finish(id.Number(), false)
 	}
 	r.forget()
-	r.open = slices.DeleteFunc(r.open, func(m *matter) bool { return r.outcome(m.id) != unfinished })
+	r.open = slices.DeleteFunc(r.open, func(m *pendingTxn) bool { return r.outcome(m.id) != unfinished })
 	r.clients = slices.DeleteFunc(r.clients, func(c client) bool {
 		o := r.outcome(c.id)
 		if o != unfinished && c.id != 0 {

@@ -24,7 +24,7 @@ import (
 )
 
 // A session is what a signer knows of its user. All members are shown a proof of the password, and each that
-// finds it right tells the others that the signer's key is the user's: see kv.Vouch. So what the user does is allowed
+// finds it right tells the others that the signer's key is the user's: see kv.AuthAttestation. So what the user does is allowed
 // or refused by all alike.
 type session struct {
 	user   string

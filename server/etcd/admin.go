@@ -53,7 +53,7 @@ func hasPassword(u *auth.User, password string) bool {
 // rootLogin returns the name and password of the administrator who makes a call. It returns nil if this member's word
 // for the user is enough, or rests on something that no member can forge: a certificate, or a token issued elsewhere.
 func (s *Server) rootLogin(ctx context.Context) (*pb.AuthenticateRequest, error) {
-	if !s.Signs || signed(ctx) {
+	if !s.Byzantine || signed(ctx) {
 		return nil, nil
 	}
 	if err := s.barrier(ctx); err != nil { // A member that lags would follow the rules of cluster version 0.
@@ -189,7 +189,7 @@ func (s *Server) vouchForPassword(ctx context.Context, login *pb.AuthenticateReq
 	key, err := keyOfLogin(t, login)
 	if err == nil {
 		who := auth.Identity{User: login.GetName(), Revision: t.Revision}
-		_, err = s.do(ctx, process.Command, kv.Encode(&kv.Vouch{Client: signing.Of(key), Who: who}))
+		_, err = s.do(ctx, process.Command, kv.Encode(&kv.AuthAttestation{Client: signing.Of(key), Who: who}))
 	}
 	return err
 }

@@ -91,14 +91,14 @@ func (s *Server) call(ctx context.Context, question []byte) (proto.Message, erro
 	if d.Bad {
 		return nil, errInvalidRequest
 	}
-	if s.Signs && method == vouchMethod {
+	if s.Byzantine && method == vouchMethod {
 		var login pb.AuthenticateRequest
 		if err := proto.Unmarshal(d.B, &login); err != nil {
 			return nil, err
 		}
 		return new(pb.AuthenticateResponse), s.vouchForPassword(ctx, &login)
 	}
-	if s.Signs && method != pb.Maintenance_HashKV_FullMethodName { // this member would sign for what a liar asks
+	if s.Byzantine && method != pb.Maintenance_HashKV_FullMethodName { // this member would sign for what a liar asks
 		return nil, status.Errorf(codes.PermissionDenied, "members that may lie do not forward %s", method)
 	}
 	decode := func(m any) error {

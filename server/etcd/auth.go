@@ -35,7 +35,7 @@ func (s *authService) change(ctx context.Context, r proto.Message) (*pb.Response
 		return nil, err
 	}
 	c, err := ChangeOf(r, s.PasswordCost)
-	if err == nil && s.Signs {
+	if err == nil && s.Byzantine {
 		err = AddPasswordKey(&c, r)
 	}
 	if err != nil {
@@ -76,7 +76,7 @@ func (s *authService) Authenticate(ctx context.Context, r *pb.AuthenticateReques
 		return nil, rpctypes.ErrGRPCAuthNotEnabled
 	}
 	u := t.User(r.GetName())
-	if s.Signs && headerOf(ctx, HeaderSalt) != "" {
+	if s.Byzantine && headerOf(ctx, HeaderSalt) != "" {
 		if u == nil || u.PasswordKey() == nil || s.Store.ClusterVersion() == 0 { // Then not all members take proofs.
 			return nil, rpctypes.ErrGRPCAuthFailed
 		}
@@ -102,7 +102,7 @@ func (s *authService) Authenticate(ctx context.Context, r *pb.AuthenticateReques
 	}
 	// The revision is the one at which the password was right.
 	claims := token.Claims{User: u.Name, Revision: t.Revision}
-	if s.Signs && u.Has(auth.Root) && !signed(ctx) {
+	if s.Byzantine && u.Has(auth.Root) && !signed(ctx) {
 		claims.Password = sealPassword(secret, r.GetPassword())
 	}
 	text, err := s.Tokens.Issue(secret, claims)
@@ -132,7 +132,7 @@ func (s *authService) knowsPassword(ctx context.Context, u *auth.User, password 
 func (s *authService) vouch(ctx context.Context, who auth.Identity) error {
 	c, err := (&batched{s.Server}).client(ctx)
 	if err == nil {
-		_, err = s.do(ctx, process.Command, kv.Encode(&kv.Vouch{Client: c, Who: who}))
+		_, err = s.do(ctx, process.Command, kv.Encode(&kv.AuthAttestation{Client: c, Who: who}))
 	}
 	return err
 }

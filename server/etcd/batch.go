@@ -25,7 +25,7 @@ type batched struct{ *Server }
 
 // client returns whose commands a call is about, if it may be told of them.
 func (s *batched) client(ctx context.Context) (c signing.Public, err error) {
-	if !s.Signs {
+	if !s.Byzantine {
 		return c, errTrusting
 	}
 	if err := s.knownByAll(levelBatches, "batches of signed requests", ""); err != nil {

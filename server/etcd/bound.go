@@ -20,7 +20,7 @@ const (
 
 // takeOn reports whether a request may begin now. If it may, the caller must call leave when it has ended.
 func (s *Server) takeOn(r any) (leave func(), ok bool) {
-	if !s.Signs {
+	if !s.Byzantine {
 		return func() {}, true
 	}
 	switch r.(type) {

@@ -16,7 +16,7 @@ func (s *Server) refuse(p capability.Procedure) error {
 		return nil
 	}
 	var here capability.Target
-	if len(s.ClientURLs) > 0 && !s.Signs { // A proxy passes on only a refusal that several members word alike.
+	if len(s.ClientURLs) > 0 && !s.Byzantine { // A proxy passes on only a refusal that several members word alike.
 		here.Endpoint = s.ClientURLs[0]
 	}
 	advice := s.Mode().Refusal(p, here)

@@ -52,7 +52,7 @@ func (s *Server) members() []kv.Member {
 func (s *cluster) MemberAdd(
 	ctx context.Context, r *pb.MemberAddRequest,
 ) (*pb.MemberAddResponse, error) {
-	if s.Signs {
+	if s.Byzantine {
 		members, err := s.changeSigned(ctx, capability.Add)
 		return &pb.MemberAddResponse{Header: s.headerNow(), Members: members}, err
 	}
@@ -206,7 +206,7 @@ func (s *cluster) changeMembers(
 	ctx context.Context, p capability.Procedure, plan func(*roster) (kv.MemberChange, error),
 	there func(context.Context, pb.ClusterClient) ([]*pb.Member, error),
 ) ([]*pb.Member, error) {
-	if s.Signs {
+	if s.Byzantine {
 		return s.changeSigned(ctx, p)
 	}
 	if err := s.refuse(p); err != nil {

@@ -112,7 +112,7 @@ func (c *cluster) start(id process.ID, voters process.Group) {
 	}
 	no.SegmentBytes = 1 << 20
 	if !c.earlier {
-		no.Level = 1
+		no.WireVersion = 1
 	}
 	if m.node, err = node.Open(no); err != nil {
 		c.t.Fatal(err)
@@ -139,7 +139,7 @@ func (c *cluster) start(id process.ID, voters process.Group) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	m.front = m.server.Front(grpcserver.Options{})
+	m.front = m.server.GRPCServer(grpcserver.Options{})
 	l := m.listeners[1]
 	go m.front.Serve(l) // ends with stop
 }

@@ -19,7 +19,7 @@ var errVersionPending = status.Error(codes.FailedPrecondition, "etcdserver: this
 
 // keepVoting casts the votes of this member in a Byzantine fault-tolerant cluster.
 func (s *Server) keepVoting() {
-	for was := s.Store.ClusterVersion(); s.Signs && pause(s.life, upkeepInterval); {
+	for was := s.Store.ClusterVersion(); s.Byzantine && pause(s.life, upkeepInterval); {
 		s.voteForVersion()
 		if vote := s.Store.ClockVote(s.Self, time.Now()); vote != nil {
 			s.cast(vote)
@@ -58,7 +58,7 @@ func (s *Server) cast(vote kv.Command) {
 func (s *Server) awaitClusterVersion(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*s.Election)
 	defer cancel()
-	for s.Signs && s.Store.ClusterVersion() == 0 {
+	for s.Byzantine && s.Store.ClusterVersion() == 0 {
 		if !pause(ctx, listingPoll) {
 			return errVersionPending
 		}

@@ -94,7 +94,7 @@ func (s *Server) AgreesAtStart(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
 	revision, _ := s.Store.Revisions()
-	if revision <= 1 || s.Store.Divided() {
+	if revision <= 1 || s.Store.Sharded() {
 		return nil // nothing was written, it is still to come, or members hold different keys
 	}
 	all, err := s.digests(ctx, revision, meetTimeout)
@@ -126,7 +126,7 @@ func (s *Server) compareAll() {
 		if _, leads := s.leading(); !leads {
 			continue
 		}
-		if s.Store.Divided() {
+		if s.Store.Sharded() {
 			s.Log.Warn("the data of the members are not compared any more, because they hold different ranges")
 			return
 		}

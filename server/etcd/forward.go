@@ -100,7 +100,7 @@ func atLeader[T any](
 ) (result T, err error) {
 	bounded, cancel := s.bound(ctx)
 	defer cancel()
-	if s.Signs { // the leader's word is that of one member, who may lie
+	if s.Byzantine { // the leader's word is that of one member, who may lie
 		return here(bounded, 0)
 	}
 	err = rpctypes.ErrGRPCNoLeader

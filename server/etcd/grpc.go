@@ -23,12 +23,12 @@ const (
 	keepAliveTimeout  = 20 * time.Second
 )
 
-// Front returns a server of gRPC, with the limits that clients know, that serves
+// GRPCServer returns a server of gRPC, with the limits that clients know, that serves
 // s. Of o, only Began, Refused and TLS are taken. It is not stopped by Close: stop
 // it after. Every service of that server gets the checks of Guard, including those that are added later.
-func (s *Server) Front(o grpcserver.Options) *grpcserver.Server {
+func (s *Server) GRPCServer(o grpcserver.Options) *grpcserver.Server {
 	f := grpcserver.New(grpcserver.Options{
-		Unary: s.frontUnary, Stream: s.stream, Shortcut: s.shortcut, Began: o.Began, Refused: o.Refused, TLS: o.TLS,
+		Unary: s.frontUnary, Stream: s.stream, FastPath: s.shortcut, Began: o.Began, Refused: o.Refused, TLS: o.TLS,
 		MaxRequestBytes: s.RequestBytes + overheadBytes, MaxStreams: s.Streams,
 		PingMin: s.PingMin, PingInterval: s.PingInterval, PingTimeout: s.PingTimeout,
 	})

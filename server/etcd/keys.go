@@ -136,7 +136,7 @@ func (s *keyValues) RangeStream(r *pb.RangeRequest, to pb.KV_RangeStreamServer) 
 	if err := s.fresh(ctx, r.GetSerializable()); err != nil {
 		return err
 	}
-	if !q.Streams() || s.Store.Divided() { // sorted, filtered or from ranges: all of it has to be in memory first
+	if !q.Streams() || s.Store.Sharded() { // sorted, filtered or from ranges: all of it has to be in memory first
 		reply, err := readOp(ctx, s.Server, q, s.Store.Range)
 		if err != nil {
 			return clientError(ctx, err)

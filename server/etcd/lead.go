@@ -70,7 +70,7 @@ func (s *Server) leading() (epoch uint64, ok bool) {
 // A barrier takes a round of the current leader. If another leader had been elected by
 // now, this member would learn its epoch from the barrier.
 func (s *Server) confirm(ctx context.Context, epoch uint64) error {
-	if err := s.barrier(ctx); err != nil || s.Signs {
+	if err := s.barrier(ctx); err != nil || s.Byzantine {
 		return err
 	}
 	if now, ok := s.leading(); !ok || now != epoch {
@@ -95,7 +95,7 @@ func (s *Server) followLeader() {
 			patience.Reset(3 * s.Election)
 		}
 		led = st.Leader != 0
-		if st.Leader == s.Self && !s.Signs {
+		if st.Leader == s.Self && !s.Byzantine {
 			s.reign(changed)
 			continue
 		}
@@ -145,7 +145,7 @@ func (s *Server) reign(changed <-chan struct{}) {
 func (s *Server) judgeLeases() {
 	lessor := s.Store.Lessor()
 	defer lessor.Demote()
-	for s.Signs && s.life.Err() == nil {
+	for s.Byzantine && s.life.Err() == nil {
 		lessor.Judge()
 		s.keepLeases(s.life, lessor) // until the store loads another state
 		pause(s.life, upkeepInterval)
@@ -167,7 +167,7 @@ func (s *Server) keepLeases(ctx context.Context, lessor *kv.Lessor) {
 
 // recordLeases records what leases have left, of those for which it is due.
 func (s *Server) recordLeases(ctx context.Context) {
-	if s.Signs {
+	if s.Byzantine {
 		return
 	}
 	s.recording.Lock() // one after the other: an earlier checkpoint voids no later one

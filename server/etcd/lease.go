@@ -119,7 +119,7 @@ func (s *leases) keepAlive(to pb.Lease_LeaseKeepAliveServer, id int64) error {
 
 // renewAtLeader has the leader renew a lease, and returns its time in seconds.
 func (s *Server) renewAtLeader(ctx context.Context, id int64) (ttl int64, err error) {
-	if s.Signs { // then all members count the time
+	if s.Byzantine { // then all members count the time
 		result, err := s.propose(ctx, &kv.LeaseRenew{ID: id})
 		if err != nil {
 			return 0, err

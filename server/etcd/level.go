@@ -23,10 +23,10 @@ const levelBatches = 4
 // one that a feature needs. A member whose level is not known, for it is down,
 // does not count: it may be the one that is about to be replaced.
 func (s *Server) knownByAll(level int, feature, instead string) error {
-	if s.Levels == nil {
+	if s.WireVersions == nil {
 		return nil
 	}
-	levels := s.Levels()
+	levels := s.WireVersions()
 	for _, m := range s.Store.Members() {
 		has, ok := levels[process.ID(m.Replica)]
 		if !ok || has < 0 || has >= level {
@@ -42,10 +42,10 @@ func (s *Server) knownByAll(level int, feature, instead string) error {
 // reachedAll returns an error for clients that names a member whose level is not known. A new command in the log needs
 // this check before knownByAll: a member of an earlier release that is down now would stop at the entry.
 func (s *Server) reachedAll() error {
-	if s.Levels == nil {
+	if s.WireVersions == nil {
 		return nil
 	}
-	levels := s.Levels()
+	levels := s.WireVersions()
 	for _, m := range s.Store.Members() {
 		if has, ok := levels[process.ID(m.Replica)]; m.ID != s.Member && (!ok || has < 0) {
 			return status.Errorf(codes.FailedPrecondition, "etcdserver: member %x has not been reached yet, so its "+

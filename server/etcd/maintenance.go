@@ -149,7 +149,7 @@ func (s *maintenance) HashKV(
 }
 
 func (s *Server) hash(revision int64) (kv.Hash, error) {
-	if s.Store.Divided() {
+	if s.Store.Sharded() {
 		return kv.Hash{}, errNoHash
 	}
 	return s.Store.HashKV(revision)

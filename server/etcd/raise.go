@@ -27,7 +27,7 @@ func (s *Server) compactOrRaise(ctx context.Context, revision int64) (*kv.Result
 	if err := kv.Validate(raise, 0); err != nil {
 		return nil, clientError(ctx, err)
 	}
-	if err := s.reachedAll(); err != nil && !s.Store.Divided() { // Ranges use only commands that release 0.2 knows.
+	if err := s.reachedAll(); err != nil && !s.Store.Sharded() { // Ranges use only commands that release 0.2 knows.
 		return nil, err
 	}
 	if err := s.knownByAll(levelRaise, "how to raise the revision", ""); err != nil {
@@ -36,8 +36,8 @@ func (s *Server) compactOrRaise(ctx context.Context, revision int64) (*kv.Result
 	if err := s.awaitClusterVersion(ctx); err != nil {
 		return nil, err
 	}
-	if !s.Store.Divided() {
-		if r, err = s.propose(ctx, raise); !s.Store.Divided() {
+	if !s.Store.Sharded() {
+		if r, err = s.propose(ctx, raise); !s.Store.Sharded() {
 			return r, err
 		}
 	}

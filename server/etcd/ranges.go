@@ -24,7 +24,7 @@ type Ranges interface {
 	Present(context.Context) (int64, error)
 	// Raise skips all revisions up to the given one.
 	Raise(ctx context.Context, revision int64) error
-	LeaseKeys(context.Context, kv.Tenancy) ([][]byte, error)
+	LeaseKeys(context.Context, kv.LeaseSpans) ([][]byte, error)
 	// Keys calls f with each key as of a revision.
 	Keys(ctx context.Context, revision int64, f func(*kv.KeyValue) error) error
 	// Compacted returns a revision at which all ranges are compacted.
@@ -40,7 +40,7 @@ const rangePoll = 2 * time.Millisecond
 
 // revisions returns the current revision, as far as this member knows, and that of the last compaction.
 func (s *Server) revisions() (current, compacted int64) {
-	if current, compacted = s.Store.Revisions(); s.Store.Divided() {
+	if current, compacted = s.Store.Revisions(); s.Store.Sharded() {
 		current = max(current, s.Ranges.Known())
 	}
 	return current, compacted
@@ -54,7 +54,7 @@ func (s *Server) Revision() int64 {
 
 // present returns the revision that a watch begins after.
 func (s *Server) present(ctx context.Context) (int64, error) {
-	if !s.Store.Divided() {
+	if !s.Store.Sharded() {
 		return s.Revision(), nil
 	}
 	revision, err := s.Ranges.Present(ctx)
@@ -169,13 +169,13 @@ func (s *Server) permitLease(ctx context.Context, who auth.Identity, right auth.
 
 // leaseKeys returns the keys that are attached to a lease, ascending.
 func (s *Server) leaseKeys(ctx context.Context, lease int64) ([][]byte, error) {
-	if !s.Store.Divided() {
+	if !s.Store.Sharded() {
 		return s.Store.LeaseKeys(lease)
 	}
 	if err := s.barrier(ctx); err != nil { // another member may just have attached the first key of a range
 		return nil, err
 	}
-	if t, ok := s.Store.Tenancy(lease); ok {
+	if t, ok := s.Store.LeaseSpans(lease); ok {
 		return s.Ranges.LeaseKeys(ctx, t)
 	}
 	return nil, nil
@@ -183,7 +183,7 @@ func (s *Server) leaseKeys(ctx context.Context, lease int64) ([][]byte, error) {
 
 // hasOneRange reports whether the store is divided, and the range of the first key has all keys.
 func (s *Server) hasOneRange() bool {
-	return s.Store.Divided() && s.Ranges.Hull(kv.SpanOf(nil, nil)).Open
+	return s.Store.Sharded() && s.Ranges.Hull(kv.SpanOf(nil, nil)).Open
 }
 
 // grantEnlisted grants a lease in a cluster with a single range. All keys of the lease will be in that range, so the
@@ -199,7 +199,7 @@ func (s *Server) grantEnlisted(ctx context.Context, id int64, grant []byte) (*kv
 		v, err = result, failed
 		both.Done()
 	})
-	s.Group.Submit(bounded, process.Command, kv.Encode(&kv.Enlist{IDs: []int64{id}, Span: kv.AllKeys}),
+	s.Group.Submit(bounded, process.Command, kv.Encode(&kv.RegisterLeaseSpan{IDs: []int64{id}, Span: kv.AllKeys}),
 		func(any, error) { both.Done() }) // if it fails, the first put does it
 	both.Wait()
 	return resultOf(ctx, v, err)
@@ -237,7 +237,7 @@ func (s *Server) compactRanges(ctx context.Context, revision int64) (*kv.Result,
 // eachStore calls f with each store of this member.
 func (s *Server) eachStore(f func(*kv.Store) error) error {
 	err := f(s.Store)
-	if !s.Store.Divided() {
+	if !s.Store.Sharded() {
 		return err
 	}
 	for _, store := range s.Ranges.Stores() {
@@ -250,7 +250,7 @@ func (s *Server) eachStore(f func(*kv.Store) error) error {
 
 // waitSwept waits until this member has removed what a compaction gave up.
 func (s *Server) waitSwept(ctx context.Context, revision int64) error {
-	if !s.Store.Divided() {
+	if !s.Store.Sharded() {
 		return s.Store.WaitSwept(ctx, revision)
 	}
 	for s.Ranges.Compacted() < revision {
@@ -260,7 +260,7 @@ func (s *Server) waitSwept(ctx context.Context, revision int64) error {
 	}
 	return s.eachStore(func(store *kv.Store) error {
 		// A replica may be removed meanwhile, or lag. So this waits only for what it has applied, and looks again.
-		for p := store.PartState(); p.Part != nil; p = store.PartState() {
+		for p := store.RangeState(); p.RangeDescriptor != nil; p = store.RangeState() {
 			short, cancel := context.WithTimeout(ctx, upkeepInterval)
 			err := store.WaitSwept(short, min(revision, p.Compacted))
 			if cancel(); err == nil || ctx.Err() != nil {
@@ -277,7 +277,7 @@ func (s *Server) reclaim(ctx context.Context) error {
 
 // inUse returns the bytes that count for the quota of this member.
 func (s *Server) inUse() int64 {
-	if !s.Store.Divided() {
+	if !s.Store.Sharded() {
 		return s.Store.InUse()
 	}
 	here, _ := s.Ranges.Bytes()
@@ -298,7 +298,7 @@ func (s *Server) Size() (total, inUse int64) {
 // cluster of one group can begin with it: the revisions of ranges have gaps.
 func (s *Server) takeBackup(ctx context.Context) (*kv.Backup, error) {
 	b, err := s.Store.Backup()
-	if err != nil || !s.Store.Divided() { // looked at afterwards, for it may just be divided
+	if err != nil || !s.Store.Sharded() { // looked at afterwards, for it may just be divided
 		return b, err
 	}
 	if err := b.Close(); err != nil {

@@ -58,12 +58,12 @@ type Options struct {
 	// BeforeRemoval is asked before a member is removed: an error keeps it. Nil: nobody is.
 	BeforeRemoval func(ctx context.Context, m *kv.Member) error
 
-	// Signs says that members may lie: then clients may sign what they ask for.
-	Signs bool
+	// Byzantine says that members may lie: then clients may sign what they ask for.
+	Byzantine bool
 
-	// Levels returns the levels of the other members' releases, as far as they are
+	// WireVersions returns the levels of the other members' releases, as far as they are
 	// known: see transport.Peer. Nil: all members are of this release.
-	Levels func() map[process.ID]int
+	WireVersions func() map[process.ID]int
 
 	// Election is the longest that a replica waits for a leader before it acts.
 	// Timeouts of requests and the shortest lease come from it. 0: 1 s.
@@ -286,10 +286,10 @@ func (s *Server) propose(ctx context.Context, c kv.Command) (*kv.Result, error) 
 		return s.doSigned(ctx, cmd)
 	}
 	r, err := (*kv.Result)(nil), errDivided
-	if !s.Store.Divided() || !needsRanges(c) {
+	if !s.Store.Sharded() || !needsRanges(c) {
 		r, err = s.proposeAs(ctx, c, cmd)
 	}
-	if s.Store.Divided() {
+	if s.Store.Sharded() {
 		return s.finishDivided(ctx, c, r, err)
 	}
 	return r, err
@@ -331,7 +331,7 @@ func resultOf(ctx context.Context, v any, err error) (*kv.Result, error) {
 // fresh returns once a read may be answered from the store: as of now, or if it is
 // serializable, as of whenever this member heard of last.
 func (s *Server) fresh(ctx context.Context, serializable bool) error {
-	if s.Store.Divided() {
+	if s.Store.Sharded() {
 		return nil // the ranges see to it
 	}
 	if serializable {

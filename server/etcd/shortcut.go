@@ -19,17 +19,17 @@ import (
 // shortcut returns what does plain puts and gets without a goroutine for each. A shortcut decides nothing that is
 // unusual: it leaves the call to Server.unary and the handler if there are users, or any reason to refuse it or to
 // wait.
-func (s *Server) shortcut(method string, md metadata.MD) grpcserver.Shortcut {
+func (s *Server) shortcut(method string, md metadata.MD) grpcserver.FastPath {
 	for name := range md {
 		if strings.HasPrefix(name, "althing-") { // see package keys
 			return nil
 		}
 	}
-	var take grpcserver.Shortcut
+	var take grpcserver.FastPath
 	switch {
 	case method == pb.KV_Range_FullMethodName:
 		take = s.takeGet
-	case method == pb.KV_Put_FullMethodName && !s.Signs: // those pass the intake
+	case method == pb.KV_Put_FullMethodName && !s.Byzantine: // those pass the intake
 		take = s.takePut
 	default:
 		return nil
@@ -58,7 +58,7 @@ func (s *Server) takePut(c grpcserver.Call, request []byte) bool {
 		return false
 	}
 	began := time.Now()
-	if s.Store.Divided() {
+	if s.Store.Sharded() {
 		return s.takeRangePut(c, p, began)
 	}
 	bounded, cancel := s.bound(c.Context())
@@ -121,7 +121,7 @@ func (s *Server) takeGet(c grpcserver.Call, request []byte) bool {
 	switch g := (get{c, key, time.Now()}); {
 	case !ok || serializable && !s.recalls():
 		return false
-	case s.Store.Divided():
+	case s.Store.Sharded():
 		s.takeRangeGet(g)
 	case serializable:
 		s.answerGet(g)

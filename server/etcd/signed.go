@@ -75,7 +75,7 @@ var (
 // doSigned has a signed command decided, and returns what came of it when it is applied here, whoever
 // submitted it.
 func (s *Server) doSigned(ctx context.Context, cmd []byte) (*kv.Result, error) {
-	if !s.Signs {
+	if !s.Byzantine {
 		return nil, errTrusting
 	}
 	c := &kv.Signed{Signature: []byte(headerOf(ctx, signing.HeaderSignature)), Command: cmd}

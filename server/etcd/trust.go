@@ -29,7 +29,7 @@ func (s *Server) trustTime() time.Duration { return 2 * s.Election }
 
 // trusted returns when this member's store lacks no change whose client was answered.
 func (s *Server) trusted(ctx context.Context) error {
-	if !s.Store.Divided() || s.trust.holds(time.Now()) {
+	if !s.Store.Sharded() || s.trust.holds(time.Now()) {
 		return nil
 	}
 	return s.renewTrust(ctx)
@@ -46,12 +46,12 @@ func (s *Server) renewTrust(ctx context.Context) error {
 
 // keepTrust waits until the store is divided, and then renews the trust before it ends.
 func (s *Server) keepTrust() {
-	for s.Ranges != nil && !s.Store.Divided() && pause(s.life, settleInterval) {
+	for s.Ranges != nil && !s.Store.Sharded() && pause(s.life, settleInterval) {
 	}
-	if s.Store.Divided() {
+	if s.Store.Sharded() {
 		close(s.divided)
 	}
-	for s.Store.Divided() && s.life.Err() == nil {
+	for s.Store.Sharded() && s.life.Err() == nil {
 		_ = s.renewTrust(s.life) // without it, requests wait for barriers of their own
 		pause(s.life, s.trustTime()/8)
 	}

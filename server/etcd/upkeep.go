@@ -27,7 +27,7 @@ func (s *Server) followMembers() {
 // need it until the group without it has begun.
 func (s *Server) needless() bool {
 	st, _ := s.Group.Status()
-	return !s.Signs || st.Role == process.Removed
+	return !s.Byzantine || st.Role == process.Removed
 }
 
 // upkeep publishes the name and client URLs of this member, and enforces the quota.

@@ -96,7 +96,7 @@ func (s *watches) Watch(to pb.Watch_WatchServer) error {
 		watches:  make(map[int64]*watch),
 		access:   s.Store.Access(),
 	}
-	if s.Store.Divided() {
+	if s.Store.Sharded() {
 		t.reader = s.hubs.NewReaders(s.WatchBytes)
 	} else {
 		t.reader, t.whole, t.outdated = s.hub.NewReader(s.WatchBytes), s.Store, s.divided

@@ -104,15 +104,15 @@ func Read(name string) (*File, error) {
 	return f, nil
 }
 
-// A Lie is what a file proves.
-type Lie struct {
+// A Equivocation is what a file proves.
+type Equivocation struct {
 	Liar Member
 	Text string // a sentence that names the liar
 }
 
 // Check returns the lie that the file proves. It believes only the signatures, and that the keys are those of
 // the members. The error wraps ErrFalse if they prove nothing; any other says that the file cannot be understood.
-func (f *File) Check(p process.Protocol) (*Lie, error) {
+func (f *File) Check(p process.Protocol) (*Equivocation, error) {
 	cluster, err := strconv.ParseUint(f.Cluster, 16, 64)
 	if err != nil {
 		return nil, fmt.Errorf("the file is damaged: %q is no ID of a cluster", f.Cluster)
@@ -134,7 +134,7 @@ func (f *File) Check(p process.Protocol) (*Lie, error) {
 	if liar.Name == "" {
 		return nil, fmt.Errorf("the file is damaged: it lacks the key of replica %d", liar.Replica)
 	}
-	ring, err := signing.NewRing(nil, public, cluster, f.Protocol, f.Group)
+	ring, err := signing.NewKeyring(nil, public, cluster, f.Protocol, f.Group)
 	if err != nil {
 		return nil, fmt.Errorf("the file is damaged: %w", err)
 	}
@@ -146,7 +146,7 @@ func (f *File) Check(p process.Protocol) (*Lie, error) {
 	case !holds:
 		return nil, fmt.Errorf("%w: the statements do not contradict each other", ErrFalse)
 	}
-	return &Lie{liar, Named(said.Text, names)}, nil
+	return &Equivocation{liar, Named(said.Text, names)}, nil
 }
 
 // A verifier notes whether a signature was wrong.

@@ -58,7 +58,7 @@ func TestCheck(t *testing.T) {
 		}
 		return plain{c}, nil
 	}}
-	ring, err := signing.NewRing(k, nil, 0xabc, p.Name, 1)
+	ring, err := signing.NewKeyring(k, nil, 0xabc, p.Name, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +66,7 @@ func TestCheck(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(dir, Dir), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	check := func(c *confession, change func(*File)) (*Lie, error) {
+	check := func(c *confession, change func(*File)) (*Equivocation, error) {
 		t.Helper()
 		said := c.Sign(ring).(*confession).Accuses()
 		f, err := New(p.Name, 1, &said)

@@ -90,7 +90,7 @@ type route struct {
 	path        string
 	method      *method         // nil: the call is refused
 	began       func()          // is told of each call; nil: nobody is
-	shortcut    Shortcut        // nil: none
+	shortcut    FastPath        // nil: none
 	ctx         context.Context // with the peer and the metadata
 	contentType string          // of the reply
 	plain       bool            // it is plainContentType, and messages are not compressed
@@ -263,9 +263,9 @@ func (c *conn) routeOf(o *opening) *route {
 		md, _ := metadata.FromIncomingContext(r.ctx)
 		r.began = c.s.o.Began(r.path, md)
 	}
-	if c.s.o.Shortcut != nil && r.method != nil && r.plain {
+	if c.s.o.FastPath != nil && r.method != nil && r.plain {
 		md, _ := metadata.FromIncomingContext(r.ctx)
-		r.shortcut = c.s.o.Shortcut(r.path, md)
+		r.shortcut = c.s.o.FastPath(r.path, md)
 	}
 	if o.bytes <= maxKnownBytes && r.malformed == 0 {
 		r.fields = slices.Clone(o.fields)

@@ -30,9 +30,9 @@ type Options struct {
 	// is told.
 	Began func(method string, md metadata.MD) (began func())
 
-	// Shortcut is asked, for unary calls of a method with the same metadata, what is offered each of them before a
+	// FastPath is asked, for unary calls of a method with the same metadata, what is offered each of them before a
 	// worker runs its handler. It must not wait. Nil, or a nil result: nothing is.
-	Shortcut func(method string, md metadata.MD) Shortcut
+	FastPath func(method string, md metadata.MD) FastPath
 
 	// Refused is told of each connection that was not taken on, but for those that said
 	// nothing, and why: a certificate that is not trusted, say. It must not wait. Nil: nobody

@@ -5,10 +5,10 @@ import (
 	"encoding/binary"
 )
 
-// A Shortcut is offered a unary call by the reader of its connection, and must not wait. If it returns true, it has
+// A FastPath is offered a unary call by the reader of its connection, and must not wait. If it returns true, it has
 // taken the call: Options.Unary and the handler do not see it, and no goroutine waits for its answer. request is the
 // message, and is valid until the call is ended.
-type Shortcut func(c Call, request []byte) (taken bool)
+type FastPath func(c Call, request []byte) (taken bool)
 
 // maxShortcutBytes bounds the requests that are offered: other calls of the connection wait meanwhile.
 const maxShortcutBytes = 8 << 10

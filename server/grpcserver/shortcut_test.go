@@ -22,7 +22,7 @@ func encoded(text string) *grpcserver.Encoded {
 
 // withShortcut has f offered the text of each unary call.
 func withShortcut(f func(c grpcserver.Call, text string) bool) grpcserver.Options {
-	return grpcserver.Options{Shortcut: func(string, metadata.MD) grpcserver.Shortcut {
+	return grpcserver.Options{FastPath: func(string, metadata.MD) grpcserver.FastPath {
 		return func(c grpcserver.Call, request []byte) bool {
 			in := new(bytesValue)
 			return proto.Unmarshal(request, in) == nil && f(c, string(in.GetValue()))

@@ -32,7 +32,7 @@ func (w *writer) confirm(c *As) error {
 	text := string(sum[:])
 	w.s.clients.Lock()
 	defer w.s.clients.Unlock()
-	w.addVouch(&Vouch{Client: changeBallot, Who: auth.Identity{User: text}})
+	w.addVouch(&AuthAttestation{Client: changeBallot, Who: auth.Identity{User: text}})
 	same := slices.DeleteFunc(slices.Clone(w.s.standings[changeBallot].says), func(x word) bool {
 		return x.who.User != text || !m.counts(x.by)
 	})

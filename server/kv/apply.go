@@ -53,7 +53,7 @@ type slot struct {
 func (s *Store) Apply(es []process.Entry, result func(i int, r any)) {
 	for done := 0; done < len(es); {
 		rest := es[done:]
-		if c := divides(&rest[0]); c != nil && !s.opts.Liars && s.meta.mayDivide(c) == nil {
+		if c := divides(&rest[0]); c != nil && !s.opts.Byzantine && s.meta.mayDivide(c) == nil {
 			must(s.divide(&rest[0], c))
 			result(done, &Result{Index: rest[0].Index, Revision: s.meta.rev})
 			done++
@@ -293,7 +293,7 @@ func (w *writer) do(c Command, r *slot) (Reply, error) {
 	case *LeasePromote:
 		w.onPromote()
 		return nil, nil
-	case *Vouch:
+	case *AuthAttestation:
 		return nil, w.onVouch(c)
 	}
 	if w.alarmed(Corrupt) {

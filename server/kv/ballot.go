@@ -30,8 +30,8 @@ func isBallot(k signing.Public) bool { return slices.Contains(ballots, k) }
 
 // vote returns the command that casts a number in a ballot. The name makes a ballot with f+1 votes one of the last
 // standings that cluster version 0 evicts.
-func vote(ballot signing.Public, number uint64) *Vouch {
-	return &Vouch{Client: ballot, Who: auth.Identity{User: "vote", Revision: number}}
+func vote(ballot signing.Public, number uint64) *AuthAttestation {
+	return &AuthAttestation{Client: ballot, Who: auth.Identity{User: "vote", Revision: number}}
 }
 
 // voteOf returns the number that a member has cast, or 0.
@@ -57,7 +57,7 @@ func (v *standing) tally(members []process.ID) []uint64 {
 }
 
 // onVote records a vote, and acts on the ballot.
-func (w *writer) onVote(c *Vouch) error {
+func (w *writer) onVote(c *AuthAttestation) error {
 	if len(c.Who.User) > maxVoteBytes {
 		return ErrCommand
 	}

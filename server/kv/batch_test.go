@@ -81,7 +81,7 @@ func TestVouch(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := Options{FS: vfs.NewMem(), Cluster: 5, Liars: true, Digest: true}
+	o := Options{FS: vfs.NewMem(), Cluster: 5, Byzantine: true, Digest: true}
 	for id := process.ID(1); id <= 4; id++ {
 		o.Group.Voters = append(o.Group.Voters, id)
 	}
@@ -115,8 +115,8 @@ func TestVouch(t *testing.T) {
 			t.Errorf("%s: %v and %v, want %v and %v", name, a, b, onA, onB)
 		}
 	}
-	word := func(user string) *Vouch {
-		return &Vouch{Client: signing.Of(k), Who: auth.Identity{User: user, Revision: s.Access().Revision}}
+	word := func(user string) *AuthAttestation {
+		return &AuthAttestation{Client: signing.Of(k), Who: auth.Identity{User: user, Revision: s.Access().Revision}}
 	}
 	try("nobody", auth.ErrNoName, auth.ErrNoName)
 	by(1, word("root"))
@@ -136,7 +136,7 @@ func TestVouch(t *testing.T) {
 	defer s.Close()
 	try("ann after a restart", nil, auth.ErrDenied)
 	for i := range maxStandings + 10 {
-		by(4, &Vouch{Client: signing.Public{9, byte(i), byte(i >> 8)}, Who: auth.Identity{User: "root"}})
+		by(4, &AuthAttestation{Client: signing.Public{9, byte(i), byte(i >> 8)}, Who: auth.Identity{User: "root"}})
 	}
 	try("a liar vouches for many", nil, auth.ErrDenied)
 	if n := len(s.standings); n != maxStandings {

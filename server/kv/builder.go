@@ -24,7 +24,7 @@ var ErrBackup = errors.New("the backup is malformed")
 // of a backup, in order, as if each had been applied. The same calls make the same
 // state, byte for byte.
 type Builder struct {
-	place   *engine.Place
+	place   *engine.DataDir
 	e       *engine.State
 	cache   *pebble.Cache
 	b       *pebble.Batch
@@ -49,7 +49,7 @@ func Build(o Options, revision, compacted int64) (*Builder, error) {
 	if revision < 1 || compacted < 0 || compacted > revision {
 		return nil, fmt.Errorf("revision %d, compacted at %d: %w", revision, compacted, ErrBackup)
 	}
-	p, err := engine.OpenPlace(o.FS, o.Dir, formatVersion, digestVersion)
+	p, err := engine.OpenDataDir(o.FS, o.Dir, formatVersion, digestVersion)
 	if err != nil {
 		return nil, err
 	}

@@ -48,7 +48,7 @@ func (s *Store) Pin() error {
 // nothing while only the votes of others are missing.
 func (s *Store) VersionVotes(self process.ID) (cs []Command) {
 	p := s.pub.Load()
-	if p == nil || !s.opts.Liars || p.meta.version >= ClusterVersion || !p.meta.state.Group.Has(self) {
+	if p == nil || !s.opts.Byzantine || p.meta.version >= ClusterVersion || !p.meta.state.Group.Has(self) {
 		return nil
 	}
 	s.clients.RLock()
@@ -63,14 +63,14 @@ func (s *Store) VersionVotes(self process.ID) (cs []Command) {
 		first := slices.MinFunc(slices.Collect(maps.Keys(s.standings)), func(a, b signing.Public) int {
 			return bytes.Compare(a[:], b[:])
 		})
-		cs = append(cs, &Vouch{Client: first})
+		cs = append(cs, &AuthAttestation{Client: first})
 	}
 	return append(cs, vote(versionBallot, ClusterVersion))
 }
 
 // MissingVotes returns the members that keep a Byzantine fault-tolerant cluster below ClusterVersion.
 func (s *Store) MissingVotes() []Member {
-	if !s.opts.Liars || s.ClusterVersion() >= ClusterVersion {
+	if !s.opts.Byzantine || s.ClusterVersion() >= ClusterVersion {
 		return nil
 	}
 	members := s.Members()
@@ -98,7 +98,7 @@ func (m *meta) counts(member process.ID) bool { return m.version == 0 || m.state
 func (w *writer) raiseVersion() {
 	m := &w.s.meta
 	next := w.s.standings[versionBallot].supported(&m.state.Group)
-	if !w.s.opts.Liars || next <= m.version {
+	if !w.s.opts.Byzantine || next <= m.version {
 		return
 	}
 	if next > ClusterVersion {

@@ -29,7 +29,7 @@ type bftRig struct {
 
 // newBFT returns a store at a cluster version, whose tables of clients have a small limit.
 func newBFT(t testing.TB, version uint64, limit int) *bftRig {
-	o := Options{FS: vfs.NewMem(), Cluster: bftCluster, Liars: true, Digest: true, Negotiate: version == 0,
+	o := Options{FS: vfs.NewMem(), Cluster: bftCluster, Byzantine: true, Digest: true, Negotiate: version == 0,
 		Operators: []signing.Public{signing.Of(clientKey(0))}}
 	for id := uint16(1); id <= 4; id++ {
 		o.Group.Voters = append(o.Group.Voters, process.ID(id))
@@ -127,7 +127,7 @@ func (s *bftRig) stateDigest() []byte {
 
 // opensInRelease02 reports whether release 0.2 would accept the directory.
 func (s *bftRig) opensInRelease02() bool {
-	p, err := engine.OpenPlace(s.o.FS, "store", formatVersion, digestVersion, partVersion)
+	p, err := engine.OpenDataDir(s.o.FS, "store", formatVersion, digestVersion, partVersion)
 	if errors.Is(err, ErrFormat) {
 		return false
 	}
@@ -176,7 +176,7 @@ func TestClusterVersionWithFullStandings(t *testing.T) {
 	s := newBFT(t, 0, 4)
 	for i := range 4 {
 		for _, id := range s.o.Group.Voters {
-			s.check(s.by(id, &Vouch{Client: signing.Of(clientKey(i)), Who: auth.Identity{User: "ann"}}))
+			s.check(s.by(id, &AuthAttestation{Client: signing.Of(clientKey(i)), Who: auth.Identity{User: "ann"}}))
 		}
 	}
 	s.upgrade(1, 2, 3, 4, 1, 2, 3, 4)

@@ -42,7 +42,7 @@ func commands() []Command {
 		&As{Who: auth.Identity{User: "ann", Revision: 7}, Command: put("k", "v")},
 		&ChangeAccess{auth.Change{Verb: auth.GrantKeys, Role: "r", User: "u", Secret: []byte("s"), NoPassword: true,
 			Grant: auth.Grant{Key: []byte("k"), End: []byte{0}, Read: true, Write: true}}},
-		&Vouch{Client: signing.Public{1, 2}, Who: auth.Identity{User: "ann", Revision: 7}},
+		&AuthAttestation{Client: signing.Public{1, 2}, Who: auth.Identity{User: "ann", Revision: 7}},
 		&Batch{Commands: []Command{put("a", "1"), deep, del("b"), &LeaseGrant{ID: 1, TTL: 2}, key("c")}},
 	}
 }

@@ -109,7 +109,7 @@ func generators() map[byte]func(*workload) Command {
 			return &Batch{[]Command{w.of(tagPut, tagTxn), w.of(tagRange, tagLeaseGrant, tagLeaseRevoke)}}
 		},
 		tagVouch: func(w *workload) Command {
-			return oneOf(w, &Vouch{oneOf(w, w.clients...), w.user()}, vote(clockBallot, w.now))
+			return oneOf(w, &AuthAttestation{oneOf(w, w.clients...), w.user()}, vote(clockBallot, w.now))
 		},
 	}
 }

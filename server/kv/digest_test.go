@@ -262,11 +262,11 @@ func TestDigestIsComputedOnce(t *testing.T) {
 	if got := shut(r); !bytes.Equal(got, want) {
 		t.Fatalf("digest %x, want %x", got, want)
 	}
-	if _, err := engine.OpenPlace(fs, "store", formatVersion); !errors.Is(err, ErrFormat) {
+	if _, err := engine.OpenDataDir(fs, "store", formatVersion); !errors.Is(err, ErrFormat) {
 		t.Fatalf("a release without digests opens the store: %v", err)
 	}
 	shut(open(false, false))
-	p, err := engine.OpenPlace(fs, "store", formatVersion)
+	p, err := engine.OpenDataDir(fs, "store", formatVersion)
 	if err != nil {
 		t.Fatalf("without a digest any release opens the store: %v", err)
 	}

@@ -13,13 +13,13 @@ import (
 )
 
 // mayDivide returns why a Divide is not possible.
-func (m *meta) mayDivide(c *Divide) error {
+func (m *meta) mayDivide(c *Split) error {
 	all, epoch := AllKeys, uint64(0)
 	if m.part != nil {
 		all, epoch = m.part.Span, m.part.Epoch
 	}
 	switch {
-	case c.Epoch != epoch+1 || m.part != nil && m.part.Group == HomeGroup:
+	case c.Epoch != epoch+1 || m.part != nil && m.part.Group == MetaGroup:
 		return ErrStale
 	case m.part != nil && len(m.part.Prepared) > 0:
 		return ErrLocked
@@ -36,19 +36,19 @@ func (m *meta) mayDivide(c *Divide) error {
 }
 
 // divides returns the command of an entry if it is a Divide.
-func divides(e *process.Entry) *Divide {
+func divides(e *process.Entry) *Split {
 	if b := e.Req.Cmd; e.Req.Kind != process.Command || len(b) < 2 || b[1] != tagDivide {
 		return nil
 	}
 	c, _ := Decode(e.Req.Cmd) // the writer says what is wrong with it
-	d, _ := c.(*Divide)
+	d, _ := c.(*Split)
 	return d
 }
 
 // divide applies an entry with a Divide that is possible. Each new state, this store's own too, begins as links to the
 // files of the present one. This store's marker moves last: after a crash before that, the entry is applied again, and
 // finds the children that were made.
-func (s *Store) divide(e *process.Entry, c *Divide) error {
+func (s *Store) divide(e *process.Entry, c *Split) error {
 	from := s.pub.Load().engine
 	if err := from.DB().Flush(); err != nil {
 		return err
@@ -64,7 +64,7 @@ func (s *Store) divide(e *process.Entry, c *Divide) error {
 	}
 	m := s.meta
 	m.state.Index, m.state.Epoch = e.Index, e.Epoch
-	m.part = s.meta.partOf(HomeGroup, c.Keep, c.Epoch, nil)
+	m.part = s.meta.partOf(MetaGroup, c.Keep, c.Epoch, nil)
 	if was := s.meta.part; was != nil {
 		m.part.Group, m.part.Wanted = was.Group, was.Wanted
 	}
@@ -84,8 +84,8 @@ func (s *Store) divide(e *process.Entry, c *Divide) error {
 }
 
 // partOf returns a part that remembers what m does.
-func (m *meta) partOf(group uint32, span Span, epoch uint64, wanted []process.ID) *Part {
-	p := &Part{Group: group, Span: span, Epoch: epoch, Wanted: wanted}
+func (m *meta) partOf(group uint32, span Span, epoch uint64, wanted []process.ID) *RangeDescriptor {
+	p := &RangeDescriptor{Group: group, Span: span, Epoch: epoch, Wanted: wanted}
 	if m.part != nil {
 		p.Forgotten = m.part.Forgotten
 	}
@@ -93,13 +93,13 @@ func (m *meta) partOf(group uint32, span Span, epoch uint64, wanted []process.ID
 }
 
 // makeHome adds what the home group has, if a whole store becomes that. Its leases may have keys anywhere.
-func (s *Store) makeHome(b *pebble.Batch, c *Divide) error {
+func (s *Store) makeHome(b *pebble.Batch, c *Split) error {
 	if s.meta.part != nil {
 		return nil
 	}
 	err := b.Set(keyDirectory, directoryRecord(1, c.Directory), nil)
 	for id, l := range s.leases {
-		t := Tenancy{Expiry: Expiry{id, l.Granted}, Spans: []Span{AllKeys}}
+		t := LeaseSpans{Expiry: Expiry{id, l.Granted}, Spans: []Span{AllKeys}}
 		err = errors.Join(err, b.Set(tenancyKey(id), t.record(), nil))
 	}
 	return err
@@ -107,7 +107,7 @@ func (s *Store) makeHome(b *pebble.Batch, c *Divide) error {
 
 // makeChild makes the store of a new group in a directory, unless that has one.
 func (s *Store) makeChild(from *engine.State, c Child, epoch uint64, dir string) (err error) {
-	p, err := engine.OpenPlace(s.opts.FS, dir, partVersion, formatVersion)
+	p, err := engine.OpenDataDir(s.opts.FS, dir, partVersion, formatVersion)
 	if err != nil {
 		return err
 	}

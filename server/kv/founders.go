@@ -16,7 +16,7 @@ var ErrFounded = errors.New("it has applied entries of its cluster")
 // SetFounders replaces the founding members of a store that a Builder has finished and that has applied no entry.
 func SetFounders(o Options, g process.Group, members []Member) (err error) {
 	o.complete()
-	p, err := engine.OpenPlace(o.FS, o.Dir, formatVersion, digestVersion)
+	p, err := engine.OpenDataDir(o.FS, o.Dir, formatVersion, digestVersion)
 	if err != nil {
 		return err
 	}

@@ -20,7 +20,7 @@ type inventory struct {
 	standings map[signing.Public]*standing
 	leases    map[int64]Lease
 	members   map[uint64]Member
-	tenancies map[int64]Tenancy
+	tenancies map[int64]LeaseSpans
 
 	content *content     // nil: the store keeps no digest
 	removed *lthash.Hash // of what the sweeper removed; nil with content

@@ -257,7 +257,7 @@ type meta struct {
 	clock     uint64 // the latest time that the members have agreed on, in ns since 1970; 0: none
 	access    *auth.Table
 	alarms    []Alarm
-	part      *Part // nil: the store is whole
+	part      *RangeDescriptor // nil: the store is whole
 }
 
 // regroup puts a group in force.

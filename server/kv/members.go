@@ -17,7 +17,7 @@ func (w *writer) alarmed(k AlarmKind) bool {
 			n++
 		}
 	}
-	if w.s.opts.Liars {
+	if w.s.opts.Byzantine {
 		return n > w.liars()
 	}
 	return n > 0
@@ -31,7 +31,7 @@ func (m *meta) faults() int { return quorum.MostFaults(len(m.state.Group.Voters)
 
 // speaksFor reports whether the entry may say something of a member.
 func (w *writer) speaksFor(member uint64) bool {
-	return !w.s.opts.Liars || process.ID(w.s.members[member].Replica) == w.by
+	return !w.s.opts.Byzantine || process.ID(w.s.members[member].Replica) == w.by
 }
 
 func (w *writer) onAlarm(c *SetAlarm) Reply {

@@ -7,11 +7,11 @@ import (
 // This file has the commands of a cluster whose keys are divided into ranges. Package ranges says who proposes them,
 // and why that is correct.
 
-// HomeGroup is the number of the group that a cluster is founded with.
-const HomeGroup = 1
+// MetaGroup is the number of the group that a cluster is founded with.
+const MetaGroup = 1
 
-// A Part says which keys a store of a divided cluster has. Nobody may change it.
-type Part struct {
+// A RangeDescriptor says which keys a store of a divided cluster has. Nobody may change it.
+type RangeDescriptor struct {
 	Group uint32
 	Span  Span // empty in the home group and the sequencer
 	// Epoch counts the splits and assignments of the range.
@@ -34,10 +34,10 @@ type partCommand interface {
 	ofPart()
 }
 
-// Divide gives keys to new groups, each with a store of its own. In a store that is whole it gives away all keys, and
+// Split gives keys to new groups, each with a store of its own. In a store that is whole it gives away all keys, and
 // the store remains as the home group. It is void (ErrStale) unless Epoch is the next one, and refused (ErrLocked)
 // while a transaction is prepared.
-type Divide struct {
+type Split struct {
 	Epoch     uint64
 	Keep      Span
 	Children  []Child
@@ -91,7 +91,7 @@ type TxnID struct {
 // Prepare locks what a transaction may read or write in one range. The reply is a *Vote.
 type Prepare struct {
 	ID       TxnID
-	Anchor   uint32 // the group that records the decision
+	Primary  uint32 // the group that records the decision
 	Leases   []Enlisted
 	Compares []Compare
 	Ops      []Numbered // of all branches
@@ -170,14 +170,14 @@ type SetDirectory struct {
 	Directory []byte
 }
 
-// Enlist notes in the home group that leases may have keys in a span. The reply is an *EnlistReply.
-type Enlist struct {
+// RegisterLeaseSpan notes in the home group that leases may have keys in a span. The reply is an *EnlistReply.
+type RegisterLeaseSpan struct {
 	IDs  []int64
 	Span Span
 }
 
-// EnlistReply is the reply to an Enlist.
-type EnlistReply struct {
+// RegisterLeaseSpanReply is the reply to an Enlist.
+type RegisterLeaseSpanReply struct {
 	Alive  []Expiry
 	Ending bool // one of the others has ended, and its keys may still be there
 }
@@ -192,43 +192,43 @@ type Enlisted struct {
 // LeaseGone removes a lease from the home group, after all ranges have applied its EndLease.
 type LeaseGone struct{ Expiry }
 
-func (*Divide) ofPart()       {}
-func (*Steps) ofPart()        {}
-func (*Write) ofPart()        {}
-func (*EndLease) ofPart()     {}
-func (*Prepare) ofPart()      {}
-func (*Finish) ofPart()       {}
-func (*Assign) ofPart()       {}
-func (*Trim) ofPart()         {}
-func (*Reserve) ofPart()      {}
-func (*SetDirectory) ofPart() {}
-func (*Enlist) ofPart()       {}
-func (*LeaseGone) ofPart()    {}
+func (*Split) ofPart()             {}
+func (*Steps) ofPart()             {}
+func (*Write) ofPart()             {}
+func (*EndLease) ofPart()          {}
+func (*Prepare) ofPart()           {}
+func (*Finish) ofPart()            {}
+func (*Assign) ofPart()            {}
+func (*Trim) ofPart()              {}
+func (*Reserve) ofPart()           {}
+func (*SetDirectory) ofPart()      {}
+func (*RegisterLeaseSpan) ofPart() {}
+func (*LeaseGone) ofPart()         {}
 
-func (*Vote) reply()        {}
-func (*Finished) reply()    {}
-func (*EnlistReply) reply() {}
+func (*Vote) reply()                   {}
+func (*Finished) reply()               {}
+func (*RegisterLeaseSpanReply) reply() {}
 
-// A PartState is a store of a divided cluster at one moment.
-type PartState struct {
-	*Part               // nil: the store is whole, or waits for its first state
+// A RangeState is a store of a divided cluster at one moment.
+type RangeState struct {
+	*RangeDescriptor    // nil: the store is whole, or waits for its first state
 	Members             process.Group
 	Index, Reign        uint64 // of the last entry, and of the one that began the reign
 	Revision, Compacted int64
 }
 
-// PartState returns the present.
-func (s *Store) PartState() PartState {
+// RangeState returns the present.
+func (s *Store) RangeState() RangeState {
 	p := s.pub.Load()
 	if p == nil {
-		return PartState{}
+		return RangeState{}
 	}
 	m := &p.meta
-	return PartState{m.part, m.state.Group, m.state.Index, m.reign, m.rev, m.compacted}
+	return RangeState{m.part, m.state.Group, m.state.Index, m.reign, m.rev, m.compacted}
 }
 
-// Divided reports whether the store belongs to a cluster with ranges. Then it answers no read but a Query.
-func (s *Store) Divided() bool {
+// Sharded reports whether the store belongs to a cluster with ranges. Then it answers no read but a Query.
+func (s *Store) Sharded() bool {
 	p := s.pub.Load()
 	return p != nil && p.meta.part != nil
 }

@@ -68,19 +68,19 @@ var onlyVoter = []process.ID{1}
 
 // all divides the home store, and returns the one range.
 func (d *divided) all() *rig {
-	d.home.ok(&Divide{Epoch: 1, Children: []Child{{3, AllKeys, onlyVoter}}, Directory: []byte("first")})
+	d.home.ok(&Split{Epoch: 1, Children: []Child{{3, AllKeys, onlyVoter}}, Directory: []byte("first")})
 	return d.at("3")
 }
 
-func splitAtM() *Divide {
-	return &Divide{Epoch: 2, Keep: Span{End: []byte("m")}, Children: []Child{{4, Span{First: []byte("m"), Open: true},
+func splitAtM() *Split {
+	return &Split{Epoch: 2, Keep: Span{End: []byte("m")}, Children: []Child{{4, Span{First: []byte("m"), Open: true},
 		onlyVoter}}}
 }
 
 // step applies one step, and returns its result.
 func (r *rig) step(number int64, c Command) *Result {
 	r.t.Helper()
-	return r.ok(&Steps{Reign: r.PartState().Reign, Steps: []Step{{number, Encode(c)}}}).Reply.(*BatchReply).Results[0]
+	return r.ok(&Steps{Reign: r.RangeState().Reign, Steps: []Step{{number, Encode(c)}}}).Reply.(*BatchReply).Results[0]
 }
 
 func (r *rig) stepFails(want error, number int64, c Command) {
@@ -96,7 +96,7 @@ func writeOf(seq uint64, c Command, leases ...Enlisted) *Write {
 
 func (r *rig) keysAt(revision int64) (keys string) {
 	r.t.Helper()
-	a, err := r.Query(&Query{Span: r.PartState().Span, At: revision, Limit: NoLimit})
+	a, err := r.Query(&Query{Span: r.RangeState().Span, At: revision, Limit: NoLimit})
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -108,7 +108,7 @@ func (r *rig) keysAt(revision int64) (keys string) {
 
 func (r *rig) revisionsSince(from int64) (all []int64) {
 	r.t.Helper()
-	a, err := r.Query(&Query{Kind: QueryEvents, Span: r.PartState().Span, From: from, At: r.rev()})
+	a, err := r.Query(&Query{Kind: QueryEvents, Span: r.RangeState().Span, From: from, At: r.rev()})
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -144,8 +144,8 @@ func TestSplitKeepsHistoryLeasesAndSizes(t *testing.T) {
 		t.Errorf("the ranges have %d bytes of %d", sum, whole)
 	}
 	left.stepFails(ErrMoved, 9, writeOf(1, put("x", "")))
-	tenancy, _ := d.home.Tenancy(7)
-	right.stepFails(nil, 1<<40, writeOf(1, &EndLease{tenancy.Expiry, right.PartState().Span}))
+	tenancy, _ := d.home.LeaseSpans(7)
+	right.stepFails(nil, 1<<40, writeOf(1, &EndLease{tenancy.Expiry, right.RangeState().Span}))
 	right.stepFails(nil, 0, &Trim{Revision: 1 << 40})
 	if err := right.WaitSwept(t.Context(), 1<<40); err != nil || right.InUse() != int64(versionSize([]byte("x"),
 		[]byte("4"))) {
@@ -195,7 +195,7 @@ func TestWriteOnce(t *testing.T) {
 	w := writeOf(1, put("x", "1"))
 	r.stepFails(nil, 10, w)
 	r.stepFails(ErrStale, 10, writeOf(2, put("x", "2")))
-	old := r.PartState().Reign
+	old := r.RangeState().Reign
 	r.ok(&LeasePromote{}, splitAtM())
 	if got := r.do(&Steps{Reign: old}); !errors.Is(got.Err, ErrStale) {
 		t.Errorf("steps of an earlier reign: %v", got.Err)
@@ -209,7 +209,7 @@ func TestWriteOnce(t *testing.T) {
 }
 
 func prepareOf(serial uint64, key string) *Prepare {
-	return &Prepare{ID: TxnID{Began: 5, Node: 1, Serial: serial}, Anchor: 3,
+	return &Prepare{ID: TxnID{Began: 5, Node: 1, Serial: serial}, Primary: 3,
 		Compares: []Compare{{Key: []byte("read")}}, Ops: []Numbered{{0, put(key, "t")}}}
 }
 
@@ -260,10 +260,10 @@ func TestLeaseEndsInRanges(t *testing.T) {
 	r, leased := d.all(), &Put{Key: []byte("x"), Lease: 7}
 	d.home.ok(&LeaseGrant{ID: 7, TTL: 9})
 	r.stepFails(ErrLeaseNotFound, 2, writeOf(1, leased))
-	life := d.home.ok(&Enlist{IDs: []int64{7, 8}, Span: AllKeys}).Reply.(*EnlistReply).Alive[0]
+	life := d.home.ok(&RegisterLeaseSpan{IDs: []int64{7, 8}, Span: AllKeys}).Reply.(*RegisterLeaseSpanReply).Alive[0]
 	r.stepFails(ErrLeaseNotFound, 3, writeOf(2, leased, Enlisted{life, Span{End: []byte("y")}, 2}))
 	d.home.ok(&LeaseRevoke{IDs: []int64{7}})
-	if reply := d.home.ok(&Enlist{IDs: []int64{7}}).Reply.(*EnlistReply); !reply.Ending || len(d.home.Ending()) != 1 {
+	if reply := d.home.ok(&RegisterLeaseSpan{IDs: []int64{7}}).Reply.(*RegisterLeaseSpanReply); !reply.Ending || len(d.home.Ending()) != 1 {
 		t.Fatalf("after the revocation: %+v", reply)
 	}
 	r.stepFails(nil, 4, writeOf(3, &EndLease{life, AllKeys}))
@@ -324,10 +324,10 @@ func TestWithinAgreesWithSpans(t *testing.T) {
 
 // A member that lies must not divide a store: the others would not serve its ranges.
 func TestLiarsDoNotDivide(t *testing.T) {
-	r := openWith(t, Options{FS: vfs.NewMem(), Liars: true})
+	r := openWith(t, Options{FS: vfs.NewMem(), Byzantine: true})
 	defer r.Close()
-	c := &Divide{Epoch: 1}
-	if r.Sensible([]process.Request{{Cmd: Encode(c)}}) || !errors.Is(r.do(c).Err, ErrCommand) || r.Divided() {
+	c := &Split{Epoch: 1}
+	if r.Sensible([]process.Request{{Cmd: Encode(c)}}) || !errors.Is(r.do(c).Err, ErrCommand) || r.Sharded() {
 		t.Error("it has")
 	}
 }
@@ -337,7 +337,7 @@ func FuzzPartCodecs(f *testing.F) {
 	for _, c := range []Command{splitAtM(), prepareOf(1, "x"), writeOf(2, put("k", "v"), Enlisted{life, AllKeys, 2}),
 		writeOf(2, &EndLease{life, AllKeys}), &Steps{1, []Step{{5, []byte{1}}, {0, []byte{2}}}}, &Assign{2, onlyVoter},
 		&Finish{TxnID{1, 2, 3}, Decision{4, []int{0, 2}}}, &Trim{2, 1}, &Reserve{9}, &SetDirectory{2, []byte("d")},
-		&Enlist{[]int64{7}, AllKeys}, &LeaseGone{life}} {
+		&RegisterLeaseSpan{[]int64{7}, AllKeys}, &LeaseGone{life}} {
 		if got, err := Decode(Encode(c)); err != nil || !reflect.DeepEqual(got, c) {
 			f.Errorf("%+v is read as %+v: %v", c, got, err)
 		}

@@ -8,7 +8,7 @@ import (
 	"althing/process"
 )
 
-func (c *Divide) append(b []byte) []byte {
+func (c *Split) append(b []byte) []byte {
 	b = AppendSpan(binary.AppendUvarint(append(b, tagDivide), c.Epoch), c.Keep)
 	b = binary.AppendUvarint(b, uint64(len(c.Children)))
 	for _, child := range c.Children {
@@ -36,7 +36,7 @@ func (c *EndLease) append(b []byte) []byte {
 }
 
 func (c *Prepare) append(b []byte) []byte {
-	b = binary.AppendUvarint(c.ID.append(append(b, tagPrepare)), uint64(c.Anchor))
+	b = binary.AppendUvarint(c.ID.append(append(b, tagPrepare)), uint64(c.Primary))
 	b = appendCompares(appendEnlisted(b, c.Leases), c.Compares)
 	b = binary.AppendUvarint(b, uint64(len(c.Ops)))
 	for _, o := range c.Ops {
@@ -63,7 +63,7 @@ func (c *SetDirectory) append(b []byte) []byte {
 	return wire.AppendBytes(binary.AppendUvarint(append(b, tagSetDirectory), c.Version), c.Directory)
 }
 
-func (c *Enlist) append(b []byte) []byte {
+func (c *RegisterLeaseSpan) append(b []byte) []byte {
 	b = binary.AppendUvarint(append(b, tagEnlist), uint64(len(c.IDs)))
 	for _, id := range c.IDs {
 		b = binary.AppendVarint(b, id)
@@ -77,7 +77,7 @@ func (c *LeaseGone) append(b []byte) []byte { return appendExpiry(append(b, tagL
 func cutPartCommand(d *wire.Decoder, tag byte) Command {
 	switch tag {
 	case tagDivide:
-		c := &Divide{Epoch: d.Uint(), Keep: CutSpan(d)}
+		c := &Split{Epoch: d.Uint(), Keep: CutSpan(d)}
 		for range d.Count(5) {
 			c.Children = append(c.Children, Child{CutGroupNumber(d), CutSpan(d), CutIDs(d)})
 		}
@@ -109,7 +109,7 @@ func cutPartCommand(d *wire.Decoder, tag byte) Command {
 	case tagSetDirectory:
 		return &SetDirectory{d.Uint(), d.Bytes()}
 	case tagEnlist:
-		c := new(Enlist)
+		c := new(RegisterLeaseSpan)
 		for range d.Count(1) {
 			c.IDs = append(c.IDs, d.Int())
 		}
@@ -150,7 +150,7 @@ func cutWork(d *wire.Decoder, tag byte) Command {
 }
 
 func cutPrepare(d *wire.Decoder) *Prepare {
-	c := &Prepare{ID: cutTxnID(d), Anchor: CutGroupNumber(d), Leases: cutEnlisted(d), Compares: cutCompares(d)}
+	c := &Prepare{ID: cutTxnID(d), Primary: CutGroupNumber(d), Leases: cutEnlisted(d), Compares: cutCompares(d)}
 	for range d.Count(4) {
 		position, tag := cutPosition(d), d.Byte()
 		d.Require(tag != tagTxn)

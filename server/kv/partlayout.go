@@ -35,13 +35,13 @@ func eachPart(r pebble.Reader, kind byte, f func(k, v []byte) error) error {
 }
 
 // append appends what the meta record has of p.
-func (p *Part) append(b []byte) []byte {
+func (p *RangeDescriptor) append(b []byte) []byte {
 	b = AppendSpan(wire.AppendUints(b, uint64(p.Group), p.Epoch), p.Span)
 	return binary.AppendVarint(AppendIDs(b, p.Wanted), p.Forgotten)
 }
 
-func cutPart(d *wire.Decoder) *Part {
-	return &Part{Group: CutGroupNumber(d), Epoch: d.Uint(), Span: CutSpan(d).clone(), Wanted: CutIDs(d),
+func cutPart(d *wire.Decoder) *RangeDescriptor {
+	return &RangeDescriptor{Group: CutGroupNumber(d), Epoch: d.Uint(), Span: CutSpan(d).clone(), Wanted: CutIDs(d),
 		Forgotten: d.Int()}
 }
 
@@ -60,7 +60,7 @@ func cutPrepared(b []byte) (*Prepared, error) {
 	return p, nil
 }
 
-func (t *Tenancy) record() []byte {
+func (t *LeaseSpans) record() []byte {
 	b := binary.AppendUvarint(append(appendExpiry(nil, t.Expiry), wire.Flag(t.Ending, 1)), uint64(len(t.Spans)))
 	for _, s := range t.Spans {
 		b = AppendSpan(b, s)
@@ -68,9 +68,9 @@ func (t *Tenancy) record() []byte {
 	return b
 }
 
-func cutTenancy(b []byte) (Tenancy, error) {
+func cutTenancy(b []byte) (LeaseSpans, error) {
 	d := wire.Decoder{B: b}
-	t := Tenancy{Expiry: cutExpiry(&d), Ending: d.Flags(1) != 0}
+	t := LeaseSpans{Expiry: cutExpiry(&d), Ending: d.Flags(1) != 0}
 	for range d.Count(3) {
 		t.Spans = append(t.Spans, CutSpan(&d).clone())
 	}
@@ -116,7 +116,7 @@ func readPart(r pebble.Reader, in *inventory) error {
 	if p == nil {
 		return nil
 	}
-	in.tenancies = make(map[int64]Tenancy)
+	in.tenancies = make(map[int64]LeaseSpans)
 	// The decisions are not read: they can be many.
 	err := each(r, []byte{tablePart}, []byte{tablePart, partDecided}, func(k, v []byte) error {
 		if err := checkPart(k, v); err != nil {

@@ -17,7 +17,7 @@ func (w *writer) permitted(c Command) (Command, error) {
 		return as.Command, nil
 	case !w.s.meta.access.On:
 		return c, nil
-	case w.s.opts.Liars && raises(c): // A Byzantine member could use up the revisions, in any user's name.
+	case w.s.opts.Byzantine && raises(c): // A Byzantine member could use up the revisions, in any user's name.
 		return nil, auth.ErrDenied
 	case named:
 		err := w.permit(as.Who, as.Command)

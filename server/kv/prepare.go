@@ -84,7 +84,7 @@ func anyMeet(these, those []Span) bool {
 }
 
 // admits returns ErrMoved if a command has keys of another range, and ErrLocked if it must wait for a transaction.
-func (p *Part) admits(c Command) error {
+func (p *RangeDescriptor) admits(c Command) error {
 	if len(p.Prepared) == 0 && Within(c, p.Span) { // nearly always
 		return nil
 	}
@@ -93,7 +93,7 @@ func (p *Part) admits(c Command) error {
 	return p.admitsAll(&f)
 }
 
-func (p *Part) admitsAll(f *footprint) error {
+func (p *RangeDescriptor) admitsAll(f *footprint) error {
 	for _, s := range slices.Concat(f.reads, f.writes) {
 		if !p.Span.Covers(s) {
 			return ErrMoved
@@ -107,7 +107,7 @@ func (p *Part) admitsAll(f *footprint) error {
 	return nil
 }
 
-func (p *Part) prepared(id TxnID) int {
+func (p *RangeDescriptor) prepared(id TxnID) int {
 	return slices.IndexFunc(p.Prepared, func(t *Prepared) bool { return t.ID == id })
 }
 

@@ -66,8 +66,8 @@ func (m *meta) serves(q *Query) error {
 	return nil
 }
 
-// Glance answers a query if that needs no disk; else ok is false.
-func (s *Store) Glance(q *Query) (a *Answer, ok bool) {
+// ReadCached answers a query if that needs no disk; else ok is false.
+func (s *Store) ReadCached(q *Query) (a *Answer, ok bool) {
 	p := s.pub.Load()
 	if p == nil || p.meta.serves(q) != nil {
 		return nil, false

@@ -36,7 +36,7 @@ func TestRaise(t *testing.T) {
 
 // With authentication, a Byzantine member cannot use up the revisions, not even in the name of root.
 func TestByzantineMemberCannotRaise(t *testing.T) {
-	r := openWith(t, Options{FS: vfs.NewMem(), Liars: true})
+	r := openWith(t, Options{FS: vfs.NewMem(), Byzantine: true})
 	defer r.Close()
 	guard(r)
 	raise := &Raise{Revision: MaxRevision}

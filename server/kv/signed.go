@@ -76,7 +76,7 @@ func (s *Store) Sensible(reqs []process.Request) bool {
 		}
 		// Release 0.2 refuses a Raise, so a Byzantine member could leave its members behind with one. Every honest
 		// member is pinned before the cluster version changes, however far it lags.
-		if s.opts.Liars && raises(c) && !s.pinned.Load() {
+		if s.opts.Byzantine && raises(c) && !s.pinned.Load() {
 			return false
 		}
 		if c, ok := c.(*Signed); ok {

@@ -136,7 +136,7 @@ func TestSensible(t *testing.T) {
 
 // A member that lies can neither stop all writes with an alarm, nor speak for another member.
 func TestMembersSpeakForThemselves(t *testing.T) {
-	o := Options{FS: vfs.NewMem(), Liars: true}
+	o := Options{FS: vfs.NewMem(), Byzantine: true}
 	for id := uint16(1); id <= 4; id++ {
 		o.Group.Voters = append(o.Group.Voters, process.ID(id))
 		o.Members = append(o.Members, Member{Replica: id, ID: uint64(id) * 10})
@@ -172,7 +172,7 @@ func TestMembersSpeakForThemselves(t *testing.T) {
 
 // A lease ends when more members say that it has run out than may lie, and not if it was renewed since.
 func TestMembersJudgeLeases(t *testing.T) {
-	o := Options{FS: vfs.NewMem(), Liars: true}
+	o := Options{FS: vfs.NewMem(), Byzantine: true}
 	for id := uint16(1); id <= 4; id++ {
 		o.Group.Voters = append(o.Group.Voters, process.ID(id))
 	}

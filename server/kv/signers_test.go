@@ -84,7 +84,7 @@ func TestNobodySignsAsTheFloor(t *testing.T) {
 
 func (s *bftRig) vouch(client int, user string, members ...process.ID) {
 	for _, id := range members {
-		s.check(s.by(id, &Vouch{Client: signing.Of(clientKey(client)),
+		s.check(s.by(id, &AuthAttestation{Client: signing.Of(clientKey(client)),
 			Who: auth.Identity{User: user, Revision: s.Access().Revision}}))
 	}
 }
@@ -108,8 +108,8 @@ func TestVouchesHaveShares(t *testing.T) {
 		t.Errorf("%d standings, want a full table", len(s.standings))
 	}
 	long := auth.Identity{User: strings.Repeat("x", maxUnknownName+1)}
-	s.want(s.by(byzantine, &Vouch{Who: long}), auth.ErrUserNotFound)
-	s.want(s.by(byzantine, &Vouch{Client: clockBallot, Who: long}), ErrCommand)
+	s.want(s.by(byzantine, &AuthAttestation{Who: long}), auth.ErrUserNotFound)
+	s.want(s.by(byzantine, &AuthAttestation{Client: clockBallot, Who: long}), ErrCommand)
 	s.want(s.by(byzantine, &UpdateMember{ID: 4, Name: strings.Repeat("x", maxListingBytes)}), ErrCommand)
 }
 

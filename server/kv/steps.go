@@ -13,10 +13,10 @@ import (
 // onPart does a command of a divided cluster that is an entry of its own.
 func (w *writer) onPart(c partCommand) (Reply, error) {
 	m := &w.s.meta
-	if w.s.opts.Liars {
+	if w.s.opts.Byzantine {
 		return nil, ErrCommand
 	}
-	if c, ok := c.(*Divide); ok {
+	if c, ok := c.(*Split); ok {
 		err := m.mayDivide(c)
 		assert(err != nil, "Apply itself does a Divide that is possible")
 		return nil, err
@@ -27,7 +27,7 @@ func (w *writer) onPart(c partCommand) (Reply, error) {
 	if c, ok := c.(*Steps); ok {
 		return w.onSteps(c)
 	}
-	if m.part.Group != HomeGroup {
+	if m.part.Group != MetaGroup {
 		return nil, ErrCommand
 	}
 	switch c := c.(type) {
@@ -38,7 +38,7 @@ func (w *writer) onPart(c partCommand) (Reply, error) {
 			return nil, ErrCompacted
 		}
 		return nil, w.onTrim(c)
-	case *Enlist:
+	case *RegisterLeaseSpan:
 		return w.onEnlist(c), nil
 	case *LeaseGone:
 		w.onLeaseGone(c)
@@ -48,7 +48,7 @@ func (w *writer) onPart(c partCommand) (Reply, error) {
 }
 
 // changePart returns the part for a change. Readers keep the one that they have.
-func (w *writer) changePart() *Part {
+func (w *writer) changePart() *RangeDescriptor {
 	p := *w.s.meta.part
 	w.s.meta.part = &p
 	return &p

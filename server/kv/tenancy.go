@@ -11,15 +11,15 @@ import (
 // This file applies what concerns leases in a divided cluster. The home group has the leases, and knows in which spans
 // each may have keys. A range has a record of each lease that its keys may be attached to.
 
-// A Tenancy is what the home group knows of the keys of one life of a lease. Nobody may change its spans.
-type Tenancy struct {
+// A LeaseSpans is what the home group knows of the keys of one life of a lease. Nobody may change its spans.
+type LeaseSpans struct {
 	Expiry
 	Spans  []Span
 	Ending bool // it was revoked or has run out, and the ranges may still have its keys
 }
 
-// Tenancy returns where a lease may have keys; ok is false if it never had any.
-func (s *Store) Tenancy(lease int64) (t Tenancy, ok bool) {
+// LeaseSpans returns where a lease may have keys; ok is false if it never had any.
+func (s *Store) LeaseSpans(lease int64) (t LeaseSpans, ok bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	t, ok = s.tenancies[lease]
@@ -27,7 +27,7 @@ func (s *Store) Tenancy(lease int64) (t Tenancy, ok bool) {
 }
 
 // Ending returns the leases whose keys are to be deleted, by ID.
-func (s *Store) Ending() (all []Tenancy) {
+func (s *Store) Ending() (all []LeaseSpans) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	for id := range s.ending {
@@ -35,7 +35,7 @@ func (s *Store) Ending() (all []Tenancy) {
 			all = append(all, t)
 		}
 	}
-	slices.SortFunc(all, func(a, b Tenancy) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(all, func(a, b LeaseSpans) int { return cmp.Compare(a.ID, b.ID) })
 	return all
 }
 
@@ -47,7 +47,7 @@ func (s *Store) Gone(lease int64) <-chan struct{} {
 }
 
 // installTenancies takes those of a new state. The caller holds s.mu.
-func (s *Store) installTenancies(all map[int64]Tenancy) {
+func (s *Store) installTenancies(all map[int64]LeaseSpans) {
 	for _, gone := range s.ending {
 		close(gone)
 	}
@@ -59,7 +59,7 @@ func (s *Store) installTenancies(all map[int64]Tenancy) {
 	}
 }
 
-func (w *writer) setTenancy(t Tenancy) {
+func (w *writer) setTenancy(t LeaseSpans) {
 	w.replace(tenancyKey(t.ID), t.record())
 	w.s.mu.Lock()
 	defer w.s.mu.Unlock()
@@ -68,8 +68,8 @@ func (w *writer) setTenancy(t Tenancy) {
 	}
 }
 
-func (w *writer) onEnlist(c *Enlist) *EnlistReply {
-	reply := new(EnlistReply)
+func (w *writer) onEnlist(c *RegisterLeaseSpan) *RegisterLeaseSpanReply {
+	reply := new(RegisterLeaseSpanReply)
 	for _, id := range c.IDs {
 		l, ok := w.s.leases[id]
 		t := w.s.tenancies[id]

@@ -61,7 +61,7 @@ func touch(c Command, add func(string)) {
 		for _, one := range c.Commands {
 			touch(one, add)
 		}
-	case *ChangeAccess, *Vouch:
+	case *ChangeAccess, *AuthAttestation:
 		add("(access)")
 	}
 }

@@ -12,20 +12,20 @@ import (
 	"althing/server/kv/auth"
 )
 
-// A Vouch is the word of a member that a client, which signs its commands, is a user: it was shown the
+// A AuthAttestation is the word of a member that a client, which signs its commands, is a user: it was shown the
 // password. It counts when more members say so than may lie.
-type Vouch struct {
+type AuthAttestation struct {
 	Client signing.Public
 	Who    auth.Identity
 }
 
-func (c *Vouch) append(b []byte) []byte {
+func (c *AuthAttestation) append(b []byte) []byte {
 	b = append(append(b, tagVouch), c.Client[:]...)
 	return binary.AppendUvarint(wire.AppendString(b, c.Who.User), c.Who.Revision)
 }
 
-func cutVouch(d *wire.Decoder) *Vouch {
-	return &Vouch{Client: cutPublic(d), Who: auth.Identity{User: string(d.Bytes()), Revision: d.Uint()}}
+func cutVouch(d *wire.Decoder) *AuthAttestation {
+	return &AuthAttestation{Client: cutPublic(d), Who: auth.Identity{User: string(d.Bytes()), Revision: d.Uint()}}
 }
 
 // A standing is what members say of one client.
@@ -91,7 +91,7 @@ func cutStanding(b []byte) (*standing, error) {
 
 func standingKey(c signing.Public) []byte { return append([]byte{tableStanding}, c[:]...) }
 
-func (w *writer) onVouch(c *Vouch) error {
+func (w *writer) onVouch(c *AuthAttestation) error {
 	w.s.clients.Lock()
 	defer w.s.clients.Unlock()
 	switch {
@@ -135,7 +135,7 @@ func (w *writer) withdrawOldest() {
 }
 
 // vouchV0 applies a vouch as release 0.2 does, evicting unproven standings first, and counts the version ballot.
-func (w *writer) vouchV0(c *Vouch) {
+func (w *writer) vouchV0(c *AuthAttestation) {
 	w.addVouch(c)
 	if all := w.s.standings; len(all) > w.s.limits.standings {
 		proven := func(k signing.Public) byte { return wire.Flag(all[k].identity(&w.s.meta).User != "", 1) }
@@ -157,7 +157,7 @@ func (v *standing) without(drop func(word) bool) *standing {
 }
 
 // addVouch replaces what the member that submitted the entry has said of a client.
-func (w *writer) addVouch(c *Vouch) {
+func (w *writer) addVouch(c *AuthAttestation) {
 	next := w.s.standings[c.Client].without(w.isOwn)
 	next.used, next.says = w.index, append(next.says, word{w.by, c.Who})
 	w.setStanding(c.Client, next)

@@ -13,7 +13,7 @@ import (
 
 // mode returns the cluster's row of the capability matrix. It works before the store is open.
 func (m *Member) mode() capability.Mode {
-	return capability.Of(m.c.Protocol.Name, m.store != nil && m.store.Divided())
+	return capability.Of(m.c.Protocol.Name, m.store != nil && m.store.Sharded())
 }
 
 // target describes this member for advice.

@@ -35,7 +35,7 @@ func (m *Member) force(id *identity) error {
 		}
 		id.Forced = false
 		return id.save(c.Dir)
-	case !process.Survives(c.agreement()), m.store.Divided() && !id.Forced: // It may lack some of the ranges.
+	case !process.Survives(c.agreement()), m.store.Sharded() && !id.Forced: // It may lack some of the ranges.
 		return errors.New("--force-new-cluster: " + m.mode().Refusal(capability.ForceNewCluster, capability.Target{}))
 	case m.store.State().Index == 0:
 		return fmt.Errorf("%w: %s has none yet", errNoData, c.Dir)
@@ -45,7 +45,7 @@ func (m *Member) force(id *identity) error {
 		return nil
 	}
 	id.Former, id.Cluster = append(id.Former, id.Cluster), rand.Uint64()|1
-	id.Lives, id.Logs, id.Alone, id.Forced = nil, nil, true, true
+	id.Incarnations, id.Logs, id.Alone, id.Forced = nil, nil, true, true
 	m.log.Warn("this member continues as the only one of its cluster, with all data in its log",
 		"cluster", hex(id.Cluster), "before", hex(id.Former[len(id.Former)-1]))
 	return id.save(c.Dir)

@@ -23,7 +23,7 @@ type proofs struct {
 // keepEvidence writes each new proof that another member lied to a file, and tells of it. One goroutine calls
 // it, regularly: it tries again what failed.
 func (m *Member) keepEvidence() {
-	if !signs(m.c.Protocol) {
+	if !byzantine(m.c.Protocol) {
 		return
 	}
 	m.keepProofs(groupID, m.group.Accusations(), &m.proofs)
@@ -39,7 +39,7 @@ func (m *Member) keepEvidence() {
 		}
 	}
 	if files, err := evidence.List(m.c.Dir); err == nil { // else the disk fails, and others say so
-		m.metrics.Liars(len(files))
+		m.metrics.Equivocators(len(files))
 	}
 }
 

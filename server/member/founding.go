@@ -58,7 +58,7 @@ func (m *Member) beginExisting(id *identity, o kv.Options) error {
 		if err := m.bind(id, o); err != nil {
 			return err
 		}
-		if signs(c.Protocol) && id.converted() && from.Etcd.Passwords {
+		if byzantine(c.Protocol) && id.converted() && from.Etcd.Passwords {
 			return fmt.Errorf("members of etcd may store different hashes of one password, and protocol %s needs "+
 				"identical data: restore all members from one snapshot of etcd instead", c.Protocol.Name)
 		}
@@ -73,7 +73,7 @@ func (m *Member) beginExisting(id *identity, o kv.Options) error {
 	if what := backup.Omits(c.Protocol.Name); what != "" && !id.Started && !consortium(c.Protocol) {
 		m.log.Warn("the restored backup contains " + what)
 	}
-	if signs(c.Protocol) && len(id.Keys) == 0 { // Its store is from a backup.
+	if byzantine(c.Protocol) && len(id.Keys) == 0 { // Its store is from a backup.
 		return c.Signing.takeKeys(id, founders)
 	}
 	return nil
@@ -106,7 +106,7 @@ func (m *Member) bind(id *identity, o kv.Options) error {
 	case err != nil && !errors.Is(err, kv.ErrFounded):
 		return err
 	case again:
-		bound.Life, bound.Lives = id.Life, id.Lives
+		bound.Incarnation, bound.Incarnations = id.Incarnation, id.Incarnations
 	}
 	*id = *bound
 	return nil
@@ -127,7 +127,7 @@ func (m *Member) watchFounders(ctx context.Context) {
 		return
 	}
 	m.idMu.Lock()
-	lonely := len(m.id.Peers) > 1 && len(m.id.Lives) == 0
+	lonely := len(m.id.Peers) > 1 && len(m.id.Incarnations) == 0
 	m.idMu.Unlock()
 	switch {
 	case !lonely:

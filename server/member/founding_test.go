@@ -35,7 +35,7 @@ func TestInterruptedFirstStartOfUnboundRestore(t *testing.T) {
 	must(t, m.Close())
 	m.id.Started = false
 	must(t, m.id.save(seats[1].dir))
-	if again := start(seats[1]); again.id.Life != m.id.Life {
+	if again := start(seats[1]); again.id.Incarnation != m.id.Incarnation {
 		t.Fatal("its peer would take it for a member that has lost its data")
 	}
 	put()

@@ -55,10 +55,10 @@ type identity struct {
 	Variant string `json:"variant,omitempty"`
 	table
 	lineage
-	// Life names the data of this directory, and Lives those of the other
+	// Incarnation names the data of this directory, and Lives those of the other
 	// replicas as they were when first met: see Member.meet.
-	Life  uint64                `json:"life"`
-	Lives map[process.ID]uint64 `json:"lives,omitempty"`
+	Incarnation  uint64                `json:"life"`
+	Incarnations map[process.ID]uint64 `json:"lives,omitempty"`
 	// Logs say how far the others' logs are known to have grown: see Member.heard. They
 	// may lack the last minute.
 	Logs map[process.ID]logEnd `json:"logs,omitempty"`

@@ -46,7 +46,7 @@ func (m *Member) join(ctx context.Context) (*identity, error) {
 	}
 	target := capability.Target{Member: c.Name, PeerURL: strings.Join(c.PeerURLs, ","),
 		Endpoint: strings.Join(c.Join, ",")}
-	if signs(c.Protocol) {
+	if byzantine(c.Protocol) {
 		target.PeerURL = strings.ReplaceAll(target.PeerURL, "://", "://"+signing.Of(c.Signing.Key).String()+"@")
 	}
 	for try := 2; ; try++ {
@@ -89,7 +89,7 @@ func (m *Member) joinOnce(ctx context.Context, ask func(context.Context) (*roll,
 		}
 		id, err = identify(c.Name, c.PeerURLs, r.Cluster, r.Members)
 		switch {
-		case err != nil || !signs(c.Protocol):
+		case err != nil || !byzantine(c.Protocol):
 		case confirmed != nil && confirmed.Keys[id.Replica] == signing.Of(c.Signing.Key):
 			id.Keys = confirmed.Keys
 		default:
@@ -106,7 +106,7 @@ func (m *Member) joinOnce(ctx context.Context, ask func(context.Context) (*roll,
 // nil if there is none. r, which may be nil, only supplies more addresses to ask.
 func (m *Member) confirmJoin(ctx context.Context, r *roll) *roster {
 	c := &m.c
-	if !signs(c.Protocol) {
+	if !byzantine(c.Protocol) {
 		return nil
 	}
 	var addresses []string
@@ -218,7 +218,7 @@ func (m *Member) introduce(ctx context.Context) ([]byte, error) {
 	if n == nil {
 		return nil, errors.New("this member is still starting")
 	}
-	if signs(m.c.Protocol) {
+	if byzantine(m.c.Protocol) {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, barrierPatience)
 		defer cancel()
@@ -228,7 +228,7 @@ func (m *Member) introduce(ctx context.Context) ([]byte, error) {
 		r.Members = append(r.Members, &pb.Member{ID: s.ID, Name: s.Name, PeerURLs: s.PeerURLs, ClientURLs: s.ClientURLs,
 			IsLearner: s.Learner})
 	}
-	if signs(m.c.Protocol) && len(r.Members) > 0 {
+	if byzantine(m.c.Protocol) && len(r.Members) > 0 {
 		var err error
 		if r.Signed, err = m.signRoster(r.Members); err != nil {
 			return nil, fmt.Errorf("sign the member list: %w", err)

@@ -19,7 +19,7 @@ import (
 func (m *Member) meet(id process.ID, life uint64) error {
 	m.idMu.Lock()
 	defer m.idMu.Unlock()
-	switch known := m.id.Lives[id]; {
+	switch known := m.id.Incarnations[id]; {
 	case m.wasRemoved(id):
 		return fmt.Errorf("replica %d was %w", id, transport.ErrRemoved)
 	case m.tooOld(id):
@@ -34,13 +34,13 @@ func (m *Member) meet(id process.ID, life uint64) error {
 		return fmt.Errorf("replica %d %w: "+
 			"remove the member, and add it again with an empty directory", id, transport.ErrLost)
 	}
-	lives := m.id.Lives
-	m.id.Lives = map[process.ID]uint64{id: life}
+	lives := m.id.Incarnations
+	m.id.Incarnations = map[process.ID]uint64{id: life}
 	for k, v := range lives {
-		m.id.Lives[k] = v
+		m.id.Incarnations[k] = v
 	}
 	if err := m.id.save(m.c.Dir); err != nil { // or it would be met anew after a crash
-		m.id.Lives = lives
+		m.id.Incarnations = lives
 		return err
 	}
 	return nil
@@ -51,7 +51,7 @@ func (m *Member) tooOld(id process.ID) bool {
 	if m.linked == nil || m.store.ClusterVersion() == 0 {
 		return false
 	}
-	level := m.linked.Level(id)
+	level := m.linked.WireVersion(id)
 	return level >= 0 && level < etcd.LevelClusterVersion
 }
 
@@ -65,7 +65,7 @@ type logEnd struct {
 const saveLogsEvery = time.Minute
 
 // heard records the reported end of another member's log.
-func (m *Member) heard(id process.ID, data transport.Data) {
+func (m *Member) heard(id process.ID, data transport.DiskState) {
 	m.idMu.Lock()
 	defer m.idMu.Unlock()
 	is := logEnd{data.Process, data.End}
@@ -93,11 +93,11 @@ func (m *Member) saveLogs(after time.Duration) error {
 }
 
 // recall returns what is known of the data of another member.
-func (m *Member) recall(id process.ID) transport.Data {
+func (m *Member) recall(id process.ID) transport.DiskState {
 	m.idMu.Lock()
 	defer m.idMu.Unlock()
 	log := m.id.Logs[id]
-	return transport.Data{Life: m.id.Lives[id], Process: log.Process, End: log.End}
+	return transport.DiskState{Incarnation: m.id.Incarnations[id], Process: log.Process, End: log.End}
 }
 
 // onRefused handles a refusal of this member's connection by another member. It stops this

@@ -39,7 +39,7 @@ import (
 
 const (
 	// groupID is that of the one group a member has.
-	groupID = kv.HomeGroup
+	groupID = kv.MetaGroup
 	// graceful bounds how long calls under way may go on after the end.
 	graceful = 2 * time.Second
 	// headerTimeout keeps one who dawdles from holding a connection.
@@ -49,9 +49,9 @@ const (
 	defaultElection  = 500 * time.Millisecond
 )
 
-// Level is the version of the messages between members. It grows with each release whose
+// WireVersion is the version of the messages between members. It grows with each release whose
 // messages an earlier release would not understand: release 0.1 has level 0, and 0.2 has level 5.
-const Level = 6
+const WireVersion = 6
 
 // Config has the settings of a member.
 type Config struct {
@@ -172,8 +172,8 @@ type Member struct {
 	node       *node.Node
 	group      *node.Group
 	ranges     *sharded.Ranges
-	data       *node.Store // nil: the store of the group has all data
-	consortium *node.Store // the same where members may lie: its process is a pnyx.Replica
+	data       *node.LeaderlessReplica // nil: the store of the group has all data
+	consortium *node.LeaderlessReplica // the same where members may lie: its process is a pnyx.Replica
 
 	newest atomic.Pointer[[]nakamoto.Recent] // see watchedChain
 
@@ -188,7 +188,7 @@ type Member struct {
 	metrics     *telemetry.Metrics
 	slow        slowLog
 	record      *telemetry.Recorder
-	ring        *signing.Ring         // nil: members trust each other
+	ring        *signing.Keyring      // nil: members trust each other
 	names       map[process.ID]string // of the members, as last seen; of watchMembers alone
 	looked      bool                  // names has been read; likewise
 	page        *dashboard.Page
@@ -264,7 +264,7 @@ func (m *Member) begin(ctx context.Context) error {
 		return err
 	}
 	o := kv.Options{Dir: filepath.Join(c.Dir, storeDir), Log: m.log, MemTableBytes: int(m.room.unit),
-		Digest: signs(c.Protocol)}
+		Digest: byzantine(c.Protocol)}
 	if id == nil || !id.Restored && !id.Started { // else it founds a cluster with what it has, or goes on
 		if id, err = m.beginNew(ctx, id, &o); err != nil {
 			return err
@@ -273,8 +273,8 @@ func (m *Member) begin(ctx context.Context) error {
 		return err
 	}
 	id.Protocol, id.Variant = c.Protocol.Name, c.Protocol.Variant
-	if id.Life == 0 {
-		id.Life = rand.Uint64() | 1
+	if id.Incarnation == 0 {
+		id.Incarnation = rand.Uint64() | 1
 	}
 	if !id.Started { // or it would be known before it is durable
 		if err := errors.Join(id.saveFloor(c.Dir), id.save(c.Dir)); err != nil {
@@ -282,7 +282,7 @@ func (m *Member) begin(ctx context.Context) error {
 		}
 	}
 	m.id = id
-	o.Cluster, o.Liars, o.Digest = m.id.Cluster, signs(c.Protocol), signs(c.Protocol)
+	o.Cluster, o.Byzantine, o.Digest = m.id.Cluster, byzantine(c.Protocol), byzantine(c.Protocol)
 	o.Operators, o.Negotiate = c.Signing.Operators, true
 	m.metrics = telemetry.NewMetrics(c.Version, hex(id.Member), m.sample)
 	m.ranges = m.newRanges()
@@ -341,7 +341,7 @@ func (m *Member) beginNew(ctx context.Context, id *identity, o *kv.Options) (*id
 		if id != nil {
 			return id, nil
 		}
-		if signs(c.Protocol) {
+		if byzantine(c.Protocol) {
 			if err := c.Signing.mayJoin(); err != nil {
 				return nil, err
 			}
@@ -356,7 +356,7 @@ func (m *Member) beginNew(ctx context.Context, id *identity, o *kv.Options) (*id
 		return nil, fmt.Errorf("%s belongs to another cluster or member: start with the same --initial-cluster and "+
 			"--initial-cluster-token as at first, or use an empty directory", c.Dir)
 	}
-	if signs(c.Protocol) {
+	if byzantine(c.Protocol) {
 		if err := c.Signing.takeKeys(fresh, c.Founders); err != nil {
 			return nil, err
 		}

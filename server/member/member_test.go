@@ -248,7 +248,7 @@ func TestBlank(t *testing.T) {
 		a := members["a"]
 		a.idMu.Lock()
 		defer a.idMu.Unlock()
-		if a.id.Lives[3] == 0 {
+		if a.id.Incarnations[3] == 0 {
 			return errors.New("a has not met c")
 		}
 		return nil

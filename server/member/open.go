@@ -47,29 +47,29 @@ func (m *Member) openNode(ctx context.Context) error {
 	}
 	o := node.Options{
 		Self: m.id.Replica, Cluster: m.id.channel(), Dir: c.Dir, Started: m.id.Started,
-		Protocol: m.watched(c.agreement()),
-		Life:     m.id.Life, Meet: m.meet, Heard: m.heard, Recall: m.recall, First: m.first(), Level: Level,
+		Protocol:    m.watched(c.agreement()),
+		Incarnation: m.id.Incarnation, CheckIncarnation: m.meet, Heard: m.heard, Recall: m.recall, First: m.first(), WireVersion: WireVersion,
 		Config: process.Config{
 			Heartbeat: c.Heartbeat, Election: process.Span{Min: c.Election, Max: 2 * c.Election},
 			Lease: c.LeaseReads, Drift: maxDrift, Acks: c.Acks,
 			Interval: c.Sealing.Interval, Effort: c.Sealing.Effort, Depth: c.Sealing.Depth,
 		},
 		Listener: c.Peer, TLS: config, Dial: c.Dial, Disk: c.Disk,
-		Groups: map[uint32]process.Machine{groupID: &machine{m.store, m}},
-		Alone:  m.id.Alone, Former: m.id.formerChannels(), Refused: m.onRefused,
+		Groups:          map[uint32]process.Machine{groupID: &machine{m.store, m}},
+		ForceNewCluster: m.id.Alone, Former: m.id.formerChannels(), Refused: m.onRefused,
 		Introduce: m.introduce, News: m.news, OnNews: m.onNews,
 		Log: m.log, Hooks: m.hooks(),
 	}
 	if o.Keys, err = m.keysFor(); err != nil {
 		return err
 	}
-	if o.Stores, err = m.storeOptions(); err != nil {
+	if o.Leaderless, err = m.storeOptions(); err != nil {
 		return err
 	}
 	if c.Protocol.Name == raft.Protocol.Name {
-		o.FirstGuest, o.OnNote = ranges.SequencerGroup, m.ranges.OnNote
+		o.FirstDynamicGroup, o.OnNote = ranges.SequencerGroup, m.ranges.OnNote
 	}
-	if o.Guests, err = m.ranges.Open(m.store); err != nil {
+	if o.DynamicGroups, err = m.ranges.Open(m.store); err != nil {
 		return err
 	}
 	o.Config.Known = &process.Group{Voters: slices.Sorted(maps.Keys(m.id.Keys))}
@@ -133,7 +133,7 @@ func (m *Member) openServer(context.Context) error {
 		Self: m.id.Replica, Name: c.Name, ClientURLs: c.ClientURLs, Election: 2 * c.Election, Space: m.space,
 		Admits: c.agreement().Facts.Shrinks, Log: m.log, Observe: m.called, Metrics: m.metrics,
 		Limits: c.Limits, Compaction: c.Compaction, CompareEvery: c.CompareEvery,
-		Signs: signs(c.Protocol), Levels: m.levels, BeforeRemoval: m.beforeRemoval, Mode: m.mode,
+		Byzantine: byzantine(c.Protocol), WireVersions: m.levels, BeforeRemoval: m.beforeRemoval, Mode: m.mode,
 		Tokens: c.Tokens, PasswordCost: c.PasswordCost, NamedByCertificate: c.ClientTLS.ClientAuth,
 	}
 	if o.ClientTLS, err = c.ClientTLS.Client(); err != nil {
@@ -145,7 +145,7 @@ func (m *Member) openServer(context.Context) error {
 	if m.server, err = etcd.New(o); err != nil {
 		return err
 	}
-	m.front = m.server.Front(grpcserver.Options{Began: m.metrics.Began, Refused: m.refused, TLS: config})
+	m.front = m.server.GRPCServer(grpcserver.Options{Began: m.metrics.Began, Refused: m.refused, TLS: config})
 	admin.Register(m.front, m.ranges)
 	served := methods(m.front)
 	m.metrics.Serve(served)

@@ -64,7 +64,7 @@ func (a *machine) Load() error {
 }
 
 func (a *machine) tellRanges() {
-	if a.Divided() {
+	if a.Sharded() {
 		a.m.ranges.Changed()
 	}
 }
@@ -195,7 +195,7 @@ func (m *Member) onNews(from process.ID, news []byte) {
 func (m *Member) levels() map[process.ID]int {
 	levels := make(map[process.ID]int)
 	for _, p := range m.node.Peers() {
-		levels[p.ID] = p.Level
+		levels[p.ID] = p.WireVersion
 	}
 	return levels
 }

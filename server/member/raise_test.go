@@ -28,7 +28,7 @@ func (s *seat) startDivided(t *testing.T, r Ranges) *Member {
 	m, err := s.start(t, func(c *Config) { c.Founders, c.Ranges = map[string][]string{s.name: s.peerURLs()}, r })
 	must(t, err)
 	eventually(t, "divide the store", func(context.Context) error {
-		if !m.store.Divided() {
+		if !m.store.Sharded() {
 			return errors.New("it is one group")
 		}
 		return nil
@@ -90,7 +90,7 @@ func TestRaiseNeedsTheReleaseOfEveryMember(t *testing.T) {
 func TestRaiseWithRanges(t *testing.T) {
 	const revision = 1 << 40
 	s, settings := newSeat(t, "a"), ranges.DefaultSettings(2)
-	m, client := s.startDivided(t, Ranges{Divide: &settings}), s.dial(t, nil)
+	m, client := s.startDivided(t, Ranges{Shard: &settings}), s.dial(t, nil)
 	last := continuesAbove(t, client, 1)
 	watch := client.Watch(t.Context(), "next", clientv3.WithRev(last+1))
 	must(t, raise(t.Context(), client, revision))
@@ -117,7 +117,7 @@ func TestClockRevisionsContinueAboveARestore(t *testing.T) {
 	settings.Clock = true
 	last := done.Revision
 	for range 2 {
-		m := s.startDivided(t, Ranges{Divide: &settings, Uncertainty: time.Millisecond})
+		m := s.startDivided(t, Ranges{Shard: &settings, Uncertainty: time.Millisecond})
 		last = continuesAbove(t, s.dial(t, nil), last)
 		if d := m.ranges.Directory(); d.Format == 1 {
 			t.Errorf("release 0.2 would read the directory, and ignore its offset of %d µs", d.ClockOffset)

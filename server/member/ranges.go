@@ -23,8 +23,8 @@ const (
 
 // Ranges has the settings of a member that concern ranges.
 type Ranges struct {
-	// Divide has the cluster divided, unless it is. Nil: it stays as it is.
-	Divide *ranges.Settings
+	// Shard has the cluster divided, unless it is. Nil: it stays as it is.
+	Shard *ranges.Settings
 	// Uncertainty is that of this member's clock; see sharded.Options.
 	Uncertainty time.Duration
 }
@@ -35,8 +35,8 @@ func (m *Member) newRanges() *sharded.Ranges {
 	return sharded.New(sharded.Options{
 		Self: m.id.Replica, Dir: filepath.Join(m.c.Dir, rangesDir), Protocol: m.c.Protocol, Roster: m.id.Replicas,
 		Save: m.saveRoster, Election: election, Timeout: 5*time.Second + 2*election,
-		Uncertainty: m.c.Ranges.Uncertainty, MayDivide: m.mayDivide, Coming: m.c.Ranges.Divide, Log: m.log,
-		Full: m.isLow, Relays: func(id process.ID) bool { return m.node.Level(id) >= levelRelays },
+		Uncertainty: m.c.Ranges.Uncertainty, MayShard: m.mayDivide, Coming: m.c.Ranges.Shard, Log: m.log,
+		Full: m.isLow, Relays: func(id process.ID) bool { return m.node.WireVersion(id) >= levelRelays },
 		Resign: func(ctx context.Context) error {
 			return m.handOver(ctx, func(id process.ID) bool { return !m.isLow(id) })
 		},
@@ -72,7 +72,7 @@ func (m *Member) mayDivide() error {
 
 // divide divides the store as soon as that is possible, if the settings ask for it.
 func (m *Member) divide(ctx context.Context) {
-	s := m.c.Ranges.Divide
+	s := m.c.Ranges.Shard
 	if s == nil {
 		return
 	}
@@ -83,7 +83,7 @@ func (m *Member) divide(ctx context.Context) {
 			short, cancel := context.WithTimeout(ctx, 10*m.c.Election)
 			_, err := m.group.Barrier(short) // so that it knows the members, and whether there are keys
 			if err == nil && m.ranges.Directory() == nil {
-				err = m.ranges.Divide(short, *s)
+				err = m.ranges.Shard(short, *s)
 			}
 			if cancel(); err != nil && err.Error() != said && ctx.Err() == nil {
 				said = err.Error()

@@ -21,7 +21,7 @@ func TestRemovedLeaderOfRangesHasASuccessor(t *testing.T) {
 	for i, s := range seats {
 		go func() {
 			var err error
-			members[i], err = s.start(t, func(c *Config) { c.Founders, c.Ranges.Divide = founders, &settings })
+			members[i], err = s.start(t, func(c *Config) { c.Founders, c.Ranges.Shard = founders, &settings })
 			started <- err
 		}()
 	}
@@ -29,7 +29,7 @@ func TestRemovedLeaderOfRangesHasASuccessor(t *testing.T) {
 	leader := 0
 	eventually(t, "a leader of the sharded cluster", func(context.Context) error {
 		for i, m := range members {
-			if st, _ := m.group.Status(); st.Leader == m.id.Replica && m.store.Divided() {
+			if st, _ := m.group.Status(); st.Leader == m.id.Replica && m.store.Sharded() {
 				leader = i
 				return nil
 			}

@@ -20,7 +20,7 @@ func (m *Member) Reaches() (quorum, all bool) {
 		}
 	}
 	need := len(voters)/2 + 1
-	if signs(m.c.Protocol) {
+	if byzantine(m.c.Protocol) {
 		need = len(voters) - (len(voters)-1)/3
 	}
 	return connected >= need, connected == len(voters)

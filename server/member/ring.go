@@ -54,7 +54,7 @@ func keeps(p process.Protocol) bool { return p.Facts.Stores }
 
 // consortium reports whether members that may lie hold data without a common log. Then they have no ring: all have all
 // data, and their API is that of package transactions.
-func consortium(p process.Protocol) bool { return keeps(p) && signs(p) }
+func consortium(p process.Protocol) bool { return keeps(p) && byzantine(p) }
 
 // agreement returns the protocol of the members' common log.
 func (c *Config) agreement() process.Protocol {
@@ -68,12 +68,12 @@ func (c *Config) agreement() process.Protocol {
 }
 
 // storeOptions opens the records of this member.
-func (m *Member) storeOptions() (map[uint32]node.StoreOptions, error) {
+func (m *Member) storeOptions() (map[uint32]node.LeaderlessOptions, error) {
 	c := &m.c
 	if !keeps(c.Protocol) {
 		return nil, nil
 	}
-	o := node.StoreOptions{Protocol: c.Protocol, CacheBytes: defaultDataCache,
+	o := node.LeaderlessOptions{Protocol: c.Protocol, CacheBytes: defaultDataCache,
 		Config: process.Config{Election: process.Span{Min: c.Election / 2, Max: c.Election}}}
 	if consortium(c.Protocol) {
 		o.Config.Heartbeat = c.Heartbeat
@@ -96,13 +96,13 @@ func (m *Member) storeOptions() (map[uint32]node.StoreOptions, error) {
 		}
 		m.records, o.Records = db, db
 	}
-	return map[uint32]node.StoreOptions{storeID: o}, nil
+	return map[uint32]node.LeaderlessOptions{storeID: o}, nil
 }
 
 // openObjects makes the store known to the APIs.
 func (m *Member) openObjects() {
 	if consortium(m.c.Protocol) {
-		m.consortium = m.node.Store(storeID)
+		m.consortium = m.node.Leaderless(storeID)
 		if m.id.Restored && !m.id.Started {
 			m.log.Warn("the restored file has the data of the etcd API alone: those of the consortium are there only " +
 				"if all members begin with --initial-data=BACKUP" + exportEnd)
@@ -112,7 +112,7 @@ func (m *Member) openObjects() {
 	if !keeps(m.c.Protocol) {
 		return
 	}
-	m.data = m.node.Store(storeID)
+	m.data = m.node.Leaderless(storeID)
 	m.objects = objects.NewLocal(m.data, m.id.Replica, func() (all []process.ID) {
 		for _, r := range m.store.Members() {
 			all = append(all, process.ID(r.Replica))
@@ -258,7 +258,7 @@ const levelRebalance = 6
 func refuseRingChange(members []kv.Member, peers []transport.Peer) error {
 	for _, p := range peers {
 		i := slices.IndexFunc(members, func(r kv.Member) bool { return process.ID(r.Replica) == p.ID })
-		if i >= 0 && p.Connected && p.Level >= 0 && p.Level < levelRebalance {
+		if i >= 0 && p.Connected && p.WireVersion >= 0 && p.WireVersion < levelRebalance {
 			return status.Errorf(codes.FailedPrecondition, "member %s (%x) runs an earlier release, which can lose "+
 				"writes when the members change: upgrade it first", members[i].Name, members[i].ID)
 		}
@@ -285,7 +285,7 @@ func (m *Member) setRing(ctx context.Context, want []process.ID) error {
 // held is copied from the others afterwards.
 func (m *Member) beforeRemoval(ctx context.Context, r *kv.Member) error {
 	id := process.ID(r.Replica)
-	if m.store.Divided() {
+	if m.store.Sharded() {
 		return m.ranges.Release(ctx, id, m.nameOf(r))
 	}
 	if m.data == nil {

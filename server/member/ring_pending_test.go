@@ -48,11 +48,11 @@ func TestRingChangeNeedsUpgradedMembers(t *testing.T) {
 		peer    transport.Peer
 		refused bool
 	}{
-		"release 0.2":   {transport.Peer{ID: 2, Connected: true, Level: 5}, true},
-		"upgraded":      {transport.Peer{ID: 2, Connected: true, Level: Level}, false},
-		"lost with 0.2": {transport.Peer{ID: 2, Level: 5}, false},
-		"never seen":    {transport.Peer{ID: 2, Level: -1}, false},
-		"removed":       {transport.Peer{ID: 3, Connected: true, Level: 5}, false},
+		"release 0.2":   {transport.Peer{ID: 2, Connected: true, WireVersion: 5}, true},
+		"upgraded":      {transport.Peer{ID: 2, Connected: true, WireVersion: WireVersion}, false},
+		"lost with 0.2": {transport.Peer{ID: 2, WireVersion: 5}, false},
+		"never seen":    {transport.Peer{ID: 2, WireVersion: -1}, false},
+		"removed":       {transport.Peer{ID: 3, Connected: true, WireVersion: 5}, false},
 	} {
 		err := refuseRingChange(members, []transport.Peer{x.peer})
 		if (err != nil) != x.refused || err != nil && !strings.Contains(err.Error(), "member b") {

@@ -28,8 +28,8 @@ type Signing struct {
 	Operators []signing.Public
 }
 
-// signs reports whether members of a protocol sign what they say.
-func signs(p process.Protocol) bool { return p.Facts.Faults == process.Byzantine }
+// byzantine reports whether members of a protocol sign what they say.
+func byzantine(p process.Protocol) bool { return p.Facts.Faults == process.Byzantine }
 
 // takeKeys gives the identity of a founding member the keys of all. A key belongs to a member for good.
 func (s *Signing) takeKeys(id *identity, founders map[string][]string) error {
@@ -175,7 +175,7 @@ var errNoKey = errors.New("members sign what they say with this protocol, and th
 
 // keysFor returns the keys of the member for node.Options, nil if its protocol needs none.
 func (m *Member) keysFor() (func(group uint32) node.Keys, error) {
-	if !signs(m.c.Protocol) {
+	if !byzantine(m.c.Protocol) {
 		return nil, nil
 	}
 	k, id := m.c.Signing.Key, m.id
@@ -186,12 +186,12 @@ func (m *Member) keysFor() (func(group uint32) node.Keys, error) {
 		return nil, fmt.Errorf("the signing key has the public key %s, and the cluster knows member %s by %s: bring "+
 			"back the member's own key", signing.Of(k), m.c.Name, own)
 	}
-	ring, err := signing.NewRing(k, id.Keys, id.Cluster, id.protocol(), groupID)
+	ring, err := signing.NewKeyring(k, id.Keys, id.Cluster, id.protocol(), groupID)
 	if err != nil {
 		return nil, err
 	}
 	m.ring = ring
-	store, err := signing.NewRing(k, id.Keys, id.Cluster, id.protocol(), storeID)
+	store, err := signing.NewKeyring(k, id.Keys, id.Cluster, id.protocol(), storeID)
 	return func(group uint32) node.Keys {
 		if group == storeID {
 			return store

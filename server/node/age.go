@@ -16,7 +16,7 @@ import (
 // takes part (package link).
 
 // end is the payload of frameEnd. Later releases may add to it.
-type end transport.Data
+type end transport.DiskState
 
 func (e end) AppendBinary(b []byte) ([]byte, error) {
 	b = binary.AppendUvarint(b, e.Process)
@@ -46,7 +46,7 @@ func (n *Node) takeOwn(from process.ID, f *transport.Frame) error {
 		return n.o.OnNote(from, f.Payload)
 	case f.Kind == frameEnd && n.o.Heard != nil:
 		c := cut(f.Payload)
-		data := transport.Data{Process: c.Uint(), End: c.Uint()}
+		data := transport.DiskState{Process: c.Uint(), End: c.Uint()}
 		if c.Bad {
 			return errFrame
 		}

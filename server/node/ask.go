@@ -94,7 +94,7 @@ func (g *Group) Ask(ctx context.Context, to process.ID, text []byte) ([]byte, er
 }
 
 func (in *inquiries) ask(ctx context.Context, to process.ID, text []byte) ([]byte, error) {
-	switch level := in.n.transport.Level(to); {
+	switch level := in.n.transport.WireVersion(to); {
 	case level < 0:
 		return nil, ErrNotAsked
 	case level < answerLevel:

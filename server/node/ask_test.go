@@ -32,7 +32,7 @@ func ask(c *cluster, from, to process.ID, text string) (string, error) {
 // TestAsk: a member answers questions of others, each its own, and waits no longer
 // than whoever asks.
 func TestAsk(t *testing.T) {
-	c := newCluster(t, 3, func(o *node.Options) { o.Level = 1 })
+	c := newCluster(t, 3, func(o *node.Options) { o.WireVersion = 1 })
 	ended, waits := make(chan struct{}), make(chan struct{}, 1)
 	c.group(2).Answer(func(ctx context.Context, from process.ID, q []byte) []byte {
 		if string(q) == "wait" {
@@ -95,7 +95,7 @@ func TestAskBeforeTheWayBack(t *testing.T) {
 	const silent, answering, missing = 1, 2, 3
 	mayDial := make(chan struct{})
 	c := newCluster(t, 2, func(o *node.Options) {
-		o.Level = 1
+		o.WireVersion = 1
 		groups := []uint32{answering, missing}
 		if o.Self == 2 {
 			groups = groups[:1]
@@ -152,7 +152,7 @@ func TestAskBeforeTheWayBack(t *testing.T) {
 func TestAskLosesTheWayBack(t *testing.T) {
 	var back atomic.Pointer[net.Conn]
 	c := newCluster(t, 2, func(o *node.Options) {
-		if o.Level = 1; o.Self == 2 {
+		if o.WireVersion = 1; o.Self == 2 {
 			o.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 				conn, err := new(net.Dialer).DialContext(ctx, network, address)
 				back.Store(&conn)

@@ -172,7 +172,7 @@ func (g *Group) begin() {
 	}
 	g.step(process.Input{Kind: process.Start, State: &state, Decided: decided})
 	g.replays = g.proc.Status().Commit
-	if g.n.o.Alone {
+	if g.n.o.ForceNewCluster {
 		g.proc.(process.Survivor).Survive(&g.out)
 		g.flush()
 		g.stepOwn()

@@ -10,19 +10,19 @@ import (
 	"althing/process"
 )
 
-// A Guest is a group that comes and goes while the node runs. Its requests are submitted in the order in which they are
+// A DynamicGroup is a group that comes and goes while the node runs. Its requests are submitted in the order in which they are
 // made, whatever their sizes. After a restart it applies nothing before it has heard from a leader.
-type Guest struct {
+type DynamicGroup struct {
 	Machine  process.Machine
 	Protocol process.Protocol
-	// Patient reports whether a follower may apply a request up to a heartbeat late, together with later ones. A read
+	// DeferApply reports whether a follower may apply a request up to a heartbeat late, together with later ones. A read
 	// at the follower ends the wait. Nil: none may.
-	Patient func(*process.Request) bool
+	DeferApply func(*process.Request) bool
 }
 
-func (n *Node) newGuest(id uint32, guest Guest) *Group {
+func (n *Node) newGuest(id uint32, guest DynamicGroup) *Group {
 	g := n.newGroup(id, guest.Machine, guest.Protocol)
-	g.guest, g.patient = true, guest.Patient
+	g.guest, g.patient = true, guest.DeferApply
 	return g
 }
 
@@ -48,9 +48,9 @@ func (g *Group) foretell() {
 	}
 }
 
-// Standing returns the status of a guest. It accounts for every message that the guest has sent, whereas Status may be
+// RaftStatus returns the status of a guest. It accounts for every message that the guest has sent, whereas Status may be
 // a turn behind.
-func (g *Group) Standing() process.Status {
+func (g *Group) RaftStatus() process.Status {
 	g.seen.Lock()
 	defer g.seen.Unlock()
 	return g.seen.foretold
@@ -94,10 +94,10 @@ func (n *Node) all(yield func(*Group) bool) {
 }
 
 // Add starts a guest that has never run here. When its first records are durable, Add calls born, which has to record
-// durably that the guest is among Options.Guests from now on. Only then does it take part. Calls of Add, Remove and
+// durably that the guest is among Options.DynamicGroups from now on. Only then does it take part. Calls of Add, Remove and
 // Close must not overlap, and the node must have one of Options.Groups.
-func (n *Node) Add(id uint32, guest Guest, born func() error) error {
-	if n.Group(id) != nil || id < n.o.FirstGuest || len(n.loops) == 0 {
+func (n *Node) Add(id uint32, guest DynamicGroup, born func() error) error {
+	if n.Group(id) != nil || id < n.o.FirstDynamicGroup || len(n.loops) == 0 {
 		return fmt.Errorf("node: cannot add group %d", id)
 	}
 	g := n.newGuest(id, guest)
@@ -135,7 +135,7 @@ func (n *Node) awaitDurable(lsn uint64) error {
 	return n.Err()
 }
 
-// Remove stops a guest, which must not be among Options.Guests any more, and drops its records. Then its machine can
+// Remove stops a guest, which must not be among Options.DynamicGroups any more, and drops its records. Then its machine can
 // be closed.
 func (n *Node) Remove(id uint32) error {
 	g := n.guestsNow()[id]

@@ -13,13 +13,13 @@ import (
 // Followers apply patient requests unasked, and a read at a follower sees them.
 func TestPatientRequestsAreApplied(t *testing.T) {
 	const guest = 2
-	c := newCluster(t, 3, func(o *node.Options) { o.FirstGuest = guest })
+	c := newCluster(t, 3, func(o *node.Options) { o.FirstDynamicGroup = guest })
 	apps := map[process.ID]*appender{}
 	for id, n := range c.nodes {
 		app, err := openAppender(t.TempDir(), c.founder)
 		if err == nil {
-			apps[id], err = app, n.Add(guest, node.Guest{Machine: app, Protocol: raft.Protocol,
-				Patient: func(*process.Request) bool { return true }}, func() error { return nil })
+			apps[id], err = app, n.Add(guest, node.DynamicGroup{Machine: app, Protocol: raft.Protocol,
+				DeferApply: func(*process.Request) bool { return true }}, func() error { return nil })
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -77,13 +77,13 @@ func (w *watched) Step(in process.Input, out *process.Output) {
 
 func TestStandingIsAheadOfMessages(t *testing.T) {
 	const guest = 2
-	c := newCluster(t, 3, func(o *node.Options) { o.FirstGuest = guest })
+	c := newCluster(t, 3, func(o *node.Options) { o.FirstDynamicGroup = guest })
 	var checked atomic.Int64
 	for _, n := range c.nodes {
 		p := raft.Protocol
 		p.New = func(c process.Config) process.Process {
 			return &watched{raft.Protocol.New(c), func(was process.Status) {
-				if is := n.Group(guest).Standing(); is.Epoch < was.Epoch || is.Last < was.Last {
+				if is := n.Group(guest).RaftStatus(); is.Epoch < was.Epoch || is.Last < was.Last {
 					t.Errorf("a message of %+v leaves while the node shows %+v", was, is)
 				}
 				checked.Add(1)
@@ -91,7 +91,7 @@ func TestStandingIsAheadOfMessages(t *testing.T) {
 		}
 		app, err := openAppender(t.TempDir(), c.founder)
 		if err == nil {
-			err = n.Add(guest, node.Guest{Machine: app, Protocol: p}, func() error { return nil })
+			err = n.Add(guest, node.DynamicGroup{Machine: app, Protocol: p}, func() error { return nil })
 		}
 		if err != nil {
 			t.Fatal(err)

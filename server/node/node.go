@@ -69,15 +69,15 @@ type Options struct {
 	// without it, it could vote a second time where it has voted.
 	Started bool
 
-	// Life and Meet keep out a member that lost its data; see transport.Config. What
+	// Incarnation and Meet keep out a member that lost its data; see transport.Config. What
 	// Meet learns must outlive a crash before it returns.
-	Life uint64
-	Meet func(id process.ID, life uint64) error
+	Incarnation      uint64
+	CheckIncarnation func(id process.ID, life uint64) error
 	// Heard is told, about once a second, how far another member's log has grown, and
 	// Recall returns what is known of that and of its life: so a member that comes back
 	// with an older copy of its data is found out. Both may be nil.
-	Heard  func(id process.ID, data transport.Data)
-	Recall func(id process.ID) transport.Data
+	Heard  func(id process.ID, data transport.DiskState)
+	Recall func(id process.ID) transport.DiskState
 	// First are the addresses of members that a new one tries to reach before it takes
 	// part, for two seconds at most. If one says that this member has lost its data, Open
 	// fails with transport.ErrLost.
@@ -86,8 +86,8 @@ type Options struct {
 	// Introduce tells whoever wants to join about the cluster; see transport.Config.
 	Introduce func(ctx context.Context) ([]byte, error)
 
-	// Level is that of the release; see transport.Config.
-	Level uint8
+	// WireVersion is that of the release; see transport.Config.
+	WireVersion uint8
 
 	// News returns what this member tells each other member when it connects to
 	// it, and OnNews takes what another told. Both may be nil. Members of earlier
@@ -95,11 +95,11 @@ type Options struct {
 	News   func() []byte
 	OnNews func(from process.ID, news []byte)
 
-	// Alone has this member go on as the only one of each group: see
+	// ForceNewCluster has this member go on as the only one of each group: see
 	// process.Survivor, which the processes must be. Former are the numbers of the
 	// clusters that were left behind so.
-	Alone  bool
-	Former []uint64
+	ForceNewCluster bool
+	Former          []uint64
 	// Refused is told when another member refuses this one for good; see transport.Config.
 	Refused func(by process.ID, why error)
 
@@ -124,14 +124,14 @@ type Options struct {
 	// run must hold the founding State, or the zero State to join a group that
 	// runs elsewhere.
 	Groups map[uint32]process.Machine
-	// Guests are the groups that were added and not removed: see Node.Add. Their numbers begin at FirstGuest. If that
+	// DynamicGroups are the groups that were added and not removed: see Node.Add. Their numbers begin at FirstGuest. If that
 	// is not 0, the log drops what it has of other groups with such numbers.
-	Guests     map[uint32]Guest
-	FirstGuest uint32
+	DynamicGroups     map[uint32]DynamicGroup
+	FirstDynamicGroup uint32
 	// OnNote takes what another member has sent with Node.Note. It must be quick. An error ends the connection.
 	OnNote func(from process.ID, note []byte) error
-	// Stores are processes that are the data themselves, by numbers that no group has.
-	Stores map[uint32]StoreOptions
+	// Leaderless are processes that are the data themselves, by numbers that no group has.
+	Leaderless map[uint32]LeaderlessOptions
 
 	Log   *slog.Logger // nil: nowhere
 	Hooks Hooks
@@ -183,8 +183,8 @@ func (n *Node) SetPeer(id process.ID, address string) { n.transport.Add(id, addr
 // Connected reports whether another member can be sent something.
 func (n *Node) Connected(id process.ID) bool { return n.transport.Connected(id) }
 
-// Level returns the Options.Level of another member, as of the last connection with it; -1 if it is not known.
-func (n *Node) Level(id process.ID) int { return n.transport.Level(id) }
+// WireVersion returns the Options.Level of another member, as of the last connection with it; -1 if it is not known.
+func (n *Node) WireVersion(id process.ID) int { return n.transport.WireVersion(id) }
 
 // TellNews tells all members that are connected what Options.News returns now.
 func (n *Node) TellNews() {

@@ -85,8 +85,8 @@ func (g *Group) barrier(ctx context.Context) (uint64, error) {
 	return d.index, d.err
 }
 
-// Confirm is Barrier without a goroutine and without a time limit. done is called once, and must be quick.
-func (g *Group) Confirm(done func(error)) {
+// ReadIndex is Barrier without a goroutine and without a time limit. done is called once, and must be quick.
+func (g *Group) ReadIndex(done func(error)) {
 	join := func(in *inbox) {
 		b := in.nextRead()
 		b.then = append(b.then, done)

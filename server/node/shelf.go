@@ -11,7 +11,7 @@ import (
 // A shelf works on the records of a store: readers bring them, and one writer changes them, in the order of the
 // log, once the log is durable.
 type shelf struct {
-	s       *Store
+	s       *LeaderlessReplica
 	applied atomic.Uint64 // the records have all changes up to this LSN
 	work    sync.WaitGroup
 
@@ -49,7 +49,7 @@ const (
 	maxUnapplied = 128 << 20
 )
 
-func newShelf(s *Store) *shelf {
+func newShelf(s *LeaderlessReplica) *shelf {
 	h := &shelf{s: s}
 	h.ready.L, h.asked.L = &h.mu, &h.mu
 	return h
@@ -101,7 +101,7 @@ func (h *shelf) read(keys []string) {
 }
 
 // scan has the records of a range read, with all that was written before.
-func (s *Store) scan(r process.Range, then func(scanned)) {
+func (s *LeaderlessReplica) scan(r process.Range, then func(scanned)) {
 	s.shelf.give(errand{lsn: s.lsn, scan: func() {
 		records, rest, err := s.o.Records.Scan(r)
 		if err != nil {

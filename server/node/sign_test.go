@@ -35,7 +35,7 @@ func withKeys(t *testing.T, members int, impostor process.ID) func(*node.Options
 	return func(o *node.Options) {
 		k := private[o.Self]
 		o.Protocol = pbft.Protocol
-		ring, err := signing.NewRing(k, public, o.Cluster, o.Protocol.Name, 1)
+		ring, err := signing.NewKeyring(k, public, o.Cluster, o.Protocol.Name, 1)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -24,13 +24,13 @@ func (s stalled) Apply(es []process.Entry, result func(int, any)) {
 // The leader cannot open a session, which other requests wait for.
 func TestStalledLeaderHandsOver(t *testing.T) {
 	const guest = 2
-	c := newCluster(t, 3, func(o *node.Options) { o.FirstGuest = guest })
+	c := newCluster(t, 3, func(o *node.Options) { o.FirstDynamicGroup = guest })
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for _, n := range c.nodes {
 		app, err := openAppender(t.TempDir(), c.founder)
 		if err == nil {
-			g := node.Guest{Machine: stalled{app, ctx.Done()}, Protocol: raft.Protocol}
+			g := node.DynamicGroup{Machine: stalled{app, ctx.Done()}, Protocol: raft.Protocol}
 			err = n.Add(guest, g, func() error { return nil })
 		}
 		if err != nil {

@@ -14,8 +14,8 @@ import (
 	"althing/server/node/recordcache"
 )
 
-// StoreOptions are what the node needs to run a process.Store.
-type StoreOptions struct {
+// LeaderlessOptions are what the node needs to run a process.Store.
+type LeaderlessOptions struct {
 	Protocol process.Protocol
 	Config   process.Config // Self and FrameBytes are those of the node
 	// Group is the one that this member founds; empty if it has run before, or joins.
@@ -52,15 +52,15 @@ type Change struct {
 	Erase   *process.Range
 }
 
-// A Store is one replica of a process.Store: it answers requests by itself and has no common log. If it is a
+// A LeaderlessReplica is one replica of a process.Store: it answers requests by itself and has no common log. If it is a
 // process.Keeper, its data are Records.
 //
 // One goroutine steps the process. Records are read by others, meanwhile, and written by another one once the log
 // has them: so the database is never ahead of the log.
-type Store struct {
+type LeaderlessReplica struct {
 	id     uint32
 	n      *Node
-	o      StoreOptions
+	o      LeaderlessOptions
 	proc   process.Process
 	keeper process.Keeper // nil: the process has its data itself
 	keys   Keys           // nil: members trust each other
@@ -89,7 +89,7 @@ type Store struct {
 	own      queue[process.Msg]
 	asked    process.Msg // the last that was signed,
 	signed   process.Msg // and with its signature
-	desk     *recordcache.Desk
+	desk     *recordcache.Cache
 	shelf    *shelf
 	marked   uint64 // LSN of the record that becomes a checkpoint when the records are durable; 0: none
 	logged   int64  // bytes of records written since the last checkpoint
@@ -135,9 +135,9 @@ type outcome struct {
 // maxWaiting bounds the records that inputs wait for: beyond it, messages wait in their connections.
 const maxWaiting = 8192
 
-func (n *Node) newStore(id uint32, o StoreOptions) *Store {
+func (n *Node) newStore(id uint32, o LeaderlessOptions) *LeaderlessReplica {
 	o.Config.Self, o.Config.FrameBytes = n.o.Self, n.o.Config.FrameBytes
-	s := &Store{id: id, n: n, o: o, proc: o.Protocol.New(o.Config), wake: make(chan struct{}, 1),
+	s := &LeaderlessReplica{id: id, n: n, o: o, proc: o.Protocol.New(o.Config), wake: make(chan struct{}, 1),
 		calls: make(map[uint64]*storeCall), seq: rand.Uint64() >> 16, desk: recordcache.New(o.CacheBytes)}
 	s.room.L = &s.mu
 	s.out.Chooser = rand.IntN
@@ -152,8 +152,8 @@ func (n *Node) newStore(id uint32, o StoreOptions) *Store {
 	return s
 }
 
-// Store returns a store, nil if the node does not have it.
-func (n *Node) Store(id uint32) *Store { return n.stores[id] }
+// Leaderless returns a store, nil if the node does not have it.
+func (n *Node) Leaderless(id uint32) *LeaderlessReplica { return n.stores[id] }
 
 // An UnsureError says that a request was begun, and that nobody knows whether it was or will be done.
 type UnsureError struct{ Text string }
@@ -164,7 +164,7 @@ func (e *UnsureError) Error() string { return "node: outcome unknown: " + e.Text
 func (e *UnsureError) Is(err error) bool { return err == ErrLost }
 
 // Do has a request done, here or by the node that this one names. The errors are those of Group.Submit.
-func (s *Store) Do(ctx context.Context, kind process.Kind, cmd []byte) ([]byte, error) {
+func (s *LeaderlessReplica) Do(ctx context.Context, kind process.Kind, cmd []byte) ([]byte, error) {
 	data, err := s.do(ctx, kind, cmd)
 	for try := 1; try <= maxPasses; try++ {
 		var e *RefusedError
@@ -196,7 +196,7 @@ var repass = retry.Policy{Initial: 10 * time.Millisecond, Max: 250 * time.Millis
 var errNoWay = &RefusedError{Why: process.TooFew, Text: "the node that the request is for cannot be reached"}
 
 // do has the process of this node do a request.
-func (s *Store) do(ctx context.Context, kind process.Kind, cmd []byte) ([]byte, error) {
+func (s *LeaderlessReplica) do(ctx context.Context, kind process.Kind, cmd []byte) ([]byte, error) {
 	if s.pending.Add(1) > int64(s.n.o.Pending) || s.full.Load() {
 		s.pending.Add(-1)
 		return nil, ErrBusy
@@ -227,19 +227,19 @@ const (
 const forApp = 0xff
 
 // Answer has f answer the questions of other members from now on.
-func (s *Store) Answer(f Answerer) { s.app.Store(&f) }
+func (s *LeaderlessReplica) Answer(f Answerer) { s.app.Store(&f) }
 
 // SetDate has the process take the time since 1970 from f instead of the system clock. f may run back when a wrong
 // clock is corrected, so this is only for processes that use the time for timestamps and not to measure timeouts.
-func (s *Store) SetDate(f func() time.Duration) { s.dateSource.Store(&f) }
+func (s *LeaderlessReplica) SetDate(f func() time.Duration) { s.dateSource.Store(&f) }
 
 // Ask has the application of another member answer a question.
-func (s *Store) Ask(ctx context.Context, to process.ID, text []byte) ([]byte, error) {
+func (s *LeaderlessReplica) Ask(ctx context.Context, to process.ID, text []byte) ([]byte, error) {
 	return s.inquiries.ask(ctx, to, append([]byte{forApp}, text...))
 }
 
 // pass has another node do a request.
-func (s *Store) pass(ctx context.Context, to process.ID, kind process.Kind, cmd []byte) ([]byte, error) {
+func (s *LeaderlessReplica) pass(ctx context.Context, to process.ID, kind process.Kind, cmd []byte) ([]byte, error) {
 	reply, err := s.inquiries.ask(ctx, to, append([]byte{byte(kind)}, cmd...))
 	switch {
 	case errors.Is(err, ErrNotAsked), errors.Is(err, ErrEarlier):
@@ -263,7 +263,7 @@ func (s *Store) pass(ctx context.Context, to process.ID, kind process.Kind, cmd 
 }
 
 // answer does a request for another node.
-func (s *Store) answer(ctx context.Context, from process.ID, question []byte) []byte {
+func (s *LeaderlessReplica) answer(ctx context.Context, from process.ID, question []byte) []byte {
 	if len(question) == 0 {
 		return nil
 	}
@@ -294,7 +294,7 @@ func (s *Store) answer(ctx context.Context, from process.ID, question []byte) []
 }
 
 // Look has f see the process between two steps. f must not change it, nor keep it.
-func (s *Store) Look(f func(process.Process)) error {
+func (s *LeaderlessReplica) Look(f func(process.Process)) error {
 	done := make(chan struct{})
 	if !s.bring(func(in *storeInbox) {
 		in.looks = append(in.looks, func(p process.Process) { f(p); close(done) })
@@ -312,7 +312,7 @@ func (s *Store) Look(f func(process.Process)) error {
 }
 
 // Scan returns records of a range, as process.Scanned has them: all that were written before the call.
-func (s *Store) Scan(ctx context.Context, r process.Range) ([]process.Record, process.Range, error) {
+func (s *LeaderlessReplica) Scan(ctx context.Context, r process.Range) ([]process.Record, process.Range, error) {
 	if s.keeper == nil {
 		return nil, process.Range{}, errors.New("node: this store has no records")
 	}
@@ -333,16 +333,16 @@ func (s *Store) Scan(ctx context.Context, r process.Range) ([]process.Record, pr
 }
 
 // Unapplied returns the bytes of records that are in the log, and not yet in the database.
-func (s *Store) Unapplied() int64 { return s.dirty.Load() }
+func (s *LeaderlessReplica) Unapplied() int64 { return s.dirty.Load() }
 
 // Keeps reports whether the data are records of this node, and not in the process.
-func (s *Store) Keeps() bool { return s.keeper != nil }
+func (s *LeaderlessReplica) Keeps() bool { return s.keeper != nil }
 
 // Pending returns the number of requests of this node that are not yet done.
-func (s *Store) Pending() int { return int(s.pending.Load()) }
+func (s *LeaderlessReplica) Pending() int { return int(s.pending.Load()) }
 
 // bring puts something into the inbox and wakes the loop. It returns false if the loop has ended.
-func (s *Store) bring(put func(*storeInbox)) bool {
+func (s *LeaderlessReplica) bring(put func(*storeInbox)) bool {
 	s.mu.Lock()
 	if s.over {
 		s.mu.Unlock()
@@ -354,7 +354,7 @@ func (s *Store) bring(put func(*storeInbox)) bool {
 	return true
 }
 
-func (s *Store) rouse() {
+func (s *LeaderlessReplica) rouse() {
 	select {
 	case s.wake <- struct{}{}:
 	default: // it will look anyway

@@ -14,7 +14,7 @@ import (
 // oracle operator, that is its observation.
 func TestStoreTakesNoRequestOfALiar(t *testing.T) {
 	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
-	ring, err := signing.NewRing(key, map[process.ID]signing.Public{1: signing.Of(key)}, 1, ocr.Name, 1)
+	ring, err := signing.NewKeyring(key, map[process.ID]signing.Public{1: signing.Of(key)}, 1, ocr.Name, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -23,13 +23,13 @@ func TestStoreTakesNoRequestOfALiar(t *testing.T) {
 		t.Fatal(err)
 	}
 	n, err := Open(Options{Self: 1, Cluster: 1, Dir: t.TempDir(), Listener: l, Keys: func(uint32) Keys { return ring },
-		Stores: map[uint32]StoreOptions{1: {Protocol: ocr.Manual,
+		Leaderless: map[uint32]LeaderlessOptions{1: {Protocol: ocr.Manual,
 			Group: process.Group{Voters: []process.ID{1, 2, 3, 4}}}}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer n.Close()
-	s, cmd := n.Store(1), []byte("put x 900")
+	s, cmd := n.Leaderless(1), []byte("put x 900")
 	observed := func() (yes bool) {
 		s.Look(func(p process.Process) { yes = p.Status().Epoch > 0 })
 		return yes

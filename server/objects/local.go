@@ -18,7 +18,7 @@ import (
 
 // A Local is the Store of a running member.
 type Local struct {
-	data    *node.Store
+	data    *node.LeaderlessReplica
 	self    process.ID
 	members func() []process.ID
 	metrics *metrics
@@ -30,7 +30,7 @@ type Local struct {
 }
 
 // NewLocal returns the store of a node. members returns those of the cluster.
-func NewLocal(data *node.Store, self process.ID, members func() []process.ID) *Local {
+func NewLocal(data *node.LeaderlessReplica, self process.ID, members func() []process.ID) *Local {
 	l := &Local{data: data, self: self, members: members, clock: newClusterClock(systemClocks())}
 	l.metrics = newMetrics(l)
 	data.SetDate(func() time.Duration { t, _ := l.clock.now(); return t })

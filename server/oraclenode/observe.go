@@ -33,7 +33,7 @@ func (o *operator) observe(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		_, err := o.node.Store(storeID).Do(ctx, process.Command, ocr.Observe(round, o.evaluate(responses, log)))
+		_, err := o.node.Leaderless(storeID).Do(ctx, process.Command, ocr.Observe(round, o.evaluate(responses, log)))
 		if err != nil && ctx.Err() == nil {
 			log.warn("submit", "could not begin a round", "round", round, "error", err)
 		}

@@ -136,8 +136,8 @@ func (o *operator) openNode() error {
 	cluster := sha256.Sum256(fmt.Appendf(nil, "%x %d", [32]byte(o.network.ID()), o.Config.Period))
 	o.node, err = node.Open(node.Options{Self: o.self, Cluster: binary.BigEndian.Uint64(cluster[:]), Dir: o.Dir,
 		Listener: o.Peers, TLS: config, Verify: k.verifyPeer, Keys: func(uint32) node.Keys { return k },
-		Stores: map[uint32]node.StoreOptions{storeID: {Protocol: p, Group: group}},
-		Log:    o.Log, Limits: node.Limits{SegmentBytes: 4 << 20}})
+		Leaderless: map[uint32]node.LeaderlessOptions{storeID: {Protocol: p, Group: group}},
+		Log:        o.Log, Limits: node.Limits{SegmentBytes: 4 << 20}})
 	if err != nil {
 		return err
 	}

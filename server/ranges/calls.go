@@ -74,7 +74,7 @@ func (r *route) line(k kind) *line {
 }
 
 // firstID is added to the numbers of calls, so that a reply to an earlier life is none to this one.
-func (n *Node) firstID() uint64 { return n.Life >> 16 }
+func (n *Node) firstID() uint64 { return n.Incarnation >> 16 }
 
 // ask makes a call. Without an answer in time, the result has ErrTimeout.
 func (n *Node) ask(r request, until time.Duration, done func(*kv.Result)) {

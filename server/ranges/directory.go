@@ -20,7 +20,7 @@ const (
 	// revisions of the past, and drop the offset from the next directory that it writes.
 	offsetFormat = 2
 	// SequencerGroup is the number of the sequencer's group. Ranges have the numbers after it.
-	SequencerGroup = kv.HomeGroup + 1
+	SequencerGroup = kv.MetaGroup + 1
 	// MaxRanges bounds the ranges: each has a database with files and buffers of its own at each of its members.
 	MaxRanges = 256
 	// MaxCopies bounds the replicas of a range.
@@ -83,7 +83,7 @@ type Directory struct {
 type Range struct {
 	Group uint32  `json:"group"`
 	Span  kv.Span `json:"span"`
-	Epoch uint64  `json:"epoch"` // see kv.Part
+	Epoch uint64  `json:"epoch"` // see kv.RangeDescriptor
 
 	Replicas []process.ID `json:"replicas"`          // that are to vote, ascending; see NodeOf
 	Leaving  []process.ID `json:"leaving,omitempty"` // that may be in the group until the move is done
@@ -214,10 +214,10 @@ func replicaOn(ids []process.ID, node process.ID) process.ID {
 	return 0
 }
 
-// Divide returns the command that divides a whole store among some members. An empty store becomes all its ranges
+// Shard returns the command that divides a whole store among some members. An empty store becomes all its ranges
 // immediately, with equal shares of the keys that begin with a small letter. Any other becomes one, which is then
 // split where its keys are.
-func Divide(s Settings, members []process.ID, empty bool) (*kv.Divide, error) {
+func Shard(s Settings, members []process.ID, empty bool) (*kv.Split, error) {
 	if err := s.Check(); err != nil {
 		return nil, err
 	}
@@ -240,7 +240,7 @@ func Divide(s Settings, members []process.ID, empty bool) (*kv.Divide, error) {
 	if s.ClockOffset != 0 {
 		d.Format = offsetFormat
 	}
-	c := &kv.Divide{Epoch: 1}
+	c := &kv.Split{Epoch: 1}
 	for i, span := range spans {
 		r := Range{Group: SequencerGroup + uint32(i), Span: span, Epoch: 1, Leader: members[i%len(members)]}
 		for j := range min(s.Copies, len(members)) {

@@ -141,5 +141,5 @@ func (n *Node) balance() {
 	}
 	n.keeper.changing = true
 	cmd := kv.Encode(&kv.SetDirectory{Version: next.Version, Directory: next.Encode()})
-	n.host.Propose(kv.HomeGroup, process.Command, cmd, func(*kv.Result, error) { n.keeper.changing = false })
+	n.host.Propose(kv.MetaGroup, process.Command, cmd, func(*kv.Result, error) { n.keeper.changing = false })
 }

@@ -283,7 +283,7 @@ func (l *leader) serveReads() {
 // confirm calls then if no later reign had begun when confirm was called. Otherwise it refuses some jobs.
 func (l *leader) confirm(jobs []job, then func()) {
 	l.confirms.begin(l.n)
-	l.n.host.Confirm(l.group, func(err error) {
+	l.n.host.ReadIndex(l.group, func(err error) {
 		l.confirms.end()
 		if rep, ok := l.n.host.Replica(l.group); err != nil || !ok || rep.Reign != l.reign {
 			l.resign()

@@ -32,19 +32,19 @@ func (w *write) hull(d *Directory) kv.Span { return hull(w.ranges(d)) }
 
 // enlist has the home group note the ranges of a write for its leases, and tries again with the proof.
 func (n *Node) enlist(w *write) {
-	c := &kv.Enlist{IDs: leasesOf(nil, w.op), Span: w.hull(n.home.Directory)}
+	c := &kv.RegisterLeaseSpan{IDs: leasesOf(nil, w.op), Span: w.hull(n.home.Directory)}
 	known := n.order.known
-	n.host.Propose(kv.HomeGroup, process.Command, kv.Encode(c), func(r *kv.Result, err error) {
+	n.host.Propose(kv.MetaGroup, process.Command, kv.Encode(c), func(r *kv.Result, err error) {
 		if n.now >= w.until {
 			w.done(&kv.Result{Err: ErrTimeout})
 			return
 		}
 		// A lease does not count as missing while its keys can still be read.
-		if err != nil || r.Err != nil || r.Reply.(*kv.EnlistReply).Ending {
+		if err != nil || r.Err != nil || r.Reply.(*kv.RegisterLeaseSpanReply).Ending {
 			n.later(w, func() { n.enlist(w) })
 			return
 		}
-		alive := r.Reply.(*kv.EnlistReply).Alive
+		alive := r.Reply.(*kv.RegisterLeaseSpanReply).Alive
 		w.leases, w.lacks = nil, len(alive) < len(c.IDs) // the branch that is chosen may not need it
 		for _, e := range alive {
 			w.leases = append(w.leases, kv.Enlisted{Expiry: e, Span: c.Span, Known: known})
@@ -70,14 +70,14 @@ func leasesOf(ids []int64, op kv.Op) []int64 {
 }
 
 // endLease deletes the keys of a lease in one revision, and then the lease.
-func (n *Node) endLease(t kv.Tenancy) {
+func (n *Node) endLease(t kv.LeaseSpans) {
 	n.keeper.ending[t.ID] = true
 	n.write(&write{ends: &t, until: n.now + n.Timeout, done: func(r *kv.Result) {
 		if r.Err != nil { // the next look tries again
 			delete(n.keeper.ending, t.ID)
 			return
 		}
-		n.host.Propose(kv.HomeGroup, process.Command, kv.Encode(&kv.LeaseGone{Expiry: t.Expiry}),
+		n.host.Propose(kv.MetaGroup, process.Command, kv.Encode(&kv.LeaseGone{Expiry: t.Expiry}),
 			func(*kv.Result, error) {
 				delete(n.keeper.ending, t.ID)
 				n.lookAt = n.now

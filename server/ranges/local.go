@@ -63,7 +63,7 @@ func (n *Node) readHere(r *route, qs []query, through int64) (later []query) {
 	for _, q := range qs {
 		if q.At > through {
 			later = append(later, q)
-		} else if a, ok := n.host.Glance(r.group, q.Query); ok {
+		} else if a, ok := n.host.ReadCached(r.group, q.Query); ok {
 			q.done(a, nil)
 		} else {
 			n.host.Query(r.group, q.Query, func(a *kv.Answer, err error) {
@@ -119,6 +119,6 @@ func (n *Node) closeFor(r *route, qs []query) {
 			return
 		}
 		n.after(n.Patience/4, giveUp)
-		n.host.Confirm(r.group, finish)
+		n.host.ReadIndex(r.group, finish)
 	}})
 }

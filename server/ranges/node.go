@@ -32,23 +32,23 @@ type Host interface {
 	Full(node process.ID) bool
 
 	// Home returns the home group as this member has applied it.
-	Home() Home
+	Home() MetaGroup
 	// Replica returns this member's replica of another group, if it has one with a state.
 	Replica(group uint32) (r Replica, ok bool)
-	// Standing returns the status of such a replica, which accounts for every message that it has sent. Without a
+	// RaftStatus returns the status of such a replica, which accounts for every message that it has sent. Without a
 	// replica it is NoStanding.
-	Standing(group uint32) process.Status
+	RaftStatus(group uint32) process.Status
 	// Tenancy returns what the home group knows of a lease. It is no older than the last Home.
-	Tenancy(lease int64) (t kv.Tenancy, ok bool)
+	Tenancy(lease int64) (t kv.LeaseSpans, ok bool)
 	// Progress returns what the replica knows of the others, if it leads.
 	Progress(group uint32) []process.Progress
 
 	// Propose has a request decided, and applied here. With an error, nobody knows whether it was or will be.
 	Propose(group uint32, kind process.Kind, cmd []byte, done func(*kv.Result, error))
-	// Confirm waits until the replica has applied all that was committed before the call.
-	Confirm(group uint32, done func(error))
-	// Glance reads the replica's store if that needs no disk, and has no error.
-	Glance(group uint32, q *kv.Query) (a *kv.Answer, ok bool)
+	// ReadIndex waits until the replica has applied all that was committed before the call.
+	ReadIndex(group uint32, done func(error))
+	// ReadCached reads the replica's store if that needs no disk, and has no error.
+	ReadCached(group uint32, q *kv.Query) (a *kv.Answer, ok bool)
 	// Query reads the replica's store.
 	Query(group uint32, q *kv.Query, done func(*kv.Answer, error))
 
@@ -56,18 +56,18 @@ type Host interface {
 	Time() (earliest, latest time.Duration, ok bool)
 }
 
-// Home is the state of the home group.
-type Home struct {
+// MetaGroup is the state of the home group.
+type MetaGroup struct {
 	Directory *Directory
 	Compacted int64
-	Leader    process.ID   // 0: unknown
-	Members   []process.ID // that vote, ascending
-	Ending    []kv.Tenancy // only if this member is the leader
+	Leader    process.ID      // 0: unknown
+	Members   []process.ID    // that vote, ascending
+	Ending    []kv.LeaseSpans // only if this member is the leader
 }
 
 // A Replica is the state of a replica.
 type Replica struct {
-	kv.PartState
+	kv.RangeState
 	ID     process.ID
 	Leader process.ID // a member; 0: unknown
 	Bytes  int64      // less than 0: not measured yet
@@ -79,8 +79,8 @@ var NoStanding = process.Status{Epoch: math.MaxUint64}
 // Config has the settings of a Node.
 type Config struct {
 	Self process.ID
-	// Life is a random number for each start. It tells the requests of this start from all others.
-	Life uint64
+	// Incarnation is a random number for each start. It tells the requests of this start from all others.
+	Incarnation uint64
 	// Patience is the longest election timeout. A request is sent again when it has no answer for so long.
 	Patience time.Duration
 	// Timeout is how long an operation is tried.
@@ -93,7 +93,7 @@ type Node struct {
 	Config
 	host Host
 	now  time.Duration
-	home Home
+	home MetaGroup
 
 	timers []timer    // by time
 	outbox []outgoing // by member; that of this one too
@@ -128,7 +128,7 @@ const lookEvery = 100 * time.Millisecond
 
 // New returns a node whose home group is divided.
 func New(c Config, h Host, now time.Duration) *Node {
-	n := &Node{Config: c, host: h, now: now, serial: c.Life >> 1}
+	n := &Node{Config: c, host: h, now: now, serial: c.Incarnation >> 1}
 	n.keeper.begin()
 	n.links.homeSeenAt = now
 	n.Look()

@@ -20,7 +20,7 @@ func members(n int) (ids []process.ID) {
 
 func founded(t *testing.T, ranges, nodes int) *Directory {
 	t.Helper()
-	c, err := Divide(DefaultSettings(ranges), members(nodes), true)
+	c, err := Shard(DefaultSettings(ranges), members(nodes), true)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -263,7 +263,7 @@ func (n *Node) Page(s kv.Span, at int64, done func(kvs []kv.KeyValue, rest kv.Sp
 }
 
 // LeaseKeys reads the keys that are attached to a lease, ascending.
-func (n *Node) LeaseKeys(t kv.Tenancy, done func(keys [][]byte, err error)) {
+func (n *Node) LeaseKeys(t kv.LeaseSpans, done func(keys [][]byte, err error)) {
 	until := n.now + n.Timeout
 	n.want(0, until, func(at, _ int64, err error) {
 		var keys [][]byte

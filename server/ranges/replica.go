@@ -132,7 +132,7 @@ func (r *replica) AppendState(b []byte) []byte {
 // A Held is a replica that a member runs.
 type Held struct {
 	ID   process.ID
-	Part *kv.Part // nil: it waits for its first state
+	Part *kv.RangeDescriptor // nil: it waits for its first state
 }
 
 // Arrange returns the replicas that a member has to start, and the groups whose replicas it has to remove first. held

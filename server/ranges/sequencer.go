@@ -64,7 +64,7 @@ func (l *leader) sequence() {
 // testify returns the ID and the term of this member's replica of the sequencer; nil if it has none. They go with a
 // request for numbers, and say that the replica had voted in no later term after the writes had arrived.
 func (n *Node) testify() []byte {
-	term := n.host.Standing(SequencerGroup).Epoch // first: a replica that takes this one's place has not voted yet
+	term := n.host.RaftStatus(SequencerGroup).Epoch // first: a replica that takes this one's place has not voted yet
 	rep, ok := n.host.Replica(SequencerGroup)
 	if !ok {
 		return nil
@@ -80,7 +80,7 @@ func (l *leader) witnessed(j *job) bool {
 	if !d.Done() || j.from == l.n.Self {
 		return false
 	}
-	own := l.n.host.Standing(l.group)
+	own := l.n.host.RaftStatus(l.group)
 	rep, ok := l.n.host.Replica(l.group)
 	if !ok || own.Leader != l.n.Self || term > own.Epoch {
 		return false

@@ -14,8 +14,8 @@ type standstill struct {
 	status  process.Status
 }
 
-func (h *standstill) Replica(uint32) (Replica, bool) { return h.replica, h.replica.ID != 0 }
-func (h *standstill) Standing(uint32) process.Status { return h.status }
+func (h *standstill) Replica(uint32) (Replica, bool)   { return h.replica, h.replica.ID != 0 }
+func (h *standstill) RaftStatus(uint32) process.Status { return h.status }
 
 func TestWhoIsAWitness(t *testing.T) {
 	type scene struct{ leader, sender standstill }
@@ -37,10 +37,10 @@ func TestWhoIsAWitness(t *testing.T) {
 		{"the leader does not vote", func(s *scene) { s.leader.replica.Members.Voters = []process.ID{2, 3} }, false},
 		{"two groups decide", func(s *scene) { s.leader.replica.Members.Outgoing = []process.ID{1, 4, 5} }, false},
 	} {
-		state := kv.PartState{Index: 9, Reign: 7, Members: process.Group{Voters: []process.ID{1, 2, 3}}}
+		state := kv.RangeState{Index: 9, Reign: 7, Members: process.Group{Voters: []process.ID{1, 2, 3}}}
 		status := process.Status{Epoch: 5, Leader: 1, Last: 9}
-		s := scene{standstill{replica: Replica{PartState: state, ID: 1}, status: status},
-			standstill{replica: Replica{PartState: state, ID: 2}, status: status}}
+		s := scene{standstill{replica: Replica{RangeState: state, ID: 1}, status: status},
+			standstill{replica: Replica{RangeState: state, ID: 2}, status: status}}
 		c.change(&s)
 		at := &Node{Config: Config{Self: 1}, host: &s.leader}
 		l, sender := &leader{n: at, group: SequencerGroup, reign: 7}, &Node{host: &s.sender}

@@ -46,7 +46,7 @@ func (n *Node) transact(d *Directory, rs []Range, w *write) {
 }
 
 func (t *transaction) partOf(r *Range, anchor uint32) participant {
-	p := participant{group: r.Group, prepare: kv.Prepare{ID: t.id, Anchor: anchor, Leases: t.w.leases}}
+	p := participant{group: r.Group, prepare: kv.Prepare{ID: t.id, Primary: anchor, Leases: t.w.leases}}
 	if e := t.w.ends; e != nil {
 		p.prepare.Ops = []kv.Numbered{{Command: &kv.EndLease{Expiry: e.Expiry, Span: r.Span}}}
 		return p

@@ -65,8 +65,8 @@ func (l *leader) endLeftBehind(rep Replica) {
 		}
 		if !seen && !n.reaches(t.ID.Node) || at <= n.now {
 			at = n.now + n.Timeout
-			n.step(t.Anchor, &kv.Finish{ID: t.ID}, at, func(r *kv.Result) {
-				if f, ok := r.Reply.(*kv.Finished); ok && t.Anchor != l.group {
+			n.step(t.Primary, &kv.Finish{ID: t.ID}, at, func(r *kv.Result) {
+				if f, ok := r.Reply.(*kv.Finished); ok && t.Primary != l.group {
 					n.step(l.group, &kv.Finish{ID: t.ID, Decision: f.Decision}, n.now+n.Timeout, func(*kv.Result) {})
 				}
 			})
@@ -85,7 +85,7 @@ func (l *leader) follow(r *Range, rep Replica) {
 		l.own(&kv.Assign{Epoch: r.Epoch, Wanted: r.Replicas}, done)
 	case l.splitting && len(rep.Prepared) == 0:
 		left, right := r.halves()
-		l.submit(process.Command, kv.Encode(&kv.Divide{Epoch: r.Epoch + 1, Keep: left,
+		l.submit(process.Command, kv.Encode(&kv.Split{Epoch: r.Epoch + 1, Keep: left,
 			Children: []kv.Child{{Group: r.SplitTo, Span: right, Voters: r.Replicas}}}))
 	case l.group != SequencerGroup && (compacted > rep.Compacted || d.Compacted > rep.Forgotten):
 		l.own(&kv.Trim{Revision: compacted, Forget: d.Compacted}, done)
@@ -194,7 +194,7 @@ func (l *leader) survey(r *Range, rep Replica) {
 	if l.epoch != rep.Epoch || l.rate != d.SplitRate {
 		p := partition.DefaultPolicy()
 		p.SplitRate, p.MergeRate = d.SplitRate/sampleEvery, 0
-		l.meter, _ = partition.NewMeter(p, n.Life, n.now) // the settings were checked
+		l.meter, _ = partition.NewMeter(p, n.Incarnation, n.now) // the settings were checked
 		l.epoch, l.rate, l.searchAt, l.report = rep.Epoch, d.SplitRate, 0, Report{}
 	}
 	now := &l.report

@@ -43,7 +43,7 @@ func TestNoticesOfCommits(t *testing.T) {
 	for _, c := range []struct {
 		committed kv.Command
 		want      int // messages
-	}{{&kv.Steps{}, 1}, {&kv.Divide{}, 3}, {&kv.Steps{}, 1}} {
+	}{{&kv.Steps{}, 1}, {&kv.Split{}, 3}, {&kv.Steps{}, 1}} {
 		var out process.Output
 		out.Commit([]process.Entry{{Req: process.Request{Kind: process.Command, Cmd: kv.Encode(c.committed)}}})
 		out.SendNow(2, &raft.Heartbeat{Commit: 5})

@@ -12,7 +12,7 @@ import (
 // A write is an operation of this gateway that may change keys.
 type write struct {
 	op    kv.Op
-	ends  *kv.Tenancy // in place of op: the lease whose keys are to be deleted
+	ends  *kv.LeaseSpans // in place of op: the lease whose keys are to be deleted
 	until time.Duration
 	done  func(*kv.Result)
 
@@ -101,7 +101,7 @@ func (w *write) ranges(d *Directory) (rs []Range) {
 // writeTo gives a write to the one range that it needs. key stands for it in the range's load.
 func (n *Node) writeTo(d *Directory, r *Range, w *write, key []byte) {
 	l := &n.route(r.Group).writes
-	c := kv.Write{Client: n.Life | 1<<63, Seq: l.next(), Done: l.done, Leases: w.leases, Command: w.op}
+	c := kv.Write{Client: n.Incarnation | 1<<63, Seq: l.next(), Done: l.done, Leases: w.leases, Command: w.op}
 	if w.ends != nil {
 		c.Command = &kv.EndLease{Expiry: w.ends.Expiry, Span: r.Span}
 	}

@@ -47,7 +47,7 @@ type Metrics struct {
 	instruments
 	Store   *Store
 	Clients *Clients
-	Past    *Past
+	Past    *RecentSeries
 
 	elections  *prometheus.CounterVec   // result
 	lag        *prometheus.GaugeVec     // follower_id
@@ -174,8 +174,8 @@ func (m *Metrics) Expires(file string, at, renewal time.Time) {
 	m.renewal.WithLabelValues(file).Set(float64(renewal.Unix()))
 }
 
-// Liars records how many other members are proven to have lied.
-func (m *Metrics) Liars(n int) { m.liars.Set(float64(n)) }
+// Equivocators records how many other members are proven to have lied.
+func (m *Metrics) Equivocators(n int) { m.liars.Set(float64(n)) }
 
 // Synced counts one flush of the log.
 func (m *Metrics) Synced(took time.Duration, bytes int) {

@@ -19,8 +19,8 @@ const (
 	maxNotes = 200
 )
 
-// A Past is what a member remembers of the last hour, for people who look at it. It is in memory alone.
-type Past struct {
+// A RecentSeries is what a member remembers of the last hour, for people who look at it. It is in memory alone.
+type RecentSeries struct {
 	mu      sync.Mutex
 	points  []Point // the oldest first
 	notes   []Note  // likewise
@@ -57,15 +57,15 @@ type Lag struct {
 	Seconds float64 `json:"seconds"`
 }
 
-func newPast(write, read prometheus.Observer, flush prometheus.Metric) *Past {
-	return &Past{behind: make(map[string]Lag), before: make(map[string]*dto.Histogram),
+func newPast(write, read prometheus.Observer, flush prometheus.Metric) *RecentSeries {
+	return &RecentSeries{behind: make(map[string]Lag), before: make(map[string]*dto.Histogram),
 		sources: map[string]prometheus.Metric{
 			"write": write.(prometheus.Metric), "read": read.(prometheus.Metric), "flush": flush, // all are histograms
 		}}
 }
 
 // Add adds the point of now. Call it each PointEvery.
-func (p *Past) Add(now time.Time) {
+func (p *RecentSeries) Add(now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	next := Point{now.Unix(), p.rate("write"), p.rate("read"), p.rate("flush")}
@@ -75,7 +75,7 @@ func (p *Past) Add(now time.Time) {
 }
 
 // rate returns what was measured since the last call.
-func (p *Past) rate(of string) (r Rate) {
+func (p *RecentSeries) rate(of string) (r Rate) {
 	var m dto.Metric
 	if p.sources[of].Write(&m) != nil {
 		return r
@@ -101,7 +101,7 @@ func (p *Past) rate(of string) (r Rate) {
 }
 
 // Note adds a note.
-func (p *Past) Note(kind, text string, args ...any) {
+func (p *RecentSeries) Note(kind, text string, args ...any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.notes = append(p.notes, Note{time.Now(), kind, fmt.Sprintf(text, args...)})
@@ -111,14 +111,14 @@ func (p *Past) Note(kind, text string, args ...any) {
 }
 
 // lags replaces what is known of the followers; nil: this member does not lead.
-func (p *Past) lags(of map[string]Lag) {
+func (p *RecentSeries) lags(of map[string]Lag) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.behind = of
 }
 
 // Recall returns copies of all that is remembered.
-func (p *Past) Recall() ([]Point, []Note, map[string]Lag) {
+func (p *RecentSeries) Recall() ([]Point, []Note, map[string]Lag) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Clone(p.points), slices.Clone(p.notes), p.behind // which is replaced, never changed

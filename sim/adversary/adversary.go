@@ -78,7 +78,7 @@ const stream = 1 << 40
 
 // New returns the adversary of replicas that the caller has compromised.
 func New(c Config) *Adversary {
-	a := &Adversary{Config: c, mutator: mutator{Dice: rng.New(c.Seed, stream), corpus: newCorpus()},
+	a := &Adversary{Config: c, mutator: mutator{Source: rng.New(c.Seed, stream), corpus: newCorpus()},
 		tactics: map[string]*tactic{}}
 	a.phase = a.Span(300*time.Millisecond, 5*time.Second)
 	if a.Below(3) == 0 {
@@ -99,7 +99,7 @@ func (a *Adversary) Intercept() {
 		}
 		if f.Msg != a.last {
 			a.last, a.variants = f.Msg, [2]*forgery{}
-			a.corpus.add(f.Msg, &a.Dice)
+			a.corpus.add(f.Msg, &a.Source)
 			if w.Lies(f.From) {
 				a.prepare(&f)
 			}
@@ -128,7 +128,7 @@ func (a *Adversary) tactic(kind string) *tactic {
 	case 2, 3, 4, 5:
 		half := a.Uint64()
 		t.victims, t.split = half|a.Uint64()|a.all(), a.Uint64()&a.all()
-		t.chance, t.replace = rng.Pick(&a.Dice, []int{100_000, 500_000, 1_000_000}), a.Below(2) == 0
+		t.chance, t.replace = rng.Pick(&a.Source, []int{100_000, 500_000, 1_000_000}), a.Below(2) == 0
 		t.budget = int(forgeriesPerPhase * a.phase / time.Second)
 	}
 	a.tactics[kind] = t
@@ -177,8 +177,8 @@ func (a *Adversary) send(from, to process.ID, f *forgery) bool {
 // Improvise sends a message that the honest code would not send now: a replay of any message seen, or of a record
 // from the replica's log, usually with changes. The forgeries are in the World's News.
 func (a *Adversary) Improvise() {
-	w, from := a.World, rng.Pick(&a.Dice, a.Replicas)
-	m := a.corpus.message(&a.Dice)
+	w, from := a.World, rng.Pick(&a.Source, a.Replicas)
+	m := a.corpus.message(&a.Source)
 	if !w.Up(from) || m == nil {
 		return
 	}
@@ -186,7 +186,7 @@ func (a *Adversary) Improvise() {
 		if a.Below(10) == 0 {
 			m = record
 		} else if _, signed := record.(process.Signed); signed { // It may never have been sent.
-			a.corpus.add(record, &a.Dice)
+			a.corpus.add(record, &a.Source)
 		}
 	}
 	f, victims := a.forge(from, m, 0), a.Uint64()|a.all()
@@ -200,13 +200,13 @@ func (a *Adversary) Improvise() {
 // Greet sends a replica that has just joined one forgery of each kind of message, with an application state, before
 // it has heard from anybody else. The forgeries are in the World's News.
 func (a *Adversary) Greet(to process.ID) {
-	from := rng.Pick(&a.Dice, a.Replicas)
+	from := rng.Pick(&a.Source, a.Replicas)
 	if !a.World.Up(from) {
 		return
 	}
 	state := a.World.App(from).State().Index
 	for _, kind := range a.corpus.kinds {
-		a.send(from, to, a.forge(from, a.corpus.messages[kind].pick(&a.Dice), state))
+		a.send(from, to, a.forge(from, a.corpus.messages[kind].pick(&a.Source), state))
 	}
 }
 
@@ -215,9 +215,9 @@ func (a *Adversary) Greet(to process.ID) {
 func (a *Adversary) forge(from process.ID, m process.Msg, state uint64) *forgery {
 	a.ids, m = a.World.Replicas(), clone(m)
 	f, s := &forgery{state: state}, a.signer(from)
-	changes := rng.Pick(&a.Dice, []int{0, 1, 1, 1, 1, 1, 2, 2, 3, 4})
+	changes := rng.Pick(&a.Source, []int{0, 1, 1, 1, 1, 1, 2, 2, 3, 4})
 	if state != 0 && a.Below(2) == 0 || a.Below(16) == 0 {
-		forged := rng.Pick(&a.Dice, a.World.ForgedStates(from))
+		forged := rng.Pick(&a.Source, a.World.ForgedStates(from))
 		vouch(m, &forged)
 		f.state, changes = forged.Index, changes/2
 	}

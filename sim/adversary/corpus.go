@@ -16,7 +16,7 @@ type sample[T any] struct {
 	seen        int
 }
 
-func (s *sample[T]) add(x T, d *rng.Dice) {
+func (s *sample[T]) add(x T, d *rng.Source) {
 	s.recent[s.seen%sampleSize] = x
 	i := s.seen
 	if s.seen++; i >= sampleSize {
@@ -28,7 +28,7 @@ func (s *sample[T]) add(x T, d *rng.Dice) {
 }
 
 // pick returns the newest, a recent or an old item. The sample is not empty.
-func (s *sample[T]) pick(d *rng.Dice) T {
+func (s *sample[T]) pick(d *rng.Source) T {
 	switch i := d.Below(min(s.seen, sampleSize)); d.Below(4) {
 	case 0:
 		return s.old[i]
@@ -59,7 +59,7 @@ func newCorpus() corpus {
 }
 
 // add records a message. Messages are immutable, so the corpus refers to them without a copy.
-func (c *corpus) add(m process.Msg, d *rng.Dice) {
+func (c *corpus) add(m process.Msg, d *rng.Source) {
 	s := c.messages[m.Kind()]
 	if s == nil {
 		s = new(sample[process.Msg])
@@ -78,7 +78,7 @@ func (c *corpus) add(m process.Msg, d *rng.Dice) {
 	}
 }
 
-func (c *corpus) index(at site, v reflect.Value, d *rng.Dice) {
+func (c *corpus) index(at site, v reflect.Value, d *rng.Source) {
 	s := c.parts[at]
 	if s == nil {
 		s = new(sample[reflect.Value])
@@ -88,7 +88,7 @@ func (c *corpus) index(at site, v reflect.Value, d *rng.Dice) {
 }
 
 // message returns a message of a random kind, so rare kinds are as likely as frequent ones; nil if there is none.
-func (c *corpus) message(d *rng.Dice) process.Msg {
+func (c *corpus) message(d *rng.Source) process.Msg {
 	if len(c.kinds) == 0 {
 		return nil
 	}
@@ -96,7 +96,7 @@ func (c *corpus) message(d *rng.Dice) process.Msg {
 }
 
 // part returns a copy of a value of type t that was seen at a site, or anywhere.
-func (c *corpus) part(at site, t reflect.Type, d *rng.Dice) (reflect.Value, bool) {
+func (c *corpus) part(at site, t reflect.Type, d *rng.Source) (reflect.Value, bool) {
 	s := c.parts[at]
 	if s == nil || d.Below(3) == 0 {
 		s = c.parts[site{t, ofType}]

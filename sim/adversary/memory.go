@@ -49,7 +49,7 @@ func (a *Adversary) CheckMemory() *world.Violation {
 // process and discards the copy's effects, so the run goes on unchanged.
 func (a *Adversary) Flood() (v *world.Violation) {
 	w := a.World
-	from, to := rng.Pick(&a.Dice, a.Replicas), process.ID(1+a.Below(w.Replicas()))
+	from, to := rng.Pick(&a.Source, a.Replicas), process.ID(1+a.Below(w.Replicas()))
 	if !w.Up(to) || w.Lies(to) {
 		return nil
 	}
@@ -89,7 +89,7 @@ func (f *flood) String() string {
 func (f *flood) draw() {
 	a := f.a
 	f.template = nil
-	m := a.corpus.message(&a.Dice)
+	m := a.corpus.message(&a.Source)
 	if m == nil {
 		return
 	}

@@ -11,7 +11,7 @@ import (
 
 // A mutator changes messages.
 type mutator struct {
-	rng.Dice
+	rng.Source
 	corpus corpus
 	ids    int // replica IDs up to this one exist
 }
@@ -28,8 +28,8 @@ func (u *mutator) choose(m process.Msg, ok func(*node) bool) (node, bool) {
 	if len(sites) == 0 {
 		return node{}, false
 	}
-	at := rng.Pick(&u.Dice, sites)
-	return rng.Pick(&u.Dice, slices.DeleteFunc(nodes, func(n node) bool { return n.site != at })), true
+	at := rng.Pick(&u.Source, sites)
+	return rng.Pick(&u.Source, slices.DeleteFunc(nodes, func(n node) bool { return n.site != at })), true
 }
 
 // mutate changes one value inside m, in place.
@@ -62,7 +62,7 @@ func propagate(m process.Msg, n *node, before reflect.Value) {
 
 // splice replaces a value by one from the corpus, if there is one. This replays old certificates.
 func (u *mutator) splice(n *node) bool {
-	v, ok := u.corpus.part(n.site, n.Type(), &u.Dice)
+	v, ok := u.corpus.part(n.site, n.Type(), &u.Source)
 	if ok {
 		n.Set(v)
 	}
@@ -103,9 +103,9 @@ func (u *mutator) number(was uint64) uint64 {
 	if u.Below(3) > 0 {
 		near := []uint64{was + 1, was + 1, was - 1, was + 2, was - 2, was + uint64(u.Below(8)),
 			was + uint64(u.Scale(8, 4096))}
-		return rng.Pick(&u.Dice, near)
+		return rng.Pick(&u.Source, near)
 	}
-	return rng.Pick(&u.Dice, []uint64{0, 0, 1, 1 << 20, 1 << 32, math.MaxInt64, 1 << 63, math.MaxUint64 - 1,
+	return rng.Pick(&u.Source, []uint64{0, 0, 1, 1 << 20, 1 << 32, math.MaxInt64, 1 << 63, math.MaxUint64 - 1,
 		math.MaxUint64})
 }
 
@@ -131,7 +131,7 @@ func (u *mutator) list(v reflect.Value) {
 	n := len(elements)
 	switch i, k := u.Below(n), u.Below(8); {
 	case k == 0 || n == 0:
-		e, ok := u.corpus.part(site{v.Type(), -1}, v.Type().Elem(), &u.Dice)
+		e, ok := u.corpus.part(site{v.Type(), -1}, v.Type().Elem(), &u.Source)
 		if !ok {
 			e = reflect.Zero(v.Type().Elem())
 		}

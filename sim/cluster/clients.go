@@ -267,7 +267,7 @@ func (c *clients) lease() {
 func (c *clients) atHome(cmd kv.Command, then func(done bool)) {
 	m := c.w.any()
 	m.post(func() {
-		m.Propose(kv.HomeGroup, process.Command, kv.Encode(cmd), func(r *kv.Result, err error) {
+		m.Propose(kv.MetaGroup, process.Command, kv.Encode(cmd), func(r *kv.Result, err error) {
 			then(err == nil && r.Err == nil)
 		})
 	})

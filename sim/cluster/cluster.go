@@ -66,7 +66,7 @@ type world struct {
 	agenda  eventqueue.Agenda
 	events  []func()
 	free    []uint64 // places in events
-	dice    rng.Dice
+	dice    rng.Source
 	members []*member // by ID-1
 	noRelay bool      // members do not relay packets, like those of release 0.2
 	avoided []*member // clients do not ask these
@@ -171,7 +171,7 @@ func (w *world) found() {
 	for _, m := range w.members {
 		m.start()
 	}
-	c, err := ranges.Divide(*w.settings(), w.ids(), true)
+	c, err := ranges.Shard(*w.settings(), w.ids(), true)
 	w.must(err)
 	w.repeat(func() (*member, kv.Command) { return w.members[0], c }, func() bool { return w.members[0].node != nil })
 	if !w.until(100*w.patience(), w.settled) {
@@ -185,7 +185,7 @@ func (w *world) repeat(next func() (*member, kv.Command), done func() bool) {
 		return
 	}
 	if m, c := next(); c != nil {
-		m.post(func() { m.Propose(kv.HomeGroup, process.Command, kv.Encode(c), func(*kv.Result, error) {}) })
+		m.post(func() { m.Propose(kv.MetaGroup, process.Command, kv.Encode(c), func(*kv.Result, error) {}) })
 	}
 	w.after(w.patience(), func() { w.repeat(next, done) })
 }

@@ -55,7 +55,7 @@ type member struct {
 }
 
 func newMember(w *world, id process.ID) *member {
-	m := &member{w: w, id: id, fs: vfs.NewMem(), ids: map[uint32]process.ID{kv.HomeGroup: id},
+	m := &member{w: w, id: id, fs: vfs.NewMem(), ids: map[uint32]process.ID{kv.MetaGroup: id},
 		gone: make(map[uint32]process.ID), logs: make(map[uint32][]process.Msg)}
 	// The clocks are as far apart as they may be.
 	m.error = w.Error * time.Duration(int(id)%3-1)
@@ -189,10 +189,10 @@ func dirOf(group uint32, id process.ID) string { return fmt.Sprintf("/%d-%d", gr
 func (m *member) open(group uint32, eager bool) {
 	id, p := m.ids[group], m.w.protocol
 	o := kv.Options{Dir: dirOf(group, id), FS: m.fs, Now: m.clock, CacheBytes: 8 << 20, Child: m.child}
-	if group == kv.HomeGroup {
+	if group == kv.MetaGroup {
 		o.Group.Voters = m.w.ids()
 	} else {
-		o.Home, p = m.replicas[kv.HomeGroup].store, ranges.Protocol(p, id, eager)
+		o.Home, p = m.replicas[kv.MetaGroup].store, ranges.Protocol(p, id, eager)
 	}
 	store, err := kv.Open(o)
 	if m.w.must(err); err == nil {
@@ -209,7 +209,7 @@ func (m *member) child(c kv.Child, build func(dir string) error) error {
 
 // arrange runs the replicas that the directory names, and tells the node.
 func (m *member) arrange() {
-	p := m.replicas[kv.HomeGroup].store.PartState().Part
+	p := m.replicas[kv.MetaGroup].store.RangeState().RangeDescriptor
 	if p == nil {
 		return
 	}
@@ -220,7 +220,7 @@ func (m *member) arrange() {
 	}
 	held := make(map[uint32]ranges.Held)
 	for group, r := range m.replicas {
-		held[group] = ranges.Held{ID: m.ids[group], Part: r.store.PartState().Part}
+		held[group] = ranges.Held{ID: m.ids[group], Part: r.store.RangeState().RangeDescriptor}
 	}
 	start, remove := ranges.Arrange(m.directory, m.id, held, func(group uint32, id process.ID) bool {
 		_, err := m.fs.Stat(dirOf(group, id))
@@ -240,7 +240,7 @@ func (m *member) arrange() {
 		m.open(group, r.Leader == m.id)
 	}
 	if m.node == nil {
-		m.node = ranges.New(ranges.Config{Self: m.id, Life: m.w.dice.Uint64(), Patience: m.w.patience(),
+		m.node = ranges.New(ranges.Config{Self: m.id, Incarnation: m.w.dice.Uint64(), Patience: m.w.patience(),
 			Timeout: 7 * m.w.patience()}, m, m.clock())
 	} else {
 		m.node.Look()
@@ -265,35 +265,35 @@ func (m *member) Connected(node process.ID) bool { return m.w.members[node-1].up
 
 func (m *member) Relays(process.ID) bool { return !m.w.noRelay }
 
-func (m *member) Home() ranges.Home {
-	r := m.replicas[kv.HomeGroup]
-	s := r.store.PartState()
-	return ranges.Home{Directory: m.directory, Compacted: s.Compacted, Leader: r.leader,
+func (m *member) Home() ranges.MetaGroup {
+	r := m.replicas[kv.MetaGroup]
+	s := r.store.RangeState()
+	return ranges.MetaGroup{Directory: m.directory, Compacted: s.Compacted, Leader: r.leader,
 		Members: s.Members.Voters, Ending: r.store.Ending()}
 }
 
 func (m *member) Replica(group uint32) (ranges.Replica, bool) {
 	r := m.replicas[group]
-	if r == nil || !r.store.Divided() {
+	if r == nil || !r.store.Sharded() {
 		return ranges.Replica{}, false
 	}
-	s := r.store.PartState()
+	s := r.store.RangeState()
 	// The size would depend on how far the store's own goroutines are.
 	for m.w.must(r.store.WaitSwept(context.Background(), s.Compacted)); !r.store.Measured(); {
 		runtime.Gosched()
 	}
-	return ranges.Replica{PartState: s, ID: m.ids[group], Leader: r.leader, Bytes: r.store.InUse()}, true
+	return ranges.Replica{RangeState: s, ID: m.ids[group], Leader: r.leader, Bytes: r.store.InUse()}, true
 }
 
-func (m *member) Standing(group uint32) process.Status {
+func (m *member) RaftStatus(group uint32) process.Status {
 	if r := m.replicas[group]; r != nil {
 		return r.proc.Status()
 	}
 	return ranges.NoStanding
 }
 
-func (m *member) Tenancy(lease int64) (kv.Tenancy, bool) {
-	return m.replicas[kv.HomeGroup].store.Tenancy(lease)
+func (m *member) Tenancy(lease int64) (kv.LeaseSpans, bool) {
+	return m.replicas[kv.MetaGroup].store.LeaseSpans(lease)
 }
 
 func (m *member) Progress(group uint32) []process.Progress {
@@ -304,7 +304,7 @@ func (m *member) Propose(group uint32, kind process.Kind, cmd []byte, done func(
 	m.request(group, process.Request{Kind: kind, Cmd: cmd}, done)
 }
 
-func (m *member) Confirm(group uint32, done func(error)) {
+func (m *member) ReadIndex(group uint32, done func(error)) {
 	read := process.Request{Kind: process.Read, Client: uint64(m.id)}
 	m.request(group, read, func(_ *kv.Result, err error) { done(err) })
 }
@@ -321,10 +321,10 @@ func (m *member) request(group uint32, q process.Request, done func(*kv.Result, 
 	m.after(3*m.w.patience(), func() { r.finish(q.Seq, nil, ranges.ErrTimeout) })
 }
 
-// Glance has an answer only at times, for a live store has not every key in memory.
-func (m *member) Glance(group uint32, q *kv.Query) (*kv.Answer, bool) {
+// ReadCached has an answer only at times, for a live store has not every key in memory.
+func (m *member) ReadCached(group uint32, q *kv.Query) (*kv.Answer, bool) {
 	if r := m.replicas[group]; r != nil && m.w.dice.Below(2) == 0 {
-		return r.store.Glance(q)
+		return r.store.ReadCached(q)
 	}
 	return nil, false
 }
@@ -335,7 +335,7 @@ func (m *member) Query(group uint32, q *kv.Query, done func(*kv.Answer, error)) 
 	m.after(m.w.dice.Around(flushTime/10), func() {
 		a, err := (*kv.Answer)(nil), kv.ErrClosed
 		if r != nil {
-			if glanced, ok := r.store.Glance(q); ok {
+			if glanced, ok := r.store.ReadCached(q); ok {
 				a, err = glanced, nil
 			} else {
 				a, err = r.store.Query(q)

@@ -121,7 +121,7 @@ func (n *nemesis) change(f func(*ranges.Directory) error) (*member, kv.Command) 
 
 func (n *nemesis) propose(m *member, c kv.Command) {
 	if c != nil {
-		m.post(func() { m.Propose(kv.HomeGroup, process.Command, kv.Encode(c), func(*kv.Result, error) {}) })
+		m.post(func() { m.Propose(kv.MetaGroup, process.Command, kv.Encode(c), func(*kv.Result, error) {}) })
 	}
 }
 
@@ -204,8 +204,8 @@ func (w *world) unfinished() string {
 			return "a member that is lost keeps its replicas"
 		}
 		for _, r := range m.sorted() {
-			switch s := r.store.PartState(); {
-			case s.Part == nil:
+			switch s := r.store.RangeState(); {
+			case s.RangeDescriptor == nil:
 				return "a replica has no state"
 			case len(s.Prepared) > 0:
 				return fmt.Sprintf("transaction %+v stays prepared in group %d on member %d", s.Prepared[0].ID, r.group,

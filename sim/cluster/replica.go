@@ -198,7 +198,7 @@ func (r *replica) finish(seq uint64, result *kv.Result, err error) {
 }
 
 func (r *replica) applyBacklog() {
-	m, was, es := r.m, r.store.PartState(), r.backlog
+	m, was, es := r.m, r.store.RangeState(), r.backlog
 	r.backlog = nil
 	r.store.Apply(es, func(i int, v any) {
 		result := v.(*kv.Result)
@@ -209,7 +209,7 @@ func (r *replica) applyBacklog() {
 		}
 		r.finish(es[i].Req.Seq, result, nil)
 	})
-	if r.group == kv.HomeGroup || was.Part == nil || was.Epoch != r.store.PartState().Epoch {
+	if r.group == kv.MetaGroup || was.RangeDescriptor == nil || was.Epoch != r.store.RangeState().Epoch {
 		m.changed = true
 	}
 	r.advance()

@@ -121,14 +121,14 @@ func TestOldProofAttachesNoKey(t *testing.T) {
 		t.Fatal(r.Err)
 	}
 	w.pass(w.patience())
-	w.members[5].replicas[kv.HomeGroup].closed = true // it has no more steps
+	w.members[5].replicas[kv.MetaGroup].closed = true // it has no more steps
 	if r := w.await(6, leased); r.Err != nil {
 		t.Fatalf("a proof that is still good: %v", r.Err)
 	}
 	atHome(&kv.LeaseRevoke{IDs: []int64{7}})
 	last := w.await(1, &kv.Put{Key: []byte("y")}).Revision
 	atHome(&kv.Trim{Revision: last})
-	if p := w.members[3].replicas[lastRange].store.PartState(); p.Forgotten != last {
+	if p := w.members[3].replicas[lastRange].store.RangeState(); p.Forgotten != last {
 		t.Fatalf("the range has forgotten up to %d, want %d", p.Forgotten, last)
 	}
 	if w.await(6, leased); valueOf(w.await(1, &kv.Range{Key: leased.Key})) != "" {
@@ -178,7 +178,7 @@ func TestGatewayDies(t *testing.T) {
 	for want, decided := range map[string]bool{"both": true, "": false} {
 		w, keys := sixMembers(t), [][]byte{[]byte("k"), []byte("z")}
 		prepared := func(at process.ID, group uint32) bool {
-			return len(w.members[at-1].replicas[group].store.PartState().Prepared) > 0
+			return len(w.members[at-1].replicas[group].store.RangeState().Prepared) > 0
 		}
 		w.begin(2, &kv.Txn{Then: []kv.Op{&kv.Put{Key: keys[0], Value: []byte("both")},
 			&kv.Put{Key: keys[1], Value: []byte("both")}}})

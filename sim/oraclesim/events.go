@@ -33,7 +33,7 @@ type weather struct {
 	skew                  time.Duration
 }
 
-func drawWeather(d *rng.Dice, rounds int) weather {
+func drawWeather(d *rng.Source, rounds int) weather {
 	maybe := func(low, high int) int { return d.Below(2) * d.Scale(low, high) }
 	return weather{faultyRounds: rounds, loss: maybe(5000, 200_000), duplicate: maybe(5000, 200_000),
 		late: maybe(5000, 200_000), crash: maybe(5000, 200_000), compact: maybe(5000, 200_000),

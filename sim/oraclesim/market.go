@@ -15,7 +15,7 @@ import (
 // A market has the feeds of a run, and plays their sources.
 type market struct {
 	config feeds.Config
-	dice   rng.Dice
+	dice   rng.Source
 	lying  int // the first so many sources of each feed
 	price  int64
 	rounds map[uint64]*quote
@@ -33,7 +33,7 @@ const (
 )
 
 // newMarket has a feed for each aggregate. The first is due in every round, and the last only once.
-func newMarket(d rng.Dice, sources, lying int) *market {
+func newMarket(d rng.Source, sources, lying int) *market {
 	m := &market{dice: d, lying: lying, price: 1_000_000, rounds: map[uint64]*quote{}}
 	add := func(a feeds.Aggregate, heartbeat time.Duration, filters feeds.Filters) {
 		f := feeds.Feed{Aggregate: a, Filters: filters, MinSources: sources/2 + 1, Trim: 49 * aggregate.Percent,

@@ -71,7 +71,7 @@ type run struct {
 	Result
 	w      *world.World
 	agenda eventqueue.Agenda
-	dice   rng.Dice
+	dice   rng.Source
 	market *market
 	liars  []process.ID
 

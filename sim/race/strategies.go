@@ -14,10 +14,10 @@ type coin uint64
 
 func newCoin(chance float64) coin { return coin(min(chance, 1-1e-16) * (1 << 63) * 2) }
 
-func (c coin) toss(d *rng.Dice) bool { return d.Uint64() < uint64(c) }
+func (c coin) toss(d *rng.Source) bool { return d.Uint64() < uint64(c) }
 
 // poisson draws a Poisson variable whose chance to be 0 is none.
-func poisson(d *rng.Dice, none float64) (n int) {
+func poisson(d *rng.Source, none float64) (n int) {
 	if none == 1 {
 		return 0
 	}
@@ -27,10 +27,10 @@ func poisson(d *rng.Dice, none float64) (n int) {
 	return n
 }
 
-func uniform(d *rng.Dice) float64 { return float64(d.Uint64()>>11) / (1 << 53) }
+func uniform(d *rng.Source) float64 { return float64(d.Uint64()>>11) / (1 << 53) }
 
 // private lets the attacker build its chain until it is as long as the honest one, or too far behind.
-func (o *Options) private(d *rng.Dice) (r Result, err error) {
+func (o *Options) private(d *rng.Source) (r Result, err error) {
 	n := confirm.Network{Delay: o.Delay, Interval: o.Interval}
 	if r.Expected, err = n.Risk(o.Attacker, o.Blocks); err != nil {
 		return r, err
@@ -65,7 +65,7 @@ type racers struct {
 }
 
 // run reports whether the attacker's chain was as long as the honest one when that had its blocks, or ever after.
-func (r *racers) run(d *rng.Dice) bool {
+func (r *racers) run(d *rng.Source) bool {
 	for attacker, honest := 0, 0; honest-attacker < r.hopeless; {
 		for attacker += poisson(d, r.none); r.mine.toss(d); {
 			attacker++
@@ -81,7 +81,7 @@ func (r *racers) run(d *rng.Dice) bool {
 }
 
 // selfish lets a pool withhold blocks. A run begins and ends with everybody on one chain.
-func (o *Options) selfish(d *rng.Dice) (r Result, err error) {
+func (o *Options) selfish(d *rng.Source) (r Result, err error) {
 	if r.Expected, err = confirm.Revenue(o.Attacker, o.Gamma); err != nil {
 		return r, err
 	}
@@ -102,7 +102,7 @@ func (o *Options) selfish(d *rng.Dice) (r Result, err error) {
 
 // episode returns how many blocks of the pool and of the others are in the chain when the pool has nothing left to
 // hide.
-func episode(d *rng.Dice, mine, behind coin) (pool, honest int) {
+func episode(d *rng.Source, mine, behind coin) (pool, honest int) {
 	if !mine.toss(d) {
 		return 0, 1
 	}
@@ -129,7 +129,7 @@ func episode(d *rng.Dice, mine, behind coin) (pool, honest int) {
 
 // eclipse lets the payee see only what the attacker and the miners that are cut off with it find. The payment is undone
 // as soon as it is over, if the others' chain is longer by then.
-func (o *Options) eclipse(d *rng.Dice) (r Result) {
+func (o *Options) eclipse(d *rng.Source) (r Result) {
 	inside := o.Attacker + o.Eclipsed
 	within := newCoin(inside)
 	wins := 0

@@ -57,7 +57,7 @@ func (g *Guest) Begin() {
 
 // Ask makes up the seq-th operation of client i of n: a read of the key, or a
 // write over all that is there, or sometimes over what the guest last saw.
-func (g *Guest) Ask(i, n, key int, seq uint64, read bool, d *rng.Dice) (history.Op, process.Request) {
+func (g *Guest) Ask(i, n, key int, seq uint64, read bool, d *rng.Source) (history.Op, process.Request) {
 	name := "k" + strconv.Itoa(key)
 	o := history.Op{Client: g.life*n + i, Key: name, Kind: history.Put, Arg: fmt.Sprintf("%d.%d", i, seq)}
 	if g.Choosy {
@@ -79,7 +79,7 @@ func (g *Guest) Ask(i, n, key int, seq uint64, read bool, d *rng.Dice) (history.
 // choose is Ask for a store whose requests say how many replicas they need. What the guest saw
 // is in its tokens, so it hands them on always. Unless it is plain, the last writer wins for
 // every second key, and some of the others hold sets.
-func (g *Guest) choose(o history.Op, name string, i, key int, seq uint64, read bool, d *rng.Dice) (history.Op,
+func (g *Guest) choose(o history.Op, name string, i, key int, seq uint64, read bool, d *rng.Source) (history.Op,
 	process.Request) {
 	set := holdsSet(key) && !g.Plain
 	switch {

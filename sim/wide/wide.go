@@ -92,7 +92,7 @@ type run struct {
 	ways     [][]time.Duration // from region to region
 	w        *world.World
 	heap     eventqueue.Agenda
-	dice     rng.Dice
+	dice     rng.Source
 	now      time.Duration
 	nodes    []node
 	requests []request

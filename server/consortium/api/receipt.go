@@ -64,7 +64,7 @@ func (r *Receipt) Check() (Proven, error) {
 		public[m.Replica], names[m.Replica], used[m.Key] = m.Key, m.Name, true
 		group = append(group, m.Replica)
 	}
-	ring, err := signing.NewRing(nil, public, cluster, pnyx.Protocol.Name, r.Group)
+	ring, err := signing.NewKeyring(nil, public, cluster, pnyx.Protocol.Name, r.Group)
 	if err != nil {
 		return Proven{}, err
 	}

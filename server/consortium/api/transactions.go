@@ -31,7 +31,7 @@ const maxBody = 4 << 20
 
 // Options are what the API needs.
 type Options struct {
-	Store *node.Store
+	Store *node.LeaderlessReplica
 	Guard objects.Guard
 	// Receipt returns one without its proof: with the cluster and the keys of its members.
 	Receipt func() Receipt

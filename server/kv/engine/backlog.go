@@ -151,7 +151,7 @@ func (s *State) Defer(b *pebble.Batch) error {
 }
 
 func (s *State) starves() bool {
-	p, ok := s.fs.(*Patience)
+	p, ok := s.fs.(*WaitForSpaceFS)
 	return ok && p.waiting.Load() > 0
 }
 

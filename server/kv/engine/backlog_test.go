@@ -103,7 +103,7 @@ func TestBacklogEnds(t *testing.T) {
 
 // While a write waits for room on the disk, nothing is deferred: a reader would wait for the engine to take it.
 func TestNoBacklogOnAFullDisk(t *testing.T) {
-	files := NewPatience(vfs.NewMem(), "", 0)
+	files := NewWaitForSpaceFS(vfs.NewMem(), "", 0)
 	s := openState(t, files)
 	deferKey(s, "before")
 	files.waiting.Add(1)

@@ -200,9 +200,9 @@ func (s *State) Wait() error {
 	return s.err
 }
 
-// A Place is a directory that holds states, and the marker that says which of
+// A DataDir is a directory that holds states, and the marker that says which of
 // them is the present one.
-type Place struct {
+type DataDir struct {
 	fs  vfs.FS
 	dir string
 
@@ -212,11 +212,11 @@ type Place struct {
 	number  uint64 // of the present state; 0: there is none
 }
 
-// OpenPlace finds out what the directory holds, and removes states that are
+// OpenDataDir finds out what the directory holds, and removes states that are
 // not the present one: staged and never loaded, or replaced. It returns
 // ErrForeign, and ErrFormat if the states are of an unknown version. A new place has the
 // first version.
-func OpenPlace(fs vfs.FS, dir string, versions ...uint64) (*Place, error) {
+func OpenDataDir(fs vfs.FS, dir string, versions ...uint64) (*DataDir, error) {
 	if err := fs.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("make %s: %w", dir, err)
 	}
@@ -231,7 +231,7 @@ func OpenPlace(fs vfs.FS, dir string, versions ...uint64) (*Place, error) {
 	if err != nil {
 		return nil, fmt.Errorf("locate the marker of %s: %w", dir, err)
 	}
-	p := &Place{fs: fs, dir: dir, marker: m, version: versions[0]}
+	p := &DataDir{fs: fs, dir: dir, marker: m, version: versions[0]}
 	err = p.read(value, names, versions)
 	if err == nil {
 		err = m.RemoveObsolete()
@@ -242,7 +242,7 @@ func OpenPlace(fs vfs.FS, dir string, versions ...uint64) (*Place, error) {
 	return p, nil
 }
 
-func (p *Place) read(value string, names []string, versions []uint64) error {
+func (p *DataDir) read(value string, names []string, versions []uint64) error {
 	if value != "" {
 		if _, err := fmt.Sscanf(value, "%d-%d", &p.version, &p.number); err != nil || p.number == 0 {
 			return fmt.Errorf("marker %q of %s: %w", value, p.dir, ErrForeign)
@@ -266,18 +266,18 @@ func (p *Place) read(value string, names []string, versions []uint64) error {
 }
 
 // Path returns the directory of a state.
-func (p *Place) Path(number uint64) string {
+func (p *DataDir) Path(number uint64) string {
 	return p.fs.PathJoin(p.dir, fmt.Sprintf("%s%08d", statesName, number))
 }
 
 // Move makes a state the present one, durably and at once.
-func (p *Place) Move(number uint64) error {
+func (p *DataDir) Move(number uint64) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.mark(p.version, number)
 }
 
-func (p *Place) mark(version, number uint64) error {
+func (p *DataDir) mark(version, number uint64) error {
 	if err := p.marker.Move(fmt.Sprintf("%d-%d", version, number)); err != nil {
 		return fmt.Errorf("move the marker of %s: %w", p.dir, err)
 	}
@@ -286,14 +286,14 @@ func (p *Place) mark(version, number uint64) error {
 }
 
 // Version returns the version of the states.
-func (p *Place) Version() uint64 {
+func (p *DataDir) Version() uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.version
 }
 
 // SetVersion changes the version, durably and at once.
-func (p *Place) SetVersion(version uint64) error {
+func (p *DataDir) SetVersion(version uint64) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if version == p.version {
@@ -303,17 +303,17 @@ func (p *Place) SetVersion(version uint64) error {
 }
 
 // Number returns which state is the present one; 0: there is none.
-func (p *Place) Number() uint64 {
+func (p *DataDir) Number() uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.number
 }
 
 // Sync makes durable which states there are.
-func (p *Place) Sync() error { return syncDir(p.fs, p.dir) }
+func (p *DataDir) Sync() error { return syncDir(p.fs, p.dir) }
 
 // Close lets go of the directory.
-func (p *Place) Close() error { return p.marker.Close() }
+func (p *DataDir) Close() error { return p.marker.Close() }
 
 func syncDir(fs vfs.FS, dir string) error {
 	if dir == "" {

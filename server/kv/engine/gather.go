@@ -23,7 +23,7 @@ type gatheringFile struct {
 }
 
 // gather returns f with larger writes, if it is of a flush or a merge and the disk has room.
-func (p *Patience) gather(f *patientFile) vfs.File {
+func (p *WaitForSpaceFS) gather(f *patientFile) vfs.File {
 	if f.category != flushes && !merges[f.category] || !p.HasRoom(p.keep+gatherRoom) {
 		return f
 	}

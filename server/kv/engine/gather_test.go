@@ -45,7 +45,7 @@ func TestGather(t *testing.T) {
 	for name, end := range ends {
 		for _, avail := range []uint64{gatherRoom, gatherRoom - 1} {
 			fs, dice := &roomy{FS: vfs.NewMem(), availBytes: avail}, rand.New(rand.NewPCG(1, 2))
-			f, err := NewPatience(fs, "", 0).Create("table", flushes)
+			f, err := NewWaitForSpaceFS(fs, "", 0).Create("table", flushes)
 			var want []byte
 			for i := 0; err == nil && i < writes; i++ {
 				b := bytes.Repeat([]byte{byte(i)}, 1+dice.IntN(2*tailBytes))
@@ -69,7 +69,7 @@ func TestGather(t *testing.T) {
 // A merge that began with much room still leaves the last of it to others, and its file is never called durable.
 func TestGatheredMergeRunsOutOfRoom(t *testing.T) {
 	fs := &roomy{FS: vfs.NewMem(), availBytes: 2 * gatherRoom}
-	p := NewPatience(fs, "", 1<<20)
+	p := NewWaitForSpaceFS(fs, "", 1<<20)
 	p.Wait()
 	f, err := p.Create("table", "pebble-compaction")
 	fs.availBytes = 1 << 10

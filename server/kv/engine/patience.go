@@ -9,12 +9,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// A Patience is a file system on which a write waits for room when the disk is full,
+// A WaitForSpaceFS is a file system on which a write waits for room when the disk is full,
 // once Wait was called. The storage engine, which is told of the error otherwise, tries
 // again without a pause, and with a manifest it cannot go on at all.
 //
 // A merge of files never takes the last room, which flushes and the consensus log need.
-type Patience struct {
+type WaitForSpaceFS struct {
 	vfs.FS
 	dir     string
 	keep    uint64 // bytes that merges leave free on the disk of dir
@@ -38,17 +38,17 @@ const (
 // merges are the categories of writes that the engine can do without for a while.
 var merges = map[vfs.DiskWriteCategory]bool{"pebble-compaction": true, "pebble-blob-file-rewrite": true}
 
-// NewPatience returns a file system that does not wait yet. Merges leave keep bytes free on the
+// NewWaitForSpaceFS returns a file system that does not wait yet. Merges leave keep bytes free on the
 // disk of dir.
-func NewPatience(fs vfs.FS, dir string, keep uint64) *Patience {
-	return &Patience{FS: fs, dir: dir, keep: keep, ended: make(chan struct{})}
+func NewWaitForSpaceFS(fs vfs.FS, dir string, keep uint64) *WaitForSpaceFS {
+	return &WaitForSpaceFS{FS: fs, dir: dir, keep: keep, ended: make(chan struct{})}
 }
 
 // Wait has writes wait for room from now on.
-func (p *Patience) Wait() { p.waits.Store(true) }
+func (p *WaitForSpaceFS) Wait() { p.waits.Store(true) }
 
 // HasRoom reports whether no write waits, and the disk is not known to have less free space than so many bytes.
-func (p *Patience) HasRoom(bytes uint64) bool {
+func (p *WaitForSpaceFS) HasRoom(bytes uint64) bool {
 	u, err := p.FS.GetDiskUsage(p.dir)
 	return p.waiting.Load() == 0 && (err != nil || u.AvailBytes >= bytes)
 }
@@ -58,7 +58,7 @@ var errEnded = errors.New("the store is closing")
 
 // End has all writes that wait fail, and those to come. Merges fail, too: the engine closes only when they have ended,
 // and one of gigabytes takes longer than a member may take to stop. It is called once.
-func (p *Patience) End() {
+func (p *WaitForSpaceFS) End() {
 	p.waits.Store(false)
 	close(p.ended)
 }
@@ -68,7 +68,7 @@ func (p *Patience) End() {
 func Full(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
 
 // begin opens a file with f, when there is room for what will be written to it.
-func (p *Patience) begin(category vfs.DiskWriteCategory, f func() error) error {
+func (p *WaitForSpaceFS) begin(category vfs.DiskWriteCategory, f func() error) error {
 	if !merges[category] {
 		return p.try(category, f)
 	}
@@ -82,7 +82,7 @@ func (p *Patience) begin(category vfs.DiskWriteCategory, f func() error) error {
 }
 
 // try does f until there is room for it, or once for a merge.
-func (p *Patience) try(category vfs.DiskWriteCategory, f func() error) error {
+func (p *WaitForSpaceFS) try(category vfs.DiskWriteCategory, f func() error) error {
 	if merges[category] {
 		select {
 		case <-p.ended:
@@ -106,14 +106,14 @@ func (p *Patience) try(category vfs.DiskWriteCategory, f func() error) error {
 	return err
 }
 
-func (p *Patience) pause() {
+func (p *WaitForSpaceFS) pause() {
 	select {
 	case <-time.After(lookInterval):
 	case <-p.ended:
 	}
 }
 
-func (p *Patience) Create(name string, category vfs.DiskWriteCategory) (f vfs.File, err error) {
+func (p *WaitForSpaceFS) Create(name string, category vfs.DiskWriteCategory) (f vfs.File, err error) {
 	err = p.begin(category, func() error { f, err = p.FS.Create(name, category); return err })
 	if err != nil {
 		return nil, err
@@ -121,29 +121,29 @@ func (p *Patience) Create(name string, category vfs.DiskWriteCategory) (f vfs.Fi
 	return p.gather(&patientFile{f, p, category}), nil
 }
 
-func (p *Patience) OpenReadWrite(
+func (p *WaitForSpaceFS) OpenReadWrite(
 	name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption,
 ) (f vfs.File, err error) {
 	err = p.begin(category, func() error { f, err = p.FS.OpenReadWrite(name, category, opts...); return err })
 	return p.file(f, category, err)
 }
 
-func (p *Patience) ReuseForWrite(was, name string, category vfs.DiskWriteCategory) (f vfs.File, err error) {
+func (p *WaitForSpaceFS) ReuseForWrite(was, name string, category vfs.DiskWriteCategory) (f vfs.File, err error) {
 	err = p.begin(category, func() error { f, err = p.FS.ReuseForWrite(was, name, category); return err })
 	return p.file(f, category, err)
 }
 
-func (p *Patience) Link(was, name string) error {
+func (p *WaitForSpaceFS) Link(was, name string) error {
 	return p.try("", func() error { return p.FS.Link(was, name) })
 }
 
-func (p *Patience) Rename(was, name string) error {
+func (p *WaitForSpaceFS) Rename(was, name string) error {
 	return p.try("", func() error { return p.FS.Rename(was, name) })
 }
 
-func (p *Patience) Unwrap() vfs.FS { return p.FS }
+func (p *WaitForSpaceFS) Unwrap() vfs.FS { return p.FS }
 
-func (p *Patience) file(f vfs.File, category vfs.DiskWriteCategory, err error) (vfs.File, error) {
+func (p *WaitForSpaceFS) file(f vfs.File, category vfs.DiskWriteCategory, err error) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -152,7 +152,7 @@ func (p *Patience) file(f vfs.File, category vfs.DiskWriteCategory, err error) (
 
 type patientFile struct {
 	vfs.File
-	p        *Patience
+	p        *WaitForSpaceFS
 	category vfs.DiskWriteCategory
 }
 

@@ -13,7 +13,7 @@ import (
 
 // A state that closes gives up its merges, says nothing of that, and loses nothing.
 func TestEndStopsMerges(t *testing.T) {
-	files, said := NewPatience(vfs.NewMem(), "", 0), new(bytes.Buffer)
+	files, said := NewWaitForSpaceFS(vfs.NewMem(), "", 0), new(bytes.Buffer)
 	s, err := Open(Config{FS: files, Comparer: pebble.DefaultComparer, MemTableBytes: 1 << 20,
 		Log: slog.New(slog.NewTextHandler(said, nil)), Fault: NewFault()}, "state")
 	if err != nil {

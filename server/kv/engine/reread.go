@@ -21,7 +21,7 @@ const (
 )
 
 // Check returns the directory for Reread.
-func (p *Place) Check() string { return p.fs.PathJoin(p.dir, checkName) }
+func (p *DataDir) Check() string { return p.fs.PathJoin(p.dir, checkName) }
 
 // Reread flushes the state and calls f with a database of the same files, as a start after a crash would find them. It
 // opens them in dir, as links, so what the state removes meanwhile stays on the disk until f returns. Damage is an

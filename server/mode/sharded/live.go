@@ -42,8 +42,8 @@ type Options struct {
 	// Resign has another member lead the home group, if this one does.
 	Resign func(context.Context) error
 
-	// MayDivide returns why the cluster cannot have ranges now.
-	MayDivide func() error
+	// MayShard returns why the cluster cannot have ranges now.
+	MayShard func() error
 	// Coming are the settings with which the member divides the cluster as soon as it may; nil if it does not.
 	Coming *ranges.Settings
 	Log    *slog.Logger
@@ -151,7 +151,7 @@ func (r *Ranges) post(f func(*ranges.Node)) {
 
 // Directory returns the directory as this member has applied it; nil if the store is not divided.
 func (r *Ranges) Directory() *ranges.Directory {
-	p, d := r.home.PartState().Part, r.directory.Load()
+	p, d := r.home.RangeState().RangeDescriptor, r.directory.Load()
 	if p == nil || d != nil && d.Version >= p.Version {
 		return d
 	}
@@ -184,7 +184,7 @@ func (r *Ranges) run() {
 			return
 		}
 	}
-	n := ranges.New(ranges.Config{Self: r.Self, Life: rand.Uint64(), Patience: r.Election, Timeout: r.Timeout},
+	n := ranges.New(ranges.Config{Self: r.Self, Incarnation: rand.Uint64(), Patience: r.Election, Timeout: r.Timeout},
 		(*host)(r), r.clock())
 	alarm := time.NewTimer(0)
 	defer alarm.Stop()
@@ -224,10 +224,10 @@ func (h *host) Connected(id process.ID) bool         { return h.node.Connected(i
 func (h *host) Relays(id process.ID) bool            { return h.Options.Relays(id) }
 func (h *host) Full(id process.ID) bool              { return h.Options.Full(id) }
 
-func (h *host) Home() ranges.Home {
-	state := h.home.PartState()
-	status, _ := h.node.Group(kv.HomeGroup).Status()
-	home := ranges.Home{Directory: (*Ranges)(h).Directory(), Compacted: state.Compacted, Leader: status.Leader,
+func (h *host) Home() ranges.MetaGroup {
+	state := h.home.RangeState()
+	status, _ := h.node.Group(kv.MetaGroup).Status()
+	home := ranges.MetaGroup{Directory: (*Ranges)(h).Directory(), Compacted: state.Compacted, Leader: status.Leader,
 		Members: state.Members.Voters}
 	if home.Leader == h.Self {
 		home.Ending = h.home.Ending()
@@ -241,21 +241,21 @@ func (h *host) Replica(group uint32) (ranges.Replica, bool) {
 		return ranges.Replica{}, false
 	}
 	status, _ := g.Status()
-	rep := ranges.Replica{PartState: x.PartState(), ID: x.id, Leader: status.Leader, Bytes: -1}
+	rep := ranges.Replica{RangeState: x.RangeState(), ID: x.id, Leader: status.Leader, Bytes: -1}
 	if x.Measured() {
 		rep.Bytes = x.InUse()
 	}
-	return rep, rep.Part != nil
+	return rep, rep.RangeDescriptor != nil
 }
 
-func (h *host) Standing(group uint32) process.Status {
+func (h *host) RaftStatus(group uint32) process.Status {
 	if g := h.node.Group(group); g != nil {
-		return g.Standing()
+		return g.RaftStatus()
 	}
 	return ranges.NoStanding
 }
 
-func (h *host) Tenancy(lease int64) (kv.Tenancy, bool) { return h.home.Tenancy(lease) }
+func (h *host) Tenancy(lease int64) (kv.LeaseSpans, bool) { return h.home.LeaseSpans(lease) }
 
 func (h *host) Progress(group uint32) []process.Progress {
 	if g := h.node.Group(group); g != nil {
@@ -292,18 +292,18 @@ func (h *host) Propose(group uint32, kind process.Kind, cmd []byte, done func(*k
 	}
 }
 
-func (h *host) Confirm(group uint32, done func(error)) {
+func (h *host) ReadIndex(group uint32, done func(error)) {
 	answer := func(err error) { (*Ranges)(h).post(func(*ranges.Node) { done(err) }) }
 	if g := h.node.Group(group); g != nil {
-		g.Confirm(answer)
+		g.ReadIndex(answer)
 	} else {
 		answer(node.ErrClosed)
 	}
 }
 
-func (h *host) Glance(group uint32, q *kv.Query) (*kv.Answer, bool) {
+func (h *host) ReadCached(group uint32, q *kv.Query) (*kv.Answer, bool) {
 	if x := h.replica(group); x != nil {
-		return x.Glance(q)
+		return x.ReadCached(q)
 	}
 	return nil, false
 }
@@ -313,7 +313,7 @@ func (h *host) Query(group uint32, q *kv.Query, done func(*kv.Answer, error)) {
 	x := h.replica(group)
 	if x == nil {
 		answer(nil, kv.ErrClosed)
-	} else if a, ok := x.Glance(q); ok {
+	} else if a, ok := x.ReadCached(q); ok {
 		answer(a, nil)
 	} else {
 		go func() { answer(x.Query(q)) }() // a store that is closed waits for it

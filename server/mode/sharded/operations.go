@@ -113,7 +113,7 @@ func (r *Ranges) Present(ctx context.Context) (int64, error) {
 	return call(ctx, r, (*ranges.Node).Present)
 }
 
-func (r *Ranges) LeaseKeys(ctx context.Context, t kv.Tenancy) ([][]byte, error) {
+func (r *Ranges) LeaseKeys(ctx context.Context, t kv.LeaseSpans) ([][]byte, error) {
 	return call(ctx, r, func(n *ranges.Node, done func([][]byte, error)) { n.LeaseKeys(t, done) })
 }
 

@@ -34,14 +34,14 @@ func (r *Ranges) Do(ctx context.Context, q *admin.Request) (*admin.Listing, erro
 	defer cancel()
 	err := r.barrier(ctx)
 	if err == nil && q.Verb == admin.Set && r.Directory() == nil {
-		err = r.Divide(ctx, q.Settings.Over(ranges.DefaultSettings(1)))
+		err = r.Shard(ctx, q.Settings.Over(ranges.DefaultSettings(1)))
 	}
 	switch {
 	case err != nil:
 	case r.Directory() == nil && r.Coming != nil:
 		if err = r.checkClock(r.Coming); err == nil {
 			err = status.Errorf(codes.Unavailable, "etcdserver: the cluster is not divided yet: %v",
-				cmp.Or(r.MayDivide(), errors.New("try again")))
+				cmp.Or(r.MayShard(), errors.New("try again")))
 		}
 	case r.Directory() == nil:
 		err = errWhole
@@ -55,7 +55,7 @@ func (r *Ranges) Do(ctx context.Context, q *admin.Request) (*admin.Listing, erro
 }
 
 func (r *Ranges) barrier(ctx context.Context) error {
-	if _, err := r.node.Group(kv.HomeGroup).Barrier(ctx); err != nil {
+	if _, err := r.node.Group(kv.MetaGroup).Barrier(ctx); err != nil {
 		return status.Errorf(codes.Unavailable, "etcdserver: no leader confirms the directory: %v", err)
 	}
 	return nil
@@ -63,7 +63,7 @@ func (r *Ranges) barrier(ctx context.Context) error {
 
 // propose has the home group do a command. It returns false if another has come first.
 func (r *Ranges) propose(ctx context.Context, c kv.Command) (bool, error) {
-	v, err := r.node.Group(kv.HomeGroup).Do(ctx, process.Command, kv.Encode(c))
+	v, err := r.node.Group(kv.MetaGroup).Do(ctx, process.Command, kv.Encode(c))
 	if err == nil {
 		if err = v.(*kv.Result).Err; err == nil || errors.Is(err, kv.ErrStale) {
 			return err == nil, nil
@@ -72,9 +72,9 @@ func (r *Ranges) propose(ctx context.Context, c kv.Command) (bool, error) {
 	return false, status.Errorf(codes.Unavailable, "etcdserver: change the directory: %v", err)
 }
 
-// Divide divides the store into ranges, unless it is divided.
-func (r *Ranges) Divide(ctx context.Context, s ranges.Settings) error {
-	if err := r.MayDivide(); err != nil {
+// Shard divides the store into ranges, unless it is divided.
+func (r *Ranges) Shard(ctx context.Context, s ranges.Settings) error {
+	if err := r.MayShard(); err != nil {
 		return refused(err)
 	}
 	if err := r.checkClock(&s); err != nil {
@@ -89,7 +89,7 @@ func (r *Ranges) Divide(ctx context.Context, s ranges.Settings) error {
 				"upgrade it first", r.names([]process.ID{id})[0]))
 		}
 	}
-	c, err := ranges.Divide(s, r.home.State().Group.Voters, r.home.InUse() == 0)
+	c, err := ranges.Shard(s, r.home.State().Group.Voters, r.home.InUse() == 0)
 	if err != nil {
 		return refused(err)
 	}
@@ -247,7 +247,7 @@ func (r *Ranges) resign(ctx context.Context) error {
 	short, cancel := context.WithTimeout(ctx, 2*r.Election)
 	defer cancel()
 	_ = r.Resign(short) // If no other member takes over, this one removes itself.
-	if status, _ := r.node.Group(kv.HomeGroup).Status(); status.Leader == r.Self {
+	if status, _ := r.node.Group(kv.MetaGroup).Status(); status.Leader == r.Self {
 		return nil
 	}
 	// The successor refuses a removal until it has heard from the other members.

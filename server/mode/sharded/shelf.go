@@ -99,9 +99,9 @@ func (r *Ranges) makeDir() error {
 }
 
 // Open opens the stores of the roster, and returns them as the guests of the member's node.
-func (r *Ranges) Open(home *kv.Store) (map[uint32]node.Guest, error) {
+func (r *Ranges) Open(home *kv.Store) (map[uint32]node.DynamicGroup, error) {
 	r.home = home
-	guests := make(map[uint32]node.Guest)
+	guests := make(map[uint32]node.DynamicGroup)
 	for group, id := range r.Roster.Running {
 		g, err := r.open(group, id, false)
 		if err != nil {
@@ -112,17 +112,17 @@ func (r *Ranges) Open(home *kv.Store) (map[uint32]node.Guest, error) {
 	return guests, nil
 }
 
-func (r *Ranges) open(group uint32, id process.ID, eager bool) (node.Guest, error) {
+func (r *Ranges) open(group uint32, id process.ID, eager bool) (node.DynamicGroup, error) {
 	r.files.Lock()
 	defer r.files.Unlock()
 	err := r.makeDir()
 	if err != nil {
-		return node.Guest{}, err
+		return node.DynamicGroup{}, err
 	}
 	x := &replica{id: id, closed: make(chan struct{})}
 	o := kv.Options{Dir: r.path(group, id), Home: r.home, Heir: group == ranges.SequencerGroup+1, Child: r.Child}
 	if x.Store, err = kv.Open(o); err != nil {
-		return node.Guest{}, fmt.Errorf("range %d: %w", group, err)
+		return node.DynamicGroup{}, fmt.Errorf("range %d: %w", group, err)
 	}
 	r.shelve(group, x)
 	go func() {
@@ -132,7 +132,7 @@ func (r *Ranges) open(group uint32, id process.ID, eager bool) (node.Guest, erro
 		case <-x.closed:
 		}
 	}()
-	return node.Guest{Machine: x.Store, Protocol: ranges.Protocol(r.Protocol, id, eager), Patient: kv.IsSteps}, nil
+	return node.DynamicGroup{Machine: x.Store, Protocol: ranges.Protocol(r.Protocol, id, eager), DeferApply: kv.IsSteps}, nil
 }
 
 // Close closes the stores, after the node.
@@ -174,7 +174,7 @@ func (r *Ranges) keepArranged() {
 func (r *Ranges) arrange(d *ranges.Directory) error {
 	held, inUse := make(map[uint32]ranges.Held), int64(0)
 	for group, x := range r.replicasNow() {
-		held[group] = ranges.Held{ID: x.id, Part: x.PartState().Part}
+		held[group] = ranges.Held{ID: x.id, Part: x.RangeState().RangeDescriptor}
 		inUse += x.InUse()
 	}
 	r.here.Store(inUse)

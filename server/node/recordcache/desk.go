@@ -26,8 +26,8 @@ type line struct {
 	room  [1]*Item // for items
 }
 
-// A Desk belongs to one goroutine.
-type Desk struct {
+// A Cache belongs to one goroutine.
+type Cache struct {
 	cache  cache
 	lines  map[string]*line
 	wiped  []wiped
@@ -44,13 +44,13 @@ type wiped struct {
 
 // New returns a desk that keeps about so many bytes of records, and in addition all that the database does not
 // have yet.
-func New(bytes int64) *Desk {
-	return &Desk{cache: newCache(bytes), lines: make(map[string]*line)}
+func New(bytes int64) *Cache {
+	return &Cache{cache: newCache(bytes), lines: make(map[string]*line)}
 }
 
 // Enter returns the records that an input needs, if it may step now. Otherwise it waits. The slice is valid until the
 // next call.
-func (d *Desk) Enter(in process.Input, keys []string) (records []process.Record, now bool) {
+func (d *Cache) Enter(in process.Input, keys []string) (records []process.Record, now bool) {
 	clear(d.lent)
 	d.lent = d.lent[:0]
 	for _, key := range keys {
@@ -84,7 +84,7 @@ func (d *Desk) Enter(in process.Input, keys []string) (records []process.Record,
 }
 
 // find returns the value of a record, if it is here.
-func (d *Desk) find(key string) (value []byte, here bool) {
+func (d *Cache) find(key string) (value []byte, here bool) {
 	if value, here = d.cache.get(key); here {
 		return value, true
 	}
@@ -97,19 +97,19 @@ func (d *Desk) find(key string) (value []byte, here bool) {
 }
 
 // Missing returns the keys that are to be read since the last call.
-func (d *Desk) Missing() []string {
+func (d *Cache) Missing() []string {
 	keys := d.absent
 	d.absent = nil
 	return keys
 }
 
 // Loaded takes in what the database has under a key.
-func (d *Desk) Loaded(key string, value []byte) { d.load(key, value, true) }
+func (d *Cache) Loaded(key string, value []byte) { d.load(key, value, true) }
 
 // LoadedOnce is Loaded for a record that is unlikely to be needed again: it displaces no other.
-func (d *Desk) LoadedOnce(key string, value []byte) { d.load(key, value, false) }
+func (d *Cache) LoadedOnce(key string, value []byte) { d.load(key, value, false) }
 
-func (d *Desk) load(key string, value []byte, keep bool) {
+func (d *Cache) load(key string, value []byte, keep bool) {
 	l := d.lines[key]
 	if l == nil || l.here {
 		return
@@ -124,7 +124,7 @@ func (d *Desk) load(key string, value []byte, keep bool) {
 }
 
 // advance lets the first input of a line go on.
-func (d *Desk) advance(l *line) {
+func (d *Cache) advance(l *line) {
 	it := l.items[0]
 	if it.left--; it.left == 0 {
 		d.ready = append(d.ready, it)
@@ -132,7 +132,7 @@ func (d *Desk) advance(l *line) {
 }
 
 // Next returns an input that has all its records now, or nil. The process is stepped with it, and Done called.
-func (d *Desk) Next() *Item {
+func (d *Cache) Next() *Item {
 	if len(d.ready) == 0 {
 		return nil
 	}
@@ -148,7 +148,7 @@ func (d *Desk) Next() *Item {
 }
 
 // Done lets those go on that waited behind an input.
-func (d *Desk) Done(it *Item) {
+func (d *Cache) Done(it *Item) {
 	for _, l := range it.lines {
 		if l.items = l.items[1:]; len(l.items) == 0 {
 			delete(d.lines, l.key)
@@ -159,10 +159,10 @@ func (d *Desk) Done(it *Item) {
 }
 
 // Waiting returns how many records inputs wait for.
-func (d *Desk) Waiting() int { return len(d.lines) }
+func (d *Cache) Waiting() int { return len(d.lines) }
 
 // Write takes in a change of a record that the log has at lsn.
-func (d *Desk) Write(r process.Record, lsn uint64) {
+func (d *Cache) Write(r process.Record, lsn uint64) {
 	if l := d.lines[r.Key]; l != nil {
 		l.value = r.Value
 	}
@@ -170,7 +170,7 @@ func (d *Desk) Write(r process.Record, lsn uint64) {
 }
 
 // Erase takes in that all records of a range are removed.
-func (d *Desk) Erase(r process.Range, lsn uint64) {
+func (d *Cache) Erase(r process.Range, lsn uint64) {
 	d.wiped = append(d.wiped, wiped{r, lsn})
 	for key, l := range d.lines {
 		if r.Has(key) {
@@ -181,7 +181,7 @@ func (d *Desk) Erase(r process.Range, lsn uint64) {
 }
 
 // Applied says that the database has all changes up to lsn.
-func (d *Desk) Applied(lsn uint64) {
+func (d *Cache) Applied(lsn uint64) {
 	for len(d.wiped) > 0 && d.wiped[0].lsn <= lsn {
 		d.wiped = d.wiped[1:]
 	}
@@ -189,4 +189,4 @@ func (d *Desk) Applied(lsn uint64) {
 }
 
 // Unapplied returns the bytes of records that the database does not have yet.
-func (d *Desk) Unapplied() int64 { return d.cache.dirty }
+func (d *Cache) Unapplied() int64 { return d.cache.dirty }

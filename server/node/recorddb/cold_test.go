@@ -46,7 +46,7 @@ func TestColdReadsHoldUpNoHotOnes(t *testing.T) {
 	}
 	for k := range coldKeys {
 		cold.Go(func() { // it may run out of time
-			_, _ = c.nodes[k%3].Store(2).Do(t.Context(), process.Command, fmt.Append(nil, "get cold", k))
+			_, _ = c.nodes[k%3].Leaderless(2).Do(t.Context(), process.Command, fmt.Append(nil, "get cold", k))
 		})
 	}
 	<-asked

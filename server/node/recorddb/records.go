@@ -36,8 +36,8 @@ type Options struct {
 
 // A DB has the records. It implements node.Records.
 type DB struct {
-	files *engine.Patience
-	place *engine.Place
+	files *engine.WaitForSpaceFS
+	place *engine.DataDir
 	state *engine.State
 	cache *pebble.Cache
 	fault *engine.Fault
@@ -76,8 +76,8 @@ func Open(o Options) (*DB, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	files := engine.NewPatience(o.FS, o.Dir, uint64(o.MemTableBytes))
-	p, err := engine.OpenPlace(files, o.Dir, formatVersion)
+	files := engine.NewWaitForSpaceFS(o.FS, o.Dir, uint64(o.MemTableBytes))
+	p, err := engine.OpenDataDir(files, o.Dir, formatVersion)
 	if err != nil {
 		return nil, fmt.Errorf("open the records: %w", err)
 	}

@@ -76,9 +76,9 @@ func (c *cluster) start(i int, founder process.Group) {
 		used = c.wrap(db)
 	}
 	c.nodes[i], err = node.Open(node.Options{
-		Self: process.ID(i + 1), Cluster: 7, Dir: dir, Protocol: raft.Protocol, Listener: l, Log: log, Level: 1,
+		Self: process.ID(i + 1), Cluster: 7, Dir: dir, Protocol: raft.Protocol, Listener: l, Log: log, WireVersion: 1,
 		Groups: map[uint32]process.Machine{1: app},
-		Stores: map[uint32]node.StoreOptions{
+		Leaderless: map[uint32]node.LeaderlessOptions{
 			2: {Protocol: dynamo.Protocol, Group: founder, Records: used, CacheBytes: 64 << 10}},
 	})
 	if err != nil {
@@ -101,9 +101,9 @@ func (c *cluster) stop(i int) {
 
 func (c *cluster) do(i int, cmd string) string {
 	c.t.Helper()
-	data, err := c.nodes[i].Store(2).Do(context.Background(), process.Command, []byte(cmd))
+	data, err := c.nodes[i].Leaderless(2).Do(context.Background(), process.Command, []byte(cmd))
 	for end := time.Now().Add(time.Minute); transient(err) && time.Now().Before(end); {
-		data, err = c.nodes[i].Store(2).Do(context.Background(), process.Command, []byte(cmd))
+		data, err = c.nodes[i].Leaderless(2).Do(context.Background(), process.Command, []byte(cmd))
 	}
 	if err != nil {
 		c.t.Errorf("node %d: %.40s: %v", i+1, cmd, err)
@@ -188,7 +188,7 @@ func BenchmarkPut(b *testing.B) {
 			n := next.Add(1)
 			cmd := dynamo.Command{Verb: "put", Key: fmt.Sprint("key:", n%100_000), Value: []byte(value)}
 			text, _ := cmd.AppendBinary(nil)
-			if _, err := c.nodes[n%3].Store(2).Do(context.Background(), process.Command, text); err != nil {
+			if _, err := c.nodes[n%3].Leaderless(2).Do(context.Background(), process.Command, text); err != nil {
 				b.Error(err)
 			}
 		}

@@ -134,8 +134,8 @@ func (t *Transport) judge(h *hello) error {
 		return fmt.Errorf("it wants node %d, and this is node %d", h.to, t.c.Self)
 	case h.from == 0 || h.from == t.c.Self:
 		return fmt.Errorf("it claims to be node %d", h.from)
-	case t.c.Meet != nil && !t.inTwoParts(h.purpose, h.level):
-		return t.c.Meet(h.from, h.life)
+	case t.c.CheckIncarnation != nil && !t.inTwoParts(h.purpose, h.level):
+		return t.c.CheckIncarnation(h.from, h.life)
 	}
 	return nil
 }
@@ -150,7 +150,7 @@ func (t *Transport) receive(conn net.Conn, h hello) error {
 	in := &inbound{conn: conn, done: make(chan struct{})}
 	defer close(in.done)
 	t.setLevel(h.from, h.level)
-	answer := appendWelcome(nil, t.c.Level)
+	answer := appendWelcome(nil, t.c.WireVersion)
 	if t.inTwoParts(h.purpose, h.level) {
 		theirs, err := t.acquaint(conn, &h)
 		if err != nil {

@@ -17,10 +17,10 @@ import (
 // that dials says how old its data are, and what it remembers of the other side's. So the
 // other side can judge both, and answers a second time: welcome, or why not.
 
-// Data is what one node knows of the data that a node has.
-type Data struct {
-	Life    uint64 // see Config.Life; 0: nothing is known
-	Process uint64 // a random number of the process that has them
+// DiskState is what one node knows of the data that a node has.
+type DiskState struct {
+	Incarnation uint64 // see Config.Life; 0: nothing is known
+	Process     uint64 // a random number of the process that has them
 	// End is a position that the log had reached, durably: of a node's own log, when its
 	// process started; of another's, the highest that Process told.
 	End uint64
@@ -34,9 +34,9 @@ var (
 )
 
 // unfit returns what is wrong with the data of id, of which it is known what they were.
-func unfit(id process.ID, is, was Data) error {
+func unfit(id process.ID, is, was DiskState) error {
 	switch {
-	case was.Life != 0 && is.Life != was.Life:
+	case was.Incarnation != 0 && is.Incarnation != was.Incarnation:
 		return fmt.Errorf("replica %d %w", id, ErrLost)
 	case is.Process != was.Process && is.End < was.End:
 		return fmt.Errorf("replica %d %w: its log ends at %d, and went on to %d", id, ErrOlder, is.End, was.End)
@@ -49,17 +49,17 @@ func unfit(id process.ID, is, was Data) error {
 // byte with the length precedes it, and later releases may add to the end.
 const recordSize = 5*8 + 4
 
-func appendRecord(b []byte, own, other Data) []byte {
+func appendRecord(b []byte, own, other DiskState) []byte {
 	b = append(b, recordSize)
 	start := len(b)
-	for _, v := range []uint64{own.Process, own.End, other.Life, other.Process, other.End} {
+	for _, v := range []uint64{own.Process, own.End, other.Incarnation, other.Process, other.End} {
 		b = binary.LittleEndian.AppendUint64(b, v)
 	}
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b[start:], castagnoli))
 }
 
 // readRecord reads what appendRecord wrote, but for the life of the side that dials.
-func readRecord(r io.Reader) (theirs, ours Data, err error) {
+func readRecord(r io.Reader) (theirs, ours DiskState, err error) {
 	var b [256]byte
 	if _, err = io.ReadFull(r, b[:1]); err == nil {
 		_, err = io.ReadFull(r, b[1:1+int(b[0])])
@@ -71,14 +71,14 @@ func readRecord(r io.Reader) (theirs, ours Data, err error) {
 	if b[0] < recordSize || crc32.Checksum(v[:recordSize-4], castagnoli) != le.Uint32(v[recordSize-4:]) {
 		return theirs, ours, fmt.Errorf("read the second part: %w", errSum)
 	}
-	theirs = Data{Process: le.Uint64(v), End: le.Uint64(v[8:])}
-	ours = Data{Life: le.Uint64(v[16:]), Process: le.Uint64(v[24:]), End: le.Uint64(v[32:])}
+	theirs = DiskState{Process: le.Uint64(v), End: le.Uint64(v[8:])}
+	ours = DiskState{Incarnation: le.Uint64(v[16:]), Process: le.Uint64(v[24:]), End: le.Uint64(v[32:])}
 	return theirs, ours, nil
 }
 
 // inTwoParts reports whether a connection for a purpose begins with both parts.
 func (t *Transport) inTwoParts(purpose byte, level uint8) bool {
-	return purpose == forFrames && level > 0 && t.c.Level > 0
+	return purpose == forFrames && level > 0 && t.c.WireVersion > 0
 }
 
 // present is the second part at the side that dials.
@@ -94,15 +94,15 @@ func (t *Transport) present(conn net.Conn, to process.ID) error {
 }
 
 // acquaint is the second part at the side that accepts, but for its answer.
-func (t *Transport) acquaint(conn net.Conn, h *hello) (theirs Data, err error) {
-	if _, err := conn.Write(appendWelcome(nil, t.c.Level)); err != nil {
+func (t *Transport) acquaint(conn net.Conn, h *hello) (theirs DiskState, err error) {
+	if _, err := conn.Write(appendWelcome(nil, t.c.WireVersion)); err != nil {
 		return theirs, fmt.Errorf("write the answer: %w", err)
 	}
 	theirs, ours, err := readRecord(conn)
 	if err != nil {
 		return theirs, err
 	}
-	theirs.Life = h.life
+	theirs.Incarnation = h.life
 	here, there := unfit(t.c.Self, t.c.Data, ours), unfit(h.from, theirs, t.c.Recall(h.from))
 	if here != nil && there == nil {
 		t.c.Refused(h.from, here)
@@ -110,8 +110,8 @@ func (t *Transport) acquaint(conn net.Conn, h *hello) (theirs Data, err error) {
 	if here != nil { // also if neither can say who is right
 		return theirs, fmt.Errorf("the data of replica %d are not those that replica %d remembers", t.c.Self, h.from)
 	}
-	if t.c.Meet != nil {
-		err = t.c.Meet(h.from, h.life)
+	if t.c.CheckIncarnation != nil {
+		err = t.c.CheckIncarnation(h.from, h.life)
 	}
 	if err == nil {
 		err = there

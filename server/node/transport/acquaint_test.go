@@ -15,36 +15,36 @@ import (
 // told collects what Config.Refused is told.
 type told chan error
 
-func (t told) as(data Data, known map[process.ID]Data) func(*Config) {
+func (t told) as(data DiskState, known map[process.ID]DiskState) func(*Config) {
 	return func(c *Config) {
-		c.Level, c.Data, c.Timeout = 1, data, 2*time.Second
-		c.Recall = func(id process.ID) Data { return known[id] }
+		c.WireVersion, c.Data, c.Timeout = 1, data, 2*time.Second
+		c.Recall = func(id process.ID) DiskState { return known[id] }
 		c.Refused = func(_ process.ID, why error) { t <- why }
 	}
 }
 
 // Nodes 1 and 2 meet; each remembers something of the other, or nothing.
 func TestMeetAgain(t *testing.T) {
-	is := Data{Life: 5, Process: 50, End: 100} // both
+	is := DiskState{Incarnation: 5, Process: 50, End: 100} // both
 	for _, c := range []struct {
 		name           string
-		known1, known2 Data  // what the other remembers of 1, and of 2
-		tell1, tell2   error // what they are told; without a word they are connected
+		known1, known2 DiskState // what the other remembers of 1, and of 2
+		tell1, tell2   error     // what they are told; without a word they are connected
 	}{
 		{name: "strangers"},
-		{name: "the same process, whose log has grown", known1: Data{5, 50, 200}, known2: Data{5, 50, 200}},
-		{name: "a restart", known1: Data{5, 49, 100}, known2: Data{5, 49, 7}},
-		{name: "1 has lost its data", known1: Data{4, 49, 7}, known2: Data{5, 50, 100}, tell1: ErrLost},
-		{name: "2 has lost its data", known2: Data{4, 49, 7}, tell2: ErrLost},
-		{name: "1 has an older copy", known1: Data{5, 49, 101}, tell1: ErrOlder},
-		{name: "2 has an older copy", known2: Data{5, 49, 101}, tell2: ErrOlder},
-		{name: "neither can tell", known1: Data{4, 49, 7}, known2: Data{4, 49, 7}},
+		{name: "the same process, whose log has grown", known1: DiskState{5, 50, 200}, known2: DiskState{5, 50, 200}},
+		{name: "a restart", known1: DiskState{5, 49, 100}, known2: DiskState{5, 49, 7}},
+		{name: "1 has lost its data", known1: DiskState{4, 49, 7}, known2: DiskState{5, 50, 100}, tell1: ErrLost},
+		{name: "2 has lost its data", known2: DiskState{4, 49, 7}, tell2: ErrLost},
+		{name: "1 has an older copy", known1: DiskState{5, 49, 101}, tell1: ErrOlder},
+		{name: "2 has an older copy", known2: DiskState{5, 49, 101}, tell2: ErrOlder},
+		{name: "neither can tell", known1: DiskState{4, 49, 7}, known2: DiskState{4, 49, 7}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			noLeaks(t)
 			told1, told2 := make(told, 100), make(told, 100)
-			two := start(t, 2, "127.0.0.1:0", told2.as(is, map[process.ID]Data{1: c.known1}))
-			one := start(t, 1, "127.0.0.1:0", told1.as(is, map[process.ID]Data{2: c.known2}))
+			two := start(t, 2, "127.0.0.1:0", told2.as(is, map[process.ID]DiskState{1: c.known1}))
+			one := start(t, 1, "127.0.0.1:0", told1.as(is, map[process.ID]DiskState{2: c.known2}))
 			one.Add(2, two.Addr().String())
 			switch {
 			case c.tell1 != nil:
@@ -55,7 +55,7 @@ func TestMeetAgain(t *testing.T) {
 				if err := wait(t, told2); !errors.Is(err, c.tell2) {
 					t.Errorf("2 is told %v", err)
 				}
-			case c.known1.Life == 4:
+			case c.known1.Incarnation == 4:
 				until(t, "both say why", func() bool {
 					return one.log.has("are not those that replica") && two.log.has("are not those that replica")
 				})
@@ -74,11 +74,11 @@ func TestMeetAgain(t *testing.T) {
 func TestCopy(t *testing.T) {
 	noLeaks(t)
 	told := make(told, 100)
-	b := start(t, 2, "127.0.0.1:0", told.as(Data{Life: 5}, nil))
-	first := start(t, 1, "127.0.0.1:0", told.as(Data{Life: 6, Process: 1}, nil))
+	b := start(t, 2, "127.0.0.1:0", told.as(DiskState{Incarnation: 5}, nil))
+	first := start(t, 1, "127.0.0.1:0", told.as(DiskState{Incarnation: 6, Process: 1}, nil))
 	first.Add(2, b.Addr().String())
 	wait(t, first.up)
-	second := start(t, 1, "127.0.0.1:0", told.as(Data{Life: 6, Process: 2}, nil))
+	second := start(t, 1, "127.0.0.1:0", told.as(DiskState{Incarnation: 6, Process: 2}, nil))
 	second.Add(2, b.Addr().String())
 	if err := wait(t, told); !errors.Is(err, ErrCopied) || !strings.Contains(err.Error(), "at 127.0.0.1:") {
 		t.Errorf("the copy is told %v", err)
@@ -96,10 +96,10 @@ func TestRefusedOnceInTheLog(t *testing.T) {
 	told := make(told, 100)
 	var tries atomic.Int32
 	b := start(t, 2, "127.0.0.1:0", func(c *Config) {
-		told.as(Data{Life: 5}, nil)(c)
-		c.Recall = func(process.ID) Data { tries.Add(1); return Data{Life: 7} }
+		told.as(DiskState{Incarnation: 5}, nil)(c)
+		c.Recall = func(process.ID) DiskState { tries.Add(1); return DiskState{Incarnation: 7} }
 	})
-	a := start(t, 1, "127.0.0.1:0", told.as(Data{Life: 6}, nil))
+	a := start(t, 1, "127.0.0.1:0", told.as(DiskState{Incarnation: 6}, nil))
 	a.Add(2, b.Addr().String())
 	until(t, "it tries ten times", func() bool { return tries.Load() > 10 })
 	for _, n := range []*node{a, b} {
@@ -126,7 +126,7 @@ func TestLostAsLevelZeroSaysIt(t *testing.T) {
 func TestSecondPart(t *testing.T) {
 	noLeaks(t)
 	b := start(t, 2, "127.0.0.1:0", levelOne)
-	good := appendRecord(nil, Data{Process: 1}, Data{})
+	good := appendRecord(nil, DiskState{Process: 1}, DiskState{})
 	longer := append([]byte{good[0] + 3}, append(good[1:len(good):len(good)], "new"...)...)
 	bad := append([]byte{}, good...)
 	bad[5]++

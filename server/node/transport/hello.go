@@ -83,7 +83,7 @@ type RefusedError struct {
 	kind   byte
 }
 
-// Why a node is refused for good. Errors of Config.Meet may wrap ErrRemoved and ErrLost.
+// Why a node is refused for good. Errors of Config.CheckIncarnation may wrap ErrRemoved and ErrLost.
 var (
 	ErrRemoved    = errors.New("removed from the cluster")
 	ErrLeftBehind = errors.New("left behind by a cluster that went on without it (--force-new-cluster)")

@@ -26,13 +26,13 @@ var welcome0 = []byte{'A', 'L', 'N', 'K', 1, 0, 0, 0}
 func levelOf(n *node, id process.ID) int {
 	for _, p := range n.Peers() {
 		if p.ID == id {
-			return p.Level
+			return p.WireVersion
 		}
 	}
 	return -1
 }
 
-func levelOne(c *Config) { c.Level = 1 }
+func levelOne(c *Config) { c.WireVersion = 1 }
 
 // A node of level 1 is reached by one of 6270250, which passes over what the welcome
 // says of levels: the next bytes that it reads are the answer to its ping.
@@ -103,7 +103,7 @@ func TestLevelZeroAccepts(t *testing.T) {
 // One connection tells both of the other's level.
 func TestLevels(t *testing.T) {
 	noLeaks(t)
-	b := start(t, 2, "127.0.0.1:0", func(c *Config) { c.Level = 3 })
+	b := start(t, 2, "127.0.0.1:0", func(c *Config) { c.WireVersion = 3 })
 	a := start(t, 1, "127.0.0.1:0", levelOne)
 	a.Add(2, b.Addr().String())
 	wait(t, a.up)

@@ -93,9 +93,9 @@ var DefaultRetry = retry.Policy{
 type Config struct {
 	Self    process.ID
 	Cluster uint64 // the same on all nodes that belong together
-	// Level counts the releases that changed what nodes say to one another. Commit
+	// WireVersion counts the releases that changed what nodes say to one another. Commit
 	// 6270250 is of level 0.
-	Level uint8
+	WireVersion uint8
 	// Former are numbers of clusters that this one has left behind: nodes of those
 	// are told that they were removed.
 	Former []uint64
@@ -113,9 +113,9 @@ type Config struct {
 	// refuses it by an error: one that is known by another life has lost its
 	// data, and with them what it promised. A nil Meet refuses nobody. Recall returns
 	// what is known of a peer's data; nil: nothing.
-	Data   Data
-	Meet   func(id process.ID, life uint64) error
-	Recall func(id process.ID) Data
+	Data             DiskState
+	CheckIncarnation func(id process.ID, life uint64) error
+	Recall           func(id process.ID) DiskState
 
 	// Handle takes frames from a peer, in order, one call at a time for each
 	// peer. The slice is valid during the call; a payload may be kept, and then
@@ -176,7 +176,7 @@ func (c *Config) check() error {
 		c.Up = func(process.ID) {}
 	}
 	if c.Recall == nil {
-		c.Recall = func(process.ID) Data { return Data{} }
+		c.Recall = func(process.ID) DiskState { return DiskState{} }
 	}
 	if c.Refused == nil {
 		c.Refused = func(process.ID, error) {}
@@ -316,14 +316,14 @@ func (t *Transport) Connected(id process.ID) bool {
 
 // Peer is one peer in numbers; they go on over all its connections.
 type Peer struct {
-	ID        process.ID
-	Addr      string // empty for one that only sends to us
-	Connected bool
-	RTT       time.Duration // of the last ping, waiting at the other side included; 0: none yet
-	Heard     time.Time     // when it last answered; zero: it never did. It is asked ten times in Config.Timeout
-	Connects  uint64        // connections made to it
-	Level     int           // its Config.Level, as of the last connection either way; -1: not known yet
-	Hint      string        // the likely cause and remedy, if the last dial seems to have reached an HTTP proxy
+	ID          process.ID
+	Addr        string // empty for one that only sends to us
+	Connected   bool
+	RTT         time.Duration // of the last ping, waiting at the other side included; 0: none yet
+	Heard       time.Time     // when it last answered; zero: it never did. It is asked ten times in Config.Timeout
+	Connects    uint64        // connections made to it
+	WireVersion int           // its Config.Level, as of the last connection either way; -1: not known yet
+	Hint        string        // the likely cause and remedy, if the last dial seems to have reached an HTTP proxy
 
 	Sent, SentBytes         uint64 // frames written, and bytes with what goes around them
 	Dropped                 uint64 // frames that were not written
@@ -339,7 +339,7 @@ func (t *Transport) Peers() []Peer {
 		c := t.counters[id]
 		p := Peer{
 			ID: id, Connected: c.connected.Load(), RTT: time.Duration(c.rtt.Load()),
-			Connects: c.connects.Load(), Level: int(c.level.Load()) - 1,
+			Connects: c.connects.Load(), WireVersion: int(c.level.Load()) - 1,
 			Sent: c.sent.Load(), SentBytes: c.sentBytes.Load(), Dropped: c.dropped.Load(),
 			Received: c.received.Load(), ReceivedBytes: c.receivedBytes.Load(),
 		}
@@ -357,9 +357,9 @@ func (t *Transport) Peers() []Peer {
 	return ps
 }
 
-// Level returns the level of a peer, as of the last connection either way; -1: not
+// WireVersion returns the level of a peer, as of the last connection either way; -1: not
 // known yet.
-func (t *Transport) Level(id process.ID) int {
+func (t *Transport) WireVersion(id process.ID) int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if c := t.counters[id]; c != nil {
