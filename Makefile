@@ -63,7 +63,7 @@ test-upgrade: etcdctl build ## members of both releases beside current ones; par
 	$(TEST) -timeout 20m ./internal/e2e -run 'TestUpgrade|TestAddBesideOlder'
 
 MODES = all
-matrix: etcdctl build ## every procedure in every mode, or in MODES=main or MODES=raft,pbft; docs/capabilities.md
+matrix: etcdctl build ## every procedure in every mode, or in MODES=main or MODES=raft,pbft; docs/reference/capabilities.md
 	$(TEST) -count=1 -timeout 90m -v -parallel 3 ./internal/e2e -run 'TestMatrix$$' -matrix $(MODES)
 
 lint: types ## gofmt, go vet, staticcheck, and the types of the pages' scripts
@@ -117,8 +117,8 @@ prometheus:
 vuln: ## govulncheck; needs the internet, for its database
 	$(TOOL) govulncheck ./...
 
-mutants: etcdctl ## every deliberate mistake of internal/lint/mutants.txt must be found; docs/mutants.md, or PART=I/N
-	$(GO) test ./internal/lint -run 'TestMutants$$|TestExplored$$' -mutants $(if $(PART),-part $(PART),-table docs/mutants.md) -count=1 -v -timeout 90m
+mutants: etcdctl ## every deliberate mistake of internal/lint/mutants.txt must be found; internal/lint/mutants.md, or PART=I/N
+	$(GO) test ./internal/lint -run 'TestMutants$$|TestExplored$$' -mutants $(if $(PART),-part $(PART),-table internal/lint/mutants.md) -count=1 -v -timeout 90m
 
 seeds: ## 10,000 seeds of raft, and 1,000 of each of the others, under all faults
 	$(GO) test ./protocol -run 'TestSeeds$$/^raft$$' -seeds 10000 -seconds 20 -v -timeout 60m
@@ -165,11 +165,11 @@ bench-docs: ## the same, and its tables into docs/performance.md
 bench-protocols: ## the protocols side by side, measured and simulated; tables into docs/performance.md
 	cd bench && $(GO) run ./cmd/compare --parts protocols --in-flight 1,1000 --into ../docs/performance.md --mark protocols
 
-bench-parts: ## the packages that stand by themselves; tables into docs/benchmarks.md
-	cd bench && $(GO) run ./cmd/parts --into ../docs/benchmarks.md
+bench-parts: ## the packages that stand by themselves; tables into docs/internals/benchmarks.md
+	cd bench && $(GO) run ./cmd/parts --into ../docs/internals/benchmarks.md
 
-bench-oracle: build ## oracle networks of 4 and 31 operators; a table into docs/oracle.md
-	cd bench && $(GO) run ./cmd/oracle --into ../docs/oracle.md
+bench-oracle: build ## oracle networks of 4 and 31 operators; a table into docs/operating/oracle.md
+	cd bench && $(GO) run ./cmd/oracle --into ../docs/operating/oracle.md
 
 clean: ## everything that was built
 	rm -rf bin dist

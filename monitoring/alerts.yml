@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. They are for all scrape jobs whose name contains "althing": one job is one cluster.
-# docs/operations.md, "Watch it", says how to set them up.
+# docs/operating/operations.md, "Watch it", says how to set them up.
 groups:
   - name: althing-availability
     rules:

@@ -18,5 +18,5 @@
 //
 // # Parts
 //
-// The packages below this one can be used without a network; docs/oracle-parts.md lists them.
+// The packages below this one can be used without a network; docs/libraries/oracle-parts.md lists them.
 package oracle

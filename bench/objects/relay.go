@@ -111,7 +111,7 @@ type writer struct{ *node.LeaderlessReplica }
 
 func (w writer) Do(ctx context.Context, c *dynamo.Command) (*dynamo.Answer, error) {
 	cmd, _ := c.AppendBinary(nil) // never fails
-	_, err := w.Store.Do(ctx, process.Command, cmd)
+	_, err := w.LeaderlessReplica.Do(ctx, process.Command, cmd)
 	return &dynamo.Answer{Token: usualToken}, err
 }
 

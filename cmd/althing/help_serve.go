@@ -5,7 +5,7 @@ import "althing/internal/terminal"
 // serveHelp describes the flags and arguments of the commands that run members.
 var serveHelp = terminal.Help{
 	"up": {
-		"ranges": "Divide the keys into so many ranges, each a group of its own (docs/ranges.md). It also divides a " +
+		"ranges": "Divide the keys into so many ranges, each a group of its own (docs/operating/sharding.md). It also divides a " +
 			"cluster that has data, for good.",
 		"nodes": "Number of members of a new cluster (default 3).",
 		"data": "Directory for the cluster's data. When you run up again with the same directory, " +
@@ -18,7 +18,7 @@ var serveHelp = terminal.Help{
 		"initial-data":  "With --protocol=pnyx: a file of althing tx export that a new cluster begins with.",
 		"risk":          helpRisk,
 		"attacker":      helpAttacker,
-		"policies":      "With --protocol=pnyx: a file with the policies of a new cluster (docs/consortium.md).",
+		"policies":      "With --protocol=pnyx: a file with the policies of a new cluster (docs/operating/consortium.md).",
 		"block-time":    "Time between two blocks of a new cluster with nakamoto (default 2s).",
 		"confirmations": "Blocks that confirm a write before it is answered, with nakamoto (default 6).",
 		"processes":     "Run each member as a process of its own, and restart it if it dies.",
@@ -26,7 +26,7 @@ var serveHelp = terminal.Help{
 	},
 	"serve": {
 		"ranges": "Divide the keys into so many ranges, each a group of its own, as soon as all members are of this " +
-			"release (docs/ranges.md). It cannot be undone, and is ignored once the cluster is divided.",
+			"release (docs/operating/sharding.md). It cannot be undone, and is ignored once the cluster is divided.",
 		"range-copies": "With --ranges: replicas of each range.",
 		"range-order": "With --ranges: where revisions come from. sequencer is a small group; clock is for members " +
 			"far " +
@@ -40,7 +40,7 @@ var serveHelp = terminal.Help{
 		"risk":     helpRisk,
 		"attacker": helpAttacker,
 		"policies": "With --protocol=pnyx: a file with policies, the same for all members, for good " +
-			"(docs/consortium.md).",
+			"(docs/operating/consortium.md).",
 		"version":               "Print the version of etcd's API that clients are told, and that of Althing.",
 		"name":                  "Name of this member.",
 		"data-dir":              "Directory for this member's data (default NAME.althing).",

@@ -18,7 +18,7 @@ var (
 
 // TestConsortium types the example of the manual. The fourth member has a program that endorses whatever it likes.
 func TestConsortium(t *testing.T) {
-	page, err := os.ReadFile("../../docs/consortium.md")
+	page, err := os.ReadFile("../../docs/operating/consortium.md")
 	if err != nil {
 		t.Fatal(err)
 	}

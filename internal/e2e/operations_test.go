@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// A manual is docs/operations.md, whose commands are run as they stand there, but
+// A manual is docs/operating/operations.md, whose commands are run as they stand there, but
 // for the addresses.
 type manual struct {
 	t       *testing.T
@@ -24,7 +24,7 @@ type manual struct {
 
 func openManual(t *testing.T) *manual {
 	t.Helper()
-	b, err := os.ReadFile("../../docs/operations.md")
+	b, err := os.ReadFile("../../docs/operating/operations.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -103,7 +103,7 @@ func explore(t *testing.T, m *mutant, args string) (string, time.Duration, error
 func foundBySeeds(t *testing.T) map[string]string {
 	t.Helper()
 	found := map[string]string{}
-	text, err := os.ReadFile(filepath.Join(root, "docs/mutants.md"))
+	text, err := os.ReadFile(filepath.Join(root, "internal/lint/mutants.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

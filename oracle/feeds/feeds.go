@@ -1,6 +1,6 @@
 // Package feeds reads the configuration of an oracle network, and computes an operator's value of a feed from what its
 // sources answered. It does no I/O: the operator, the simulator and althing oracle test run the same code.
-// docs/oracle.md describes the file.
+// docs/operating/oracle.md describes the file.
 package feeds
 
 import (

@@ -1,7 +1,7 @@
 // Package capability is the capability matrix: which operational procedure works in which deployment mode.
 //
 // Members, the doctor and the commands take their refusals and their advice from it, so that they recommend only
-// what works in the current mode. docs/capabilities.md is generated from it, and TestMatrix in internal/e2e walks it
+// what works in the current mode. docs/reference/capabilities.md is generated from it, and TestMatrix in internal/e2e walks it
 // with real clusters.
 package capability
 
@@ -33,7 +33,7 @@ type Support int
 
 const (
 	No      Support = iota // refused, with a message that names the alternative
-	Yes                    // works as docs/operations.md describes
+	Yes                    // works as docs/operating/operations.md describes
 	Signed                 // works through a proxy that has an operator's key
 	Export                 // covers the etcd API's data; the store's data need althing tx export
 	NoData                 // covers the etcd API's data, and none of the store's

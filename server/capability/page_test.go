@@ -13,13 +13,13 @@ import (
 	"althing/server/capability"
 )
 
-var update = flag.Bool("update", false, "write docs/capabilities.md")
+var update = flag.Bool("update", false, "write docs/reference/capabilities.md")
 
-const pageFile = "../../docs/capabilities.md"
+const pageFile = "../../docs/reference/capabilities.md"
 
 const pageHead = `# Capabilities
 
-Which procedure works in which deployment mode. [Operations](operations.md) describes the procedures.
+Which procedure works in which deployment mode. [Operations](../operating/operations.md) describes the procedures.
 ` + "The members, `althing doctor` and `althing member` take their refusals and their advice from this table.\n\n" +
 	"<!-- Generated from server/capability: go test ./server/capability -update -->\n\n"
 
@@ -44,9 +44,9 @@ var cells = []struct {
 }{
 	{capability.Yes, "yes", "works"},
 	{capability.Signed, "signed", "works through [a proxy with an operator's key]" +
-		"(byzantine.md#change-the-membership)"},
+		"(../operating/byzantine.md#change-the-membership)"},
 	{capability.Export, "+ export", "covers users and the etcd API's keys; the consortium's data need " +
-		"[`althing tx export`](consortium.md#back-up-and-change-members-or-policies)"},
+		"[`althing tx export`](../operating/consortium.md#back-up-and-change-members-or-policies)"},
 	{capability.NoData, "no data", "covers users, bucket properties and the etcd API's keys, and **none of the " +
 		"store's data**"},
 	{capability.Partial, "partial", "keeps only the store's keys of which the remaining member has a replica"},

@@ -1,4 +1,4 @@
-// Command oracle measures oracle networks whose operators are processes on this machine; docs/oracle.md has the method.
+// Command oracle measures oracle networks whose operators are processes on this machine; docs/operating/oracle.md has the method.
 package main
 
 import (

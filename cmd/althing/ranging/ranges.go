@@ -57,7 +57,7 @@ func (listCommand) Help() string {
   3      ""           n2      n1 n2 n3  12 MiB  210
   4      "n"          n3      n1 n2 n3  10 MiB  180
 
-See docs/ranges.md.`
+See docs/operating/sharding.md.`
 }
 
 func (c *listCommand) Run(to *terminal.Output, at *Commands) error {

@@ -11,7 +11,7 @@ import (
 
 // TestDocs asks what the manual asks, and compares the answers, as redis-cli prints them.
 func TestDocs(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/redis.md")
+	page, err := os.ReadFile("../../../docs/operating/redis.md")
 	if err != nil {
 		t.Fatal(err)
 	}

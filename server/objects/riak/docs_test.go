@@ -14,7 +14,7 @@ func TestDocs(t *testing.T) {
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("curl is not installed")
 	}
-	page, err := os.ReadFile("../../../docs/objects.md")
+	page, err := os.ReadFile("../../../docs/operating/dynamo.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -138,7 +138,7 @@ func (q *request) changedProps() (objects.Properties, error) {
 			continue
 		}
 		if !known && name != "datatype" {
-			return wrong("there is no property %q here: docs/objects.md lists those there are", name)
+			return wrong("there is no property %q here: docs/operating/dynamo.md lists those there are", name)
 		}
 		if text := set(&p, name, value); text != "" {
 			return wrong("%s: %s", name, text)

@@ -1,5 +1,5 @@
 // Package riak is the HTTP API of Riak over the store that always takes writes, so that its clients, curl
-// first of all, can use it. docs/objects.md has the reference, and what differs from Riak.
+// first of all, can use it. docs/operating/dynamo.md has the reference, and what differs from Riak.
 //
 // # Words
 //
