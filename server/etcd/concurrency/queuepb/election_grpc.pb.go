@@ -2,7 +2,7 @@
 // versions:
 // - protoc-gen-go-grpc v1.6.2
 // - protoc             v3.21.12
-// source: server/etcd/queue/queuepb/election.proto
+// source: server/etcd/concurrency/queuepb/election.proto
 
 // The name of the package is part of the names that clients call.
 
@@ -289,5 +289,5 @@ var Election_ServiceDesc = grpc.ServiceDesc{
 			ServerStreams: true,
 		},
 	},
-	Metadata: "server/etcd/queue/queuepb/election.proto",
+	Metadata: "server/etcd/concurrency/queuepb/election.proto",
 }

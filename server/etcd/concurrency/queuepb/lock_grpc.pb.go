@@ -2,7 +2,7 @@
 // versions:
 // - protoc-gen-go-grpc v1.6.2
 // - protoc             v3.21.12
-// source: server/etcd/queue/queuepb/lock.proto
+// source: server/etcd/concurrency/queuepb/lock.proto
 
 // The name of the package is part of the names that clients call.
 
@@ -165,5 +165,5 @@ var Lock_ServiceDesc = grpc.ServiceDesc{
 		},
 	},
 	Streams:  []grpc.StreamDesc{},
-	Metadata: "server/etcd/queue/queuepb/lock.proto",
+	Metadata: "server/etcd/concurrency/queuepb/lock.proto",
 }
