@@ -40,7 +40,7 @@ func checkHosts(all []source, complain complaint) {
 			isProtocol := r == "protocol" || within(r, "protocol") && !within(r, "protocol/internal")
 			switch {
 			case !isProtocol || s.test && s.dir == "protocol":
-			case isHost && !s.test:
+			case isHost && !s.test && s.dir != oracleSim:
 				complain("%s imports %s: a host is handed its protocol, or it could be bent to one", s.path, r)
 			case within(s.dir, "protocol"):
 				complain("%s imports %s: what two protocols need moves down a level and gets a noun", s.path, r)

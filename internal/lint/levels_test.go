@@ -1,0 +1,45 @@
+package lint
+
+// levels assigns each package a layer. An import only points down, or connects a package with one inside it.
+var levels = map[string]int{
+	// Libraries.
+	"clock": 0, "process": 0, "process/processtest": 2, "process/simsig": 1, "process/memrecords": 1,
+	"process/memrecords/tally": 1, "internal/wire": 0, "internal/lthash": 0, "internal/nearest": 0,
+	"internal/textfile": 0, "internal/units": 0, "internal/signing": 1, "internal/webui": 1,
+	"blocks": 1, "confirm": 1, "lease": 1, "oplog": 1, "partition": 1, "policy": 1, "quorum": 1, "region": 1,
+	"replication": 1, "retry": 1, "timing": 1, "crdt": 2,
+	// Protocols, and what several share.
+	"protocol/internal/requests": 1, "protocol/internal/settings": 1, "protocol/internal": 2, "protocol/*": 3,
+	"protocol": 4,
+	// Testing tools.
+	"history": 2, "history/judge": 3, "spec": 2, "trace": 2, "trace/shiviz": 3, "trace/diagram": 3, "trace/itf": 3,
+	"trace/refine": 3, "trace/refine/steps": 2, "trace/replay": 4,
+	"world": 3, "script": 4, "sim": 4, "sim/rng": 1, "sim/eventqueue": 1, "sim/fault": 1, "sim/storeclient": 3,
+	"sim/race": 2, "sim/adversary": 4, "sim/schedule": 4, "sim/wide": 4, "sim/refinetest": 5, "sim/cluster": 5,
+	"explore": 2, "explore/valence": 3, "explore/group": 4, "explore/models": 4, "explore/flp": 5,
+	"plan": 3, "plan/prove": 6,
+	// An oracle network, and parts of oracles that programs can import on their own.
+	"oracle": 2, "oracle/feeds": 3, "sim/oraclesim": 5, "server/oraclenode": 5,
+	"oracle/attack": 1, "oracle/attest": 1, "oracle/beacon": 1, "oracle/reputation": 1, "oracle/reveal": 1,
+	"oracle/twap": 1, "oracle/vrf": 1, "oracle/optimistic": 2,
+	// A running member.
+	"server/capability": 1, "server/grpcserver": 2, "server/telemetry": 2, "server/evidence": 2,
+	"server/node/wal": 2, "server/node/transport": 2, "server/node": 3, "server/node/recorddb": 4,
+	"server/kv/auth": 2, "server/kv": 3, "server/gateway": 3, "server/doctor": 3,
+	"server/etcd/concurrency": 2, "server/etcd/bftstream": 2, "server/etcd": 4,
+	"server/objects": 4, "server/ranges": 4, "server/dashboard": 4, "server/consortium": 5,
+	"server/member": 5, "server/bftproxy": 5, "server/mode": 6,
+	// Small parts of the product.
+	"internal/testsuite": 0, "internal/freeport": 1, "internal/admission": 1, "internal/stuck": 1,
+	"internal/campaign": 1, "internal/fdlimit": 1, "internal/parallel": 1, "internal/session": 2,
+	"internal/supervise": 2, "internal/load": 4, "internal/terminal": 5, "internal/connect": 6,
+	// The command.
+	"cmd/internal/playground": 5, "cmd/internal/maelstrom": 5, "cmd/internal/migrate": 5, "cmd/internal/usable": 5,
+	"cmd/*": 7, "examples/*": 7, "internal/lint": 7, "internal/e2e": 7,
+}
+
+// hosts run any protocol. The caller gives them one.
+var hosts = []string{"server/node", "world", "sim", "script", "explore", "cmd/internal/maelstrom"}
+
+// oracleSim is inside a host, but is none: it simulates the one protocol of oracle networks.
+const oracleSim = "sim/oraclesim"
