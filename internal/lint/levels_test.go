@@ -30,6 +30,7 @@ var levels = map[string]int{
 	"server/objects": 4, "server/ranges": 4, "server/dashboard": 4, "server/consortium": 5,
 	"server/member": 5, "server/bftproxy": 5, "server/mode": 6,
 	// Small parts of the product.
+	"internal/version":   0,
 	"internal/testsuite": 0, "internal/freeport": 1, "internal/admission": 1, "internal/stuck": 1,
 	"internal/campaign": 1, "internal/fdlimit": 1, "internal/parallel": 1, "internal/session": 2,
 	"internal/supervise": 2, "internal/load": 4, "internal/terminal": 5, "internal/connect": 6,

@@ -103,6 +103,21 @@ type build struct {
 	time    time.Time
 }
 
+// versionOf returns the version that the command prints. Between releases it is followed by the time and ID of the
+// commit, if the source is a clone, so that a later package sorts after an earlier one.
+func (b *build) versionOf(info *buildinfo.BuildInfo) (string, error) {
+	out, err := exec.Command(b.native, "version").Output()
+	if err != nil {
+		return "", fmt.Errorf("ask %s for its version: %w", b.native, err)
+	}
+	first, _, _ := strings.Cut(string(out), "\n")
+	version := strings.TrimPrefix(first, "althing ")
+	if commit, ok := strings.CutPrefix(info.Main.Version, "v0.0.0-"); ok && strings.HasSuffix(version, "-dev") {
+		version += "." + commit
+	}
+	return version, nil
+}
+
 // pack makes the files of one architecture.
 func (b *build) pack(out, binary string) (made []string, err error) {
 	if b.program, err = os.ReadFile(binary); err != nil {
@@ -112,9 +127,8 @@ func (b *build) pack(out, binary string) (made []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	b.version = strings.TrimPrefix(info.Main.Version, "v")
-	if b.version == "(devel)" { // the source is no clone, or a second work tree of one
-		b.version = "0.0.0-devel"
+	if b.version, err = b.versionOf(info); err != nil {
+		return nil, err
 	}
 	b.time = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 	for _, s := range info.Settings {
