@@ -5,11 +5,11 @@ package manual
 import (
 	"embed"
 	"fmt"
-	"runtime/debug"
 
 	"github.com/alecthomas/kong"
 
 	"althing/internal/terminal"
+	"althing/internal/version"
 )
 
 // Commands are "althing help" and its like.
@@ -43,11 +43,7 @@ type ManCommand struct{}
 
 // Run prints the page, with the help of flags in the form that --help has.
 func (ManCommand) Run(context *kong.Context, to *terminal.Output, form kong.HelpValueFormatter) error {
-	version := ""
-	if info, ok := debug.ReadBuildInfo(); ok {
-		version = info.Main.Version
-	}
-	_, err := to.Out.Write(page(context.Model, version, form))
+	_, err := to.Out.Write(page(context.Model, version.Current, form))
 	return err
 }
 

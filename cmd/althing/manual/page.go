@@ -16,7 +16,7 @@ var exits = []struct {
 	when string
 }{
 	{terminal.ExitOK, "Success."},
-	{terminal.ExitBad, "A bad result: a member failed, a simulation broke a promise, or requests failed."},
+	{terminal.ExitBad, "A bad result: a member failed, a simulation found a violation, or requests failed."},
 	{terminal.ExitUsage, "A wrong command line, or wrong input."},
 	{terminal.ExitUnknown, "A check ended without a verdict."},
 }
@@ -28,7 +28,7 @@ func page(app *kong.Application, version string, form kong.HelpValueFormatter) [
 	line(`'\" -*- coding: UTF-8 -*-`)
 	line(`.TH %s 1 "" "%s %s" "User Commands"`, strings.ToUpper(app.Name), app.Name, escape(version))
 	line(".nh\n.ad l") // a flag that is broken apart cannot be copied
-	line(".SH NAME\n%s \\- agreement between machines", app.Name)
+	line(".SH NAME\n%s \\- run, simulate and check consensus protocols", app.Name)
 	line(".SH SYNOPSIS\n.B %s\n.I command\n.RI [ flags ]", app.Name)
 	line(".SH DESCRIPTION\n%s", escape(app.Help))
 	line(".SH COMMANDS")
