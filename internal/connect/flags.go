@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"althing/internal/terminal"
-	"althing/server/member"
+	"althing/internal/tlsconfig"
 )
 
 // Flags are the login and TLS flags of every command that talks to a cluster. They have the names of etcdctl's.
@@ -49,7 +49,7 @@ func (f *Flags) Login() (name, password string, err error) {
 
 // TLS returns the client's TLS configuration, or nil if no TLS flag is set.
 func (f *Flags) TLS() (*tls.Config, error) {
-	files := member.TLS{Cert: f.Cert, Key: f.Key, CA: f.CACert}
+	files := tlsconfig.Files{Cert: f.Cert, Key: f.Key, CA: f.CACert}
 	config, err := files.Client()
 	if err != nil {
 		return nil, terminal.Usage(err)

@@ -1,4 +1,4 @@
-package member
+package tlsconfig
 
 import (
 	"context"
@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// atHome returns an error if a certificate names hosts or addresses, and the caller has none of them.
-// Etcd asks the same of its members: client/pkg/transport/listener_tls.go, checkCertSAN.
-func atHome(ctx context.Context, c *x509.Certificate, from net.Addr) error {
+// verifySAN returns an error if a certificate names hosts or addresses, and the caller has none of them.
+// Etcd applies the same check to its peers: client/pkg/transport/listener_tls.go, checkCertSAN.
+func verifySAN(ctx context.Context, c *x509.Certificate, from net.Addr) error {
 	caller, ok := from.(*net.TCPAddr)
 	if !ok || len(c.IPAddresses)+len(c.DNSNames) == 0 || slices.ContainsFunc(c.IPAddresses, caller.IP.Equal) {
 		return nil
@@ -33,14 +33,14 @@ func hostsOf(c *x509.Certificate) []string {
 	return all
 }
 
-// lookUpTimeout bounds how long a connection waits for the domain system.
-const lookUpTimeout = 3 * time.Second
+// lookupTimeout bounds how long a connection waits for DNS.
+const lookupTimeout = 3 * time.Second
 
-// hasName reports whether the domain system has one of the names for an address, in either direction.
+// hasName reports whether DNS has one of the names for an address, in either direction.
 func hasName(ctx context.Context, ip net.IP, names []string) bool {
-	ctx, cancel := context.WithTimeout(ctx, lookUpTimeout)
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	found, _ := net.DefaultResolver.LookupAddr(ctx, ip.String()) // many networks have no answer
+	found, _ := net.DefaultResolver.LookupAddr(ctx, ip.String()) // Many networks have no reverse DNS.
 	for _, f := range found {
 		f = strings.TrimSuffix(f, ".")
 		for _, name := range names {

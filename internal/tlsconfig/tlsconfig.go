@@ -1,4 +1,5 @@
-package member
+// Package tlsconfig builds TLS configurations from certificate files, with the checks that etcd applies.
+package tlsconfig
 
 import (
 	"crypto/tls"
@@ -10,80 +11,81 @@ import (
 	"slices"
 )
 
-// TLS has the files of one side of a connection, and whom it lets in. The zero value is none.
-type TLS struct {
-	Cert, Key  string // PEM; read anew for each connection, so that they can be renewed
+// Files names the certificate files of one side of a connection, and the peers that it accepts. The zero value
+// disables TLS.
+type Files struct {
+	Cert, Key  string // PEM; reloaded for each connection, so that they can be renewed
 	CA         string // PEM; clients must have a certificate signed by this CA, as with etcd
 	ClientAuth bool   // requires client certificates; needs CA
 
-	ClientCert, ClientKey string // PEM; for calls to others; empty: Cert and Key
+	ClientCert, ClientKey string // PEM; for outgoing connections; empty: Cert and Key
 
-	Revoked string   // a list of revoked certificates, PEM or DER; read anew for each connection
-	Names   []string // the common names that are let in; none: all
-	Hosts   []string // the hosts and addresses whose certificates are let in; none: all
-	AtHome  bool     // a certificate counts only from a host or an address that it names, if it names any
+	Revoked string   // a certificate revocation list, PEM or DER; reloaded for each connection
+	Names   []string // the allowed common names; none: all
+	Hosts   []string // the allowed host names and addresses; none: all
+	AtHome  bool     // the remote address must match a subject alternative name (SAN), if there are any
 
 	Ciphers  []uint16 // for TLS 1.2; none: Go's choice
 	Min, Max uint16   // versions; 0: TLS 1.2, and the newest
 
-	// SelfSigned says that the members have certificates that each has signed itself: they
-	// keep others from listening, and do not prove who a member is.
+	// SelfSigned says that each member has signed its own certificate. Such certificates encrypt the traffic, but
+	// do not authenticate the member.
 	SelfSigned bool
 }
 
-// On reports whether there is any TLS.
-func (t *TLS) On() bool {
-	return t.Cert != "" || t.Key != "" || t.CA != "" || t.ClientAuth || t.SelfSigned
+// On reports whether TLS is enabled.
+func (f *Files) On() bool {
+	return f.Cert != "" || f.Key != "" || f.CA != "" || f.ClientAuth || f.SelfSigned
 }
 
 // base returns what both directions have in common.
-func (t *TLS) base(pool *x509.CertPool) *tls.Config {
+func (f *Files) base(pool *x509.CertPool) *tls.Config {
 	return &tls.Config{
-		MinVersion: max(t.Min, tls.VersionTLS12), MaxVersion: t.Max, CipherSuites: t.Ciphers,
-		RootCAs: pool, InsecureSkipVerify: t.SelfSigned,
+		MinVersion: max(f.Min, tls.VersionTLS12), MaxVersion: f.Max, CipherSuites: f.Ciphers,
+		RootCAs: pool, InsecureSkipVerify: f.SelfSigned,
 	}
 }
 
-// server returns the configuration for accepting connections; nil without TLS.
-func (t *TLS) server() (*tls.Config, error) {
-	if !t.On() {
+// Server returns the configuration for accepting connections; nil without TLS.
+func (f *Files) Server() (*tls.Config, error) {
+	if !f.On() {
 		return nil, nil
 	}
-	if t.Cert == "" || t.Key == "" {
+	if f.Cert == "" || f.Key == "" {
 		return nil, errors.New("TLS needs a certificate and its key")
 	}
-	if t.CA == "" && (t.ClientAuth || t.Revoked != "" || len(t.Names) > 0 || len(t.Hosts) > 0) {
+	if f.CA == "" && (f.ClientAuth || f.Revoked != "" || len(f.Names) > 0 || len(f.Hosts) > 0) {
 		return nil, errors.New("certificates of clients cannot be checked without a trusted CA")
 	}
-	pool, err := t.pool()
+	pool, err := f.pool()
 	if err != nil {
 		return nil, err
 	}
-	if _, err := t.load(); err != nil {
+	if _, err := f.load(); err != nil {
 		return nil, err
 	}
-	if _, err := t.loadClient(); err != nil {
+	if _, err := f.loadClient(); err != nil {
 		return nil, err
 	}
-	if _, err := t.revoked(); err != nil {
+	if _, err := f.revoked(); err != nil {
 		return nil, err
 	}
-	c := t.base(pool)
-	c.ClientCAs, c.VerifyConnection = pool, t.verify
-	c.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return t.load() }
-	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return t.loadClient() }
+	c := f.base(pool)
+	c.ClientCAs, c.VerifyConnection = pool, f.verify
+	c.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return f.load() }
+	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return f.loadClient() }
 	if pool != nil {
 		c.ClientAuth = tls.RequireAndVerifyClientCert
 	}
-	if t.AtHome {
+	if f.AtHome {
 		base := c.Clone()
 		c.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 			one := base.Clone()
 			one.VerifyConnection = func(s tls.ConnectionState) error {
-				if err := t.verify(s); err != nil || len(s.PeerCertificates) == 0 {
+				if err := f.verify(s); err != nil || len(s.PeerCertificates) == 0 {
 					return err
 				}
-				return atHome(hello.Context(), s.PeerCertificates[0], hello.Conn.RemoteAddr())
+				return verifySAN(hello.Context(), s.PeerCertificates[0], hello.Conn.RemoteAddr())
 			}
 			return one, nil
 		}
@@ -91,41 +93,41 @@ func (t *TLS) server() (*tls.Config, error) {
 	return c, nil
 }
 
-// Client returns the configuration of one that calls; nil without TLS.
-func (t *TLS) Client() (*tls.Config, error) {
-	if !t.On() {
+// Client returns the configuration for outgoing connections; nil without TLS.
+func (f *Files) Client() (*tls.Config, error) {
+	if !f.On() {
 		return nil, nil
 	}
-	pool, err := t.pool()
+	pool, err := f.pool()
 	if err != nil {
 		return nil, err
 	}
-	c := t.base(pool)
-	if t.Cert != "" || t.Key != "" || t.ClientCert != "" {
-		if _, err := t.loadClient(); err != nil {
+	c := f.base(pool)
+	if f.Cert != "" || f.Key != "" || f.ClientCert != "" {
+		if _, err := f.loadClient(); err != nil {
 			return nil, err
 		}
-		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return t.loadClient() }
+		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return f.loadClient() }
 	}
 	return c, nil
 }
 
-// verify refuses the other side of a connection whose certificate was revoked, or is not one of those
-// that are let in. Unlike a check of the certificates, it is called for resumed sessions, too.
-func (t *TLS) verify(s tls.ConnectionState) error {
+// verify rejects a peer whose certificate is revoked or not allowed. Unlike VerifyPeerCertificate, it also runs for
+// resumed sessions.
+func (f *Files) verify(s tls.ConnectionState) error {
 	if len(s.PeerCertificates) == 0 {
-		return nil // none was asked for
+		return nil // No certificate was requested.
 	}
 	first := s.PeerCertificates[0]
-	if len(t.Names) > 0 && !slices.Contains(t.Names, first.Subject.CommonName) {
+	if len(f.Names) > 0 && !slices.Contains(f.Names, first.Subject.CommonName) {
 		return fmt.Errorf("the certificate's common name %q is not one of those allowed", first.Subject.CommonName)
 	}
 	isHost := func(host string) bool { return first.VerifyHostname(host) == nil }
-	if len(t.Hosts) > 0 && !slices.ContainsFunc(t.Hosts, isHost) {
+	if len(f.Hosts) > 0 && !slices.ContainsFunc(f.Hosts, isHost) {
 		return fmt.Errorf("client certificate authentication failed: none of the allowed hosts is one of "+
 			"%s", first.Subject)
 	}
-	revoked, err := t.revoked()
+	revoked, err := f.revoked()
 	if err != nil {
 		return err
 	}
@@ -139,11 +141,11 @@ func (t *TLS) verify(s tls.ConnectionState) error {
 
 // revoked returns the serial numbers of the certificates that were revoked. As with etcd, any CA's
 // list counts for all certificates.
-func (t *TLS) revoked() (map[string]bool, error) {
-	if t.Revoked == "" {
+func (f *Files) revoked() (map[string]bool, error) {
+	if f.Revoked == "" {
 		return nil, nil
 	}
-	b, err := os.ReadFile(t.Revoked)
+	b, err := os.ReadFile(f.Revoked)
 	if err != nil {
 		return nil, fmt.Errorf("load revoked certificates: %w", err)
 	}
@@ -151,7 +153,7 @@ func (t *TLS) revoked() (map[string]bool, error) {
 	for first := true; first || len(b) > 0; first = false {
 		block, rest := pem.Decode(b)
 		if block == nil && !first {
-			break // what follows the last list
+			break // Text may follow the last list.
 		}
 		der := b
 		if block != nil {
@@ -159,7 +161,7 @@ func (t *TLS) revoked() (map[string]bool, error) {
 		}
 		list, err := x509.ParseRevocationList(der)
 		if err != nil {
-			return nil, fmt.Errorf("load revoked certificates from %s: %w", t.Revoked, err)
+			return nil, fmt.Errorf("load revoked certificates from %s: %w", f.Revoked, err)
 		}
 		for _, e := range list.RevokedCertificateEntries {
 			numbers[e.SerialNumber.String()] = true
@@ -171,15 +173,15 @@ func (t *TLS) revoked() (map[string]bool, error) {
 	return numbers, nil
 }
 
-// loadClient returns the certificate for calls to others.
-func (t *TLS) loadClient() (*tls.Certificate, error) {
-	if t.ClientCert == "" {
-		return t.load()
+// loadClient returns the certificate for outgoing connections.
+func (f *Files) loadClient() (*tls.Certificate, error) {
+	if f.ClientCert == "" {
+		return f.load()
 	}
-	return load(t.ClientCert, t.ClientKey)
+	return load(f.ClientCert, f.ClientKey)
 }
 
-func (t *TLS) load() (*tls.Certificate, error) { return load(t.Cert, t.Key) }
+func (f *Files) load() (*tls.Certificate, error) { return load(f.Cert, f.Key) }
 
 func load(cert, key string) (*tls.Certificate, error) {
 	c, err := tls.LoadX509KeyPair(cert, key)
@@ -190,17 +192,17 @@ func load(cert, key string) (*tls.Certificate, error) {
 }
 
 // pool returns the trusted CAs; nil means those of the operating system.
-func (t *TLS) pool() (*x509.CertPool, error) {
-	if t.CA == "" {
+func (f *Files) pool() (*x509.CertPool, error) {
+	if f.CA == "" {
 		return nil, nil
 	}
-	b, err := os.ReadFile(t.CA)
+	b, err := os.ReadFile(f.CA)
 	if err != nil {
 		return nil, fmt.Errorf("load trusted CA: %w", err)
 	}
 	p := x509.NewCertPool()
 	if !p.AppendCertsFromPEM(b) {
-		return nil, fmt.Errorf("load trusted CA: there is no certificate in %s", t.CA)
+		return nil, fmt.Errorf("load trusted CA: there is no certificate in %s", f.CA)
 	}
 	return p, nil
 }

@@ -1,74 +1,16 @@
-package member
+package tlsconfig
 
 import (
-	"crypto/ed25519"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
-	"math/big"
 	"net"
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
+
+	"althing/internal/tlsconfig/tlstest"
 )
-
-// An authority signs certificates, and keeps them as files.
-type authority struct {
-	t    *testing.T
-	dir  string
-	key  ed25519.PrivateKey
-	cert *x509.Certificate
-	file string
-	last int64 // serial number
-}
-
-func newAuthority(t *testing.T) *authority {
-	t.Helper()
-	a := &authority{t: t, dir: t.TempDir()}
-	a.file, _ = a.issue("authority", func(c *x509.Certificate) {
-		c.IsCA, c.BasicConstraintsValid, c.KeyUsage = true, true, x509.KeyUsageCertSign|x509.KeyUsageCRLSign
-	})
-	return a
-}
-
-// issue returns the files of a certificate and its key. The first one signs the others.
-func (a *authority) issue(name string, change func(*x509.Certificate)) (cert, key string) {
-	a.t.Helper()
-	a.last++
-	c := &x509.Certificate{
-		SerialNumber: big.NewInt(a.last), Subject: pkix.Name{CommonName: name},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
-		IPAddresses: []net.IP{{127, 0, 0, 1}}, DNSNames: []string{name + ".test"},
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-	}
-	change(c)
-	pub, private, err := ed25519.GenerateKey(rand.Reader)
-	must(a.t, err)
-	if a.cert == nil {
-		a.cert, a.key = c, private
-	}
-	der, err := x509.CreateCertificate(rand.Reader, c, a.cert, pub, a.key)
-	must(a.t, err)
-	if a.last == 1 {
-		a.cert, err = x509.ParseCertificate(der)
-		must(a.t, err)
-	}
-	pkcs8, err := x509.MarshalPKCS8PrivateKey(private)
-	must(a.t, err)
-	return a.write(name+".pem", "CERTIFICATE", der), a.write(name+".key", "PRIVATE KEY", pkcs8)
-}
-
-func (a *authority) write(name, kind string, b []byte) string {
-	path := filepath.Join(a.dir, name)
-	must(a.t, os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: b}), 0o600))
-	return path
-}
-
-func unchanged(*x509.Certificate) {}
 
 func forServers(c *x509.Certificate) { c.ExtKeyUsage = c.ExtKeyUsage[:1] }
 
@@ -95,32 +37,65 @@ func talk(t *testing.T, caller, called *tls.Config) error {
 // TestTrustedCAAlone: as with etcd, a CA is enough for certificates to be demanded of
 // clients and of peers: client/pkg/transport/listener.go, ServerConfig.
 func TestTrustedCAAlone(t *testing.T) {
-	a, other := newAuthority(t), newAuthority(t)
-	cert, key := a.issue("server", unchanged)
-	client, clientKey := a.issue("client", unchanged)
-	server, serverKey := a.issue("server-only", forServers)
-	stranger, strangerKey := other.issue("stranger", unchanged)
+	a, other := tlstest.NewAuthority(t), tlstest.NewAuthority(t)
+	cert, key := a.Issue("server", tlstest.Unchanged)
+	client, clientKey := a.Issue("client", tlstest.Unchanged)
+	server, serverKey := a.Issue("server-only", forServers)
+	stranger, strangerKey := other.Issue("stranger", tlstest.Unchanged)
 	for _, c := range []struct {
 		name   string
-		called TLS
-		caller TLS
+		called Files
+		caller Files
 		ok     bool
 	}{
-		{"no certificate", TLS{Cert: cert, Key: key, CA: a.file}, TLS{CA: a.file}, false},
-		{"no certificate, none demanded", TLS{Cert: cert, Key: key}, TLS{CA: a.file}, true},
-		{"a certificate of the CA", TLS{Cert: cert, Key: key, CA: a.file},
-			TLS{CA: a.file, Cert: client, Key: clientKey}, true},
-		{"a certificate for servers only", TLS{Cert: cert, Key: key, CA: a.file},
-			TLS{CA: a.file, Cert: server, Key: serverKey}, false},
-		{"a certificate of another CA", TLS{Cert: cert, Key: key, CA: a.file},
-			TLS{CA: a.file, Cert: stranger, Key: strangerKey}, false},
+		{"no certificate", Files{Cert: cert, Key: key, CA: a.File}, Files{CA: a.File}, false},
+		{"no certificate, none demanded", Files{Cert: cert, Key: key}, Files{CA: a.File}, true},
+		{"a certificate of the CA", Files{Cert: cert, Key: key, CA: a.File},
+			Files{CA: a.File, Cert: client, Key: clientKey}, true},
+		{"a certificate for servers only", Files{Cert: cert, Key: key, CA: a.File},
+			Files{CA: a.File, Cert: server, Key: serverKey}, false},
+		{"a certificate of another CA", Files{Cert: cert, Key: key, CA: a.File},
+			Files{CA: a.File, Cert: stranger, Key: strangerKey}, false},
 	} {
-		called, err := c.called.server()
+		called, err := c.called.Server()
 		must(t, err)
 		caller, err := c.caller.Client()
 		must(t, err)
 		if err := talk(t, caller, called); (err == nil) != c.ok {
 			t.Errorf("%s: %v", c.name, err)
 		}
+	}
+}
+
+func TestTLSFiles(t *testing.T) {
+	var none Files
+	if c, err := none.Server(); c != nil || err != nil || none.On() {
+		t.Error(c, err)
+	}
+	garbage := filepath.Join(t.TempDir(), "x.pem")
+	if err := os.WriteFile(garbage, []byte("not PEM"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for name, f := range map[string]Files{
+		"no certificate":  {CA: garbage},
+		"no key":          {Cert: garbage},
+		"no CA":           {Cert: garbage, Key: garbage, ClientAuth: true},
+		"not there":       {Cert: garbage + "0", Key: garbage},
+		"not PEM":         {Cert: garbage, Key: garbage},
+		"CA is not there": {Cert: garbage, Key: garbage, CA: garbage + "0"},
+	} {
+		if _, err := f.Server(); err == nil {
+			t.Errorf("%s: accepted", name)
+		}
+	}
+	if _, err := (&Files{CA: garbage}).Client(); err == nil {
+		t.Error("a client trusts what is no certificate")
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

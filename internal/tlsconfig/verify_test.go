@@ -1,52 +1,38 @@
-package member
+package tlsconfig
 
 import (
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
-	"math/big"
 	"net"
 	"os"
 	"testing"
-	"time"
-)
 
-// revoke writes the list of revoked certificates; the caller names them by their numbers.
-func (a *authority) revoke(name string, numbers ...int64) string {
-	a.t.Helper()
-	list := &x509.RevocationList{Number: big.NewInt(1), ThisUpdate: time.Now(), NextUpdate: time.Now().Add(time.Hour)}
-	for _, n := range numbers {
-		list.RevokedCertificateEntries = append(list.RevokedCertificateEntries,
-			x509.RevocationListEntry{SerialNumber: big.NewInt(n), RevocationTime: time.Now()})
-	}
-	der, err := x509.CreateRevocationList(rand.Reader, list, a.cert, a.key)
-	must(a.t, err)
-	return a.write(name, "X509 CRL", der)
-}
+	"althing/internal/tlsconfig/tlstest"
+)
 
 // TestAdmission: who has a certificate of the CA may still be refused: by name, by host, and because
 // the certificate was revoked.
 func TestAdmission(t *testing.T) {
-	a := newAuthority(t)
-	cert, key := a.issue("server", unchanged)
-	good, goodKey := a.issue("good", unchanged)
-	bad, badKey := a.issue("bad", unchanged)
-	revoked := a.revoke("revoked.pem", a.last)
-	for name, server := range map[string]TLS{
+	a := tlstest.NewAuthority(t)
+	cert, key := a.Issue("server", tlstest.Unchanged)
+	good, goodKey := a.Issue("good", tlstest.Unchanged)
+	bad, badKey := a.Issue("bad", tlstest.Unchanged)
+	revoked := a.Revoke("revoked.pem", a.Serial)
+	for name, server := range map[string]Files{
 		"by name": {Names: []string{"other", "good"}},
 		"by host": {Hosts: []string{"other.test", "good.test"}},
 		"revoked": {Revoked: revoked},
 	} {
-		server.Cert, server.Key, server.CA = cert, key, a.file
-		called, err := server.server()
+		server.Cert, server.Key, server.CA = cert, key, a.File
+		called, err := server.Server()
 		must(t, err)
 		for _, c := range []struct {
 			cert, key string
 			ok        bool
 		}{{good, goodKey, true}, {bad, badKey, false}} {
 			// The certificate for calls stands before the other one.
-			caller, err := (&TLS{CA: a.file, Cert: cert, Key: key, ClientCert: c.cert, ClientKey: c.key}).Client()
+			caller, err := (&Files{CA: a.File, Cert: cert, Key: key, ClientCert: c.cert, ClientKey: c.key}).Client()
 			must(t, err)
 			if err := talk(t, caller, called); (err == nil) != c.ok {
 				t.Errorf("%s, %s: %v", name, c.cert, err)
@@ -54,13 +40,13 @@ func TestAdmission(t *testing.T) {
 		}
 	}
 	// A list that changes counts from the next connection on. Etcd's are DER.
-	server := TLS{Cert: cert, Key: key, CA: a.file, Revoked: a.revoke("list.pem")}
-	called, err := server.server()
+	server := Files{Cert: cert, Key: key, CA: a.File, Revoked: a.Revoke("list.pem")}
+	called, err := server.Server()
 	must(t, err)
-	caller, err := (&TLS{CA: a.file, Cert: good, Key: goodKey}).Client()
+	caller, err := (&Files{CA: a.File, Cert: good, Key: goodKey}).Client()
 	must(t, err)
 	must(t, talk(t, caller, called))
-	list, err := os.ReadFile(a.revoke("newer.pem", 3))
+	list, err := os.ReadFile(a.Revoke("newer.pem", 3))
 	must(t, err)
 	block, _ := pem.Decode(list)
 	must(t, os.WriteFile(server.Revoked, block.Bytes, 0o600))
@@ -71,15 +57,15 @@ func TestAdmission(t *testing.T) {
 	if err := talk(t, caller, called); err == nil {
 		t.Error("a certificate is accepted although the list cannot be read")
 	}
-	for name, wrong := range map[string]TLS{
+	for name, wrong := range map[string]Files{
 		"no list": {Revoked: server.Revoked}, "no CA": {Names: []string{"x"}},
 		"no file": {ClientCert: "x", ClientKey: "y"},
 	} {
 		wrong.Cert, wrong.Key = cert, key
 		if name != "no CA" {
-			wrong.CA = a.file
+			wrong.CA = a.File
 		}
-		if _, err := wrong.server(); err == nil {
+		if _, err := wrong.Server(); err == nil {
 			t.Errorf("%s: no error", name)
 		}
 	}
@@ -87,21 +73,21 @@ func TestAdmission(t *testing.T) {
 
 // TestVersionsAndCiphers: the versions and cipher suites of the settings are those that are spoken.
 func TestVersionsAndCiphers(t *testing.T) {
-	a := newAuthority(t)
-	cert, key := a.issue("server", unchanged)
+	a := tlstest.NewAuthority(t)
+	cert, key := a.Issue("server", tlstest.Unchanged)
 	const suite = tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384
 	for _, c := range []struct {
-		server TLS
+		server Files
 		ok     bool // of a client that knows TLS 1.2 and one suite
 	}{
-		{TLS{}, true}, {TLS{Min: tls.VersionTLS13}, false}, {TLS{Max: tls.VersionTLS12}, true},
-		{TLS{Ciphers: []uint16{suite}}, true},
-		{TLS{Ciphers: []uint16{tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256}}, false},
+		{Files{}, true}, {Files{Min: tls.VersionTLS13}, false}, {Files{Max: tls.VersionTLS12}, true},
+		{Files{Ciphers: []uint16{suite}}, true},
+		{Files{Ciphers: []uint16{tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256}}, false},
 	} {
 		c.server.Cert, c.server.Key = cert, key
-		called, err := c.server.server()
+		called, err := c.server.Server()
 		must(t, err)
-		caller, err := (&TLS{CA: a.file, Max: tls.VersionTLS12, Ciphers: []uint16{suite}}).Client()
+		caller, err := (&Files{CA: a.File, Max: tls.VersionTLS12, Ciphers: []uint16{suite}}).Client()
 		must(t, err)
 		if err := talk(t, caller, called); (err == nil) != c.ok {
 			t.Errorf("%+v: %v", c.server, err)
@@ -111,8 +97,8 @@ func TestVersionsAndCiphers(t *testing.T) {
 
 // TestAtHome: a member's certificate that names hosts or addresses counts only from there, if that is asked.
 func TestAtHome(t *testing.T) {
-	a := newAuthority(t)
-	cert, key := a.issue("server", unchanged)
+	a := tlstest.NewAuthority(t)
+	cert, key := a.Issue("server", tlstest.Unchanged)
 	places := func(ips []net.IP, names ...string) func(*x509.Certificate) {
 		return func(c *x509.Certificate) { c.IPAddresses, c.DNSNames = ips, names }
 	}
@@ -123,14 +109,14 @@ func TestAtHome(t *testing.T) {
 		asked   bool
 		allowed bool
 	}{
-		{"address", unchanged, true, true}, {"nothing", places(nil), true, true},
+		{"address", tlstest.Unchanged, true, true}, {"nothing", places(nil), true, true},
 		{"host", places(elsewhere, "localhost"), true, true}, {"elsewhere", places(elsewhere), true, false},
 		{"not-asked", places(elsewhere), false, true},
 	} {
-		called, err := (&TLS{Cert: cert, Key: key, CA: a.file, AtHome: c.asked}).server()
+		called, err := (&Files{Cert: cert, Key: key, CA: a.File, AtHome: c.asked}).Server()
 		must(t, err)
-		own, ownKey := a.issue(c.name, c.caller)
-		caller, err := (&TLS{CA: a.file, Cert: own, Key: ownKey}).Client()
+		own, ownKey := a.Issue(c.name, c.caller)
+		caller, err := (&Files{CA: a.File, Cert: own, Key: ownKey}).Client()
 		must(t, err)
 		l, err := tls.Listen("tcp", "127.0.0.1:0", called)
 		must(t, err)

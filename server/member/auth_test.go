@@ -12,25 +12,27 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"althing/internal/tlsconfig/tlstest"
 )
 
 // TestUsersByCertificate: a client's certificate says who it is, unless it comes through the gateway, which
 // takes tokens alone.
 func TestUsersByCertificate(t *testing.T) {
-	a := newAuthority(t)
-	cert, key := a.issue("server", unchanged)
+	a := tlstest.NewAuthority(t)
+	cert, key := a.Issue("server", tlstest.Unchanged)
 	s := newSeat(t, "a")
 	s.scheme = "https"
 	m, err := s.start(t, func(c *Config) {
 		c.Founders = map[string][]string{"a": s.peerURLs()}
-		c.ClientTLS = TLS{Cert: cert, Key: key, CA: a.file, ClientAuth: true}
+		c.ClientTLS = TLS{Cert: cert, Key: key, CA: a.File, ClientAuth: true}
 		c.PeerTLS = c.ClientTLS
 	})
 	must(t, err)
 	defer m.Close()
 	named := func(name string) *tls.Config {
-		cert, key := a.issue(name, unchanged)
-		config, err := (&TLS{Cert: cert, Key: key, CA: a.file}).Client()
+		cert, key := a.Issue(name, tlstest.Unchanged)
+		config, err := (&TLS{Cert: cert, Key: key, CA: a.File}).Client()
 		must(t, err)
 		return config
 	}

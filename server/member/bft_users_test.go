@@ -23,6 +23,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"althing/internal/signing"
+	"althing/internal/tlsconfig/tlstest"
 	"althing/protocol/pbft"
 	"althing/server/bftproxy"
 	"althing/server/etcd/token"
@@ -188,9 +189,9 @@ func startProxy(t *testing.T, seats []*seat, config *tls.Config) (address string
 
 // Members take a certificate's common name for a user. The proxy must not lend its own to its clients.
 func TestProxyDoesNotLendItsCertificate(t *testing.T) {
-	a := newAuthority(t)
-	cert, key := a.issue("root", unchanged)
-	files := TLS{Cert: cert, Key: key, CA: a.file, ClientAuth: true}
+	a := tlstest.NewAuthority(t)
+	cert, key := a.Issue("root", tlstest.Unchanged)
+	files := TLS{Cert: cert, Key: key, CA: a.File, ClientAuth: true}
 	seats, _ := startBFT(t, func(_ int, c *Config) { c.ClientTLS = files })
 	config, err := files.Client()
 	must(t, err)

@@ -7,12 +7,13 @@ import (
 	"testing"
 	"time"
 
+	"althing/internal/tlsconfig/tlstest"
 	"althing/server/telemetry"
 )
 
 // TestExpiringCertificates: certificates that have expired, or soon will, are warned of by name, and no others.
 func TestExpiringCertificates(t *testing.T) {
-	a := newAuthority(t)
+	a := tlstest.NewAuthority(t)
 	day := 24 * time.Hour
 	for _, c := range []struct {
 		name       string
@@ -25,7 +26,7 @@ func TestExpiringCertificates(t *testing.T) {
 		{"short", day, day / 2, ""},
 		{"short-old", day, day / 10, "will soon expire"},
 	} {
-		file, _ := a.issue(c.name, func(x *x509.Certificate) {
+		file, _ := a.Issue(c.name, func(x *x509.Certificate) {
 			x.NotAfter = time.Now().Add(c.left)
 			x.NotBefore = x.NotAfter.Add(-c.life)
 		})
@@ -41,17 +42,17 @@ func TestExpiringCertificates(t *testing.T) {
 
 // TestRefusedClientIsInTheLog: whoever is refused for a certificate finds the reason in the log of the member.
 func TestRefusedClientIsInTheLog(t *testing.T) {
-	a, other := newAuthority(t), newAuthority(t)
-	cert, key := a.issue("server", unchanged)
-	stranger, strangerKey := other.issue("stranger", unchanged)
+	a, other := tlstest.NewAuthority(t), tlstest.NewAuthority(t)
+	cert, key := a.Issue("server", tlstest.Unchanged)
+	stranger, strangerKey := other.Issue("stranger", tlstest.Unchanged)
 	s, log := newSeat(t, "a"), new(lines)
-	s.scheme, s.tls = "https", TLS{Cert: cert, Key: key, CA: a.file}
+	s.scheme, s.tls = "https", TLS{Cert: cert, Key: key, CA: a.File}
 	_, err := s.start(t, func(c *Config) {
 		c.Founders = map[string][]string{"a": s.peerURLs()}
 		c.Journal = telemetry.NewJournal("a", telemetry.Outlet{To: log})
 	})
 	must(t, err)
-	for _, caller := range []TLS{{CA: a.file}, {CA: a.file, Cert: stranger, Key: strangerKey}} {
+	for _, caller := range []TLS{{CA: a.File}, {CA: a.File, Cert: stranger, Key: strangerKey}} {
 		config, err := caller.Client()
 		must(t, err)
 		client := s.dial(t, config)

@@ -133,29 +133,3 @@ func TestLoadIdentity(t *testing.T) {
 		}
 	}
 }
-
-func TestTLSFiles(t *testing.T) {
-	var none TLS
-	if c, err := none.server(); c != nil || err != nil || none.On() {
-		t.Error(c, err)
-	}
-	garbage := filepath.Join(t.TempDir(), "x.pem")
-	if err := os.WriteFile(garbage, []byte("not PEM"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	for name, f := range map[string]TLS{
-		"no certificate":  {CA: garbage},
-		"no key":          {Cert: garbage},
-		"no CA":           {Cert: garbage, Key: garbage, ClientAuth: true},
-		"not there":       {Cert: garbage + "0", Key: garbage},
-		"not PEM":         {Cert: garbage, Key: garbage},
-		"CA is not there": {Cert: garbage, Key: garbage, CA: garbage + "0"},
-	} {
-		if _, err := f.server(); err == nil {
-			t.Errorf("%s: accepted", name)
-		}
-	}
-	if _, err := (&TLS{CA: garbage}).Client(); err == nil {
-		t.Error("a client trusts what is no certificate")
-	}
-}

@@ -173,7 +173,7 @@ func (m *Member) askWithoutLogin(ctx context.Context, urls []string, config *tls
 
 // askPeers asks members at their peer URLs, one after another until one answers.
 func (m *Member) askPeers(ctx context.Context, urls []string) (*roll, error) {
-	config, err := m.c.PeerTLS.server() // for both sides of a link
+	config, err := m.c.PeerTLS.Server() // for both sides of a link
 	if err != nil {
 		return nil, retry.Permanent(err)
 	}

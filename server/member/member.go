@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc"
 
 	"althing/internal/signing"
+	"althing/internal/tlsconfig"
 	"althing/process"
 	"althing/protocol/nakamoto"
 	"althing/protocol/raft"
@@ -52,6 +53,9 @@ const (
 // WireVersion is the version of the messages between members. It grows with each release whose
 // messages an earlier release would not understand: release 0.1 has level 0, and 0.2 has level 5.
 const WireVersion = 6
+
+// TLS names the certificate files for clients or for peers.
+type TLS = tlsconfig.Files
 
 // Config has the settings of a member.
 type Config struct {

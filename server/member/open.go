@@ -36,7 +36,7 @@ func (m *Member) openNode(ctx context.Context) error {
 	if err := m.linkLog(); err != nil {
 		return err
 	}
-	config, err := c.PeerTLS.server()
+	config, err := c.PeerTLS.Server()
 	if err != nil {
 		return err
 	}
@@ -124,7 +124,7 @@ const maxDrift = 0.05
 
 func (m *Member) openServer(context.Context) error {
 	c := &m.c
-	config, err := c.ClientTLS.server()
+	config, err := c.ClientTLS.Server()
 	if err != nil {
 		return err
 	}

@@ -91,7 +91,7 @@ func (t *tally) add(r *roster, signer signing.Public) bool {
 // poll asks all addresses at once, and those that the answers name. It returns the first roster that enough of the
 // trusted members have signed and that is wanted, since an old one can be replayed; nil if there is none.
 func (m *Member) poll(ctx context.Context, addresses []string, t *tally, wanted func(*roster) bool) *roster {
-	config, err := m.c.PeerTLS.server()
+	config, err := m.c.PeerTLS.Server()
 	if err != nil {
 		return nil // Opening the links reports it.
 	}
