@@ -17,7 +17,8 @@ func FuzzEras(f *testing.F) {
 	vote := &bft.Vote{Phase: bft.Stable, By: 2, N: 16, Sig: bft.Signature("s")}
 	processtest.Fuzz(f, pbft.Protocol, link, &reconfig.In{Era: 2, Msg: vote},
 		&reconfig.Accusation{In: reconfig.In{Era: 2, Msg: &bft.Contradiction{One: vote, Other: vote}}},
-		&reconfig.News{By: 1, Links: []*reconfig.Link{link}}, &reconfig.Lacks{By: 1, Era: 2, Index: 3, Knows: bft.Group{1}},
+		&reconfig.News{By: 1, Links: []*reconfig.Link{link}},
+		&reconfig.Lacks{By: 1, Era: 2, Index: 3, Knows: bft.Group{1}},
 		&reconfig.Ending{Voters: bft.Group{1}}, &reconfig.Ended{Era: 1},
 		&reconfig.Snapshot{Links: []*reconfig.Link{link}, Msg: &pbft.Position{Life: 1, View: 2}})
 }
@@ -55,7 +56,8 @@ func joins(t *testing.T, votes ...process.ID) bool {
 		link.Votes = append(link.Votes, bft.Voter{By: id})
 	}
 	out.Reset()
-	r.Step(process.Input{Kind: process.Receive, From: 1, Msg: &reconfig.News{By: 1, Links: []*reconfig.Link{link}}}, &out)
+	r.Step(process.Input{Kind: process.Receive, From: 1,
+		Msg: &reconfig.News{By: 1, Links: []*reconfig.Link{link}}}, &out)
 	for i := range out.Effects {
 		if l, ok := out.Effects[i].Msg.(*reconfig.Link); ok && out.Effects[i].Kind == process.Save && l.Era == 9 {
 			return true

@@ -1,5 +1,6 @@
-// Package admission bounds the requests in flight by how fast they are done. A server that takes on more than it can
-// do in time makes all of them late, and works for clients that no longer wait.
+// Package admission implements admission control: it limits the requests in flight according to the recent
+// throughput. A server that admits more than it can finish in time makes every request late, and works for clients
+// that have already given up.
 package admission
 
 import (

@@ -15,8 +15,8 @@ import (
 // The digest of a message is never that of two nodes: its hash begins with the length of a name, which is longer
 // than the one byte that join begins with.
 
-// A joint signer gathers up to most digests. The signatures that Sign returns are empty until done.
-type joint struct {
+// A batchSigner gathers up to most digests. The signatures that Sign returns are empty until done.
+type batchSigner struct {
 	ring       *Keyring
 	most       int
 	leaves     []hash
@@ -29,15 +29,15 @@ func (r *Keyring) Together(n int) (s process.Signer, done func()) {
 	if n < 2 {
 		return r, func() {}
 	}
-	j := &joint{ring: r, most: min(n, MaxTogether)}
+	j := &batchSigner{ring: r, most: min(n, MaxTogether)}
 	return j, j.sign
 }
 
 // height returns how many hashes lie on the way from a leaf to the root.
-func (j *joint) height() int { return bits.Len(uint(j.most - 1)) }
+func (j *batchSigner) height() int { return bits.Len(uint(j.most - 1)) }
 
 // Sign implements process.Signer.
-func (j *joint) Sign(digest []byte) []byte {
+func (j *batchSigner) Sign(digest []byte) []byte {
 	if len(j.leaves) == j.most {
 		return j.ring.Sign(digest)
 	}
@@ -46,7 +46,7 @@ func (j *joint) Sign(digest []byte) []byte {
 	return s
 }
 
-func (j *joint) sign() {
+func (j *batchSigner) sign() {
 	if len(j.leaves) == 0 {
 		return
 	}

@@ -5,15 +5,15 @@ import (
 	"sync"
 )
 
-// singles are claims that came alone, each with a call of its own client. Those that wait at one time are verified
-// together.
-type singles struct {
+// A verifyQueue collects claims that arrive one per client call, so that those waiting at the same time are verified as
+// one batch.
+type verifyQueue struct {
 	mu        sync.Mutex
-	waiting   []*single
+	waiting   []*queuedClaim
 	verifiers int // goroutines that take from waiting
 }
 
-type single struct {
+type queuedClaim struct {
 	Claim
 	cluster uint64
 	holds   chan bool // takes one
@@ -26,7 +26,7 @@ const maxSingles = 128
 // verifyWithOthers reports whether a claim is true. Half of the processors verify at most: while they are busy, the
 // others bring the claims for the next batch.
 func (c *Clients) verifyWithOthers(cluster uint64, claim Claim) bool {
-	s, own := &c.singles, &single{claim, cluster, make(chan bool, 1)}
+	s, own := &c.singles, &queuedClaim{claim, cluster, make(chan bool, 1)}
 	s.mu.Lock()
 	s.waiting = append(s.waiting, own)
 	if s.verifiers < max(1, runtime.GOMAXPROCS(0)/2) {
@@ -58,7 +58,7 @@ func (c *Clients) verifySingles() {
 }
 
 // take returns the oldest claims, all for one cluster. If there are none, it counts the caller as ended.
-func (s *singles) take() []*single {
+func (s *verifyQueue) take() []*queuedClaim {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.waiting) == 0 {

@@ -14,7 +14,7 @@ type Clients struct {
 	mu     sync.Mutex
 	recent [2]map[Public]*fast.ExpandedPublicKey // the newer half, and the older
 
-	singles singles
+	singles verifyQueue
 }
 
 // maxExpanded bounds each half of Clients.recent: 2 MB.

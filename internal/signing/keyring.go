@@ -23,12 +23,12 @@ type Keyring struct {
 	failed  atomic.Uint64 // calls of Verify
 
 	mu     sync.Mutex
-	recent [2]map[checked]struct{} // signatures that were verified: the newer, and the older
+	recent [2]map[verified]struct{} // signatures that were verified: the newer, and the older
 }
 
-// checked is a signature that was verified. The same one comes again and again: in the request, in
+// verified is the cache key of a valid signature. The same signature recurs: in the request, in
 // the proposal, and in what proves the proposal.
-type checked struct {
+type verified struct {
 	by        process.ID
 	digest    [32]byte
 	signature [ed25519.SignatureSize]byte
@@ -51,7 +51,7 @@ func NewKeyring(
 	}
 	r.context = binary.BigEndian.AppendUint64([]byte("althing member\x00"), cluster)
 	r.context = wire.AppendString(binary.BigEndian.AppendUint32(r.context, group), protocol)
-	r.recent[0] = make(map[checked]struct{})
+	r.recent[0] = make(map[verified]struct{})
 	return r, nil
 }
 
@@ -84,7 +84,7 @@ func (r *Keyring) message(digest []byte) []byte {
 // Sign implements process.Signer. It remembers the signature, which others will quote.
 func (r *Keyring) Sign(digest []byte) []byte {
 	s := fast.Sign(r.private, r.message(digest))
-	r.remember(&checked{process.ID(r.self.Load()), hash(digest), [ed25519.SignatureSize]byte(s)})
+	r.remember(&verified{process.ID(r.self.Load()), hash(digest), [ed25519.SignatureSize]byte(s)})
 	return s
 }
 
@@ -104,7 +104,7 @@ func (r *Keyring) Verify(by process.ID, digest, signature []byte) bool {
 }
 
 func (r *Keyring) verify(by process.ID, digest, signature []byte) bool {
-	c := checked{by: by}
+	c := verified{by: by}
 	k := (*r.public.Load())[by]
 	if k == nil || len(digest) != len(c.digest) || len(signature) < len(c.signature) {
 		return false
@@ -124,16 +124,16 @@ func (r *Keyring) verify(by process.ID, digest, signature []byte) bool {
 	return true
 }
 
-func (r *Keyring) remember(c *checked) {
+func (r *Keyring) remember(c *verified) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.recent[0]) >= maxChecked {
-		r.recent[0], r.recent[1] = make(map[checked]struct{}), r.recent[0]
+		r.recent[0], r.recent[1] = make(map[verified]struct{}), r.recent[0]
 	}
 	r.recent[0][*c] = struct{}{}
 }
 
-func (r *Keyring) knows(c *checked) bool {
+func (r *Keyring) knows(c *verified) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, m := range r.recent {

@@ -1,6 +1,6 @@
-// Package signing has the keys with which members sign what they tell each other, in groups where a
-// member may lie. Each member has a private key in a file of its own, and knows the public keys of
-// all. A key belongs to a member for good.
+// Package signing manages the Ed25519 keys with which the members of a Byzantine fault-tolerant group sign their
+// messages. Each member has its private key in a file and knows the public keys of all members. A member's key never
+// changes.
 package signing
 
 import (

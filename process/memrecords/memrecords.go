@@ -1,5 +1,4 @@
-// Package memrecords keeps the records of a process.Keeper in memory, for hosts that simulate its
-// disk.
+// Package memrecords stores the records of a process.Keeper in memory, for hosts that simulate its disk.
 package memrecords
 
 import (

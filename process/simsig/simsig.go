@@ -1,10 +1,8 @@
-// Package simsig has the signatures of simulated groups. They are ideal: no process can forge
-// one, because a signature is a hash of a secret that only hosts know. They need no keys and
-// no memory, so a replayed or explored run has the same signatures each time.
+// Package simsig provides ideal signatures for simulations. No process can forge one, because a signature is a hash
+// of a secret that only hosts know. They need neither keys nor state, so a replayed or explored run has the same
+// signatures every time. A live member signs with a real key instead.
 //
-// A live member signs with a real key instead.
-//
-// A process.Sealed gets a real seal, here as well as there. Only the time that it takes is simulated.
+// A process.Sealed gets a real proof of work in simulations too. Only the time to find it is simulated.
 package simsig
 
 import (

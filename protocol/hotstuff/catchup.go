@@ -8,8 +8,8 @@ import (
 	"althing/protocol/internal/bft"
 )
 
-// maxHelp bounds the blocks that one Status is answered with, and the bundles that are repeated.
-const maxHelp = 16
+// maxCatchUp bounds the blocks that one Status is answered with, and the bundles that are repeated.
+const maxCatchUp = 16
 
 // tell says how far this replica is, and repeats what may have been lost.
 func (r *HotStuff) tell(out *process.Output) {
@@ -21,7 +21,7 @@ func (r *HotStuff) tell(out *process.Output) {
 		out.Send(r.turn(b, b.Round+1, 0), b.vote(r.cfg.Self))
 	}
 	r.relay(out)
-	for _, b := range r.pool.Repeat(maxHelp) {
+	for _, b := range r.pool.Repeat(maxCatchUp) {
 		r.toAll(b, out)
 	}
 	r.led.Heartbeat(r.cfg.Self, out)
@@ -151,7 +151,8 @@ func (r *HotStuff) sendBlocks(m *Status, out *process.Output) {
 	size, encoded := 0, 0
 	for b := r.block(c); b != nil && b.Round > 0; b = r.block(b.Parent) {
 		size, encoded = size+bft.Size(b.Batch), encoded+b.encodedSize()
-		if len(blocks) == maxHelp || len(blocks) > 0 && (size > r.cfg.BatchBytes || encoded > r.pool.Limits.Batch()) {
+		if len(blocks) == maxCatchUp ||
+			len(blocks) > 0 && (size > r.cfg.BatchBytes || encoded > r.pool.Limits.Batch()) {
 			break
 		}
 		if blocks = append(blocks, b); b.N <= m.Executed+1 {

@@ -6,7 +6,7 @@ import (
 	"althing/process"
 )
 
-// onStable counts the replicas that have the same state after a slot.
+// onStable counts a checkpoint vote: a quorum of matching ones makes the checkpoint stable.
 func (r *HotStuff) onStable(v *Vote, out *process.Output) {
 	if r.led.OnVote(v, r.cfg.Self, out) {
 		r.trim()
@@ -29,7 +29,7 @@ func (r *HotStuff) trim() {
 	r.prune()
 }
 
-// onCompact drops from the log what the application has durably.
+// onCompact truncates the log up to the application's durable state.
 func (r *HotStuff) onCompact(s *process.State, out *process.Output) {
 	if r.led.Compact(s, r.cfg.Trailing, r.executed) {
 		r.trim()
@@ -43,7 +43,7 @@ func (r *HotStuff) snapshot() *Snapshot {
 		Decided: slices.Clone(r.decided), Open: slices.Clone(r.open)}
 }
 
-// onState takes in a stable checkpoint, with the application's state if this replica is behind it.
+// onState installs a stable checkpoint, and the application's snapshot if this replica is behind it.
 func (r *HotStuff) onState(m *State, s *process.State, out *process.Output) {
 	if r.led.Adopt(m, r.cfg.Self, out) {
 		r.trim()

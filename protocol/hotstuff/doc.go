@@ -1,4 +1,4 @@
-// Package hotstuff keeps a log identical on a group of replicas, of which up to a third may lie: send
+// Package hotstuff keeps a log identical on a group of replicas, of which up to a third may be Byzantine: send
 // anything to anybody, or nothing. It implements chained HotStuff with the commit rule of Jolteon.
 // Leaders take turns, block by block. Each block carries the proof that a quorum voted for the one
 // before it, so that one kind of vote does the work of all phases, and only leaders collect votes: the
@@ -13,7 +13,7 @@
 //
 // # Words
 //
-//	f            how many replicas may lie: ⌊(n-1)/3⌋ of n
+//	f            how many replicas may be Byzantine: ⌊(n-1)/3⌋ of n
 //	quorum       ⌊(n+f)/2⌋+1 replicas: any two quorums share an honest one
 //	round        a number. In each round one leader proposes one block; the paper's view
 //	certificate  the votes of a quorum for one block. There is one for each round at most
@@ -64,7 +64,7 @@
 //
 // The n-2f replicas at the front of the line take turns. One of them at least is honest, so no request is
 // left out for long. A round is lost by its leader, or by the next one, who was to collect the votes:
-// both go to the end of the line. So replicas that are down, or lie by silence, cost one round, and then
+// both go to the end of the line. So replicas that are down, or stay silent, cost one round, and then
 // lead no more until others have cost one. With turns for all, a group of four of which one is down would
 // lose two rounds of each four, and decide one block in them.
 //
@@ -89,7 +89,7 @@
 // was sent after it is executed.
 //
 // A replica that sees two votes of another one for different blocks of a round has a proof that the other one
-// lied; see process.Accuser.
+// equivocated; see process.Accuser.
 //
 // # Limits
 //

@@ -102,7 +102,7 @@ func (r *Nakamoto) parting(out *process.Output) *Adrift {
 }
 
 // voted returns the last checkpoint for whose state most miners voted. Those that have the same depth as this replica
-// vote in the blocks after it is settled. Votes that come earlier do not count: only liars have them then.
+// vote in the blocks after it is settled. Votes that come earlier do not count: only attackers have them then.
 func (r *Nakamoto) voted() (v Vote, ok bool) {
 	after := uint64(r.cfg.Depth + checkpointEvery)
 	tip := uint64(len(r.chain)) - 1

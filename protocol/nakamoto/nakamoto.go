@@ -28,8 +28,8 @@ var Protocol = process.Protocol{
 }
 
 const (
-	// DefaultDepth is Config.Depth if it is not set: with a tenth of all power, a liar replaces that many blocks in
-	// one of 1,700 tries. Package confirm has other depths.
+	// DefaultDepth is Config.Depth if it is not set: with a tenth of all power, an attacker replaces that many blocks
+	// in one of 1,700 tries. Package confirm has other depths.
 	DefaultDepth = 6
 	// defaultInterval is short, so that tries are: in open networks it must be many times the time that a block takes
 	// to reach all. defaultEffort suits simulations, where time passes without hashing.

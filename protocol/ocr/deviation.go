@@ -23,7 +23,7 @@ type Deviation struct {
 // A DeviationKind says how an operator deviated.
 type DeviationKind string
 
-// Bad sources, a bad network or a lying leader can cause the first six at an honest operator; see Lie.
+// Bad sources, a bad network or a Byzantine leader can cause the first six at an honest operator; see Lie.
 const (
 	FarValue    DeviationKind = "far-value"
 	OtherForm   DeviationKind = "other-form"
@@ -37,7 +37,7 @@ const (
 	SignedTwice DeviationKind = "signed-twice"
 )
 
-// Lie reports whether only a liar deviates in this way.
+// Lie reports whether only a Byzantine operator deviates in this way.
 func (k DeviationKind) Lie() bool {
 	return k == Unfounded || k == Miscounted || k == Uncertified || k == SignedTwice
 }

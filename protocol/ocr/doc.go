@@ -1,6 +1,6 @@
 // Package ocr lets the operators of an oracle network agree on signed reports of what they observe, although up to a
-// third of them lie. A round has at most one report, and each number in it lies between the observations of two honest
-// operators in that round.
+// third of them are Byzantine. A round has at most one report, and each number in it lies between the observations of
+// two honest operators in that round.
 //
 // # Paper
 //
@@ -8,7 +8,7 @@
 //
 // # Words
 //
-//	f             how many operators may lie: ⌊(n-1)/3⌋ of n
+//	f             how many operators may be Byzantine: ⌊(n-1)/3⌋ of n
 //	quorum        ⌊(n+f)/2⌋+1 operators: any two quorums share an honest one
 //	round         one attempt at a report; its number is its time. The host begins one in each period
 //	leader        the operator that collects the observations of a round. Operators take turns

@@ -9,7 +9,8 @@ import (
 )
 
 // grace returns how long a leader with a quorum of observations waits for the rest. All honest operators must arrive
-// within it, or a liar that leaves out a feed keeps that feed out of the report. So hosts give their sources less time.
+// within it, or a Byzantine operator that leaves out a feed keeps that feed out of the report. So hosts give their
+// sources less time.
 func (o *Operator) grace() time.Duration { return o.options.Period / 4 }
 
 // patience returns how long an operator waits for a proposal: until the last honest observation has arrived, and for

@@ -150,7 +150,7 @@ func (m *Status) Verify(v process.Verifier) bool {
 	return bft.Verify(v, m.By, bft.Unsigned(m, m.Sig), m.Sig)
 }
 
-// Sign implements process.Signed. The signatures are the liar's, so nothing is added.
+// Sign implements process.Signed. The signatures are the accused operator's, so nothing is added.
 func (m *Conflict) Sign(process.Signer) process.Msg { return m }
 
 // Verify implements process.Signed.

@@ -73,8 +73,8 @@ func (o *Operator) sendStatus(round uint64, out *process.Output) {
 	out.SendNow(o.group.Turn(uint64(slices.Index(o.group, o.self))+1+o.turn(round)%others), m)
 }
 
-// maxHelp bounds the reports that another operator is sent in one round, however often it asks.
-const maxHelp = 16
+// maxCatchUp bounds the reports that another operator is sent in one round, however often it asks.
+const maxCatchUp = 16
 
 // onStatus sends the newest of the reports that the sender lacks. Step 7
 func (o *Operator) onStatus(m *Status, out *process.Output) {
@@ -88,7 +88,7 @@ func (o *Operator) onStatus(m *Status, out *process.Output) {
 		return
 	}
 	o.helped, lacking = append(o.helped, m.By), distinct(lacking)
-	for _, r := range lacking[max(0, len(lacking)-maxHelp):] {
+	for _, r := range lacking[max(0, len(lacking)-maxCatchUp):] {
 		out.Send(m.By, &Report{By: o.self, Report: r})
 	}
 }

@@ -12,7 +12,7 @@ type outcome struct {
 }
 
 // Derive returns the report that follows from the observations of a round, without signatures, if so many operators
-// may lie.
+// may be Byzantine.
 func Derive(round uint64, observations []*Observation, faults int) *oracle.Report {
 	return derive(round, observations, faults, func([]*Reading, *Reading) {})
 }

@@ -8,8 +8,8 @@ import (
 	"althing/protocol/internal/bft"
 )
 
-// maxHelp bounds the slots that one Status is answered with.
-const maxHelp = 16
+// maxCatchUp bounds the slots that one Status is answered with.
+const maxCatchUp = 16
 
 // tell says how far this replica is, and repeats what may have been lost.
 func (r *PBFT) tell(out *process.Output) {
@@ -17,13 +17,13 @@ func (r *PBFT) tell(out *process.Output) {
 		r.sendViewChange(out)
 	}
 	r.tellWhere(out)
-	for _, b := range r.pool.Repeat(maxHelp) {
+	for _, b := range r.pool.Repeat(maxCatchUp) {
 		r.toAll(b, out)
 	}
 	r.led.Heartbeat(r.cfg.Self, out)
 }
 
-// lateBy is how many slots others must be ahead before a replica asks for help without waiting for
+// lateBy is how many slots others must be ahead before a replica asks to catch up without waiting for
 // statusTimer: a few are always on their way.
 const lateBy = 8
 
@@ -36,8 +36,8 @@ func (r *PBFT) reach(by process.ID, n uint64, out *process.Output) {
 	}
 }
 
-// catchUp asks for more help when all that was asked for has come: or a replica that was away would never
-// come up with others that are under load.
+// catchUp requests further slots as soon as the requested ones have arrived. Otherwise a replica that was
+// down would never catch up with a group under load.
 func (r *PBFT) catchUp(out *process.Output) {
 	if r.led.At.N >= r.helped && r.ahead(lateBy) > r.group.Faults() {
 		r.tellWhere(out)
@@ -46,9 +46,9 @@ func (r *PBFT) catchUp(out *process.Output) {
 
 // tellWhere says how far this replica is, and what it lacks.
 func (r *PBFT) tellWhere(out *process.Output) {
-	r.helped = r.led.At.N + maxHelp
+	r.helped = r.led.At.N + maxCatchUp
 	m := &Status{By: r.cfg.Self, View: r.view, Active: r.active, Executed: r.led.At.N, Last: r.last()}
-	for n := r.led.At.N + 1; n <= min(r.told, r.last()) && len(m.Lacks) < maxHelp; n++ {
+	for n := r.led.At.N + 1; n <= min(r.told, r.last()) && len(m.Lacks) < maxCatchUp; n++ {
 		if s := &r.slots[n-r.low-1]; !s.complete(r.view) {
 			m.Lacks = append(m.Lacks, n)
 		}
@@ -87,8 +87,8 @@ func (r *PBFT) onStatus(m *Status, now time.Duration, out *process.Output) {
 	if m.Executed < r.low || m.Executed >= r.last() {
 		return
 	}
-	lacks := m.Lacks[:min(len(m.Lacks), maxHelp)]
-	for n := m.Executed + 1; n <= min(r.last(), m.Executed+maxHelp); n++ {
+	lacks := m.Lacks[:min(len(m.Lacks), maxCatchUp)]
+	for n := m.Executed + 1; n <= min(r.last(), m.Executed+maxCatchUp); n++ {
 		if slices.Contains(lacks, n) || n > m.Last && n+lateBy < r.led.At.N {
 			r.sendBatch(m.By, n, now, out)
 		}

@@ -8,7 +8,7 @@ import (
 	"althing/protocol/internal/bft"
 )
 
-// onStable counts the replicas that have the same state after a slot.
+// onStable counts a checkpoint vote: a quorum of matching ones makes the checkpoint stable.
 func (r *PBFT) onStable(v *Vote, out *process.Output) {
 	r.reach(v.By, v.N, out)
 	if r.led.OnVote(v, r.cfg.Self, out) {
@@ -53,7 +53,7 @@ func (r *PBFT) trim() {
 	}
 }
 
-// onCompact drops from the log what the application has durably.
+// onCompact truncates the log up to the application's durable state.
 func (r *PBFT) onCompact(s *process.State, out *process.Output) {
 	if r.led.Compact(s, r.cfg.Trailing, r.executed) {
 		r.trim()
@@ -97,7 +97,7 @@ func (r *PBFT) sendState(to process.ID, now time.Duration, out *process.Output) 
 	r.led.Send(to, r.cfg.Self, out)
 }
 
-// onState takes in a stable checkpoint, with the application's state if this replica is behind it.
+// onState installs a stable checkpoint, and the application's snapshot if this replica is behind it.
 func (r *PBFT) onState(m *State, s *process.State, out *process.Output) {
 	r.noteStable(m.Proof)
 	if r.led.Adopt(m, r.cfg.Self, out) {

@@ -1,4 +1,4 @@
-// Package pbft keeps a log identical on a group of replicas, of which up to a third may lie: send
+// Package pbft keeps a log identical on a group of replicas, of which up to a third may be Byzantine: send
 // anything to anybody, or nothing. It implements Practical Byzantine Fault Tolerance with
 // signatures. A primary orders batches of requests, the others check each of its steps, and when
 // it does not do its work, a view change makes the next replica the primary.
@@ -10,7 +10,7 @@
 //
 // # Words
 //
-//	f            how many replicas may lie: ⌊(n-1)/3⌋ of n
+//	f            how many replicas may be Byzantine: ⌊(n-1)/3⌋ of n
 //	quorum       ⌊(n+f)/2⌋+1 replicas: any two quorums share an honest one
 //	view         a numbered period with one primary. Replicas take turns
 //	bundle       what clients asked of one replica at one time; signed by it
@@ -79,8 +79,8 @@
 // A read waits until a bundle that was sent after it is executed. So it sees all that any client
 // was told before.
 //
-// A replica that compares two votes of another one for the same slot and view, and finds different digests, has a
-// proof that the other one lied; see process.Accuser.
+// A replica that compares two votes of another one for the same slot and view, and finds different digests, has
+// evidence that the other one equivocated; see process.Accuser.
 //
-// The group of an instance is fixed. Package eras founds another instance for each new group.
+// The group of an instance is fixed. Package reconfig starts another instance for each new group.
 package pbft

@@ -5,7 +5,7 @@ import (
 	"althing/protocol/internal/bft"
 )
 
-// The parts that the protocols for lying replicas share; see their package.
+// These types are shared by the BFT protocols; see package bft.
 type (
 	// A Bundle is what clients asked of one replica at one time.
 	Bundle = bft.Bundle

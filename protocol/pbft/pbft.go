@@ -36,7 +36,7 @@ const (
 )
 
 const (
-	// logWindow bounds the slots after the last stable checkpoint: a lying primary cannot
+	// logWindow bounds the slots after the last stable checkpoint: a Byzantine primary cannot
 	// fill memory with distant ones.
 	logWindow = 4 * bft.CheckpointEvery
 	// maxInFlight bounds the proposals on their way: each costs as many signatures, however many

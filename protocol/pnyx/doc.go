@@ -1,7 +1,7 @@
-// Package pnyx keeps a store identical on the members of a consortium, of which up to a third may lie. There is no
-// leader, and no common log: a transaction is done as soon as a quorum has endorsed and locked it, and only
-// transactions that conflict have an order. It repairs PnyxDB, whose published form is not safe against members
-// that lie.
+// Package pnyx keeps a store identical on the members of a consortium, of which up to a third may be Byzantine. There
+// is no leader, and no common log: a transaction is done as soon as a quorum has endorsed and locked it, and only
+// transactions that conflict have an order. It repairs PnyxDB, whose published form is not safe against Byzantine
+// members.
 //
 // # Papers
 //
@@ -11,7 +11,7 @@
 //
 // # Words
 //
-//	f            how many replicas may lie: ⌊(n-1)/3⌋ of n
+//	f            how many replicas may be Byzantine: ⌊(n-1)/3⌋ of n
 //	quorum       ⌊(n+f)/2⌋+1 replicas: any two quorums share an honest one
 //	transaction  operations on keys, and what they require of keys; done as a whole, or not at all
 //	conflict     two transactions do to one key what does not commute: see the table below
@@ -95,8 +95,8 @@
 // # What differs from the paper
 //
 // There, a transaction is done with one round of endorsements, and dropped by a vote in which one word is enough.
-// One liar makes two honest replicas disagree. Here a lock comes between, and dropping needs a quorum's pledges and
-// an agreement.
+// One Byzantine replica makes two honest replicas disagree. Here a lock comes between, and dropping needs a quorum's
+// pledges and an agreement.
 //
 // There, committed transactions have no order. Here dependencies order those that conflict, and what reads a key
 // conflicts with what writes it.
@@ -108,6 +108,6 @@
 // The group is fixed: another one can begin with its data, see Founded.
 //
 // Keys that many write at one time are slow: one of the writers succeeds, and the others try
-// again. A barrier holds up all transactions for three message delays. The data are in memory. A liar can delay
-// transactions that conflict with its own.
+// again. A barrier holds up all transactions for three message delays. The data are in memory. A Byzantine replica can
+// delay transactions that conflict with its own.
 package pnyx

@@ -11,8 +11,8 @@ import (
 const (
 	// repeatEvery is how many ticks pass before a replica says again what it knows of a transaction.
 	repeatEvery = 4
-	// maxHelp bounds the decisions that a replica is sent for one Status.
-	maxHelp = 32
+	// maxCatchUp bounds the decisions that a replica is sent for one Status.
+	maxCatchUp = 32
 )
 
 // onTick lets time pass: it repeats what may have been lost, and tells the others what is finished here.
@@ -94,7 +94,7 @@ func (r *Replica) onStatus(m *Status, now time.Duration, out *process.Output) {
 	}
 	sent, size := 0, 0
 	for _, id := range r.history { // in this order, the receiver can finish each decision when it arrives
-		if sent < maxHelp && size < r.maxTransaction() && lacks(id) {
+		if sent < maxCatchUp && size < r.maxTransaction() && lacks(id) {
 			d := *r.decided[id]
 			sent, size = sent+1, size+d.size()
 			d.By = r.cfg.Self

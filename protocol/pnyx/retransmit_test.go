@@ -10,12 +10,12 @@ import (
 // replica would never catch up.
 func TestDecisionsAreSentInDependencyOrder(t *testing.T) {
 	c := newCluster(t, 4, process.Config{})
-	for i := range 2 * maxHelp {
+	for i := range 2 * maxCatchUp {
 		c.submit(1, "put k %d", i)
 	}
 	c.down[4] = true
 	c.submit(1, "put k first")
-	for i := range maxHelp {
+	for i := range maxCatchUp {
 		c.submit(2, "put k %d", i)
 	}
 	c.submit(2, "put k last")

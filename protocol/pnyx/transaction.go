@@ -179,7 +179,7 @@ func (t *Transaction) appendContent(b []byte) []byte {
 	return appendIDs(b, t.Upto)
 }
 
-// Digest identifies the content: a submitter that lies may sign two transactions with one ID.
+// Digest identifies the content: a Byzantine submitter may sign two transactions with one ID.
 func (t *Transaction) Digest() bft.Digest {
 	if t.sum == (bft.Digest{}) {
 		return bft.Hash("transaction", t.appendContent(nil))

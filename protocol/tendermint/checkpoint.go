@@ -6,7 +6,7 @@ import (
 	"althing/process"
 )
 
-// onStable counts the replicas that have the same state after a height.
+// onStable counts a checkpoint vote: a quorum of matching ones makes the checkpoint stable.
 func (r *Tendermint) onStable(v *Vote, out *process.Output) {
 	if r.led.OnVote(v, r.cfg.Self, out) {
 		r.trim()
@@ -21,7 +21,7 @@ func (r *Tendermint) trim() {
 	}
 }
 
-// onCompact drops from the log what the application has durably.
+// onCompact truncates the log up to the application's durable state.
 func (r *Tendermint) onCompact(s *process.State, out *process.Output) {
 	if r.led.Compact(s, r.cfg.Trailing, r.decided) {
 		r.trim()
@@ -34,7 +34,7 @@ func (r *Tendermint) snapshot() *Snapshot {
 		Stable: r.led.Stable, Marks: slices.Clone(r.led.Marks), Log: slices.Clone(r.log)}
 }
 
-// onState takes in a stable checkpoint, with the application's state if this replica is behind it.
+// onState installs a stable checkpoint, and the application's snapshot if this replica is behind it.
 func (r *Tendermint) onState(m *State, s *process.State, out *process.Output) {
 	if r.led.Adopt(m, r.cfg.Self, out) {
 		r.trim()

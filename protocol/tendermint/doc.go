@@ -1,4 +1,4 @@
-// Package tendermint keeps a log identical on a group of replicas, of which up to a third may lie: send
+// Package tendermint keeps a log identical on a group of replicas, of which up to a third may be Byzantine: send
 // anything to anybody, or nothing. It implements the consensus algorithm of Tendermint. The replicas
 // decide one batch of requests after the other, and take turns in proposing, also when nothing fails:
 // so there is no leader to replace, and no view change.
@@ -11,7 +11,7 @@
 //
 // # Words
 //
-//	f            how many replicas may lie: ⌊(n-1)/3⌋ of n
+//	f            how many replicas may be Byzantine: ⌊(n-1)/3⌋ of n
 //	quorum       ⌊(n+f)/2⌋+1 replicas: any two quorums share an honest one
 //	height       a position in the order of batches; one is decided at a time
 //	round        an attempt to decide a height, from 1. The proposer of round r at height h is replica
@@ -76,8 +76,8 @@
 // The clients of the paper send transactions to all. Here a replica signs for its clients, who trust it;
 // see package pbft, which takes in and executes requests in the same way.
 //
-// A replica that compares two votes of another one for the same height and round, and finds different digests, has a
-// proof that the other one lied; see process.Accuser.
+// A replica that compares two votes of another one for the same height and round, and finds different digests, has
+// evidence that the other one equivocated; see process.Accuser.
 //
 // A replica ignores the proposal of a new batch that leaves no room in a frame for a certificate; see bft.Limits.
 //

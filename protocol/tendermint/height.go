@@ -10,7 +10,7 @@ import (
 )
 
 // heightsAhead is for how many heights a replica keeps what others say: the present one, and those
-// that faster replicas may be at. A liar fills each with two votes and one proposal at most.
+// that faster replicas may be at. A Byzantine replica fills each with two votes and one proposal at most.
 const heightsAhead = 4
 
 // A member is what one replica said about one height.

@@ -5,7 +5,7 @@ import (
 	"althing/protocol/internal/bft"
 )
 
-// The parts that the protocols for lying replicas share; see their package.
+// These types are shared by the BFT protocols; see package bft.
 type (
 	// A Bundle is what clients asked of one replica at one time.
 	Bundle = bft.Bundle
@@ -24,7 +24,7 @@ type (
 )
 
 // Proposal proposes a batch for height N in a round. Its signature covers the digest of the batch:
-// two of them show that the proposer lied.
+// two of them show that the proposer equivocated.
 type Proposal struct {
 	By       process.ID
 	N, Round uint64

@@ -18,10 +18,10 @@ import (
 //     observations of an earlier round, or two different ones.
 //   - It publishes reports with too few signatures, with one signature several times, or to some operators only.
 func Liar(honest process.Process, self process.ID) process.Process {
-	return &liar{Process: honest, self: self}
+	return &byzantine{Process: honest, self: self}
 }
 
-type liar struct {
+type byzantine struct {
 	process.Process
 	self    process.ID
 	group   []process.ID
@@ -29,15 +29,15 @@ type liar struct {
 	drafts  map[oracle.Head]oracle.Report // proposed in the round that it led last
 }
 
-func (l *liar) Clone() process.Process {
+func (l *byzantine) Clone() process.Process {
 	c := *l
 	c.Process, c.drafts = l.Process.Clone(), maps.Clone(l.drafts)
 	return &c
 }
 
-func (l *liar) faults() int { return quorum.MostFaults(len(l.group), quorum.Byzantine) }
+func (l *byzantine) faults() int { return quorum.MostFaults(len(l.group), quorum.Byzantine) }
 
-func (l *liar) Step(in process.Input, out *process.Output) {
+func (l *byzantine) Step(in process.Input, out *process.Output) {
 	if in.Kind == process.Start {
 		l.group = in.State.Group.Voters
 	}
@@ -85,7 +85,7 @@ func falsified(m *ocr.Observation, out *process.Output) *ocr.Observation {
 	return &c
 }
 
-func (l *liar) lead(round uint64, all []*ocr.Observation, out *process.Output) {
+func (l *byzantine) lead(round uint64, all []*ocr.Observation, out *process.Output) {
 	derived := func(from []*ocr.Observation) { l.propose(ocr.Derive(round, from, l.faults()), from, out) }
 	own := slices.DeleteFunc(slices.Clone(all), func(x *ocr.Observation) bool { return x.By != l.self })
 	l.drafts = map[oracle.Head]oracle.Report{}
@@ -104,7 +104,7 @@ func (l *liar) lead(round uint64, all []*ocr.Observation, out *process.Output) {
 	l.earlier = all
 }
 
-func (l *liar) propose(r *oracle.Report, from []*ocr.Observation, out *process.Output) {
+func (l *byzantine) propose(r *oracle.Report, from []*ocr.Observation, out *process.Output) {
 	l.drafts[r.Head()] = *r
 	m := &ocr.Proposal{Vote: &ocr.Vote{By: l.self, Head: r.Head()}, Observations: from}
 	for _, id := range l.group {
@@ -113,7 +113,7 @@ func (l *liar) propose(r *oracle.Report, from []*ocr.Observation, out *process.O
 }
 
 // count publishes a draft after each vote for it, whether the votes are enough or not.
-func (l *liar) count(v *ocr.Vote, out *process.Output) {
+func (l *byzantine) count(v *ocr.Vote, out *process.Output) {
 	r, ok := l.drafts[v.Head]
 	if !ok || slices.ContainsFunc(r.Signatures, func(s oracle.Signature) bool { return s.Operator == int(v.By) }) {
 		return

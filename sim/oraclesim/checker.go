@@ -15,13 +15,13 @@ type monitor interface {
 	Lies(process.ID)
 }
 
-// A judge compares each report that an honest operator takes with the sources.
-type judge struct {
+// A checker compares each report that an honest operator accepts with the sources.
+type checker struct {
 	monitor
 	run *run
 }
 
-func (j judge) Stepped(id process.ID, p process.Process, in *process.Input, effects []process.Effect) error {
+func (j checker) Stepped(id process.ID, p process.Process, in *process.Input, effects []process.Effect) error {
 	news := p.(*ocr.Operator).News()
 	for _, d := range news.Deviations {
 		if slices.Contains(j.run.liars, d.By) {
@@ -42,10 +42,10 @@ func (r *run) take(id process.ID, report *oracle.Report) error {
 		r.Values += len(report.Entries)
 	}
 	r.holders[report.Round] = append(r.holders[report.Round], id)
-	return r.market.judge(report)
+	return r.market.check(report)
 }
 
-// overhear checks each vote that an honest operator sends. The monitor does not see those that go to a liar.
+// overhear checks each vote that an honest operator sends. The monitor does not see those that go to a Byzantine one.
 func (r *run) overhear(f *world.Flight) {
 	v, ok := f.Msg.(*ocr.Vote)
 	if !ok || r.w.Lies(f.From) {

@@ -24,8 +24,8 @@ const (
 // fadingRounds pass after the first phase, until its late messages have arrived and all operators are up.
 const fadingRounds = 5
 
-// The weather has the faults of the first phase. Each seed has only some; chances are in millionths.
-type weather struct {
+// A faultProfile lists the faults of the first phase. Each seed enables only some; probabilities are in millionths.
+type faultProfile struct {
 	faultyRounds          int
 	loss, duplicate, late int // of a message
 	crash, compact        int // after a step
@@ -33,9 +33,9 @@ type weather struct {
 	skew                  time.Duration
 }
 
-func drawWeather(d *rng.Source, rounds int) weather {
+func drawFaultProfile(d *rng.Source, rounds int) faultProfile {
 	maybe := func(low, high int) int { return d.Below(2) * d.Scale(low, high) }
-	return weather{faultyRounds: rounds, loss: maybe(5000, 200_000), duplicate: maybe(5000, 200_000),
+	return faultProfile{faultyRounds: rounds, loss: maybe(5000, 200_000), duplicate: maybe(5000, 200_000),
 		late: maybe(5000, 200_000), crash: maybe(5000, 200_000), compact: maybe(5000, 200_000),
 		partition: maybe(50_000, 500_000), skew: time.Duration(maybe(10, 1000)) * period / 1000}
 }

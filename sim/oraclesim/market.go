@@ -106,8 +106,8 @@ func (m *market) lie(q *quote, f *feeds.Feed) feeds.Answer {
 	return feeds.Answer{Value: oracle.Value{Units: rng.Pick(&m.dice, lies)}}
 }
 
-// judge returns an error if a report has a value beyond what the honest sources said.
-func (m *market) judge(r *oracle.Report) error {
+// check returns an error if a report has a value beyond what the honest sources said.
+func (m *market) check(r *oracle.Report) error {
 	for _, e := range r.Entries {
 		said, numeric := m.rounds[r.Round].said[e.Feed]
 		v, ok := oracle.Number(e.Value)

@@ -1,18 +1,19 @@
-// Package oraclesim simulates an oracle network whose sources and operators lie. The operators are the processes of
-// protocol/ocr in a World, and compute their values with package feeds, as live ones do. One seed determines a run.
+// Package oraclesim simulates an oracle network with Byzantine sources and operators. The operators are the processes
+// of protocol/ocr in a World, and compute their values with package feeds, as live ones do. A seed determines a run.
 //
-// In the first phase messages are lost, duplicated and late, links are cut, operators crash, and their clocks differ by
-// up to a period. In the second phase only the lies go on. Beside what the World and the protocol's monitor check:
+// In the first phase, messages are lost, duplicated and delayed, links are cut, operators crash, and their clocks
+// differ by up to a period. In the second phase, only the Byzantine faults continue. A run checks these properties in
+// addition to those of the World and of the protocol's monitor:
 //
-//	SourceRange   a reported value lies within what honest sources said in its round
+//	SourceRange   a reported value is within the range that honest sources gave in its round
 //	Liveness      in the second phase, each round with an honest leader brings its report to all honest operators
-//	CatchUp       in the end, each honest operator has a report of each feed that is as new as its heartbeat asks
+//	CatchUp       in the end, each honest operator has a report of each feed that is as new as its heartbeat requires
 //
-// A lying operator is a Liar with a twin (world.World.Twin). During the first phase, the adversary of package
+// A Byzantine operator is a Liar with a twin (world.World.Twin). During the first phase, the adversary of package
 // sim/adversary also mutates its messages.
 //
-// A lying source tells each operator something else: a
-// value that is far off, one just outside the honest ones, or nothing.
+// A Byzantine source gives each operator a different answer: an outlier, a value just outside the honest range, or
+// none.
 package oraclesim
 
 import (
@@ -77,7 +78,7 @@ type run struct {
 
 	adversary *adversary.Adversary // nil after the first phase, or if all operators are honest
 
-	weather
+	faultProfile
 	nodes   []node                    // by ID, from 1; twins follow the operators
 	votes   map[[2]uint64]oracle.Head // of honest operators, by operator and round
 	holders map[uint64][]process.ID   // the honest operators that got the report of a round
@@ -115,7 +116,7 @@ func newRun(o *Options) *run {
 			r.liars = append(r.liars, id)
 		}
 	}
-	r.weather = drawWeather(&r.dice, cmp.Or(o.Rounds, DefaultRounds))
+	r.faultProfile = drawFaultProfile(&r.dice, cmp.Or(o.Rounds, DefaultRounds))
 	r.Rounds = r.faultyRounds + fadingRounds + 2*r.Operators
 	r.market = newMarket(rng.New(o.Seed, 1), r.Sources, r.LyingSources)
 	r.nodes = make([]node, 1+r.Operators+r.Liars)
@@ -124,7 +125,7 @@ func newRun(o *Options) *run {
 	return r
 }
 
-// protocol returns the real one, with the liars in their places and a judge beside its monitor.
+// protocol returns the real one, with the Byzantine operators in place and a checker beside its monitor.
 func (r *run) protocol() process.Protocol {
 	honest := ocr.New(ocr.Options{Period: period, Feeds: r.market.config.Rules()})
 	p := honest
@@ -134,7 +135,7 @@ func (r *run) protocol() process.Protocol {
 		}
 		return honest.New(c)
 	}
-	p.Monitor = func() process.Monitor { return judge{honest.Monitor().(monitor), r} }
+	p.Monitor = func() process.Monitor { return checker{honest.Monitor().(monitor), r} }
 	return p
 }
 

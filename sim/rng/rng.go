@@ -1,5 +1,5 @@
-// Package rng generates all random choices of a simulation: the same seed gives the same
-// numbers on every machine.
+// Package rng is the deterministic random number generator of simulations: a seed gives the same numbers on every
+// machine.
 package rng
 
 import (

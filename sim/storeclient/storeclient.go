@@ -1,10 +1,9 @@
-// Package storeclient simulates a client of a process.Store: it makes requests, remembers what
-// it has read, and checks the store's promises.
+// Package storeclient simulates a client of a process.Store: it issues requests, remembers what it has read, and
+// checks the store's session guarantees.
 //
-// A guest usually stays with one replica, because the promises hold there. When it moves,
-// it first presents its token to the new replica, and continues its session. If its
-// replica is gone for good, it starts a new session at another one, because no other
-// replica may ever have the writes that its token stands for.
+// A client normally stays with one replica, because the guarantees hold there. When it moves, it first presents its
+// session token to the new replica and then continues the session. If its replica is permanently lost, it starts a
+// new session elsewhere, because no other replica may ever receive the writes that its token covers.
 package storeclient
 
 import (

@@ -1,6 +1,6 @@
-// Package signtest has a small protocol with signed messages, to test hosts: each replica
-// that is asked something tells all what it claims, and whoever hears a claim reports it to
-// all. Some variants lie about the signatures of others.
+// Package signtest provides a small protocol with signed messages, for testing hosts. A replica that receives a
+// request broadcasts a claim, and every replica that receives a claim broadcasts a report of it. Some variants forge
+// the signatures of other replicas.
 package signtest
 
 import (

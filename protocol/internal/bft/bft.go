@@ -1,18 +1,18 @@
-// Package bft has what the protocols for lying replicas share: signed votes and certificates,
-// quorums, signed requests in batches, and the checkpoints of what was executed.
+// Package bft contains what the Byzantine fault-tolerant (BFT) protocols share: signed votes, quorum certificates,
+// batches of signed requests, and checkpoints of the executed state.
 //
-// A protocol orders batches and gives each a slot. The parts here see to the rest:
+// A protocol orders batches by assigning each to a slot. This package does the rest:
 //
-//	Group        who votes, and how many are a quorum
-//	Vote         the signed statement of a replica; a quorum of equal ones is a Certificate
-//	Bundle       what clients asked of one replica at one time, signed by it
-//	Pool         the bundles that wait to be executed, and what the clients of this replica wait for
-//	Summary      what the batches up to a slot lead to, the same at all honest replicas
+//	Group        the voters and their quorum size
+//	Vote         a replica's signed statement; a quorum of matching votes is a Certificate
+//	Bundle       the requests that one replica received from clients at one time, signed by that replica
+//	Pool         the bundles that await execution, and the requests that this replica's clients wait for
+//	Summary      the result of the batches up to a slot, which is the same at all honest replicas
 //	Ledger       what this replica has executed, and its checkpoints
-//	Images       when others were sent the application's state
-//	Witness      what honest replicas said, for the monitor of a protocol
+//	Images       when each replica was last sent a snapshot of the application
+//	Witness      what honest replicas have said, for a protocol's monitor
 //
-// Signatures are made and verified by the host; see process.Signed.
+// The host creates and verifies signatures; see process.Signed.
 package bft
 
 import (
@@ -80,7 +80,7 @@ type Group []process.ID
 // Has reports whether id is in the group.
 func (g Group) Has(id process.ID) bool { return slices.Contains(g, id) }
 
-// Faults is f: how many replicas may lie.
+// Faults is f: the number of Byzantine replicas that the group tolerates.
 func (g Group) Faults() int { return quorum.MostFaults(len(g), quorum.Byzantine) }
 
 // Quorum is the number of replicas such that any two quorums share an honest one.

@@ -22,7 +22,7 @@ func (*Contradiction) Kind() string { return "Contradiction" }
 // Append appends the form on the wire.
 func (m *Contradiction) Append(b []byte) []byte { return m.Other.Append(m.One.Append(b)) }
 
-// Sign implements process.Signed: the signatures are those of the liar.
+// Sign implements process.Signed: the signatures are those of the equivocating replica.
 func (m *Contradiction) Sign(process.Signer) process.Msg { return m }
 
 // Accuses implements process.Accusation.

@@ -9,9 +9,9 @@ import (
 )
 
 // Images remembers when each replica was last sent the application's state, which may be large.
-type Images []image
+type Images []stateSent
 
-type image struct {
+type stateSent struct {
 	to process.ID
 	at time.Duration
 }
@@ -19,10 +19,10 @@ type image struct {
 // Due reports whether a replica may be sent the state now: not again while it may still be on its way.
 // If so, it counts as sent.
 func (s *Images) Due(to process.ID, now, pause time.Duration) bool {
-	i := slices.IndexFunc(*s, func(x image) bool { return x.to == to })
+	i := slices.IndexFunc(*s, func(x stateSent) bool { return x.to == to })
 	switch {
 	case i < 0:
-		*s = append(*s, image{to, now})
+		*s = append(*s, stateSent{to, now})
 	case now-(*s)[i].at < pause:
 		return false
 	default:

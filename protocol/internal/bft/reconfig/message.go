@@ -12,7 +12,7 @@ type In struct {
 	process.Msg
 }
 
-// Accusation is an In with a proof that a replica lied.
+// Accusation is an In with equivocation evidence.
 type Accusation struct{ In }
 
 // A Link says how an era follows the one before.
@@ -72,8 +72,8 @@ func (*Ending) Kind() string { return "Ending" }
 // Kind implements process.Msg.
 func (*Ended) Kind() string { return "Ended" }
 
-// pen signs for one era.
-type pen struct {
+// eraSigner signs for one era.
+type eraSigner struct {
 	process.Signer
 	era uint64
 }
@@ -83,28 +83,28 @@ func of(era uint64, digest []byte) []byte {
 	return d[:]
 }
 
-func (p pen) Sign(digest []byte) []byte { return p.Signer.Sign(of(p.era, digest)) }
+func (s eraSigner) Sign(digest []byte) []byte { return s.Signer.Sign(of(s.era, digest)) }
 
-// lens verifies what was signed for one era.
-type lens struct {
+// eraVerifier verifies what was signed for one era.
+type eraVerifier struct {
 	process.Verifier
 	era uint64
 }
 
-func (l lens) Verify(by process.ID, digest, signature []byte) bool {
-	return l.Verifier.Verify(by, of(l.era, digest), signature)
+func (v eraVerifier) Verify(by process.ID, digest, signature []byte) bool {
+	return v.Verifier.Verify(by, of(v.era, digest), signature)
 }
 
 // Sensible implements process.Checker.
-func (l lens) Sensible(reqs []process.Request) bool {
-	c, ok := l.Verifier.(process.Checker)
+func (v eraVerifier) Sensible(reqs []process.Request) bool {
+	c, ok := v.Verifier.(process.Checker)
 	return !ok || c.Sensible(reqs)
 }
 
 // Sign implements process.Signed.
 func (m *In) Sign(s process.Signer) process.Msg {
 	if o, ok := m.Msg.(process.Signed); ok {
-		return &In{m.Era, o.Sign(pen{s, m.Era})}
+		return &In{m.Era, o.Sign(eraSigner{s, m.Era})}
 	}
 	return m
 }
@@ -112,7 +112,7 @@ func (m *In) Sign(s process.Signer) process.Msg {
 // Verify implements process.Signed.
 func (m *In) Verify(v process.Verifier) bool {
 	o, ok := m.Msg.(process.Signed)
-	return ok && o.Verify(lens{v, m.Era})
+	return ok && o.Verify(eraVerifier{v, m.Era})
 }
 
 // Accuses implements process.Accusation.

@@ -8,18 +8,18 @@ import (
 	"althing/protocol/internal/bft"
 )
 
-// A watch has one monitor of the protocol for each era.
-type watch struct {
+// An eraMonitor has one monitor of the protocol for each era.
+type eraMonitor struct {
 	make func() process.Monitor
 	eras map[uint64]process.Monitor
 	lies []process.ID
 }
 
-func newWatch(monitor func() process.Monitor) *watch {
-	return &watch{make: monitor, eras: map[uint64]process.Monitor{1: monitor()}}
+func newEraMonitor(monitor func() process.Monitor) *eraMonitor {
+	return &eraMonitor{make: monitor, eras: map[uint64]process.Monitor{1: monitor()}}
 }
 
-func (w *watch) in(era uint64) process.Monitor {
+func (w *eraMonitor) in(era uint64) process.Monitor {
 	m := w.eras[era]
 	if m == nil {
 		m = w.make()
@@ -47,7 +47,7 @@ func part(m process.Msg) (era uint64, inner process.Msg) {
 }
 
 // Stepped implements process.Monitor.
-func (w *watch) Stepped(id process.ID, p process.Process, in *process.Input, effects []process.Effect) error {
+func (w *eraMonitor) Stepped(id process.ID, p process.Process, in *process.Input, effects []process.Effect) error {
 	of, msg := part(in.Msg)
 	did := map[uint64][]process.Effect{}
 	if of != 0 {
@@ -78,14 +78,14 @@ func (w *watch) Stepped(id process.ID, p process.Process, in *process.Input, eff
 }
 
 // Crashed implements process.Monitor.
-func (w *watch) Crashed(id process.ID) {
+func (w *eraMonitor) Crashed(id process.ID) {
 	for _, m := range w.eras {
 		m.Crashed(id)
 	}
 }
 
 // Lies is told of a replica whose votes mean nothing.
-func (w *watch) Lies(id process.ID) {
+func (w *eraMonitor) Lies(id process.ID) {
 	w.lies = append(w.lies, id)
 	for _, m := range w.eras {
 		m.(interface{ Lies(process.ID) }).Lies(id)
@@ -93,8 +93,8 @@ func (w *watch) Lies(id process.ID) {
 }
 
 // Clone returns an independent copy.
-func (w *watch) Clone() process.Monitor {
-	c := &watch{w.make, map[uint64]process.Monitor{}, slices.Clone(w.lies)}
+func (w *eraMonitor) Clone() process.Monitor {
+	c := &eraMonitor{w.make, map[uint64]process.Monitor{}, slices.Clone(w.lies)}
 	for era, m := range w.eras {
 		c.eras[era] = m.(interface{ Clone() process.Monitor }).Clone()
 	}
@@ -102,7 +102,7 @@ func (w *watch) Clone() process.Monitor {
 }
 
 // AppendState appends all that w remembers in one canonical form.
-func (w *watch) AppendState(b []byte) []byte {
+func (w *eraMonitor) AppendState(b []byte) []byte {
 	for _, era := range slices.Sorted(maps.Keys(w.eras)) {
 		b = w.eras[era].(interface{ AppendState([]byte) []byte }).AppendState(b)
 	}

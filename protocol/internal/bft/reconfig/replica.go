@@ -26,7 +26,7 @@ func Of(p process.Protocol) process.Protocol {
 		return &Replica{cfg: settings.Complete(c), found: func() Instance { return found(c).(Instance) }}
 	}
 	p.Decode = decoder(p.Decode)
-	p.Monitor = func() process.Monitor { return newWatch(monitor) }
+	p.Monitor = func() process.Monitor { return newEraMonitor(monitor) }
 	return p
 }
 

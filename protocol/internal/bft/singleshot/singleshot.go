@@ -1,9 +1,10 @@
-// Package singleshot decides one value among replicas of which up to a third may lie. It is Algorithm 1 of Buchman, Kwon
-// and Milosevic, "The latest gossip on BFT consensus", 2018, for one height: comments name its lines.
+// Package singleshot implements single-shot Byzantine consensus: it decides one value while fewer than a third of the
+// replicas are faulty. It is Algorithm 1 of Buchman, Kwon and Milosevic, "The latest gossip on BFT consensus", 2018,
+// for one height. Comments cite its line numbers.
 //
-// A value is a digest. What it stands for, and whether it is valid, is the affair of the protocol, its Host. A
-// value that is valid at one honest replica must become valid at all: the decision waits for nobody else. The
-// timeouts of a round are counted in Ticks of the host, and grow with the rounds.
+// A value is a digest. The enclosing protocol, the Host, defines its meaning and validity. A value that is valid at
+// one honest replica must become valid at all of them, because the decision waits for nobody else. Timeouts are
+// counted in Ticks of the host and grow with each round.
 package singleshot
 
 import (
