@@ -96,6 +96,6 @@
 // A replica votes only for a block whose batch leaves room in a frame for certificates; see bft.Limits. Each
 // proposer has its own share of the spare blocks.
 //
-// The group of an instance is fixed: package eras founds another one for each new group. A leader may use all
+// The group of an instance is fixed: package reconfig starts another one for each new group. A leader may use all
 // the time until the timer ends for each of its blocks, and keeps its turn.
 package hotstuff

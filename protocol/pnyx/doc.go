@@ -44,7 +44,7 @@
 //	Pledge       replica, all              it will never lock the transaction
 //	Proposal     proposer, all             in the decision about one transaction: to keep it, with its certificate;
 //	                                       or to drop it, with the pledges of a quorum
-//	Prevote, Precommit   replica, all      see package single
+//	Prevote, Precommit   replica, all      see package singleshot
 //	Report       replica, all              regularly: what it knows and said of a transaction that is not finished
 //	Status       replica, all              regularly: what is finished here
 //	Decision     replica, one that lacks   what became of a transaction, with the proof

@@ -81,5 +81,5 @@
 //
 // A replica ignores the proposal of a new batch that leaves no room in a frame for a certificate; see bft.Limits.
 //
-// The group of an instance is fixed. Package eras founds another instance for each new group.
+// The group of an instance is fixed. Package reconfig starts another instance for each new group.
 package tendermint

@@ -162,7 +162,7 @@ const (
 	tagState
 	tagContradiction
 
-	// FirstEraTag is the first of those of package eras.
+	// FirstEraTag is the first of those of package reconfig.
 	FirstEraTag = 8
 	// FirstTag is the first number that a protocol gives to a message of its own.
 	FirstTag = 16

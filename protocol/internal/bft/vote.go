@@ -30,7 +30,7 @@ const (
 	// Endorse says that By voted for block Digest, the N-th of its chain, in round View, and for no
 	// other in that round: the vote of HotStuff.
 	Endorse
-	// Succeed says that Digest is that of the link by which era N follows the one before; see package eras.
+	// Succeed says that Digest is that of the link by which era N follows the one before; see package reconfig.
 	Succeed
 	// Pledge says that By locks transaction N with Digest, or that it never will. See package pnyx.
 	Pledge
