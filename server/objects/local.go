@@ -32,7 +32,7 @@ type Local struct {
 // NewLocal returns the store of a node. members returns those of the cluster.
 func NewLocal(data *node.LeaderlessReplica, self process.ID, members func() []process.ID) *Local {
 	l := &Local{data: data, self: self, members: members, clock: newClusterClock(systemClocks())}
-	l.metrics = newMetrics(l)
+	l.metrics = newMetrics(l.metricSources())
 	data.SetDate(func() time.Duration { t, _ := l.clock.now(); return t })
 	l.text = !data.Keeps()
 	data.Answer(l.answer)

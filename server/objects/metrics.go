@@ -10,7 +10,7 @@ import (
 	"althing/protocol/dynamo"
 )
 
-// An outcome is what became of a request, as the label of a metric names it.
+// An outcome is the result of a request, as a label value.
 type outcome string
 
 const (
@@ -46,7 +46,7 @@ func outcomeOf(err error) outcome {
 	return failed
 }
 
-// metrics are the numbers of the store at one node.
+// metrics are the store's metrics at one node.
 type metrics struct {
 	served func(process.Kind, time.Duration) // see OnServed
 
@@ -55,44 +55,56 @@ type metrics struct {
 	requests   *prometheus.CounterVec // kind, outcome
 	took       *prometheus.HistogramVec
 	offset     *prometheus.GaugeVec
-	numbers    []number
+	numbers    []reportMetric
 	report     func() (dynamo.Report, error)
 	unapplied  prometheus.GaugeFunc
 	correction prometheus.GaugeFunc
 	draining   prometheus.GaugeFunc
 }
 
-// successes are the metrics of requests of one kind that were done: to find them by their labels takes long.
+// successes caches the series of successful requests of one kind, because a lookup by labels is slow.
 type successes struct {
 	count prometheus.Counter
 	took  prometheus.Observer
 }
 
-// A number is one of a report.
-type number struct {
+// A reportMetric is one field of a dynamo.Report.
+type reportMetric struct {
 	desc *prometheus.Desc
 	kind prometheus.ValueType
 	of   func(*dynamo.Report) float64
 }
 
-func newMetrics(l *Local) *metrics {
+// metricSources are the functions that a scrape reads the store's state with.
+type metricSources struct {
+	report                          func() (dynamo.Report, error)
+	unapplied, correction, draining func() float64
+}
+
+func (l *Local) metricSources() metricSources {
+	return metricSources{report: l.Report, draining: l.draining,
+		unapplied:  func() float64 { return float64(l.data.Unapplied()) },
+		correction: func() float64 { _, d := l.clock.now(); return d.Seconds() }}
+}
+
+func newMetrics(from metricSources) *metrics {
 	m := &metrics{
-		report: l.Report,
+		report: from.report,
 		unapplied: prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "althing_objects_unapplied_bytes",
-			Help: "Data that are in the log and not yet in the database. If they grow, the disk is too slow."},
-			func() float64 { return float64(l.data.Unapplied()) }),
+			Help: "Bytes in the WAL that are not yet in the database. Growth means that the disk is too slow."},
+			from.unapplied),
 		correction: prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "althing_clock_correction_seconds",
-			Help: "What this member adds to its system clock to timestamp writes. It is 0 unless that clock is wrong."},
-			func() float64 { _, d := l.clock.now(); return d.Seconds() }),
+			Help: "Offset added to the system clock to timestamp writes; 0 unless that clock is wrong."},
+			from.correction),
 		draining: prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "althing_objects_draining",
-			Help: "1 if this member has left the ring, and its removal from the cluster is not finished."}, l.draining),
+			Help: "1 if this member has left the ring but is not yet removed from the cluster."}, from.draining),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "althing_objects_requests_total",
-			Help: "Requests to the store of this member, by what became of them."}, []string{"kind", "outcome"}),
+			Help: "Requests to the store through this member, by outcome."}, []string{"kind", "outcome"}),
 		took: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "althing_objects_request_duration_seconds",
-			Help: "Duration of requests that were done.", Buckets: prometheus.ExponentialBuckets(.000_25, 2, 15)},
+			Help: "Latency of successful requests.", Buckets: prometheus.ExponentialBuckets(.000_25, 2, 15)},
 			[]string{"kind"}),
 		offset: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "althing_clock_offset_seconds",
-			Help: "How far the clock of another member is ahead. The last writer is found by these clocks."},
+			Help: "How far a peer's clock is ahead. Last-write-wins resolution depends on these clocks."},
 			[]string{"To"}),
 	}
 	for kind, s := range map[string]*successes{"read": &m.reads, "write": &m.writes} {
@@ -102,28 +114,28 @@ func newMetrics(l *Local) *metrics {
 		}
 	}
 	add := func(kind prometheus.ValueType, name, help string, of func(*dynamo.Report) float64) {
-		m.numbers = append(m.numbers, number{prometheus.NewDesc(name, help, nil, nil), kind, of})
+		m.numbers = append(m.numbers, reportMetric{prometheus.NewDesc(name, help, nil, nil), kind, of})
 	}
-	const level, count = prometheus.GaugeValue, prometheus.CounterValue
-	add(level, "althing_objects_parts", "Parts of the data that this member holds.",
+	const gauge, counter = prometheus.GaugeValue, prometheus.CounterValue
+	add(gauge, "althing_objects_parts", "Partition replicas that this member holds.",
 		func(r *dynamo.Report) float64 { return float64(r.Places) })
-	add(level, "althing_objects_parts_leaving", "Parts of the data that this member hands over to others.",
+	add(gauge, "althing_objects_parts_leaving", "Partition replicas that this member is handing off to others.",
 		func(r *dynamo.Report) float64 { return float64(r.Leaving) })
-	add(level, "althing_objects_hints", "Keys that this member keeps for others.",
+	add(gauge, "althing_objects_hints", "Keys that this member holds for others, awaiting hinted handoff.",
 		func(r *dynamo.Report) float64 { return float64(r.Hints) })
-	add(level, "althing_objects_members_down", "Members that do not answer this one.",
+	add(gauge, "althing_objects_members_down", "Peers that this member cannot reach.",
 		func(r *dynamo.Report) float64 { return float64(len(r.Down)) })
-	add(level, "althing_objects_timestamp_ahead_seconds", "How far in the future a recently seen timestamp is, if "+
+	add(gauge, "althing_objects_timestamp_ahead_seconds", "How far in the future a recently seen timestamp is, if "+
 		"that is more than the store accepts.", func(r *dynamo.Report) float64 { return r.Ahead.Seconds() })
-	add(count, "althing_objects_siblings_total", "Reads that showed several values.",
+	add(counter, "althing_objects_siblings_total", "Reads that returned siblings (concurrent values).",
 		func(r *dynamo.Report) float64 { return float64(r.Siblings) })
-	add(count, "althing_objects_read_repairs_total", "Copies that a read brought up to date.",
+	add(counter, "althing_objects_read_repairs_total", "Replicas updated by read repair.",
 		func(r *dynamo.Report) float64 { return float64(r.Repairs) })
-	add(count, "althing_objects_comparisons_total", "Parts of the data that were compared with another member by "+
-		"their hash trees.", func(r *dynamo.Report) float64 { return float64(r.Comparisons) })
-	add(count, "althing_objects_keys_exchanged_total", "Keys that differed in comparisons.",
+	add(counter, "althing_objects_comparisons_total", "Partitions compared with a peer by Merkle-tree anti-entropy.",
+		func(r *dynamo.Report) float64 { return float64(r.Comparisons) })
+	add(counter, "althing_objects_keys_exchanged_total", "Keys that anti-entropy found to differ.",
 		func(r *dynamo.Report) float64 { return float64(r.Exchanged) })
-	add(count, "althing_objects_hints_handed_over_total", "Keys that this member kept for others, and that they took.",
+	add(counter, "althing_objects_hints_handed_over_total", "Keys delivered by hinted handoff.",
 		func(r *dynamo.Report) float64 { return float64(r.HandedOver) })
 	return m
 }
@@ -151,7 +163,7 @@ func (m *metrics) observe(verb string, took time.Duration, err error) {
 	}
 }
 
-// OnServed has f told of each request that succeeded. Call it before the first one.
+// OnServed registers a callback for each successful request. Call it before the first request.
 func (l *Local) OnServed(f func(kind process.Kind, took time.Duration)) { l.metrics.served = f }
 
 // Describe implements prometheus.Collector.

@@ -25,13 +25,13 @@ func newMetrics(b *board) *metrics {
 	m.values = counter("values_total", "Values in the reports that this operator received.").WithLabelValues()
 	m.signed = counter("signatures_made_total", "Signatures that this operator made.").WithLabelValues()
 	m.verified = counter("signatures_verified_total", "Signatures that this operator verified.").WithLabelValues()
-	m.sources = counter("source_problems_total", "Values that a source failed to give, or that a filter rejected.",
+	m.sources = counter("source_problems_total", "Values that a source failed to provide or a filter rejected.",
 		"source", "problem")
-	m.deviations = counter("deviations_total", "Deviations of operators.", "operator", "kind")
+	m.deviations = counter("deviations_total", "Observed deviations from the protocol.", "operator", "kind")
 	m.blind = add.NewGauge(prometheus.GaugeOpts{Name: "feeds_without_value",
 		Help: "Feeds for which this operator had no value in its last round."})
 	m.delay = add.NewHistogram(prometheus.HistogramOpts{Name: "report_delay_seconds",
-		Help:    "Time from the beginning of a round, when the sources are asked, until its report is here.",
+		Help:    "Time from the start of a round, when the sources are queried, until its report arrives.",
 		Buckets: prometheus.ExponentialBucketsRange(0.002, 60, 56)})
 	return m
 }
@@ -40,7 +40,7 @@ func newMetrics(b *board) *metrics {
 type reportTimes struct{ board *board }
 
 var reportTime = prometheus.NewDesc("althing_oracle_feed_timestamp_seconds",
-	"Time of the latest report with the feed; 0 if there is none.", []string{"feed"}, nil)
+	"Time of the latest report that contains the feed; 0 if there is none.", []string{"feed"}, nil)
 
 func (reportTimes) Describe(to chan<- *prometheus.Desc) { to <- reportTime }
 

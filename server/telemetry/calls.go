@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/metadata"
 )
 
-// A Method is one that clients may call.
+// A Method is a gRPC method that clients may call.
 type Method struct {
 	Service, Name                string // "etcdserverpb.KV", "Put"
 	ClientStreams, ServerStreams bool
@@ -28,7 +28,7 @@ func (m *Method) kind() string {
 	return "unary"
 }
 
-// calls counts what clients call, under the names that gRPC servers use, and those of etcd.
+// calls holds the RPC metrics, under the standard gRPC names and etcd's.
 type calls struct {
 	started, handled, received, sent *prometheus.CounterVec
 	took                             *prometheus.HistogramVec
@@ -43,7 +43,7 @@ type method struct {
 	handled        map[string]prometheus.Counter // by status code
 	received, sent prometheus.Counter            // messages
 	unary          bool
-	took           prometheus.Observer      // nil of a stream, which lasts as long as its client wants
+	took           prometheus.Observer      // nil for a stream, whose duration is up to the client
 	etcd           [2][]prometheus.Observer // etcd's metrics of the same time, of calls that fail and that succeed
 }
 
@@ -62,11 +62,11 @@ func (c *calls) begin(i instruments) {
 		append(labels, "grpc_code")...)
 	c.received = i.counterVec("grpc_server_msg_received_total", "Messages received from clients.", labels...)
 	c.sent = i.counterVec("grpc_server_msg_sent_total", "Messages sent to clients.", labels...)
-	c.took = i.histograms("grpc_server_handling_seconds", "Duration of RPCs, without streams.",
+	c.took = i.histograms("grpc_server_handling_seconds", "Latency of unary RPCs.",
 		prometheus.DefBuckets, labels...)
-	c.requestTimes = i.histograms("etcd_server_request_duration_seconds", "Time from a request to its answer.",
+	c.requestTimes = i.histograms("etcd_server_request_duration_seconds", "Latency of client requests.",
 		diskBuckets, "type", "success")
-	c.rangeTimes = i.histograms("etcd_server_range_duration_seconds", "Duration of ranges.",
+	c.rangeTimes = i.histograms("etcd_server_range_duration_seconds", "Latency of Range requests.",
 		prometheus.ExponentialBuckets(.0001, 2, 20), "success")
 	duration := func(name, help string, first float64, buckets int) prometheus.Observer {
 		return i.histogram(name, help, prometheus.ExponentialBuckets(first, 2, buckets))
@@ -118,8 +118,8 @@ func (c *calls) Serve(methods []Method) {
 	}
 }
 
-// Began returns what counts the calls of a method that begin with the same metadata. The method is named in
-// full. One that nobody serves is not counted, or whoever calls could make series without end.
+// Began returns a function that counts one call of a method, given by its full name, with that metadata. It returns
+// nil for an unknown method, because clients could otherwise create any number of series.
 func (c *calls) Began(full string, md metadata.MD) (began func()) {
 	m := c.methods[full]
 	if m == nil {
@@ -159,7 +159,7 @@ func (c *calls) Handled(full, code string, took time.Duration) {
 	}
 }
 
-// Messages returns what counts the messages of a stream: nil if nobody serves the method.
+// Messages returns the message counters of a streaming method, or nil for an unknown one.
 func (c *calls) Messages(full string) (received, sent prometheus.Counter) {
 	m := c.methods[full]
 	if m == nil {
@@ -168,8 +168,8 @@ func (c *calls) Messages(full string) (received, sent prometheus.Counter) {
 	return m.received, m.sent
 }
 
-// versions counts calls by the version of the API that clients name. They may name what they like, so only
-// the first few of the right form are told apart.
+// versions counts calls by the API version that clients declare. Clients choose that string, so only the first few
+// well-formed values get a series of their own.
 type versions struct {
 	requests *prometheus.CounterVec
 	mu       sync.Mutex
@@ -185,7 +185,7 @@ var versionForm = regexp.MustCompile(`^[0-9]{1,3}\.[0-9]{1,3}$`)
 
 func (v *versions) begin(i instruments) {
 	v.requests = i.counterVec("etcd_server_client_requests_total",
-		"Calls, by the version of the API that the client names.", "type", "client_api_version")
+		"RPCs, by the API version that the client declares.", "type", "client_api_version")
 	v.known = make(map[string]bool)
 }
 

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// Clients has what the server of clients counts itself.
+// Clients holds the metrics of the etcd API server.
 type Clients struct {
 	Renewed, Expired prometheus.Counter // leases
 	Defrags          prometheus.Gauge   // in progress
@@ -26,7 +26,7 @@ type Clients struct {
 	checks             *prometheus.CounterVec // type, name, status
 }
 
-// NewClients returns the metrics of a server that nobody is shown.
+// NewClients returns metrics that are not exposed, for a server without a registry.
 func NewClients() *Clients { return newClients(instruments{prometheus.NewRegistry()}) }
 
 func newClients(i instruments) *Clients {
@@ -34,24 +34,24 @@ func newClients(i instruments) *Clients {
 		return i.histogram("etcd_debugging_server_watch_send_loop_"+name+"_seconds", help, diskBuckets)
 	}
 	return &Clients{
-		Renewed: i.counter("etcd_debugging_lease_renewed_total", "Renewals of leases by this member as the leader."),
+		Renewed: i.counter("etcd_debugging_lease_renewed_total", "Lease renewals by this member as the leader."),
 		Expired: i.counter("etcd_debugging_server_lease_expired_total",
-			"Leases that this member decided to let expire as the leader."),
+			"Leases that this member expired as the leader."),
 		Defrags: i.gauge("etcd_disk_defrag_inflight",
-			"Defragmentations that are in progress. Reads and writes go on meanwhile."),
-		WatchStreams: i.gauge("etcd_debugging_mvcc_watch_stream_total", "Open streams of watchers."),
-		Watchers:     i.gauge("etcd_debugging_mvcc_watcher_total", "Watchers."),
+			"Defragmentations in progress. They block neither reads nor writes."),
+		WatchStreams: i.gauge("etcd_debugging_mvcc_watch_stream_total", "Open watch streams."),
+		Watchers:     i.gauge("etcd_debugging_mvcc_watcher_total", "Active watchers."),
 		events:       i.counter("etcd_debugging_mvcc_events_total", "Events sent to watchers."),
 		sent:         sending("watch_stream_duration", "Time to send events to a watcher."),
-		perEvent:     sending("watch_stream_duration_per_event", "Time to send events to a watcher, for each event."),
-		control:      sending("control_stream_duration", "Time to answer a request of a watcher."),
-		progress:     sending("progress_duration", "Time to tell idle watchers how far they are."),
+		perEvent:     sending("watch_stream_duration_per_event", "Time to send events to a watcher, per event."),
+		control:      sending("control_stream_duration", "Time to answer a watch control request."),
+		progress:     sending("progress_duration", "Time to send progress notifications to idle watchers."),
 		promoted: i.counter("etcd_server_learner_promote_successes",
 			"Learners that this member promoted as the leader."),
 		notPromoted: i.counterVec("etcd_server_learner_promote_failures",
 			"Learners that this member could not promote as the leader.", "Reason"),
-		healthy:   i.counter("etcd_server_health_success", "Answers of /health that said true."),
-		unhealthy: i.counter("etcd_server_health_failures", "Answers of /health that said false."),
+		healthy:   i.counter("etcd_server_health_success", "Successful /health checks."),
+		unhealthy: i.counter("etcd_server_health_failures", "Failed /health checks."),
 		check:     i.gauges("etcd_server_healthcheck", "1 if the last check succeeded.", "type", "name"),
 		checks: i.counterVec("etcd_server_healthchecks_total", "Checks of /livez and /readyz.",
 			"type", "name", "status"),
@@ -73,10 +73,10 @@ func (c *Clients) Sent(events int, start time.Time) {
 	c.perEvent.Observe(took / float64(events))
 }
 
-// Answered records a request of a watcher that was answered since start.
+// Answered records the answer to a watch control request that arrived at start.
 func (c *Clients) Answered(start time.Time) { c.control.Observe(time.Since(start).Seconds()) }
 
-// Told records that idle watchers were told since start how far they are.
+// Told records a round of progress notifications that began at start.
 func (c *Clients) Told(start time.Time) { c.progress.Observe(time.Since(start).Seconds()) }
 
 // Health counts an answer of /health.

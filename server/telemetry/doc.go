@@ -1,30 +1,23 @@
-// Package telemetry is what a node tells its operators: a journal of what
-// happened, and numbers.
+// Package telemetry provides a member's structured log (the journal) and its Prometheus metrics.
 //
-// # The journal
+// # Journal
 //
-// One line is one JSON object with the keys level, timestamp (RFC 3339, UTC),
-// skill, node_id, term, message and context, which is always an object. A line
-// about agreement has the key event too, one of seven:
+// Each line is a JSON object with the keys level, timestamp (RFC 3339, UTC), skill, node_id, term, message and
+// context, which is always an object. A line about consensus also has the key event, with one of seven values:
 //
 //	{"timestamp":"…","level":"INFO","skill":"distributed-systems","node_id":"n1","term":42,
 //	 "message":"a leader was elected","event":"leader_elected","context":{"node_id":"n3","term":42}}
 //	{"timestamp":"…","level":"INFO","skill":"distributed-systems","node_id":"n1","term":42,
 //	 "message":"serving clients","context":{"address":"127.0.0.1:2379"}}
 //
-// A Journal has a method for each event, so that no other can be written, and
-// gives out a *slog.Logger for all that is said in words. On a terminal the
-// same lines are written for people: see TextHandler.
+// A Journal has one method per event, so that no other event can be written, and provides a *slog.Logger for
+// free-form messages. TextHandler formats the same lines for a terminal.
 //
-// # The numbers
+// # Metrics
 //
-// Metrics has a registry of its own, so that several nodes live in one
-// process. What means the same as in etcd has etcd's name; what etcd does not
-// know has the names leader_elections_total, replication_lag_seconds,
-// consensus_latency_seconds and partition_events_total. Every value of every
-// label is there from the beginning, at zero; what belongs to a member goes
-// when it leaves.
+// Each Metrics has its own registry, so that several members can run in one process. A metric that means the same as
+// one of etcd has etcd's name. docs/reference/metrics.md lists them all. Series with fixed label values exist from
+// the start, at zero, and the series of a peer are removed when it leaves the cluster.
 //
-// A Recorder stands between a node and both: it turns what the node sees into
-// events and numbers.
+// A Recorder observes a node and turns its state changes into journal events and metrics.
 package telemetry

@@ -12,8 +12,8 @@ import (
 // some hundred thousand lines, which is months of a healthy node.
 const maxFileBytes = 64 << 20
 
-// A File is the file of a journal. When it is full it becomes NAME.1, and what
-// was NAME.1 is gone. A device or a pipe, such as /dev/null, is never full.
+// A File is a log file with rotation: when it is full, it replaces NAME.1. A device or a pipe, such as /dev/null, is
+// never rotated.
 type File struct {
 	mu    sync.Mutex
 	name  string
@@ -54,7 +54,7 @@ func (f *File) Write(b []byte) (int, error) {
 		return 0, os.ErrClosed
 	}
 	if f.size > 0 && f.size+int64(len(b)) > f.limit {
-		if err := f.turn(); err != nil {
+		if err := f.rotate(); err != nil {
 			return 0, err
 		}
 	}
@@ -63,8 +63,8 @@ func (f *File) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// turn begins a new file. If the old one cannot be moved it is gone on with.
-func (f *File) turn() error {
+// rotate starts a new file. If the old one cannot be renamed, it stays in use.
+func (f *File) rotate() error {
 	if os.Rename(f.name, f.name+".1") != nil {
 		f.size = 0 // so that it is not tried again with every line
 		return nil

@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// instruments makes metrics that are served from then on.
+// instruments creates metrics and registers them.
 type instruments struct{ *prometheus.Registry }
 
 func (i instruments) counter(name, help string) prometheus.Counter {
@@ -33,7 +33,7 @@ func (i instruments) histograms(name, help string, buckets []float64, labels ...
 	return v
 }
 
-// constant serves 1 with a label that says something.
+// constant registers an info metric: a gauge of 1 whose label carries the information.
 func (i instruments) constant(name, help, label, value string) {
 	g := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, []string{label})
 	g.WithLabelValues(value).Set(1)

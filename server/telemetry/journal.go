@@ -26,7 +26,7 @@ const (
 	conflictResolved  event = "conflict_resolved"
 )
 
-// messages say the same in words, for those who read the log without knowing the events.
+// messages describe the events for readers who do not know their names.
 var messages = map[event]string{
 	electionStarted:   "this member stands for election",
 	leaderElected:     "a leader was elected",
@@ -53,7 +53,7 @@ type Journal struct {
 	log  *slog.Logger
 }
 
-// An Outlet is a place that lines go to.
+// An Outlet is a destination of log lines.
 type Outlet struct {
 	To     io.Writer // each line is one Write
 	Format Format
@@ -97,14 +97,14 @@ func replace(groups []string, a slog.Attr) slog.Attr {
 	return a
 }
 
-// Log returns the logger for what is said in words. Its attributes are the
+// Log returns the logger for free-form messages. Its attributes are the
 // context of the line.
 func (j *Journal) Log() *slog.Logger { return j.log }
 
 // SetTerm says which term the lines from here on are of.
 func (j *Journal) SetTerm(term uint64) { j.term.Store(term) }
 
-// ElectionStarted says that this node stands for leader of a group in term.
+// ElectionStarted says that this node started an election in a group and term.
 func (j *Journal) ElectionStarted(group uint32, term uint64) {
 	j.write(slog.LevelInfo, electionStarted, group64(group), slog.Uint64("term", term))
 }
@@ -125,12 +125,12 @@ func (j *Journal) CommitApplied(group uint32, entries int, index uint64) {
 	j.write(slog.LevelDebug, commitApplied, group64(group), slog.Int("entries", entries), slog.Uint64("index", index))
 }
 
-// PartitionDetected names all the members that this node has lost touch with.
+// PartitionDetected names all the members that this node cannot reach.
 func (j *Journal) PartitionDetected(isolated []string) {
 	j.write(slog.LevelWarn, partitionDetected, slog.Any("isolated_nodes", isolated))
 }
 
-// PartitionHealed names the members that this node is in touch with again.
+// PartitionHealed names the members that this node can reach again.
 func (j *Journal) PartitionHealed(nodes []string) {
 	j.write(slog.LevelInfo, partitionHealed, slog.Any("nodes", nodes))
 }

@@ -13,25 +13,25 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// Buckets for agreement, in seconds: the first six are the schema's; the rest
-// are for what takes an election, or several.
+// Buckets for consensus latency, in seconds. The first six are those of the log schema; the others cover requests
+// that wait for one or more elections.
 var consensusBuckets = []float64{.001, .005, .01, .05, .1, .5, 1, 2.5, 5, 10, 30}
 
-// Buckets for a flush, in seconds: from a disk with a battery to one in trouble.
+// Buckets for fsync latency, in seconds, from a battery-backed cache to a failing disk.
 var fsyncBuckets = prometheus.ExponentialBuckets(.000_0625, 2, 17)
 
 const (
 	// slowApply is how long applying a batch may take before it is counted as
-	// slow: what an operator of such a server knows as slow.
+	// slow. etcd uses the same threshold.
 	slowApply = 100 * time.Millisecond
 	// slowRead is how long a linearizable read may wait for the leader before it is
-	// counted as slow. In etcd it is when the leader is asked again.
+	// counted as slow. etcd retries a read index request after this time.
 	slowRead = 500 * time.Millisecond
-	// maxScrapes bounds the scrapes at one time.
+	// maxScrapes bounds the concurrent scrapes.
 	maxScrapes = 4
 )
 
-// An Operation is what a request asked of the group.
+// An Operation is a kind of request to the consensus group.
 type Operation string
 
 // The operations, as the label operation_type names them.
@@ -42,7 +42,7 @@ const (
 	Transfer   Operation = "transfer"
 )
 
-// Metrics are the numbers of one node.
+// Metrics are the Prometheus metrics of one member.
 type Metrics struct {
 	instruments
 	Store   *Store
@@ -62,7 +62,7 @@ type Metrics struct {
 	backedUp   prometheus.Gauge
 	expiry     *prometheus.GaugeVec // file
 	renewal    *prometheus.GaugeVec // file
-	liars      prometheus.Gauge
+	byzantine  prometheus.Gauge
 	leaders    prometheus.Counter
 	failed     prometheus.Counter
 	slow       prometheus.Counter
@@ -86,9 +86,9 @@ func NewMetrics(version, id string, sample func() Sample) *Metrics {
 	m.elections = m.counters("leader_elections_total",
 		"Elections in which this member was a candidate, by result.", "result", "success", "timeout", "split_vote")
 	m.partitions = m.counters("partition_events_total",
-		"Connections to other members that were lost or restored.", "type", "detected", "healed")
+		"Peer connections lost (detected) or restored (healed).", "type", "detected", "healed")
 	m.states = m.counters("althing_states_sent_total",
-		"Snapshots of the state sent to other members.", "result", "success", "failure")
+		"Snapshots sent to peers, by result.", "result", "success", "failure")
 	m.undone = m.counters("althing_entries_undone_total",
 		"Applied writes that a failure rolled back; possible: it is unknown whether they were applied before a "+
 			"restart.",
@@ -96,34 +96,34 @@ func NewMetrics(version, id string, sample func() Sample) *Metrics {
 	m.backups = m.counters("althing_backups_total", "Scheduled backups of this member, by result.",
 		"result", "success", "failure")
 	m.backedUp = m.gauge("althing_backup_last_success_timestamp_seconds",
-		"Time of this member's last scheduled backup; 0: none since it was started.")
+		"Time of this member's last scheduled backup; 0 if there was none since startup.")
 	m.expiry = m.gauges("althing_certificate_expiry_timestamp_seconds",
 		"Time when the first certificate in a file expires.", "file")
 	m.renewal = m.gauges("althing_certificate_renewal_timestamp_seconds",
 		"Time from which the log warns that a certificate in a file will expire.", "file")
-	m.liars = m.gauge("althing_proven_liars",
-		"Other members that lied, by the proofs in this member's data directory; see althing evidence.")
-	m.lag = m.gauges("replication_lag_seconds", "Age of the oldest entry that a follower does not have.", "follower_id")
-	m.lagEntries = m.gauges("replication_lag_entries", "Applied entries that a follower does not have.", "follower_id")
-	m.latency = m.histograms("consensus_latency_seconds", "Time from a request to its answer.", consensusBuckets,
+	m.byzantine = m.gauge("althing_proven_liars",
+		"Byzantine members against which this member holds equivocation evidence; see althing evidence.")
+	m.lag = m.gauges("replication_lag_seconds", "Age of the oldest entry that a follower is missing.", "follower_id")
+	m.lagEntries = m.gauges("replication_lag_entries", "Applied entries that a follower is missing.", "follower_id")
+	m.latency = m.histograms("consensus_latency_seconds", "Latency of successful requests.", consensusBuckets,
 		"operation_type")
 	for _, o := range []Operation{Write, Read, Membership, Transfer} {
 		m.operations[o] = m.latency.WithLabelValues(string(o))
 	}
-	m.leaders = m.counter("etcd_server_leader_changes_seen_total", "Changes of leader that this member has seen.")
-	m.failed = m.counter("etcd_server_proposals_failed_total", "Changes that this member asked for and that failed.")
+	m.leaders = m.counter("etcd_server_leader_changes_seen_total", "Leader changes that this member has seen.")
+	m.failed = m.counter("etcd_server_proposals_failed_total", "Proposals of this member that failed.")
 	m.badReads = m.counter("etcd_server_read_indexes_failed_total",
-		"Linearizable reads of this member for which the leader could not be asked.")
+		"Linearizable reads for which this member could not get a read index from the leader.")
 	m.slowReads = m.counter("etcd_server_slow_read_indexes_total",
 		"Linearizable reads of this member that waited for the leader for more than 500 ms.")
 	m.late = m.counter("etcd_server_heartbeat_send_failures_total",
-		"Heartbeats that this member sent late as the leader, by more than the time between two.")
+		"Heartbeats that this member, as the leader, sent more than one interval late.")
 	m.slow = m.counter("etcd_server_slow_apply_total", "Batches of entries that took longer than 100 ms to apply.")
-	m.walBytes = m.counter("etcd_disk_wal_write_bytes_total", "Bytes written to the log.")
-	m.fsync = m.histogram("etcd_disk_wal_fsync_duration_seconds", "Duration of flushing the log.",
+	m.walBytes = m.counter("etcd_disk_wal_write_bytes_total", "Bytes written to the write-ahead log (WAL).")
+	m.fsync = m.histogram("etcd_disk_wal_fsync_duration_seconds", "Latency of WAL fsync calls.",
 		fsyncBuckets)
-	m.Past = newPast(m.operations[Write], m.operations[Read], m.fsync)
-	m.write = m.histogram("etcd_disk_wal_write_duration_seconds", "Duration of writing the log, before the flush.",
+	m.Past = newRecentSeries(m.operations[Write], m.operations[Read], m.fsync)
+	m.write = m.histogram("etcd_disk_wal_write_duration_seconds", "Latency of WAL writes, without fsync.",
 		fsyncBuckets)
 	m.apply = m.histogram("althing_apply_duration_seconds", "Duration of applying a batch of entries.", fsyncBuckets)
 	m.commit = m.histogram("etcd_disk_backend_commit_duration_seconds",
@@ -143,12 +143,12 @@ func NewMetrics(version, id string, sample func() Sample) *Metrics {
 	return m
 }
 
-// Registry is where others add what they count of this node.
+// Registry returns the member's registry, to which other packages add their metrics.
 func (m *Metrics) Registry() *prometheus.Registry { return m.instruments.Registry }
 
-// Cluster says which version of etcd's API all members have.
+// Cluster records the etcd API version that all members support.
 func (m *Metrics) Cluster(version string) {
-	m.constant("etcd_cluster_version", "Version of etcd's API that all members have.", "cluster_version", version)
+	m.constant("etcd_cluster_version", "etcd API version that all members support.", "cluster_version", version)
 }
 
 // Handler serves the metrics over HTTP.
@@ -158,7 +158,7 @@ func (m *Metrics) Handler(log *slog.Logger) http.Handler {
 	}))
 }
 
-// BackedUp counts one backup that the member made by itself.
+// BackedUp counts one scheduled backup.
 func (m *Metrics) BackedUp(err error) {
 	if err != nil {
 		m.backups.WithLabelValues("failure").Inc()
@@ -174,23 +174,22 @@ func (m *Metrics) Expires(file string, at, renewal time.Time) {
 	m.renewal.WithLabelValues(file).Set(float64(renewal.Unix()))
 }
 
-// Equivocators records how many other members are proven to have lied.
-func (m *Metrics) Equivocators(n int) { m.liars.Set(float64(n)) }
+// Equivocators records the number of members against which there is equivocation evidence.
+func (m *Metrics) Equivocators(n int) { m.byzantine.Set(float64(n)) }
 
-// Synced counts one flush of the log.
+// Synced counts one fsync of the WAL.
 func (m *Metrics) Synced(took time.Duration, bytes int) {
 	m.fsync.Observe(took.Seconds())
 	m.walBytes.Add(float64(bytes))
 }
 
-// Written counts one write to the log, before it is flushed.
+// Written counts one write to the WAL, before its fsync.
 func (m *Metrics) Written(took time.Duration) { m.write.Observe(took.Seconds()) }
 
 // Late counts a heartbeat that this member sent late as the leader.
 func (m *Metrics) Late() { m.late.Inc() }
 
-// Undone counts writes that were done here and have no effect any more, for sure or
-// perhaps.
+// Undone counts applied writes that were certainly or possibly rolled back.
 func (m *Metrics) Undone(_ uint32, certain, possible int) {
 	m.undone.WithLabelValues("certain").Add(float64(certain))
 	m.undone.WithLabelValues("possible").Add(float64(possible))
@@ -205,7 +204,7 @@ func (m *Metrics) Done(o Operation, took time.Duration, err error) {
 		switch {
 		case o != Read:
 			m.failed.Inc()
-		case !errors.Is(err, context.Canceled): // or whoever asked did not wait
+		case !errors.Is(err, context.Canceled): // A client that gave up is no failure of the member.
 			m.badReads.Inc()
 		}
 		return

@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	// PointEvery is the time between two points of a Past.
+	// PointEvery is the time between two points of a RecentSeries.
 	PointEvery = 10 * time.Second
 	// maxPoints is an hour of them: some 30 KB.
 	maxPoints = int(time.Hour / PointEvery)
-	// maxNotes bounds the notes: a cluster that is well has a few in a month.
+	// maxNotes bounds the notes: a healthy cluster has a few in a month.
 	maxNotes = 200
 )
 
-// A RecentSeries is what a member remembers of the last hour, for people who look at it. It is in memory alone.
+// A RecentSeries holds the last hour of rates, latencies and events in memory, for the dashboard.
 type RecentSeries struct {
 	mu      sync.Mutex
 	points  []Point // the oldest first
@@ -29,35 +29,35 @@ type RecentSeries struct {
 	before  map[string]*dto.Histogram    // as they were at the last point
 }
 
-// A Point says what a member did since the point before it.
+// A Point summarizes a member's activity since the previous point.
 type Point struct {
 	Time  int64 `json:"time"` // Unix, in seconds
 	Write Rate  `json:"write"`
 	Read  Rate  `json:"read"`
-	Flush Rate  `json:"flush"` // of the log, to the disk
+	Flush Rate  `json:"flush"` // WAL fsyncs
 }
 
-// A Rate is how often something was done, and how long it took.
+// A Rate is the throughput and latency of one kind of operation.
 type Rate struct {
 	PerSecond float64 `json:"perSecond"`
 	Mean      float64 `json:"mean"` // milliseconds
-	Slow      float64 `json:"slow"` // milliseconds that 99 in 100 did not exceed, by the buckets of the histogram
+	Slow      float64 `json:"slow"` // 99th percentile in milliseconds, rounded up to a histogram bucket
 }
 
-// A Note is an event that changes who leads, or who takes part.
+// A Note is a change of leadership, connectivity or membership.
 type Note struct {
 	Time time.Time `json:"time"`
 	Kind string    `json:"kind"` // election, leader, lost, back, joined or left
 	Text string    `json:"text"`
 }
 
-// A Lag is what a follower does not have yet, by what its leader knows.
+// A Lag is a follower's replication lag, as its leader sees it.
 type Lag struct {
 	Entries uint64  `json:"entries"`
 	Seconds float64 `json:"seconds"`
 }
 
-func newPast(write, read prometheus.Observer, flush prometheus.Metric) *RecentSeries {
+func newRecentSeries(write, read prometheus.Observer, flush prometheus.Metric) *RecentSeries {
 	return &RecentSeries{behind: make(map[string]Lag), before: make(map[string]*dto.Histogram),
 		sources: map[string]prometheus.Metric{
 			"write": write.(prometheus.Metric), "read": read.(prometheus.Metric), "flush": flush, // all are histograms

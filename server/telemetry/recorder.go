@@ -8,9 +8,8 @@ import (
 	"althing/process"
 )
 
-// A Recorder turns what one node sees into events of its Journal and numbers
-// of its Metrics. Its methods may be called by any goroutine; those that a
-// host calls for each batch do little.
+// A Recorder turns the state changes of a node into journal events and metrics. It is safe for concurrent use, and
+// the methods that a host calls for each batch are cheap.
 type Recorder struct {
 	self    process.ID
 	journal *Journal
@@ -115,16 +114,16 @@ func (r *Recorder) Status(id uint32, was, is process.Status) {
 	}
 }
 
-// undecided tells why an election of ours ended without a leader. If we were
-// in touch with as many as it takes to win, the votes went several ways.
+// undecided classifies an election of this node that ended without a leader. If a quorum was reachable, the vote
+// was split.
 func (r *Recorder) undecided() string {
-	touch := 1 // ourselves
+	reachable := 1 // this node
 	for _, up := range r.up {
 		if up {
-			touch++
+			reachable++
 		}
 	}
-	if r.votes > 0 && touch >= r.votes {
+	if r.votes > 0 && reachable >= r.votes {
 		return "split_vote"
 	}
 	return "timeout"
@@ -194,7 +193,7 @@ func (r *Recorder) Applied(id uint32, entries int, index uint64, took time.Durat
 	r.journal.CommitApplied(id, entries, index)
 }
 
-// State is told of an application state that was sent to another member.
+// State records a snapshot that was sent to a peer.
 func (r *Recorder) State(id uint32, to process.ID, bytes int64, err error) {
 	result := "success"
 	if err != nil {
@@ -209,8 +208,8 @@ func (r *Recorder) State(id uint32, to process.ID, bytes int64, err error) {
 	}
 }
 
-// Progress is told now and then, on a leader, what the leader knows of the
-// others. Those it does not speak of have left.
+// Progress periodically records the followers' replication progress on a leader. Members that are not listed have
+// left.
 func (r *Recorder) Progress(id uint32, of []process.Progress) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// A Sample is what a node has to say of itself at one moment.
+// A Sample is the state of a member at one moment.
 type Sample struct {
 	HasLeader, Leader, Learner bool
 
@@ -25,7 +25,7 @@ type Sample struct {
 
 	DiskFree, DiskReserve int64 // bytes; with less than the reserve, writes are refused
 
-	Ranges, Leaderless int // of the cluster, if it is divided; the sequencer may be among the second
+	Ranges, Leaderless int // of the cluster, if it is sharded; Leaderless may include the sequencer
 
 	ClusterVersion uint64
 	MissingVotes   []string // IDs of the members that have not voted for the next cluster version
@@ -47,26 +47,25 @@ type Peer struct {
 	SentBytes, ReceivedBytes, Dropped uint64 // Dropped counts messages
 }
 
-// A gauge is one number of a Sample.
+// A gauge is one metric derived from a Sample.
 type gauge struct {
 	desc *prometheus.Desc
 	kind prometheus.ValueType
 	of   func(*Sample) float64
 }
 
-// A sampler collects the numbers of one Sample together, so that they fit each
-// other.
+// A sampler derives all its metrics from one Sample per scrape, so that they are consistent with each other.
 type sampler struct {
 	self   string
 	sample func() Sample
 	gauges []gauge
-	peers  []peerNumber
+	peers  []peerMetric
 
 	alarms, known, active, votes *prometheus.Desc
 }
 
-// A peerNumber is one number of a Peer.
-type peerNumber struct {
+// A peerMetric is one metric derived from a Peer.
+type peerMetric struct {
 	desc *prometheus.Desc
 	kind prometheus.ValueType
 	of   func(*Peer) float64
@@ -81,19 +80,19 @@ func newSampler(self string, sample func() Sample) *sampler {
 	add := func(name, help string, of func(*Sample) float64) { number(level, name, help, of) }
 	add("etcd_server_has_leader", "1 if this member knows a leader.",
 		func(s *Sample) float64 { return one(s.HasLeader) })
-	add("etcd_server_is_leader", "1 if this member leads.", func(s *Sample) float64 { return one(s.Leader) })
-	add("etcd_server_is_learner", "1 if this member does not vote.",
+	add("etcd_server_is_leader", "1 if this member is leader.", func(s *Sample) float64 { return one(s.Leader) })
+	add("etcd_server_is_learner", "1 if this member is a learner (non-voting).",
 		func(s *Sample) float64 { return one(s.Learner) })
-	add("althing_term", "The term that this member is in.", func(s *Sample) float64 { return float64(s.Term) })
+	add("althing_term", "Current term of this member.", func(s *Sample) float64 { return float64(s.Term) })
 	add("etcd_server_proposals_committed_total", "Entries known to be committed.",
 		func(s *Sample) float64 { return float64(s.Committed) })
 	add("etcd_server_proposals_applied_total", "Entries applied.",
 		func(s *Sample) float64 { return float64(s.Applied) })
 	add("etcd_server_proposals_pending", "Requests of this member that are in progress.",
 		func(s *Sample) float64 { return float64(s.Pending) })
-	add("etcd_server_quota_backend_bytes", "Size of the store above which puts are refused.",
+	add("etcd_server_quota_backend_bytes", "Storage quota: the size above which puts are rejected.",
 		func(s *Sample) float64 { return float64(s.QuotaBytes) })
-	add("etcd_mvcc_db_total_size_in_bytes", "Bytes of the store on the disk.",
+	add("etcd_mvcc_db_total_size_in_bytes", "Size of the store on disk.",
 		func(s *Sample) float64 { return float64(s.SizeBytes) })
 	add("etcd_mvcc_db_total_size_in_use_in_bytes", "Bytes of keys and values not compacted away.",
 		func(s *Sample) float64 { return float64(s.InUseBytes) })
@@ -112,9 +111,9 @@ func newSampler(self string, sample func() Sample) *sampler {
 	addRanges(add)
 	s.addClusterVersion(add)
 	add("althing_leases", "Number of active leases.", func(s *Sample) float64 { return float64(s.Leases) })
-	add("etcd_debugging_mvcc_slow_watcher_total", "Watchers that have not been sent all events yet.",
+	add("etcd_debugging_mvcc_slow_watcher_total", "Watchers that are behind the current revision.",
 		func(s *Sample) float64 { return float64(s.SlowWatchers) })
-	add("etcd_debugging_mvcc_pending_events_total", "Events that wait to be sent to watchers.",
+	add("etcd_debugging_mvcc_pending_events_total", "Events queued for watchers.",
 		func(s *Sample) float64 { return float64(s.PendingEvents) })
 	add("etcd_mvcc_db_open_read_transactions", "Reads of the store that are in progress.",
 		func(s *Sample) float64 { return float64(s.OpenReads) })
@@ -123,21 +122,21 @@ func newSampler(self string, sample func() Sample) *sampler {
 	s.alarms = prometheus.NewDesc("etcd_debugging_server_alarms", "1 for each alarm that a member has raised.",
 		[]string{"server_id", "alarm_type"}, nil)
 	s.known = prometheus.NewDesc("etcd_network_known_peers", "1 for each member.", []string{"Local", "Remote"}, nil)
-	s.active = prometheus.NewDesc("etcd_network_active_peers", "1 for each other member that is connected.",
+	s.active = prometheus.NewDesc("etcd_network_active_peers", "1 for each connected peer.",
 		[]string{"Local", "Remote"}, nil)
 	peer := func(kind prometheus.ValueType, name, label, help string, of func(*Peer) float64) {
-		s.peers = append(s.peers, peerNumber{prometheus.NewDesc(name, help, []string{label}, nil), kind, of})
+		s.peers = append(s.peers, peerMetric{prometheus.NewDesc(name, help, []string{label}, nil), kind, of})
 	}
-	peer(count, "etcd_network_peer_sent_bytes_total", "To", "Bytes sent to another member.",
+	peer(count, "etcd_network_peer_sent_bytes_total", "To", "Bytes sent to a peer.",
 		func(p *Peer) float64 { return float64(p.SentBytes) })
-	peer(count, "etcd_network_peer_received_bytes_total", "From", "Bytes received from another member.",
+	peer(count, "etcd_network_peer_received_bytes_total", "From", "Bytes received from a peer.",
 		func(p *Peer) float64 { return float64(p.ReceivedBytes) })
-	peer(count, "etcd_network_peer_sent_failures_total", "To", "Messages to another member that were dropped.",
+	peer(count, "etcd_network_peer_sent_failures_total", "To", "Messages to a peer that were dropped.",
 		func(p *Peer) float64 { return float64(p.Dropped) })
 	peer(count, "althing_peer_dropped_total", "To", "Messages dropped because the queue was full or the connection "+
 		"was down.",
 		func(p *Peer) float64 { return float64(p.Dropped) })
-	peer(level, "althing_peer_round_trip_seconds", "To", "Round trip of the last ping; 0 if there was none.",
+	peer(level, "althing_peer_round_trip_seconds", "To", "Round-trip time of the last ping; 0 if there was none.",
 		func(p *Peer) float64 { return p.RTT.Seconds() })
 	return s
 }
@@ -192,10 +191,9 @@ func (s *sampler) Collect(c chan<- prometheus.Metric) {
 }
 
 func addRanges(add func(name, help string, of func(*Sample) float64)) {
-	add("althing_ranges", "Ranges of the cluster; 0 if it is one group.",
+	add("althing_ranges", "Ranges (shards) of the cluster; 0 if it is not sharded.",
 		func(s *Sample) float64 { return float64(s.Ranges) })
-	add("althing_ranges_without_leader", "Ranges of whose leader this member has not heard for three election "+
-		"timeouts.",
+	add("althing_ranges_without_leader", "Ranges whose leader has been silent for three election timeouts.",
 		func(s *Sample) float64 { return float64(s.Leaderless) })
 }
 

@@ -7,14 +7,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Buckets of etcd for what takes a disk, in seconds, and for compactions, in milliseconds.
+// These are etcd's buckets for disk operations, in seconds, and for compactions, in milliseconds.
 var (
 	diskBuckets  = prometheus.ExponentialBuckets(.001, 2, 14)
 	pauseBuckets = prometheus.ExponentialBuckets(1, 2, 13)
 	sweepBuckets = prometheus.ExponentialBuckets(100, 2, 14)
 )
 
-// Store has the metrics that a store of keys keeps itself. All of them count since the member was started.
+// Store holds the metrics of the MVCC store. All of them count since the member was started.
 type Store struct {
 	Keys *Tally
 
@@ -38,20 +38,20 @@ type Store struct {
 	synced  prometheus.Observer
 }
 
-// NewStore returns the metrics of a store that nobody is shown.
+// NewStore returns metrics that are not exposed, for a store without a registry.
 func NewStore() *Store { return newStore(instruments{prometheus.NewRegistry()}) }
 
 func newStore(i instruments) *Store {
 	return &Store{
-		ranges:  i.counter("etcd_mvcc_range_total", "Ranges that were read, also in transactions."),
-		Keys:    i.tally("etcd_debugging_mvcc_keys_total", "Keys; served once they are counted after a start."),
-		puts:    i.counter("etcd_mvcc_put_total", "Puts that were applied, also in transactions."),
-		deletes: i.counter("etcd_mvcc_delete_total", "Deletions that were applied, also in transactions."),
+		ranges:  i.counter("etcd_mvcc_range_total", "Range reads, including those in transactions."),
+		Keys:    i.tally("etcd_debugging_mvcc_keys_total", "Number of keys; absent until counted after startup."),
+		puts:    i.counter("etcd_mvcc_put_total", "Puts applied, including those in transactions."),
+		deletes: i.counter("etcd_mvcc_delete_total", "Deletes applied, including those in transactions."),
 		txns:    i.counter("etcd_mvcc_txn_total", "Transactions of more than one operation."),
 		putBytes: i.gauge("etcd_debugging_mvcc_total_put_size_in_bytes",
 			"Bytes of the keys and values of all puts that were applied."),
 		applied: i.shares("etcd_server_apply_duration_seconds",
-			"Duration of applying a request: its share of the time that its batch took.",
+			"Time to apply a request, as its share of the time of its batch.",
 			prometheus.ExponentialBuckets(.0001, 2, 20)),
 		Granted: i.counter("etcd_debugging_lease_granted_total", "Leases granted."),
 		Revoked: i.counter("etcd_debugging_lease_revoked_total", "Leases that were revoked or expired."),
@@ -59,21 +59,21 @@ func newStore(i instruments) *Store {
 			prometheus.ExponentialBuckets(1, 2, 24)),
 		Swept: i.counter("etcd_debugging_mvcc_db_compaction_keys_total", "Versions of keys removed by compactions."),
 		lastSweep: i.gauge("etcd_debugging_mvcc_db_compaction_last",
-			"Unix time when the last compaction was completed; 0: none since the start."),
+			"Unix time when the last compaction was completed; 0 if there was none since startup."),
 		pauses: i.histogram("etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds",
 			"Duration of one step of a compaction.", pauseBuckets),
 		sweeps: i.histogram("etcd_debugging_mvcc_db_compaction_total_duration_milliseconds",
-			"Time that compactions took to remove what they gave up.", sweepBuckets),
+			"Total time that a compaction took to remove old versions.", sweepBuckets),
 		checked: i.gauge("althing_disk_check_timestamp_seconds",
-			"Time when the files of the store were last read again to the end; 0: not since the start."),
-		damaged: i.gauge("althing_disk_damaged", "1 if the last check found damage in the files of the store."),
+			"Time when the last scrub of the store's files finished; 0 if there was none since startup."),
+		damaged: i.gauge("althing_disk_damaged", "1 if the last scrub found corruption in the store's files."),
 		Loading: i.gauge("etcd_server_snapshot_apply_in_progress_total",
-			"1 while the member takes in the state that another member sent."),
+			"1 while the member installs a snapshot from a peer."),
 		staged: i.histogram("etcd_snap_db_save_total_duration_seconds",
-			"Duration of receiving and saving the state that another member sent.",
+			"Time to receive and save a snapshot from a peer.",
 			prometheus.ExponentialBuckets(.1, 2, 10)),
 		synced: i.histogram("etcd_snap_db_fsync_duration_seconds",
-			"Duration of making such a state durable.", diskBuckets),
+			"Time to fsync a snapshot from a peer.", diskBuckets),
 	}
 }
 
@@ -150,7 +150,7 @@ func (s *Store) Applied(b *Batch, took time.Duration) {
 	s.applied.observe(&b.done, took)
 }
 
-// Checked records a check of the files of the store.
+// Checked records a scrub of the store's files.
 func (s *Store) Checked(damaged bool) {
 	s.checked.SetToCurrentTime()
 	s.damaged.Set(0)
@@ -168,7 +168,7 @@ func (s *Store) SweepDone(took time.Duration) {
 	s.lastSweep.SetToCurrentTime()
 }
 
-// Staged records a state that another member sent, and how long it took to make it durable at the end.
+// Staged records a snapshot received from a peer: its total time, and that of the final fsync.
 func (s *Store) Staged(took, sync time.Duration) {
 	s.staged.Observe(took.Seconds())
 	s.synced.Observe(sync.Seconds())

@@ -4,9 +4,9 @@ package telemetry
 // error. What they count has never happened, and never will:
 //
 //   - The store is no B+ tree: a commit neither rebalances nor spills pages, and no index in memory pauses writes.
-//   - There is no store of etcd's API version 2, and none of its snapshots. What a member is sent when it lacks much
-//     is in etcd_snap_db_save_total_duration_seconds.
-//   - A member is no proxy of gRPC.
+//   - There is no store of etcd's API version 2, and none of its snapshots. Snapshots that a lagging member receives
+//     are in etcd_snap_db_save_total_duration_seconds.
+//   - A member is not a gRPC proxy.
 //
 // etcd_server_feature_enabled is not served: Althing has none of etcd's feature gates.
 func (i instruments) unused() {
@@ -15,7 +15,7 @@ func (i instruments) unused() {
 		"etcd_debugging_disk_backend_commit_rebalance_duration_seconds":    "B+ tree.",
 		"etcd_debugging_disk_backend_commit_spill_duration_seconds":        "B+ tree.",
 		"etcd_debugging_disk_backend_commit_write_duration_seconds":        "B+ tree.",
-		"etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds": "index in memory.",
+		"etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds": "in-memory index.",
 		"etcd_debugging_snap_save_marshalling_duration_seconds":            "snapshots of API version 2.",
 		"etcd_debugging_snap_save_total_duration_seconds":                  "snapshots of API version 2.",
 		"etcd_snap_fsync_duration_seconds":                                 "snapshots of API version 2.",
