@@ -166,10 +166,7 @@ func (l *loop) do(f func()) error {
 	l.mu.Lock()
 	l.tasks = append(l.tasks, func() { f(); close(done) })
 	l.mu.Unlock()
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
+	signal(l.wake)
 	select {
 	case <-done:
 		return nil

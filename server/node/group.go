@@ -57,7 +57,7 @@ type Group struct {
 	saved  bool   // there are saves that the log was not told to flush
 	own    []process.Msg
 	signer *signer
-	sealer *sealer      // nil until the process sends the first process.Sealed
+	miner  *miner       // nil until the default Sealer is first needed
 	news   [2]committed // what the node's memory does not have yet: the oldest, and the newest
 
 	req     requester
@@ -162,7 +162,7 @@ func (g *Group) begin() {
 	defer g.rescue()
 	state := g.machine.State()
 	g.applied.Store(state.Index)
-	g.now, g.date = g.n.clock(), time.Now().Unix()
+	g.now, g.date = g.n.clock(), g.n.wallClock().Unix()
 	decided := uint64(0)
 	if !g.guest {
 		decided = g.n.memory.slots[g.id].index
@@ -202,7 +202,7 @@ func (g *Group) turn() (on bool) {
 		return false // failAll sees to what is in it
 	}
 	g.now = g.n.clock() // after the inbox is in hand: rule 7
-	g.date = time.Now().Unix()
+	g.date = g.n.wallClock().Unix()
 	g.release()
 	g.accompany(in)
 	for i := range in.msgs {

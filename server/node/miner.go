@@ -11,16 +11,22 @@ import (
 	"althing/process"
 )
 
-// A sealer looks for the seal of what a group's process sent to itself last. It has a thread of its own, and measures
-// its work in processor time: on a busy machine it gets less, and does not ask for more later.
-type sealer struct {
-	share float64 // of one processor
+// A Sealer searches for the proof of work of m, and abandons the message that it was given before. It passes the sealed
+// message to deliver, from any goroutine. It must not block.
+type Sealer func(m process.Sealed, deliver func(process.Msg))
 
-	mu     sync.Mutex
-	work   process.Sealed // nil: nothing
-	closed bool
-	news   chan struct{} // holds one wake-up
-	ended  chan struct{}
+// seal hands a message to Options.Sealer, or by default to the group's own miner.
+func (g *Group) seal(m process.Sealed) {
+	sealer := g.n.o.Sealer
+	if sealer == nil {
+		if g.miner == nil {
+			g.miner = startMiner(g.n.o.SealShare)
+		}
+		sealer = g.miner.seal
+	}
+	sealer(m, func(sealed process.Msg) {
+		g.bring(func(in *inbox) { in.msgs = append(in.msgs, received{from: g.n.o.Self, msg: sealed}) })
+	})
 }
 
 // ErrNoChain is returned where blocks are not sealed.
@@ -45,77 +51,87 @@ func (g *Group) Headers(ctx context.Context) ([]byte, error) {
 	}
 }
 
-// triesAtOnce takes about a millisecond: so long a new block may have to wait.
-const triesAtOnce = 4096
+// noncesPerAttempt take about a millisecond to try, which bounds how long a new block waits for the miner.
+const noncesPerAttempt = 4096
 
-// seal has a message sealed instead of the one before.
-func (g *Group) seal(m process.Sealed) {
-	if g.sealer == nil {
-		share := g.n.o.SealShare
-		if share <= 0 || share > 1 {
-			share = 1
-		}
-		g.sealer = &sealer{share: share, news: make(chan struct{}, 1), ended: make(chan struct{})}
-		go g.sealer.run(g)
+// A miner is the default Sealer. It runs on a thread of its own and throttles itself by CPU time, so on a busy machine
+// it gets less than its share and does not make up for that later.
+type miner struct {
+	share float64 // of one processor
+
+	mu      sync.Mutex
+	work    process.Sealed // nil while idle
+	deliver func(process.Msg)
+	closed  bool
+	wake    chan struct{} // holds one wake-up
+	ended   chan struct{}
+}
+
+func startMiner(share float64) *miner {
+	if share <= 0 || share > 1 {
+		share = 1
 	}
-	g.sealer.set(m, false)
+	m := &miner{share: share, wake: make(chan struct{}, 1), ended: make(chan struct{})}
+	go m.run()
+	return m
 }
 
-func (s *sealer) set(m process.Sealed, closed bool) {
-	s.mu.Lock()
-	s.work, s.closed = m, s.closed || closed
-	s.mu.Unlock()
-	select {
-	case s.news <- struct{}{}:
-	default: // it will look anyway
-	}
+// seal is a Sealer.
+func (m *miner) seal(work process.Sealed, deliver func(process.Msg)) {
+	m.mu.Lock()
+	m.work, m.deliver = work, deliver
+	m.mu.Unlock()
+	signal(m.wake)
 }
 
-// close ends the sealer. What it works on is lost, as in a crash.
-func (s *sealer) close() {
-	s.set(nil, true)
-	<-s.ended
+// close stops the miner. Its current work is lost, as in a crash.
+func (m *miner) close() {
+	m.mu.Lock()
+	m.work, m.closed = nil, true
+	m.mu.Unlock()
+	signal(m.wake)
+	<-m.ended
 }
 
-func (s *sealer) run(g *Group) {
-	defer close(s.ended)
-	runtime.LockOSThread() // whose time is measured; it ends with the goroutine
-	var at process.Sealed
-	var next uint64
+func (m *miner) run() {
+	defer close(m.ended)
+	runtime.LockOSThread() // CPU time is measured per thread. The thread ends with the goroutine.
+	var current process.Sealed
+	var nonce uint64
 	for {
-		s.mu.Lock()
-		m, closed := s.work, s.closed
-		s.mu.Unlock()
+		m.mu.Lock()
+		work, closed := m.work, m.closed
+		m.mu.Unlock()
 		switch {
 		case closed:
 			return
-		case m == nil:
-			<-s.news
+		case work == nil:
+			<-m.wake
 			continue
-		case m != at:
-			at, next = m, uint64(rand.Uint32())
+		case work != current:
+			current, nonce = work, uint64(rand.Uint32())
 		}
 		began := threadTime()
-		found := m.Seal(next, triesAtOnce)
-		next += triesAtOnce
-		if found != nil {
-			s.deliver(g, m, found)
+		sealed := work.Seal(nonce, noncesPerAttempt)
+		nonce += noncesPerAttempt
+		if sealed != nil {
+			m.finish(work, sealed)
 		}
-		if used := threadTime() - began; s.share < 1 {
-			time.Sleep(time.Duration(float64(used) * (1/s.share - 1)))
+		if used := threadTime() - began; m.share < 1 {
+			time.Sleep(time.Duration(float64(used) * (1/m.share - 1)))
 		}
 	}
 }
 
-// deliver gives the process its message back, unless it has sent another one since.
-func (s *sealer) deliver(g *Group, m process.Sealed, found process.Msg) {
-	s.mu.Lock()
-	current := s.work == m
+// finish delivers a sealed message, unless newer work has replaced it.
+func (m *miner) finish(work process.Sealed, sealed process.Msg) {
+	m.mu.Lock()
+	current, deliver := m.work == work, m.deliver
 	if current {
-		s.work = nil
+		m.work = nil
 	}
-	s.mu.Unlock()
+	m.mu.Unlock()
 	if current {
-		g.bring(func(in *inbox) { in.msgs = append(in.msgs, received{from: g.n.o.Self, msg: found}) })
+		deliver(sealed)
 	}
 }

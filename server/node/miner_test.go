@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -42,6 +43,53 @@ func TestSealedGroup(t *testing.T) {
 			t.Errorf("member %d applied %d requests, want 30", id, n)
 		}
 	}
+}
+
+// With a Sealer and a WallClock in its options, a node mines through the first and dates its blocks by the second.
+func TestInjectedSealerAndClock(t *testing.T) {
+	sign := withKeys(t, 1, 0)
+	date := time.Date(2040, 1, 1, 0, 0, 0, 0, time.UTC)
+	var seals, wrongDates atomic.Int64
+	var mining sync.WaitGroup
+	t.Cleanup(mining.Wait)
+	c := newCluster(t, 1, func(o *node.Options) {
+		sign(o)
+		o.Protocol = nakamoto.Protocol
+		o.Protocol.New = func(c process.Config) process.Process {
+			return &dateChecker{nakamoto.Protocol.New(c), date.Unix(), &wrongDates}
+		}
+		o.Config.Interval, o.Config.Effort, o.Config.Depth = time.Second, 10_000, 1
+		o.WallClock = func() time.Time { return date }
+		o.Sealer = func(m process.Sealed, deliver func(process.Msg)) {
+			newest := seals.Add(1)
+			mining.Go(func() {
+				for nonce := uint64(0); seals.Load() == newest && t.Context().Err() == nil; nonce += 1024 {
+					if sealed := m.Seal(nonce, 1024); sealed != nil {
+						deliver(sealed)
+						return
+					}
+				}
+			})
+		}
+	})
+	c.do(1, "a")
+	if seals.Load() == 0 || wrongDates.Load() > 0 {
+		t.Errorf("the sealer was called %d times, and %d inputs had another date", seals.Load(), wrongDates.Load())
+	}
+}
+
+// A dateChecker counts the inputs with an unexpected date.
+type dateChecker struct {
+	process.Process
+	want  int64
+	wrong *atomic.Int64
+}
+
+func (d *dateChecker) Step(in process.Input, out *process.Output) {
+	if in.Date != d.want {
+		d.wrong.Add(1)
+	}
+	d.Process.Step(in, out)
 }
 
 // A rewinder commits each request, and goes back to the state after the first one when there is a second.

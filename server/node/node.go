@@ -116,6 +116,10 @@ type Options struct {
 	Dial     transport.Dial // makes connections to other members; nil: a net.Dialer
 	// Disk returns what the log is written to, given its directory; nil: that directory.
 	Disk func(wal.FS) wal.FS
+	// Sealer finds the proofs of work, for a node with one group. By default each group runs a miner thread.
+	Sealer Sealer
+	// WallClock is the source of the dates that processes see. Timers do not use it. The default is time.Now.
+	WallClock func() time.Time
 	// Verify decides whether the certificates of a connection are those of a
 	// member; see transport.Config.
 	Verify func(id process.ID, s tls.ConnectionState) error

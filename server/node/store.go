@@ -354,9 +354,4 @@ func (s *LeaderlessReplica) bring(put func(*storeInbox)) bool {
 	return true
 }
 
-func (s *LeaderlessReplica) rouse() {
-	select {
-	case s.wake <- struct{}{}:
-	default: // it will look anyway
-	}
-}
+func (s *LeaderlessReplica) rouse() { signal(s.wake) }

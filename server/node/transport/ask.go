@@ -19,7 +19,12 @@ const maxIntroduction = 1 << 20
 // Config.Introduce. The node refuses, with a *RefusedError, if it is of an earlier
 // release, or cannot tell now. The configuration is that of one that calls.
 func Ask(ctx context.Context, addr string, config *tls.Config) ([]byte, error) {
-	conn, err := connect(ctx, new(net.Dialer).DialContext, addr, config)
+	return AskVia(ctx, new(net.Dialer).DialContext, addr, config)
+}
+
+// AskVia is like Ask, but connects with dial.
+func AskVia(ctx context.Context, dial Dial, addr string, config *tls.Config) ([]byte, error) {
+	conn, err := connect(ctx, dial, addr, config)
 	if err != nil {
 		return nil, err
 	}
