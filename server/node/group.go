@@ -51,7 +51,7 @@ type Group struct {
 	timers [process.MaxTimer + 1]time.Duration // when each fires; 0: not set
 	due    time.Duration                       // when the group must have a turn, whatever comes
 	ended  bool
-	held   queue[hold]
+	held   walGate[hold]
 	lsn    uint64 // of the last save
 	born   uint64 // of the last save of Start
 	saved  bool   // there are saves that the log was not told to flush
@@ -81,9 +81,8 @@ type Group struct {
 	}
 }
 
-// hold is a Send or SendState that waits for the log.
+// hold is a Send or SendState effect on its way out.
 type hold struct {
-	lsn  uint64
 	kind process.EffectKind
 	to   process.ID
 	msg  process.Msg
@@ -270,11 +269,9 @@ func (g *Group) flush() {
 		case process.SendNow:
 			g.send(e.To, e.Msg)
 		case process.Send, process.SendState:
-			h := hold{g.lsn, e.Kind, e.To, e.Msg, e.Index}
-			if g.lsn <= g.n.durable.Load() && g.held.len() == 0 {
+			h := hold{e.Kind, e.To, e.Msg, e.Index}
+			if g.held.pass(h, g.lsn, g.n.durable.Load()) {
 				g.deliver(&h)
-			} else {
-				g.held.push(h)
 			}
 		case process.LoadState:
 			g.loadState()
@@ -359,8 +356,8 @@ func (g *Group) deliver(h *hold) {
 // release delivers what waited for saves that are durable now.
 func (g *Group) release() {
 	durable := g.n.durable.Load()
-	for g.held.len() > 0 && g.held.front().lsn <= durable {
-		h := g.held.pop()
+	for g.held.ready(durable) {
+		h := g.held.release()
 		g.deliver(&h)
 	}
 	g.stepOwn()
@@ -368,11 +365,8 @@ func (g *Group) release() {
 
 // waitForDisk lets the log's writer wake the loop for the first held message.
 func (g *Group) waitForDisk() {
-	var lsn uint64
-	switch {
-	case g.held.len() > 0:
-		lsn = g.held.front().lsn
-	case g.news[0].index != 0:
+	lsn := g.held.awaitedLSN()
+	if lsn == 0 && g.news[0].index != 0 {
 		lsn = g.news[0].lsn
 	}
 	g.waits.Store(lsn)
@@ -458,27 +452,4 @@ func (g *Group) progress() []process.Progress {
 	g.seen.Lock()
 	defer g.seen.Unlock()
 	return g.seen.progress
-}
-
-// A queue is first in, first out.
-type queue[T any] struct {
-	items []T
-	head  int
-}
-
-func (q *queue[T]) len() int  { return len(q.items) - q.head }
-func (q *queue[T]) front() *T { return &q.items[q.head] }
-func (q *queue[T]) push(v T)  { q.items = append(q.items, v) }
-func (q *queue[T]) pop() (v T) {
-	var zero T
-	v, q.items[q.head] = q.items[q.head], zero
-	q.head++
-	if q.head == len(q.items) {
-		q.items, q.head = q.items[:0], 0
-	} else if q.head > 1024 && q.head > len(q.items)/2 {
-		n := copy(q.items, q.items[q.head:])
-		clear(q.items[n:])
-		q.items, q.head = q.items[:n], 0
-	}
-	return v
 }

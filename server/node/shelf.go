@@ -15,7 +15,7 @@ type shelf struct {
 	applied atomic.Uint64 // the records have all changes up to this LSN
 	work    sync.WaitGroup
 
-	early queue[errand] // of the loop: the log does not have them durably
+	early walGate[errand] // of the loop: the log does not have them durably
 
 	mu      sync.Mutex
 	ready   sync.Cond // for the writer
@@ -66,24 +66,16 @@ func (h *shelf) start() {
 }
 
 // give has an errand done once the log is durable up to its LSN.
-func (h *shelf) give(t errand) { h.early.push(t) }
-
-// next returns the LSN that the next errand waits for; 0 if there is none.
-func (h *shelf) next() uint64 {
-	if h.early.len() == 0 {
-		return 0
-	}
-	return h.early.front().lsn
-}
+func (h *shelf) give(t errand) { h.early.hold(t, t.lsn) }
 
 // release passes errands to the writer.
 func (h *shelf) release(durable uint64) {
-	if h.early.len() == 0 || h.early.front().lsn > durable {
+	if !h.early.ready(durable) {
 		return
 	}
 	h.mu.Lock()
-	for h.early.len() > 0 && h.early.front().lsn <= durable {
-		h.errands = append(h.errands, h.early.pop())
+	for h.early.ready(durable) {
+		h.errands = append(h.errands, h.early.release())
 	}
 	h.mu.Unlock()
 	h.ready.Signal()

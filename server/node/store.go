@@ -83,7 +83,7 @@ type LeaderlessReplica struct {
 	now      time.Duration
 	date     time.Duration                       // what the process is told: the time since 1970
 	timers   [process.MaxTimer + 1]time.Duration // when each fires; 0: not set
-	held     queue[hold]
+	held     walGate[hold]
 	lsn      uint64 // of the last save
 	saved    bool
 	own      queue[process.Msg]
