@@ -19,7 +19,7 @@ import (
 )
 
 // LiarsPart is what rows of protocols are of whose members may lie.
-const LiarsPart = "members that may lie, etcd API, four processes, durable, 250 B"
+const LiarsPart = "Byzantine fault tolerance, etcd API, four processes, durable, 250 B"
 
 // Loads of that part. A system's highest rate is that of the best of Crowds.
 const (

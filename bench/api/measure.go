@@ -40,7 +40,7 @@ var Loads = []Load{
 	{"events, 1 writer, 10,000 watchers", load.Watch, 1, 10_000},
 	{"compare, put, else get, 256 clients", load.Txn, 256, 0},
 	{"range of 500 keys, 16 clients", load.Range, 16, 0},
-	{"life of a lease, 64 clients", load.Lease, 64, 0},
+	{"lease lifecycle, 64 clients", load.Lease, 64, 0},
 }
 
 // Options say how to measure.

@@ -42,7 +42,7 @@ var RangeLoads = []Load{
 	{"linearizable get, 1 client", load.Get, 1, 0},
 	{"linearizable get, 1000 clients", load.Get, 1000, 0},
 	{"compare, put, else get, 256 clients", load.Txn, 256, 0},
-	{"life of a lease, 64 clients", load.Lease, 64, 0},
+	{"lease lifecycle, 64 clients", load.Lease, 64, 0},
 }
 
 // rangeKeys is how many keys the loads use.

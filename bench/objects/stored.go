@@ -24,7 +24,7 @@ import (
 )
 
 // StoredPart is what rows are of that measure members with more data than memory.
-const StoredPart = "much data: values of 250 B at three members, with 256 MB of memory each"
+const StoredPart = "large data set: values of 250 B at three members, with 256 MB of memory each"
 
 // Loads of that part.
 const (
@@ -32,17 +32,17 @@ const (
 	HotHot    = "hot GETs, beside as many connections with hot ones"
 	HotCold   = "hot GETs, beside as many connections with cold ones"
 	Cold      = "those cold GETs"
-	Paced     = "1,000 hot GETs a second"
-	PacedHot  = "the same, beside 1,000 more hot ones a second"
-	PacedDisk = "the same, beside another program that reads 3,000 blocks a second"
-	PacedCold = "the same, beside 1,000 cold ones a second"
-	Calm      = "300 hot GETs a second"
-	CalmCold  = "the same, beside 300 cold ones a second"
-	One       = "one member alone: 1,000 hot GETs a second"
-	OneCold   = "one member alone: the same, beside 1,000 cold ones a second"
+	Paced     = "1,000 hot GETs/s"
+	PacedHot  = "the same, beside 1,000 more hot GETs/s"
+	PacedDisk = "the same, beside another program that reads 3,000 blocks/s"
+	PacedCold = "the same, beside 1,000 cold GETs/s"
+	Calm      = "300 hot GETs/s"
+	CalmCold  = "the same, beside 300 cold GETs/s"
+	One       = "one member alone: 1,000 hot GETs/s"
+	OneCold   = "one member alone: the same, beside 1,000 cold GETs/s"
 	Fill      = "SETs of new keys, 16 in a row"
 	Restart   = "restart of a member after kill -9"
-	Exchange  = "all trees compared, after a member missed 1,000 writes"
+	Exchange  = "anti-entropy, after a member missed 1,000 writes"
 	Join      = "a fourth member takes its share"
 )
 

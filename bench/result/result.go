@@ -139,9 +139,9 @@ func Find(rows []Row, part, system, load string) (row Row, ok bool) {
 	return Row{}, false
 }
 
-// WriteText writes the report for people, as Markdown, so that it can be kept. The table
-// of a part has the columns that one of its rows has a number in.
-func (r *Report) WriteText(w io.Writer) error {
+// WriteTables writes the measurements as one Markdown table per part. A table omits the
+// columns in which none of its rows has a number.
+func (r *Report) WriteTables(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 1, ' ', 0)
 	for rest := r.Rows; len(rest) > 0; {
 		n := slices.IndexFunc(rest, func(row Row) bool { return row.Part != rest[0].Part })
@@ -151,6 +151,12 @@ func (r *Report) WriteText(w io.Writer) error {
 		writePart(t, rest[:n])
 		rest = rest[n:]
 	}
+	return t.Flush()
+}
+
+// WriteVerdicts writes the verdicts as a Markdown table, or nothing if there are none.
+func (r *Report) WriteVerdicts(w io.Writer) error {
+	t := tabwriter.NewWriter(w, 0, 0, 1, ' ', 0)
 	if len(r.Verdicts) > 0 {
 		fmt.Fprintf(t, "\n**goals**\n\n| what\t| measured\t| goal\t| met\t|\n|---\t|---:\t|---:\t|---\t|\n")
 	}

@@ -58,15 +58,20 @@ func TestNumber(t *testing.T) {
 	}
 }
 
-// What is written for people is a table of Markdown: each line of it has as
-// many cells as its head.
-func TestWriteText(t *testing.T) {
+// Every line of a Markdown table has as many cells as its header, and the goals are written separately.
+func TestWriteMarkdown(t *testing.T) {
 	r := Report{
 		Rows:     []Row{{Part: "one", System: "a", Load: "x"}, {Part: "two", System: "a", Load: "x", CPU: 1}},
 		Verdicts: []Verdict{AtLeast("g", 1, 2)},
 	}
 	var b strings.Builder
-	if err := r.WriteText(&b); err != nil {
+	if err := r.WriteTables(&b); err != nil {
+		t.Fatal(err)
+	}
+	if strings.Contains(b.String(), "goal") {
+		t.Errorf("the tables that go into the docs have goals:\n%s", b.String())
+	}
+	if err := r.WriteVerdicts(&b); err != nil {
 		t.Fatal(err)
 	}
 	cells := 0

@@ -34,10 +34,10 @@ func Measure(d time.Duration) ([]result.Row, error) {
 		batch int
 		load  string
 	}{
-		{"althing", newOurs, 1, "1 a step"},
-		{"etcd-io/raft", newEtcd(false), 1, "1 a step"},
-		{"althing", newOurs, 64, "64 a step"},
-		{"etcd-io/raft", newEtcd(true), 64, "64 a step"},
+		{"althing", newOurs, 1, "1 per step"},
+		{"etcd-io/raft", newEtcd(false), 1, "1 per step"},
+		{"althing", newOurs, 64, "64 per step"},
+		{"etcd-io/raft", newEtcd(true), 64, "64 per step"},
 		{"etcd-io/raft", newEtcd(false), 64, "64 steps of 1"},
 	} {
 		g, err := s.open()

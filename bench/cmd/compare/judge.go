@@ -225,9 +225,9 @@ func (j *judgement) objects() {
 		for _, g := range []struct{ name, with, without string }{
 			{"hot GETs beside cold ones, against hot ones alone: p99", objects.HotCold, objects.HotReads},
 			{"hot GETs beside cold ones, against beside hot ones: p99", objects.HotCold, objects.HotHot},
-			{"1,000 hot GETs a second beside 1,000 cold ones, against alone: p99", objects.PacedCold, objects.Paced},
-			{"300 hot GETs a second beside 300 cold ones, against alone: p99", objects.CalmCold, objects.Calm},
-			{"one member: 1,000 hot GETs a second beside 1,000 cold ones, against alone: p99", objects.OneCold,
+			{"1,000 hot GETs/s beside 1,000 cold ones, against alone: p99", objects.PacedCold, objects.Paced},
+			{"300 hot GETs/s beside 300 cold ones, against alone: p99", objects.CalmCold, objects.Calm},
+			{"one member: 1,000 hot GETs/s beside 1,000 cold ones, against alone: p99", objects.OneCold,
 				objects.One},
 		} {
 			if with, ok := result.Find(j.rows, r.Part, r.System, g.with); ok && r.Load == g.without && r.P99 > 0 {
@@ -239,7 +239,7 @@ func (j *judgement) objects() {
 		}
 	}
 	if memory > 0 {
-		j.add(result.AtMost("much data: memory of a member in MB", memory, 256))
+		j.add(result.AtMost("large data set: memory of a member in MB", memory, 256))
 	}
 	ours, floor := best(objects.Althing), best(objects.Floor)
 	if ours == 0 || floor == 0 {

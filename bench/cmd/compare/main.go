@@ -125,9 +125,10 @@ func (r *run) Run(ctx context.Context) error {
 		e.SetIndent("", "  ")
 		return errors.Join(err, e.Encode(report))
 	}
+	// The document gets only the measurements. The verdicts are for whoever runs the comparison.
 	var text bytes.Buffer
 	to := io.MultiWriter(&text, os.Stdout)
-	err = errors.Join(err, report.WriteText(to))
+	err = errors.Join(err, report.WriteTables(to), report.WriteVerdicts(os.Stdout))
 	if slices.Contains(r.Parts, "protocols") {
 		simulate(to)
 	}

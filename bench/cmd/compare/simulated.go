@@ -20,7 +20,7 @@ var simulated = []string{"steady", "leader-crash", "wan"}
 // be measured here: messages are counted, and networks are wide.
 func simulate(w io.Writer) {
 	for _, nodes := range []int{3, 5} {
-		fmt.Fprintf(w, "\n**simulated, %d replicas, 200 puts a second**\n\n", nodes)
+		fmt.Fprintf(w, "\n**simulated, %d replicas, 200 puts per second**\n\n", nodes)
 		fmt.Fprintln(w, "| protocol | messages/op | bytes/op | flushes/op | p50 ms | p99 ms | "+
 			"outage after a leader's crash, ms | wide area p50 ms | p99 ms |")
 		fmt.Fprintln(w, "|---|---:|---:|---:|---:|---:|---:|---:|---:|")
