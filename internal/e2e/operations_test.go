@@ -12,8 +12,10 @@ import (
 	"time"
 )
 
-// A manual is docs/operating/operations.md, whose commands are run as they stand there, but
-// for the addresses.
+// manualPages are the pages of docs/operating whose commands are run. The first one sets the environment.
+var manualPages = []string{"operations.md", "membership.md", "backup.md", "storage.md"}
+
+// A manual runs the commands of manualPages as printed, except for the addresses.
 type manual struct {
 	t       *testing.T
 	text    string
@@ -24,9 +26,13 @@ type manual struct {
 
 func openManual(t *testing.T) *manual {
 	t.Helper()
-	b, err := os.ReadFile("../../docs/operating/operations.md")
-	if err != nil {
-		t.Fatal(err)
+	var text strings.Builder
+	for _, page := range manualPages {
+		b, err := os.ReadFile(filepath.Join("../../docs/operating", page))
+		if err != nil {
+			t.Fatal(err)
+		}
+		text.Write(b)
 	}
 	path, err := binary()
 	if err != nil {
@@ -34,20 +40,17 @@ func openManual(t *testing.T) *manual {
 	}
 	// Ports are as printed, so the addresses must be nobody else's.
 	net := fmt.Sprintf("127.%d.%d.", 1+rand.IntN(250), rand.IntN(250))
-	m := &manual{t: t, text: strings.ReplaceAll(string(b), "10.0.0.", net), dir: t.TempDir(),
+	m := &manual{t: t, text: strings.ReplaceAll(text.String(), "10.0.0.", net), dir: t.TempDir(),
 		members: make(map[string]*program)}
 	m.env = append(os.Environ(), "PATH="+filepath.Dir(path)+":"+os.Getenv("PATH"))
-	m.env = append(m.env, strings.Fields(m.blocks("")[0])[1:]...) // export A=B C=D
+	m.env = append(m.env, strings.Fields(m.blocks("Conventions")[0])[1:]...) // export A=B C=D
 	return m
 }
 
 // blocks returns the commands under a heading, block by block.
 func (m *manual) blocks(heading string) (blocks []string) {
 	m.t.Helper()
-	section := m.text
-	if heading != "" {
-		_, section, _ = strings.Cut(m.text, "\n## "+heading+"\n")
-	}
+	_, section, _ := strings.Cut(m.text, "\n## "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	for _, b := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
 		blocks = append(blocks, strings.ReplaceAll(b[1], "\\\n", ""))
@@ -103,14 +106,14 @@ func (m *manual) voters(n int) {
 // TestOperations does what the manual says, one section after the other.
 func TestOperations(t *testing.T) {
 	m := openManual(t)
-	for _, b := range m.blocks("Grow") {
+	for _, b := range m.blocks("Add members") {
 		m.run(b)
 	}
 	m.voters(3)
 	for _, p := range m.members {
 		p.kill()
 	}
-	for _, b := range m.blocks("Grow") { // they find one another again
+	for _, b := range m.blocks("Add members") { // they find one another again
 		for line := range strings.Lines(b) {
 			if strings.HasPrefix(line, "althing serve") {
 				m.run(line)
@@ -141,7 +144,7 @@ func TestOperations(t *testing.T) {
 	for _, p := range m.members {
 		p.kill()
 	}
-	m.run(m.blocks("Lose the majority")[0])
+	m.run(m.blocks("Recover from quorum loss")[0])
 	m.until("read what was put", func() bool { return m.run("etcdctl get k") == "k\nx\n" })
 	m.voters(1)
 }
@@ -151,7 +154,7 @@ func TestOperations(t *testing.T) {
 func TestOperationsWithBackups(t *testing.T) {
 	m := openManual(t)
 	backUp := m.blocks("Back up")
-	m.run(m.blocks("Forget old revisions")[0])
+	m.run(m.blocks("Compaction")[0])
 	m.run("etcdctl put k v")
 	if said := m.run(backUp[0]); !strings.Contains(said, "keys        1\n") {
 		t.Errorf("the backup holds\n%s", said)

@@ -17,10 +17,10 @@ var update = flag.Bool("update", false, "write docs/reference/capabilities.md")
 
 const pageFile = "../../docs/reference/capabilities.md"
 
-const pageHead = `# Capabilities
+const pageHead = `# Capability matrix
 
 Which procedure works in which deployment mode. [Operations](../operating/operations.md) describes the procedures.
-` + "The members, `althing doctor` and `althing member` take their refusals and their advice from this table.\n\n" +
+` + "The members, `althing doctor` and `althing member` base their errors and their advice on this table.\n\n" +
 	"<!-- Generated from server/capability: go test ./server/capability -update -->\n\n"
 
 const pageFoot = `
@@ -34,7 +34,7 @@ refusal must work.
     make matrix                  # all modes
     make matrix MODES=main       # raft, ranges, pbft, dynamo, pnyx and nakamoto, as in CI
 
-The full disk is a small tmpfs, so that cell needs root. With a protocol that may lose acknowledged writes when a
+The full-disk test uses a small tmpfs, so it needs root. With a protocol that may lose acknowledged writes when a
 member fails, such as asynchronous primary-backup, the writer pauses while a member stops.
 `
 
@@ -45,7 +45,7 @@ var cells = []struct {
 	{capability.Yes, "yes", "works"},
 	{capability.Signed, "signed", "works through [a proxy with an operator's key]" +
 		"(../operating/byzantine.md#change-the-membership)"},
-	{capability.Export, "+ export", "covers users and the etcd API's keys; the consortium's data need " +
+	{capability.Export, "+ export", "covers users and the etcd API's keys; the consortium's data needs " +
 		"[`althing tx export`](../operating/consortium.md#back-up-and-change-members-or-policies)"},
 	{capability.NoData, "no data", "covers users, bucket properties and the etcd API's keys, and **none of the " +
 		"store's data**"},

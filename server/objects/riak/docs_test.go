@@ -18,11 +18,10 @@ func TestDocs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, _, _ := strings.Cut(string(page), "\n## Redis")
 	s := serve(t, Options{Store: objectstest.New(3).Node(1), Node: "a"})
 	type example struct{ command, want string }
 	var all []example
-	for i, block := range strings.Split(text, "```") {
+	for i, block := range strings.Split(string(page), "```") {
 		if i%2 == 0 || !strings.HasPrefix(block, "sh\n") {
 			continue
 		}
