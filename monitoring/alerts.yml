@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. They are for all scrape jobs whose name contains "althing": one job is one cluster.
-# docs/operating/operations.md, "Watch it", says how to set them up.
+# docs/operating/monitoring.md says how to set them up.
 groups:
   - name: althing-availability
     rules:
@@ -17,7 +17,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }}: {{ $labels.instance }} knows no leader and accepts no writes"
-          description: More than half of the voters must run and reach one another. Its log names those that it cannot reach.
+          description: A quorum of the voters must run and reach one another. Its log names those that it cannot reach.
 
       - alert: AlthingNoSpareMember
         expr: |
@@ -39,16 +39,16 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: {{ $labels.instance }} cannot reach member {{ $labels.Remote }}"
-          description: All members answer Prometheus, but these two have no connection. Look at the network between their
-            peer URLs, and at their certificates. A member that was added and never started is named here, too.
+          description: All members answer Prometheus, but these two have no connection. Check the network between their
+            peer URLs, and their certificates. A member that was added and never started is named here, too.
 
       - alert: AlthingManyElections
         expr: max by (job) (increase(etcd_server_leader_changes_seen_total{job=~".*althing.*"}[15m])) > 4
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: {{ $value | humanize }} changes of leader in 15 minutes"
-          description: Each one stops writes for a moment. The usual causes are a slow disk, too little CPU time and a slow
+          summary: "{{ $labels.job }}: {{ $value | humanize }} leader changes in 15 minutes"
+          description: Each one pauses writes briefly. The usual causes are a slow disk, too little CPU time and a slow
             network. With slow links, raise --heartbeat-interval and --election-timeout.
 
       - alert: AlthingMemberOverloaded
@@ -70,8 +70,8 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: {{ $value | humanizePercentage }} of the calls of {{ $labels.grpc_method }} at {{ $labels.instance }} fail"
-          description: The panel "Failed calls" of the dashboard shows the codes, and the log of the member the causes.
+          summary: "{{ $labels.job }}: {{ $value | humanizePercentage }} of the {{ $labels.grpc_method }} RPCs at {{ $labels.instance }} fail"
+          description: The panel "Failed RPCs" of the dashboard shows the codes, and the log of the member the causes.
 
       - alert: AlthingWritesSlow
         expr: |
@@ -79,8 +79,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: one write in a hundred at {{ $labels.instance }} takes more than {{ $value | humanizeDuration }}"
-          description: A write waits for the disks of more than half of the members, and for the network between them. The
+          summary: "{{ $labels.job }}: the p99 write latency at {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          description: A write waits for the disks of a quorum of the members, and for the network between them. The
             dashboard shows both.
 
       - alert: AlthingDiskSlow
@@ -89,16 +89,16 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: the disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} to make the log durable"
-          description: Give the data directory a disk that it does not share with other programs.
+          summary: "{{ $labels.job }}: the p99 WAL fsync latency at {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          description: Put the data directory on a dedicated disk.
 
       - alert: AlthingFollowerBehind
         expr: replication_lag_seconds{job=~".*althing.*"} > 60
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: member {{ $labels.follower_id }} lacks the writes of the last {{ $value | humanizeDuration }}"
-          description: It is down, or its disk or network is too slow. Until it has caught up, the cluster has one spare member less.
+          summary: "{{ $labels.job }}: member {{ $labels.follower_id }} is {{ $value | humanizeDuration }} behind the leader"
+          description: It is down, or its disk or network is too slow. Until it catches up, the cluster tolerates one failure fewer.
 
   - name: althing-store # of clusters with --protocol=dynamo
     rules:
@@ -107,8 +107,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: {{ $value }} members of the store do not answer another one"
-          description: Others stand in for them, and writes go on. "althing ring" shows which they are. Start them again, or
+          summary: "{{ $labels.job }}: {{ $value }} members of the Dynamo-style store are unreachable from a peer"
+          description: Writes continue with sloppy quorums. "althing ring" shows which they are. Start them again, or
             replace them.
 
       - alert: AlthingStoreHintsStay
@@ -119,8 +119,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: {{ $labels.instance }} keeps {{ $value }} keys for members that do not take them"
-          description: All members answer, and yet these writes have too few copies where they belong. Look at the logs and
+          summary: "{{ $labels.job }}: {{ $labels.instance }} holds {{ $value }} hints that hinted handoff does not deliver"
+          description: All members are up, yet these writes are missing from some of their replicas. Check the logs and
             the disks of the members.
 
       - alert: AlthingClocksDiffer
@@ -129,7 +129,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: the clock of member {{ $labels.To }} differs from that of {{ $labels.instance }} by {{ $value | humanizeDuration }}"
-          description: Where the last writer wins, it is found by these clocks, so the wrong one may win. Synchronize them with NTP.
+          description: Last-write-wins resolution uses these clocks, so the wrong write may win. Synchronize them with NTP.
 
       - alert: AlthingStoreRefuses
         expr: |
@@ -140,8 +140,8 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: {{ $value | humanizePercentage }} of the requests to the store at {{ $labels.instance }} find too few members"
-          description: Start the other members. Until then, requests that wait for fewer of them (r, w, pr, pw, dw) are done.
+          summary: "{{ $labels.job }}: {{ $value | humanizePercentage }} of the requests to the store at {{ $labels.instance }} reach no quorum"
+          description: Start the other members. Until then, requests with smaller quorums (r, w, pr, pw, dw) succeed.
 
   - name: althing-space
     rules:
@@ -193,15 +193,15 @@ groups:
         expr: increase(althing_entries_undone_total{job=~".*althing.*",certainty="certain"}[1h]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: writes that clients were told of have been undone"
+          summary: "{{ $labels.job }}: acknowledged writes were rolled back"
           description: Some protocols allow that when members fail. The log of {{ $labels.instance }} names the keys.
 
       - alert: AlthingMemberLied
         expr: althing_proven_liars{job=~".*althing.*"} > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: {{ $labels.instance }} has proof that {{ $value }} of the other members lied"
-          description: Run "althing evidence" on its data directory to see which, and look at their machines. The alert ends
+          summary: "{{ $labels.job }}: {{ $labels.instance }} has equivocation evidence against {{ $value }} Byzantine members"
+          description: Run "althing evidence" on its data directory to identify them, and inspect their machines. The alert ends
             when you remove the files.
 
       - alert: AlthingDiskDamaged
@@ -243,5 +243,5 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: {{ $labels.instance }} has {{ $value }} files and connections open, and will soon refuse new clients"
+          summary: "{{ $labels.job }}: {{ $labels.instance }} uses {{ $value }} file descriptors, and will soon refuse new clients"
           description: Raise the limit (LimitNOFILE of the service), or find out which clients open so many connections.

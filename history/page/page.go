@@ -6,7 +6,7 @@
 //
 // The axis has one step for each call, response and fault, in their order, so that short
 // operations stay readable next to long ones; times stand below it, and the exact ones in the
-// tooltips. If a promise is broken, only the object is shown at which it is, with all
+// tooltips. If a guarantee is violated, only the affected object is shown, with all
 // operations that cannot be explained in view. A page shows at most MaxBars operations, around
 // the important ones, and says what it leaves out. So its size stays below a few hundred
 // kilobytes, however long the history is.

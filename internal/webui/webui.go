@@ -1,4 +1,4 @@
-// Package webui has the files of the pages that the product serves, and the guard in front of what the pages ask for.
+// Package webui contains the static files of the web pages, and the guard that protects the endpoints behind them.
 //
 // The files are standard HTML, one style sheet and ES modules: there is no framework and no build step. The types are
 // in JSDoc, and "make lint" has the TypeScript compiler check them. Text from outside, such as names and keys, becomes

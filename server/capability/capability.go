@@ -1,8 +1,8 @@
 // Package capability is the capability matrix: which operational procedure works in which deployment mode.
 //
-// Members, the doctor and the commands take their refusals and their advice from it, so that they recommend only
-// what works in the current mode. docs/reference/capabilities.md is generated from it, and TestMatrix in internal/e2e walks it
-// with real clusters.
+// Members, the doctor and the commands take their refusals and their advice from it, so that they recommend only what
+// works in the current mode. docs/reference/capabilities.md is generated from it, and TestMatrix in internal/e2e
+// checks every cell on real clusters.
 package capability
 
 // A Procedure is something that an operator does to a cluster.

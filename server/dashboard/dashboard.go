@@ -1,5 +1,6 @@
-// Package dashboard serves the page of a running cluster. Whoever serves it asks the members over HTTP, so it works as long
-// as one of them answers, and it says which ones do not. Members are asked only while somebody looks.
+// Package dashboard serves the web dashboard of a running cluster. The server polls the members over HTTP, so the
+// dashboard works as long as one of them responds, and shows which ones do not. It polls only while a browser is
+// connected.
 package dashboard
 
 import (
@@ -19,23 +20,23 @@ import (
 const (
 	// Path is where the page is.
 	Path = "/page/"
-	// ReportPath is where a member says how it is, as a Report in JSON. With ?past it includes the last hour.
+	// ReportPath is where a member serves its status, as a Report in JSON. With ?past it includes the last hour.
 	ReportPath = Path + "member"
 
 	askEvery = time.Second
-	// pastEvery and examineEvery are how often more is asked, which takes the members more work.
+	// pastEvery and examineEvery are the intervals of the more expensive queries.
 	pastEvery    = telemetry.PointEvery
 	examineEvery = 5 * time.Second
-	// maxStreams bounds the browsers that look at the same time.
+	// maxStreams bounds the browsers connected at one time.
 	maxStreams = 256
-	// maxOrder bounds the body of a request to break something.
+	// maxOrder bounds the body of a fault injection request.
 	maxOrder = 1 << 10
 )
 
-// A Place is where a member answers requests of HTTP from clients.
+// A Place is a member's name and client URL.
 type Place struct{ Name, URL string }
 
-// Options say whom to ask.
+// Options configure the dashboard.
 type Options struct {
 	Places func() []Place // of all members
 	Client *http.Client   // to ask them with; its timeout is when a member counts as gone
@@ -43,32 +44,32 @@ type Options struct {
 	Names func() []string
 	// Survives is that of doctor.Cluster.
 	Survives func(protocol string, members int) int
-	// Stores says that the members hold the data without a common log, so that each of them takes writes.
+	// Stores is set for a leaderless store, in which every member accepts writes.
 	Stores bool
-	// Control breaks and heals members on request; nil: nobody can from the page.
+	// Control injects and heals faults on request. If it is nil, the page offers no such controls.
 	Control Control
 }
 
-// A Control breaks members of a cluster that is there to try things.
+// A Control injects faults into a local test cluster.
 type Control interface {
 	Condition() Condition
 	// Do carries out an action for a member; "" is all.
 	Do(ctx context.Context, member, action string) error
 }
 
-// A Condition says what is broken, and what the load experiences.
+// A Condition describes the active faults and their effect on the load.
 type Condition struct {
 	Members map[string]Broken `json:"members"`
 	Load    Load              `json:"load"`
 }
 
-// Broken says what a member suffers from, and what can be done to it.
+// Broken describes a member's active fault and the actions available for it.
 type Broken struct {
 	State   string   `json:"state"` // such as "stopped"; "": nothing
 	Actions []string `json:"actions"`
 }
 
-// A Load is what a client experiences that writes all the time.
+// A Load has the results of a client that writes continuously.
 type Load struct {
 	On      bool   `json:"on"`
 	Seconds []Tick `json:"seconds"` // the last one is under way

@@ -46,12 +46,13 @@ func TestSummary(t *testing.T) {
 		{"n1", "n1", false, "good", "n1 runs alone"},
 		{"n1", "n1 n2 -n3", false, "warn", "n3: no answer. n1 and n2 answer, and n1 leads: reads and writes go on"},
 		{"n1", "n1 -n2 -n3", false, "bad", "n2 and n3: no answer. Only n1 is left of 3 members, and writes need 2"},
-		{"", "?n1 ?n2 ?n3", false, "bad", "No leader has 2 of 3 members behind it"},
-		{"n1", "n1 ?n2 ?n3", false, "bad", "No leader has 2 of 3 members behind it"},
+		{"", "?n1 ?n2 ?n3", false, "bad", "No leader has a quorum (2 of 3 members)"},
+		{"n1", "n1 ?n2 ?n3", false, "bad", "No leader has a quorum (2 of 3 members)"},
 		{"n1", "n1 +n2 +n3 -n4", false, "bad", "n4: no answer"}, // two vote, and both are needed
 		{"", "-n1 -n2 -n3", false, "bad", "No member answers."},
-		{"n1", "n1 n2 n3", true, "good", "All 3 members answer, and each of them takes reads and writes"},
-		{"", "?n1 -n2 -n3", true, "warn", "n2 and n3: no answer. n1 answers, and each of them takes reads and writes"},
+		{"n1", "n1 n2 n3", true, "good", "All 3 members answer, and each of them accepts reads and writes"},
+		{"", "?n1 -n2 -n3", true, "warn",
+			"n2 and n3: no answer. n1 answers, and each of them accepts reads and writes"},
 	} {
 		p := New(Options{Survives: majority, Stores: c.stores})
 		level, text := p.summary(answers(c.leader, strings.Fields(c.members)...))

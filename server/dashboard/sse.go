@@ -11,7 +11,7 @@ import (
 // kinds are the messages of a stream.
 var kinds = []string{"state", "past"}
 
-// A viewer is one browser that looks.
+// A viewer is one connected browser.
 type viewer struct {
 	end  context.CancelFunc
 	news chan struct{} // holds one: a message is new
@@ -22,7 +22,7 @@ func (p *Page) serveEvents(w http.ResponseWriter, r *http.Request) {
 	defer end()
 	v := &viewer{end, make(chan struct{}, 1)}
 	if !p.add(v) {
-		http.Error(w, "too many browsers look at this page", http.StatusServiceUnavailable)
+		http.Error(w, "too many browsers are connected to this dashboard", http.StatusServiceUnavailable)
 		return
 	}
 	defer p.remove(v)
@@ -52,7 +52,7 @@ func (p *Page) serveEvents(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// add lets a viewer in, and begins to ask the members if it is the first.
+// add registers a viewer. The first one starts the polling of the members.
 func (p *Page) add(v *viewer) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -61,7 +61,7 @@ func (p *Page) add(v *viewer) bool {
 	}
 	p.viewers[v] = true
 	if p.end == nil {
-		clear(p.last) // it is of the time when somebody looked
+		clear(p.last) // It dates from the last time that a viewer was connected.
 		clear(p.said)
 		var ctx context.Context
 		ctx, p.end = context.WithCancel(context.Background())
@@ -85,11 +85,11 @@ func (p *Page) message(kind string) []byte {
 	return p.last[kind]
 }
 
-// tell gives all viewers a message. ctx is that of whoever asked the members: late answers are not told.
+// tell broadcasts a message to all viewers. ctx is the poller's, so the results of a stopped poller are discarded.
 func (p *Page) tell(ctx context.Context, kind string, what any) {
 	b, err := json.Marshal(what)
 	if err != nil {
-		b = []byte("null") // a number that is none, and no member sends one
+		b = []byte("null") // Only NaN or infinity fails, and no member sends those.
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()

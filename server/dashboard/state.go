@@ -108,7 +108,7 @@ func (p *Page) askOne(ctx context.Context, at string, past bool) (*Report, error
 	var failed *url.Error
 	if errors.As(err, &failed) {
 		if failed.Timeout() {
-			return nil, fmt.Errorf("nothing came within %v", p.o.Client.Timeout)
+			return nil, fmt.Errorf("no response within %v", p.o.Client.Timeout)
 		}
 		return nil, failed.Err // without the URL
 	}
@@ -122,7 +122,7 @@ func (p *Page) askOne(ctx context.Context, at string, past bool) (*Report, error
 	}
 	r := new(Report)
 	if answer.StatusCode != http.StatusOK || json.Unmarshal(b, r) != nil {
-		return nil, fmt.Errorf("%s: that is no member of Althing, or one of an earlier release", answer.Status)
+		return nil, fmt.Errorf("%s: that is not an Althing member, or it runs an earlier release", answer.Status)
 	}
 	return r, nil
 }

@@ -11,7 +11,7 @@ import (
 // maxLag is how many seconds a follower may be behind its leader before the page warns.
 const maxLag = 10
 
-// summary says in a few sentences how the cluster is. It is good only if no member has a problem.
+// summary describes the cluster's health in a few sentences. It is good only if no member has a problem.
 func (p *Page) summary(all []Answer) (level, text string) {
 	level, text = p.availability(all)
 	problems := p.problems(all)
@@ -112,7 +112,7 @@ func habitsOf(all []Answer) doctor.Habits {
 	return doctor.Habits{}
 }
 
-// availability says whether the cluster takes reads and writes.
+// availability says whether the cluster accepts reads and writes.
 func (p *Page) availability(all []Answer) (level, text string) {
 	var gone, here []string
 	voters, led, protocol := 0, 0, ""
@@ -134,7 +134,7 @@ func (p *Page) availability(all []Answer) (level, text string) {
 	needed := voters - p.o.Survives(protocol, voters)
 	leader, follow := leaderOf(all)
 	habits := doctor.HabitsOf(protocol)
-	if habits.Rotates { // members that are well may each name another leader
+	if habits.Rotates { // healthy members may each name another leader
 		follow = reaching(all, needed)
 	} else { // without a quorum, members may be unable to replace a leader that they do not reach
 		follow = min(follow, len(all)-reportOf(all, leader).Unreached)
@@ -145,17 +145,17 @@ func (p *Page) availability(all []Answer) (level, text string) {
 	case habits.Mines:
 		return summaryOfMiners(gone, led, voters)
 	case p.o.Stores && len(gone) > 0:
-		return "warn", fmt.Sprintf("%s: no answer. %s, and each of them takes reads and writes.", list(gone),
+		return "warn", fmt.Sprintf("%s: no answer. %s, and each of them accepts reads and writes.", list(gone),
 			verb(here, "answers", "answer"))
 	case p.o.Stores:
-		return "good", fmt.Sprintf("All %d members answer, and each of them takes reads and writes.", len(all))
+		return "good", fmt.Sprintf("All %d members answer, and each of them accepts reads and writes.", len(all))
 	case voters-len(gone) < needed:
 		return "bad", fmt.Sprintf("%s: no answer. Only %s left of %d members, and writes need %d: nothing can be "+
 			"written until another one is back.", list(gone), verb(here, "is", "are"), voters, needed)
 	case follow < needed:
-		return "bad", fmt.Sprintf("No leader has %d of %d members behind it: writes wait.", needed, voters)
+		return "bad", fmt.Sprintf("No leader has a quorum (%d of %d members): writes wait.", needed, voters)
 	case len(gone) > 0:
-		return "warn", fmt.Sprintf("%s: no answer. %s, and %s leads: reads and writes go on, for they need %d of %d.",
+		return "warn", fmt.Sprintf("%s: no answer. %s, and %s leads: reads and writes go on with a quorum of %d of %d.",
 			list(gone), verb(here, "answers", "answer"), leader, needed, voters)
 	case len(all) == 1:
 		return "good", fmt.Sprintf("%s runs alone: if it stops, so do reads and writes.", leader)

@@ -24,7 +24,7 @@ func TestPartitions(t *testing.T) {
 		{"raft", "n1:0 n1:1 n1:1", "warn", "n2 and n3 have no connection to a member that is up"},
 		{"raft", "n1:0 n1:0 :0", "warn", "n3 does not follow the leader"}, // its packets are dropped silently
 		{"pbft", "n1:1 n1:1 n1:1 n1:3", "warn", "n4 is partitioned"},
-		{"pbft", "n1:2 n1:2 n1:2 n1:2", "bad", "No leader has 3 of 4 members behind it"},
+		{"pbft", "n1:2 n1:2 n1:2 n1:2", "bad", "No leader has a quorum (3 of 4 members)"},
 		{"hotstuff", "n1:0 n2:0 n2:0 n3:0", "good", "All 4 members answer"},
 		{"hotstuff", "n1:1 n2:1 n2:1 n4:3", "warn", "n4 is partitioned"},
 		{"dynamo", "n1:1 n1:1 :2", "warn", "n3 is partitioned"},

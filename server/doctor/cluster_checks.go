@@ -41,15 +41,15 @@ func checkSize(c *Cluster) (all []Finding) {
 		all = append(all, m.finds(Warning, "member-down", fix, "%s does not answer: %s", m.Name, m.Error))
 	}
 	grow := "For another member: " + c.mode().Grow(c.target(nil)) + "."
-	restart := "Start them again. If they are lost for good, " + c.mode().LostQuorum(c.target(nil)) + "."
+	restart := "Start them again. If they are permanently lost, " + c.mode().LostQuorum(c.target(nil)) + "."
 	switch {
 	case down == n: // then nothing is known
 	case lost && c.leaderless():
 		all = append(all, finds(Critical, "majority-lost", restart, "%d of %d members do not answer: the store "+
-			"takes writes, but members, users and bucket properties cannot change", down, n))
+			"accepts writes, but members, users and bucket properties cannot change", down, n))
 	case lost:
 		all = append(all, finds(Critical, "majority-lost", restart,
-			"%d of %d members do not answer, and the group survives %d: nothing can be written", down, n, spare))
+			"%d of %d members do not answer, and the group tolerates %d: nothing can be written", down, n, spare))
 	case down > 0 && down == spare:
 		all = append(all, finds(Critical, "no-spare-member", "Start the members that do not answer.",
 			"%d of %d members do not answer: if one more fails, nothing can be written", down, n))
@@ -57,10 +57,10 @@ func checkSize(c *Cluster) (all []Finding) {
 		all = append(all, finds(Advice, "size", grow,
 			"there is one member: when it is down, so is the cluster, and its disk has the only copy of the data"))
 	case spare == 0:
-		all = append(all, finds(Advice, "size", grow, "%d members survive no failure", n))
+		all = append(all, finds(Advice, "size", grow, "%d members tolerate no failure", n))
 	case spare == c.spare(n-1):
 		all = append(all, finds(Advice, "size", "Each write waits for more members than it needs. "+grow,
-			"%d members survive %d failures, and %d would survive as many", n, spare, n-1))
+			"%d members tolerate %d failures, and %d would tolerate as many", n, spare, n-1))
 	}
 	return all
 }
@@ -70,9 +70,9 @@ func checkLeader(c *Cluster) (all []Finding) {
 		if m.metrics["etcd_server_has_leader"] != nil && m.value("etcd_server_has_leader") == 0 {
 			fix := "A quorum of the voters must run and reach one another. `althing why " + m.URL +
 				"` says what it waits for."
-			text := "%s knows no leader and takes no writes"
+			text := "%s knows no leader and accepts no writes"
 			if c.leaderless() {
-				text = "%s knows no leader: its store still takes writes, and may hold their only replicas"
+				text = "%s knows no leader: its store still accepts writes, and may hold their only replicas"
 			}
 			all = append(all, m.finds(Critical, "no-leader", fix, text, m.Name))
 		}
@@ -82,7 +82,7 @@ func checkLeader(c *Cluster) (all []Finding) {
 
 // checkLinks finds members that answer here and do not reach one another, perhaps one way only.
 func checkLinks(c *Cluster) (all []Finding) {
-	const fix = "Look at the network between their peer URLs, at firewalls, and at the certificates that they show."
+	const fix = "Check the network between their peer URLs, the firewalls, and their peer certificates."
 	members := c.answering()
 	for i, a := range members {
 		for _, b := range members[i+1:] {
@@ -146,14 +146,14 @@ func checkElections(c *Cluster) []Finding {
 		}
 	}
 	if len(why) == 0 {
-		why = []string{"the members know no reason: look for restarts in their logs"}
+		why = []string{"the metrics show no cause: check the logs for restarts"}
 	}
-	return []Finding{finds(Warning, "elections", "Each change stops writes for a moment. With slow links, raise "+
+	return []Finding{finds(Warning, "elections", "Each leader change pauses writes briefly. With slow links, raise "+
 		"--heartbeat-interval and --election-timeout.", "the leader changed %.0f times in %v; %s", changes,
 		most.Uptime.Round(time.Second), strings.Join(why, "; "))}
 }
 
-// maxSkew is how far clocks may differ: leases and last writers go by them.
+// maxSkew is how far clocks may differ: leases and last-write-wins depend on them.
 const maxSkew = 500 * time.Millisecond
 
 func checkClocks(c *Cluster) []Finding {
@@ -189,7 +189,7 @@ func checkVersions(c *Cluster) []Finding {
 	}
 	slices.Sort(parts)
 	return []Finding{finds(Advice, "versions",
-		"Finish the upgrade: what an older member does not know is used only when all know it.",
+		"Finish the upgrade: new features are enabled only once all members support them.",
 		"members run different versions: %s", strings.Join(parts, "; "))}
 }
 
@@ -204,7 +204,7 @@ func checkBackups(c *Cluster) []Finding {
 	}
 	const (
 		last = "althing_backup_last_success_timestamp_seconds"
-		fix  = "Let a member write them: --backup-dir=DIR --backup-interval=1h"
+		fix  = "Schedule backups on a member: --backup-dir=DIR --backup-interval=1h"
 	)
 	members := c.answering()
 	var newest, now time.Time
@@ -227,8 +227,8 @@ func checkBackups(c *Cluster) []Finding {
 	return nil
 }
 
-// checkLocks finds clients that use locks, for a lock alone does not keep a client from writing that was paused while
-// its lock ended.
+// checkLocks recommends fencing if clients use locks: a lock alone does not stop a client that was paused while its
+// lease expired.
 func checkLocks(c *Cluster) []Finding {
 	taken := 0.0
 	for _, m := range c.answering() {
@@ -242,7 +242,7 @@ func checkLocks(c *Cluster) []Finding {
 	if taken == 0 {
 		return nil
 	}
-	const fix = "Write in transactions that compare the create revision of the lock's key: they fail when it is lost."
-	return []Finding{finds(Advice, "locks", fix, "clients have taken %.0f locks. One that is paused until its lease "+
-		"has ended does not know that it has lost its lock, and goes on to write", taken)}
+	const fix = "Use the lock as a fencing token: write in transactions that compare the create revision of its key."
+	return []Finding{finds(Advice, "locks", fix, "clients have taken %.0f locks. A client that is paused until its "+
+		"lease expires does not notice the loss of its lock, and keeps writing", taken)}
 }

@@ -1,7 +1,7 @@
-// Package doctor finds out what is wrong with a cluster, or soon will be, from what its members say of themselves.
+// Package doctor diagnoses present and imminent problems of a cluster from its members' status and metrics.
 //
-// Ask gets that from the members over HTTP, and Examine judges it. Each finding has its evidence, and says what to do.
-// The limits are those of the alert rules in monitoring, where there is one for the same thing.
+// Ask collects those over HTTP, and Examine runs the checks. Each finding has its evidence and a remedy. Where an
+// alert rule in monitoring/ covers the same problem, the check uses the same threshold.
 package doctor
 
 import (
@@ -9,7 +9,7 @@ import (
 	"slices"
 )
 
-// A Severity says how soon a finding needs somebody.
+// A Severity says how urgent a finding is.
 type Severity string
 
 const (
@@ -21,16 +21,16 @@ const (
 // A Finding is one thing that is wrong.
 type Finding struct {
 	Severity Severity `json:"severity"`
-	Check    string   `json:"check"`            // a word that stays the same, for scripts
+	Check    string   `json:"check"`            // a stable identifier, for scripts
 	Member   string   `json:"member,omitempty"` // that it is about; none: the cluster
 	Text     string   `json:"text"`             // what was found, with its evidence
 	Fix      string   `json:"fix"`              // what to do
 }
 
-// A Cluster is what its members say.
+// A Cluster holds the reports of all members.
 type Cluster struct {
 	Members []*Member
-	// Survives returns how many members may fail, of so many with a protocol.
+	// Survives returns how many failures a protocol tolerates with that many members.
 	Survives func(protocol string, members int) int
 }
 

@@ -73,7 +73,7 @@ func TestExamine(t *testing.T) {
 		{"two down of three", []string{"", "down", "down"}, "critical majority-lost nothing can be written," +
 			"warning member-down n2,warning member-down n3"},
 		{"one member", []string{""}, "advice size only copy"},
-		{"an even number", []string{"", "", "", ""}, "advice size 3 would survive as many"},
+		{"an even number", []string{"", "", "", ""}, "advice size 3 would tolerate as many"},
 		{"no leader", []string{"", "", "etcd_server_has_leader 0\n"}, "critical no-leader n3 knows no leader"},
 		{"a link cut one way", []string{"", "", `etcd_network_active_peers{Local="3",Remote="1"} 0` + "\n"},
 			"warning one-way-link n3 does not reach n1, though n1 reaches n3"},
@@ -98,7 +98,7 @@ func TestExamine(t *testing.T) {
 			"critical alarm n2 has raised the alarm NOSPACE"},
 		{"damage", []string{"althing_disk_damaged 1\n", "", ""}, "critical damage n1"},
 		{"a range", []string{"althing_ranges_without_leader 2\n", "", ""}, "critical ranges 2 ranges have no leader"},
-		{"a liar", []string{"althing_proven_liars 1\n", "", ""}, "critical liar n1 has proof"},
+		{"a liar", []string{"althing_proven_liars 1\n", "", ""}, "critical liar n1 has equivocation evidence"},
 		{"writes undone", []string{`althing_entries_undone_total{certainty="certain"} 3` + "\n", "", ""},
 			"critical undone 3 writes"},
 		{"a full disk", []string{"althing_disk_free_bytes 1e8\n", "", ""}, "critical disk-full 95.4 MiB free"},
@@ -109,7 +109,7 @@ func TestExamine(t *testing.T) {
 		{"old revisions", []string{"etcd_debugging_mvcc_current_revision 6e6\n", "", ""}, "advice revisions 6000000"},
 		{"a slow disk", []string{"", slow, ""}, "warning disk-slow n2 takes 512ms"},
 		{"a follower behind", []string{`replication_lag_seconds{follower_id="n3"} 40` + "\n", "", ""},
-			"warning lag n3 lacks the writes of the last 40s"},
+			"warning lag n3 is 40s behind the leader"},
 		{"too little CPU", []string{"etcd_server_heartbeat_send_failures_total 9999\n", "", ""}, "warning overload n1"},
 		{"many files", []string{"os_fd_used 900\nos_fd_limit 1000\n", "", ""}, "warning files 900"},
 		{"a certificate that expires", []string{fmt.Sprintf(certificate, "renewal", noon.Unix()-9) +
@@ -192,7 +192,7 @@ func TestAsk(t *testing.T) {
 	if a := all[2]; a.Ahead.Abs() > a.Doubt+time.Second || a.Doubt < time.Second/2 || a.Applied != 7 {
 		t.Errorf("n2: %+v", a)
 	}
-	for i, want := range map[int]string{0: "no member of Althing", 3: "refused", 4: "never started"} {
+	for i, want := range map[int]string{0: "not an Althing member", 3: "refused", 4: "never started"} {
 		if !strings.Contains(all[i].Error, want) {
 			t.Errorf("%s: %q, want %q", all[i].Name, all[i].Error, want)
 		}
@@ -217,7 +217,7 @@ func TestHabits(t *testing.T) {
 		{"vr", []string{"", "down", "down"}, "althing restore", "--force-new-cluster"},
 		{"raft", []string{"", "down", "down"}, "--force-new-cluster", "member replace"},
 		{"raft", []string{"althing_ranges 4\n", "down", "down"}, "althing restore", "--force-new-cluster"},
-		{"dynamo", []string{"", "", "etcd_server_has_leader 0\n"}, "only replicas", "takes no writes"},
+		{"dynamo", []string{"", "", "etcd_server_has_leader 0\n"}, "only replicas", "accepts no writes"},
 		{"dynamo", []string{"", "", ""}, "none of the store's data", "--backup-dir"},
 	} {
 		cluster := of(t, c.beside...)

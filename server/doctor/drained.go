@@ -15,5 +15,5 @@ func checkDrained(c *Cluster, m *Member) []Finding {
 		fmt.Sprintf("Finish the removal: run `althing member remove %s --endpoints=%s`. It cannot be undone, but the "+
 			"machine can then join as a new member with an empty data directory.",
 			m.Name, cmp.Or(c.target(m).Endpoint, m.URL)),
-		"the removal of %s has begun and is not finished, so it no longer counts as a copy of any key", m.Name)}
+		"the removal of %s has begun and is not finished, so it no longer counts as a replica of any key", m.Name)}
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/prometheus/common/model"
 )
 
-// A Member is what one member says of itself.
+// A Member is the status that one member reports.
 type Member struct {
 	Name     string        `json:"name"`
 	ID       string        `json:"id,omitempty"` // as etcdctl prints it
@@ -124,7 +124,7 @@ func (m *Member) ask(ctx context.Context, client *http.Client) error {
 	}
 	var said explanation
 	if json.Unmarshal(body, &said) != nil || said.Member == "" {
-		return errors.New("that is no member of Althing, or one of an earlier release")
+		return errors.New("that is not an Althing member, or it runs an earlier release")
 	}
 	m.Name, m.Protocol, m.Leader, m.Applied, m.others = said.Member, said.Protocol, said.Leader, said.Applied,
 		said.Members
@@ -163,9 +163,9 @@ func get(ctx context.Context, client *http.Client, from string) ([]byte, http.He
 	if errors.As(err, &failed) {
 		switch {
 		case failed.Timeout():
-			return nil, nil, fmt.Errorf("nothing came within %v", client.Timeout)
+			return nil, nil, fmt.Errorf("no response within %v", client.Timeout)
 		case errors.Is(failed.Err, io.EOF):
-			return nil, nil, errors.New("the connection was closed: a member with TLS needs an URL with https://")
+			return nil, nil, errors.New("the connection was closed: a member with TLS needs a URL with https://")
 		}
 		return nil, nil, failed.Err // without the URL
 	}

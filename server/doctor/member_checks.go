@@ -35,8 +35,8 @@ func checkDamage(c *Cluster, m *Member) (all []Finding) {
 	}
 	if n := m.value("althing_proven_liars"); n > 0 {
 		all = append(all, m.finds(Critical, "liar",
-			"Run althing evidence with its data directory to see which, and look at their machines.",
-			"%s has proof that %.0f other members lied", m.Name, n))
+			"Run althing evidence with its data directory to identify them, and inspect their machines.",
+			"%s has equivocation evidence against %.0f Byzantine members", m.Name, n))
 	}
 	undone := 0.0
 	m.each("althing_entries_undone_total", func(labels map[string]string, v float64) {
@@ -47,7 +47,7 @@ func checkDamage(c *Cluster, m *Member) (all []Finding) {
 	if undone > 0 {
 		all = append(all, m.finds(Critical, "undone",
 			"Its log names the keys. The protocol allows that when members fail: see its notes.",
-			"%.0f writes that clients were told of were undone at %s", undone, m.Name))
+			"%.0f acknowledged writes were rolled back at %s", undone, m.Name))
 	}
 	return all
 }
@@ -63,7 +63,7 @@ func checkRanges(c *Cluster, m *Member) []Finding {
 		"%.0f ranges have no leader that %s hears of, so their keys are not served", n, m.Name)}
 }
 
-// manyRevisions is from when on it is worth asking whether anybody reads the old ones.
+// manyRevisions is the number of old revisions above which compaction is recommended.
 const manyRevisions = 5_000_000
 
 func checkSpace(_ *Cluster, m *Member) (all []Finding) {
@@ -87,7 +87,7 @@ func checkSpace(_ *Cluster, m *Member) (all []Finding) {
 	old := m.value("etcd_debugging_mvcc_current_revision") - m.value("etcd_debugging_mvcc_compact_revision")
 	if old > manyRevisions && m.Leader == m.Name && m.value("althing_ranges") == 0 { // theirs have gaps
 		all = append(all, m.finds(Advice, "revisions",
-			"Let the members forget them: --auto-compaction-mode=periodic --auto-compaction-retention=8h",
+			"Enable automatic compaction: --auto-compaction-mode=periodic --auto-compaction-retention=8h",
 			"%.0f old revisions are kept", old))
 	}
 	return all
@@ -108,8 +108,8 @@ func checkDisk(_ *Cluster, m *Member) []Finding {
 		return nil
 	}
 	return []Finding{m.finds(Warning, "disk-slow",
-		"Give the data directory a disk that it does not share with other programs.",
-		"one in a hundred flushes of the log of %s takes %v or more, of %d since it was started", m.Name, slow, n)}
+		"Put the data directory on a dedicated disk.",
+		"the p99 WAL fsync latency of %s is %v, over %d fsyncs since startup", m.Name, slow, n)}
 }
 
 // maxLag is how old the oldest entry may be that a follower does not have.
@@ -121,8 +121,8 @@ func checkLag(c *Cluster, m *Member) (all []Finding) {
 		for _, o := range c.answering() { // one that is down is behind, of course
 			if o.Name == labels["follower_id"] && behind > maxLag {
 				all = append(all, o.finds(Warning, "lag",
-					"Its disk or its network is too slow. Until it has caught up, it stands in for no other member.",
-					"%s lacks the writes of the last %v", o.Name, behind))
+					"Its disk or its network is too slow. Until it catches up, the cluster has less redundancy.",
+					"%s is %v behind the leader", o.Name, behind))
 			}
 		}
 	})
@@ -143,7 +143,7 @@ func checkLoad(_ *Cluster, m *Member) (all []Finding) {
 	if open, most := m.value("os_fd_used"), m.value("os_fd_limit"); most > 0 && open > 0.6*most {
 		all = append(all, m.finds(Warning, "files",
 			"Raise the limit (LimitNOFILE of the service), or find out which clients open so many connections.",
-			"%s has %.0f files and connections open, and may have %.0f", m.Name, open, most))
+			"%s uses %.0f of %.0f file descriptors", m.Name, open, most))
 	}
 	return all
 }
@@ -174,18 +174,18 @@ func checkCertificates(_ *Cluster, m *Member) (all []Finding) {
 // manyHints is how many keys a member may keep for others that have just come back.
 const manyHints = 10_000
 
-// checkStore is about members that hold the data without a common log.
+// checkStore reports a backlog of hinted handoff in a leaderless store.
 func checkStore(c *Cluster, m *Member) []Finding {
 	hints := m.value("althing_objects_hints")
 	if len(c.answering()) < len(c.Members) || m.value("althing_objects_members_down") > 0 || hints <= manyHints {
 		return nil
 	}
 	return []Finding{m.finds(Advice, "hints",
-		"It hands them over now. If the number does not fall, look at the logs of the others.",
-		"%s keeps %.0f keys for other members, which all answer", m.Name, hints)}
+		"Hinted handoff is in progress. If the number does not fall, check the logs of the other members.",
+		"%s holds %.0f hints for other members, although all of them are up", m.Name, hints)}
 }
 
-// bytes returns a size as people say it.
+// bytes formats a size with a binary unit.
 func bytes(n float64) string {
 	for _, unit := range []string{"bytes", "KiB", "MiB", "GiB"} {
 		if n < 1024 {

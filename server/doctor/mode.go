@@ -6,11 +6,11 @@ import (
 	"althing/server/capability"
 )
 
-// Habits are how a protocol differs from one with a lasting leader and a majority. What is a fault there may be the
-// rule here.
+// Habits are the ways in which a protocol differs from one with a stable leader and majority quorums. A symptom of a
+// fault in the latter may be normal operation in the former.
 type Habits struct {
-	Rotates bool // members take turns to lead
-	Mines   bool // nobody leads, and any two members go on
+	Rotates bool // The leader rotates.
+	Mines   bool // There is no leader, and any two members make progress.
 }
 
 var habits = map[string]Habits{

@@ -1,5 +1,5 @@
-// Package evidence has proofs that a member lied, as files. A file has all that anybody needs to check it:
-// the statements that contradict each other, with their signatures, and the public keys of the members.
+// Package evidence reads, writes and verifies files of equivocation evidence against a Byzantine member. A file is
+// self-contained: it has the conflicting statements with their signatures, and the members' public keys.
 package evidence
 
 import (
@@ -33,7 +33,7 @@ const (
 // ErrFalse is wrapped by the error for a proof that proves nothing.
 var ErrFalse = errors.New("the proof does not hold")
 
-// A File is the proof that one member lied.
+// A File is the equivocation evidence against one member.
 type File struct {
 	Format   int       `json:"format"`
 	Protocol string    `json:"protocol"`
@@ -59,9 +59,11 @@ func New(protocol string, group uint32, p *process.Proof) (*File, error) {
 	return &File{Format: format, Protocol: protocol, Group: group, Lie: p.Text, Proof: b}, err
 }
 
-// Name returns the name of the file for a liar, below the data directory of a member. There is one for each
-// liar, so their number is bounded.
-func Name(liar process.ID) string { return filepath.Join(Dir, fmt.Sprintf("replica-%d.json", liar)) }
+// Name returns the path of the evidence against a replica, relative to the data directory. There is one file per
+// replica, so their number is bounded.
+func Name(accused process.ID) string {
+	return filepath.Join(Dir, fmt.Sprintf("replica-%d.json", accused))
+}
 
 // List returns the files in a member's data directory.
 func List(dir string) (files []string, err error) {
@@ -98,24 +100,24 @@ func Read(name string) (*File, error) {
 	}
 	for _, m := range f.Members {
 		if m.Name == "" || strings.ContainsFunc(m.Name, unicode.IsControl) {
-			return nil, fmt.Errorf("the file is damaged: %q is no name of a member", m.Name)
+			return nil, fmt.Errorf("the file is damaged: %q is not a valid member name", m.Name)
 		}
 	}
 	return f, nil
 }
 
-// A Equivocation is what a file proves.
+// An Equivocation is what a file proves.
 type Equivocation struct {
 	Liar Member
-	Text string // a sentence that names the liar
+	Text string // a sentence that names the Byzantine member
 }
 
-// Check returns the lie that the file proves. It believes only the signatures, and that the keys are those of
+// Check returns the equivocation that the file proves. It trusts only the signatures, and that the keys are those of
 // the members. The error wraps ErrFalse if they prove nothing; any other says that the file cannot be understood.
 func (f *File) Check(p process.Protocol) (*Equivocation, error) {
 	cluster, err := strconv.ParseUint(f.Cluster, 16, 64)
 	if err != nil {
-		return nil, fmt.Errorf("the file is damaged: %q is no ID of a cluster", f.Cluster)
+		return nil, fmt.Errorf("the file is damaged: %q is not a valid cluster ID", f.Cluster)
 	}
 	m, err := p.Decode(f.Proof)
 	if err != nil {
@@ -130,9 +132,9 @@ func (f *File) Check(p process.Protocol) (*Equivocation, error) {
 	for _, m := range f.Members {
 		public[m.Replica], names[m.Replica] = m.Key, m.Name
 	}
-	liar := Member{names[said.Liar], said.Liar, public[said.Liar]}
-	if liar.Name == "" {
-		return nil, fmt.Errorf("the file is damaged: it lacks the key of replica %d", liar.Replica)
+	accused := Member{names[said.Liar], said.Liar, public[said.Liar]}
+	if accused.Name == "" {
+		return nil, fmt.Errorf("the file is damaged: it lacks the key of replica %d", accused.Replica)
 	}
 	ring, err := signing.NewKeyring(nil, public, cluster, f.Protocol, f.Group)
 	if err != nil {
@@ -142,11 +144,11 @@ func (f *File) Check(p process.Protocol) (*Equivocation, error) {
 	switch holds := process.Authentic(a, said.Liar, &v); {
 	case v.forged:
 		return nil, fmt.Errorf("%w: %s did not sign what it is accused of, or has another key", ErrFalse,
-			liar.Name)
+			accused.Name)
 	case !holds:
 		return nil, fmt.Errorf("%w: the statements do not contradict each other", ErrFalse)
 	}
-	return &Equivocation{liar, Named(said.Text, names)}, nil
+	return &Equivocation{accused, Named(said.Text, names)}, nil
 }
 
 // A verifier notes whether a signature was wrong.

@@ -1,6 +1,5 @@
-// Package objects has what the APIs of the store that always takes writes have in common: the way to the
-// store, to the properties of buckets, and to users. The APIs are packages below it: riak speaks HTTP, and
-// redis the protocol of Redis.
+// Package objects connects the client APIs of the Dynamo-style (leaderless) store to the store itself, to bucket
+// properties and to users. The APIs are its subpackages: riak serves Riak's HTTP API, and redis the Redis protocol.
 package objects
 
 import (

@@ -76,7 +76,7 @@ func (o *operator) routes() http.Handler {
 		"/v1/history/{feed...}": disk(o.getHistory),
 		"/v1/reports/latest":    memory(o.getLatestReport),
 		"/v1/reports/{round}":   disk(o.getReport),
-		"/v1/deviations":        memory(func(*http.Request) (any, error) { return o.suspect.list(), nil }),
+		"/v1/deviations":        memory(func(*http.Request) (any, error) { return o.tracker.list(), nil }),
 		"/v1/status":            func(*http.Request) (any, error) { return o.status(), nil },
 		"/health":               o.getHealth,
 		"/":                     getUnknown,
@@ -101,7 +101,7 @@ func (o *operator) getHealth(*http.Request) (any, error) {
 
 // getFeeds returns the latest values of the feeds in the query, or of all, with one document for each report.
 func (o *operator) getFeeds(r *http.Request) (any, error) {
-	latest := o.board.all()
+	latest := o.reports.all()
 	if names := r.URL.Query()["feed"]; len(names) > 0 {
 		asked := map[string]*oracle.Report{}
 		for _, name := range names {
@@ -119,7 +119,7 @@ func (o *operator) getFeeds(r *http.Request) (any, error) {
 
 // latest returns the latest report with a feed, or says why there is none.
 func (o *operator) latest(feed string) (*oracle.Report, error) {
-	all := o.board.all()
+	all := o.reports.all()
 	report, known := all[feed]
 	switch {
 	case report != nil:
@@ -180,7 +180,7 @@ func (o *operator) getHistory(r *http.Request) (any, error) {
 }
 
 func (o *operator) getLatestReport(*http.Request) (any, error) {
-	reports := newestFirst(slices.Collect(maps.Values(o.board.all())))
+	reports := newestFirst(slices.Collect(maps.Values(o.reports.all())))
 	if len(reports) == 0 {
 		return nil, refuse(http.StatusServiceUnavailable, "there is no report yet; see /v1/status")
 	}

@@ -16,16 +16,16 @@ import (
 	"althing/server/oraclenode/client"
 )
 
-// suspects counts how each operator has deviated since this one started.
-type suspects struct {
+// A deviationTracker counts how each operator has deviated since this one started.
+type deviationTracker struct {
 	o   *operator
-	log *quietLog
+	log *rateLimitedLog
 
 	mu    sync.Mutex
 	cases map[charge]tally
 }
 
-// A charge has a feed only if it is one of the configuration, so a liar cannot make up new ones.
+// A charge has a feed only if it is one of the configuration, so a Byzantine operator cannot make up new ones.
 type charge struct {
 	by   process.ID
 	kind ocr.DeviationKind
@@ -37,12 +37,12 @@ type tally struct {
 	last  ocr.Deviation
 }
 
-func newSuspects(o *operator) *suspects {
-	return &suspects{o: o, log: newQuietLog(o.Log), cases: map[charge]tally{}}
+func newDeviationTracker(o *operator) *deviationTracker {
+	return &deviationTracker{o: o, log: newRateLimitedLog(o.Log), cases: map[charge]tally{}}
 }
 
 // note is called by the loop of the process.
-func (s *suspects) note(d *ocr.Deviation) {
+func (s *deviationTracker) note(d *ocr.Deviation) {
 	c, name := charge{d.By, d.Kind, d.Agreed.Feed}, s.o.name(d.By)
 	s.mu.Lock()
 	t := tally{s.cases[c].times + 1, *d}
@@ -59,7 +59,7 @@ func (s *suspects) note(d *ocr.Deviation) {
 	}
 }
 
-func (s *suspects) how(d *ocr.Deviation) string {
+func (s *deviationTracker) how(d *ocr.Deviation) string {
 	if d.Leader != 0 {
 		return d.String() + ", " + s.o.name(d.Leader)
 	}
@@ -67,17 +67,19 @@ func (s *suspects) how(d *ocr.Deviation) string {
 }
 
 // keep writes a proof to a file.
-func (s *suspects) keep(d *ocr.Deviation) {
+func (s *deviationTracker) keep(d *ocr.Deviation) {
 	file := filepath.Join(s.o.Dir, "evidence", fmt.Sprintf("operator-%d-round-%d.json", d.By, d.Round))
 	text, err := json.MarshalIndent(s.proof(d.Proof), "", "  ")
 	if err = errors.Join(err, os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, text, 0o644)); err != nil {
-		s.o.Log.Error("could not save the proof of a lie; /v1/deviations has it until the next start", "error", err)
+		s.o.Log.Error("could not save the equivocation evidence; /v1/deviations has it until the next start",
+			"error", err)
 		return
 	}
-	s.o.Log.Warn("saved the proof of a lie; althing oracle verify checks it", "operator", s.o.name(d.By), "file", file)
+	s.o.Log.Warn("saved the equivocation evidence; althing oracle verify checks it",
+		"operator", s.o.name(d.By), "file", file)
 }
 
-func (s *suspects) proof(c *ocr.Conflict) *oracle.Conflict {
+func (s *deviationTracker) proof(c *ocr.Conflict) *oracle.Conflict {
 	if c == nil {
 		return nil
 	}
@@ -86,7 +88,7 @@ func (s *suspects) proof(c *ocr.Conflict) *oracle.Conflict {
 }
 
 // list returns all deviations, by operator, kind and feed.
-func (s *suspects) list() []client.Deviation {
+func (s *deviationTracker) list() []client.Deviation {
 	s.mu.Lock()
 	tallies := make([]tally, 0, len(s.cases))
 	for _, t := range s.cases {

@@ -53,7 +53,7 @@ func openHistory(file string, maxBytes int64, log *slog.Logger) (*history, error
 		return nil, fmt.Errorf("open %s: %w; if it is damaged, remove it: only earlier reports are lost", file, err)
 	}
 	h.writer.Go(func() {
-		quiet := newQuietLog(log)
+		quiet := newRateLimitedLog(log)
 		for tick := time.Tick(writeInterval); ; {
 			select {
 			case <-h.stop:

@@ -10,8 +10,8 @@ import (
 	"althing/oracle/feeds"
 )
 
-// A board has the latest reports for readers, who so never hold up the protocol. Any goroutine may use it.
-type board struct {
+// A reportCache holds the latest reports, so that readers never block the protocol. It is safe for concurrent use.
+type reportCache struct {
 	mu        sync.Mutex
 	latest    map[string]*oracle.Report // for each feed of the configuration; nil: none yet
 	round     uint64                    // the last on which the operators agreed
@@ -19,40 +19,40 @@ type board struct {
 	missed    map[string]int            // by feed: rounds in a row in which this operator had no value
 }
 
-func newBoard(c *feeds.Config) *board {
-	b := &board{latest: map[string]*oracle.Report{}, missed: map[string]int{}}
+func newReportCache(c *feeds.Config) *reportCache {
+	b := &reportCache{latest: map[string]*oracle.Report{}, missed: map[string]int{}}
 	for i := range c.Feeds {
 		b.latest[c.Feeds[i].Name] = nil
 	}
 	return b
 }
 
-func (b *board) post(r *oracle.Report) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (c *reportCache) post(r *oracle.Report) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	for _, e := range r.Entries {
-		if last, known := b.latest[e.Feed]; known && (last == nil || last.Round < r.Round) {
-			b.latest[e.Feed] = r
+		if last, known := c.latest[e.Feed]; known && (last == nil || last.Round < r.Round) {
+			c.latest[e.Feed] = r
 		}
 	}
 }
 
-func (b *board) all() map[string]*oracle.Report {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return maps.Clone(b.latest)
+func (c *reportCache) all() map[string]*oracle.Report {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return maps.Clone(c.latest)
 }
 
-func (b *board) settle(round uint64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.round, b.settledAt = round, time.Now()
+func (c *reportCache) settle(round uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.round, c.settledAt = round, time.Now()
 }
 
-func (b *board) settled() (round uint64, at time.Time) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.round, b.settledAt
+func (c *reportCache) settled() (round uint64, at time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.round, c.settledAt
 }
 
 // maxMissed is the number of rounds in a row without a value after which a feed's sources count as dead. Fewer are a
@@ -60,19 +60,19 @@ func (b *board) settled() (round uint64, at time.Time) {
 const maxMissed = 3
 
 // observed notes whether the sources of a feed gave a value in this round.
-func (b *board) observed(feed string, ok bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.missed[feed]++; ok {
-		delete(b.missed, feed)
+func (c *reportCache) observed(feed string, ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.missed[feed]++; ok {
+		delete(c.missed, feed)
 	}
 }
 
 // unobserved returns the feeds whose sources are dead.
-func (b *board) unobserved() (feeds []string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for feed, rounds := range b.missed {
+func (c *reportCache) unobserved() (feeds []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for feed, rounds := range c.missed {
 		if rounds >= maxMissed {
 			feeds = append(feeds, feed)
 		}

@@ -14,7 +14,7 @@ type metrics struct {
 	delay                            prometheus.Histogram
 }
 
-func newMetrics(b *board) *metrics {
+func newMetrics(b *reportCache) *metrics {
 	m := &metrics{registry: prometheus.NewRegistry()}
 	m.registry.MustRegister(collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), reportTimes{b})
 	add := promauto.With(prometheus.WrapRegistererWithPrefix("althing_oracle_", m.registry))
@@ -37,7 +37,7 @@ func newMetrics(b *board) *metrics {
 }
 
 // reportTimes collects the time of each feed's latest report: what an alert on a stale feed needs.
-type reportTimes struct{ board *board }
+type reportTimes struct{ reports *reportCache }
 
 var reportTime = prometheus.NewDesc("althing_oracle_feed_timestamp_seconds",
 	"Time of the latest report that contains the feed; 0 if there is none.", []string{"feed"}, nil)
@@ -45,7 +45,7 @@ var reportTime = prometheus.NewDesc("althing_oracle_feed_timestamp_seconds",
 func (reportTimes) Describe(to chan<- *prometheus.Desc) { to <- reportTime }
 
 func (t reportTimes) Collect(to chan<- prometheus.Metric) {
-	for feed, r := range t.board.all() {
+	for feed, r := range t.reports.all() {
 		seconds := 0.0
 		if r != nil {
 			seconds = float64(r.Round) / 1000

@@ -10,7 +10,7 @@ import (
 func TestMetricsPage(t *testing.T) {
 	var feed feeds.Feed
 	feed.Name = "price"
-	m := newMetrics(newBoard(&feeds.Config{Feeds: []feeds.Feed{feed}}))
+	m := newMetrics(newReportCache(&feeds.Config{Feeds: []feeds.Feed{feed}}))
 	m.sources.WithLabelValues("exchange", "timeout")
 	m.deviations.WithLabelValues("o2", "silent")
 	metricstest.CheckSection(t, "Oracle node", m.registry, func(string) bool { return true })

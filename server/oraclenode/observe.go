@@ -13,7 +13,7 @@ import (
 
 // observe begins a round at each multiple of the period, until ctx ends. It skips rounds for which it is late.
 func (o *operator) observe(ctx context.Context) {
-	log := newQuietLog(o.Log)
+	log := newRateLimitedLog(o.Log)
 	period := uint64(o.Config.Period.Milliseconds())
 	for began, round := time.Now(), uint64(0); ; {
 		next := (uint64(time.Now().UnixMilli())/period + 1) * period
@@ -44,7 +44,7 @@ func (o *operator) observe(ctx context.Context) {
 }
 
 // evaluate returns the values of all feeds, and logs the sources that are of no use.
-func (o *operator) evaluate(responses []fetch.Response, log *quietLog) []ocr.Reading {
+func (o *operator) evaluate(responses []fetch.Response, log *rateLimitedLog) []ocr.Reading {
 	contents := fetch.Contents(responses)
 	readings := make([]ocr.Reading, 0, len(o.Config.Feeds))
 	for i := range o.Config.Feeds {
@@ -63,7 +63,7 @@ func (o *operator) evaluate(responses []fetch.Response, log *quietLog) []ocr.Rea
 					"value", a.Value.String(), "why", a.Rejected)
 			}
 		}
-		if o.board.observed(f.Name, r.Err == nil); r.Err != nil {
+		if o.reports.observed(f.Name, r.Err == nil); r.Err != nil {
 			log.warn("feed", "this operator has no value for a feed; althing oracle test shows all answers",
 				"feed", f.Name, "why", r.Err)
 			continue

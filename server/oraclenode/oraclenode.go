@@ -55,9 +55,9 @@ type operator struct {
 	network *oracle.Network
 	self    process.ID
 	node    *node.Node
-	board   *board
+	reports *reportCache
 	history *history
-	suspect *suspects
+	tracker *deviationTracker
 	metrics *metrics
 }
 
@@ -69,15 +69,15 @@ func Run(ctx context.Context, options Options) (err error) {
 	defer options.API.Close()
 	defer options.Peers.Close()
 	defer options.Fetcher.Close()
-	o := &operator{Options: options, network: options.Config.Network, board: newBoard(options.Config)}
+	o := &operator{Options: options, network: options.Config.Network, reports: newReportCache(options.Config)}
 	o.self = process.ID(o.network.Number(o.Key.Public().(ed25519.PublicKey)))
 	id := o.network.ID()
 	o.Dir = filepath.Join(o.Dir, fmt.Sprintf("%x", id[:8]))
 	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
 		return err
 	}
-	o.metrics = newMetrics(o.board)
-	o.suspect = newSuspects(o)
+	o.metrics = newMetrics(o.reports)
+	o.tracker = newDeviationTracker(o)
 	o.history, err = openHistory(filepath.Join(o.Dir, "history.db"), cmp.Or(o.HistoryBytes, DefaultHistoryBytes), o.Log)
 	if err != nil {
 		return err
@@ -165,17 +165,17 @@ func (w watched) Step(in process.Input, out *process.Output) {
 // take runs in the loop of the process. A report is served before it is durable here: its signatures make it final.
 func (o *operator) take(after process.InputKind, news ocr.News) {
 	if news.Settled != 0 {
-		o.board.settle(news.Settled)
+		o.reports.settle(news.Settled)
 		o.metrics.rounds.Inc()
 	}
 	for _, r := range news.Reports {
 		o.history.add(r)
-		if o.board.post(r); after != process.Start {
+		if o.reports.post(r); after != process.Start {
 			o.metrics.delay.Observe(time.Since(oracle.Time(r.Round)).Seconds())
 			o.metrics.values.Add(float64(len(r.Entries)))
 		}
 	}
 	for i := range news.Deviations {
-		o.suspect.note(&news.Deviations[i])
+		o.tracker.note(&news.Deviations[i])
 	}
 }

@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// quietTime is how long a warning is not repeated. A bad source would otherwise write a line for each of its feeds in
-// each round.
-const quietTime = time.Minute
+// repeatInterval is how long a warning is not repeated. A bad source would otherwise write a line for each of its feeds
+// in each round.
+const repeatInterval = time.Minute
 
-// A quietLog writes one warning of each topic in a quietTime, and counts the others. One goroutine uses it, with a
-// bounded set of topics.
-type quietLog struct {
+// A rateLimitedLog writes one warning of each topic in a repeatInterval, and counts the others. One goroutine uses it,
+// with a bounded set of topics.
+type rateLimitedLog struct {
 	log    *slog.Logger
 	topics map[string]topic
 }
@@ -21,11 +21,13 @@ type topic struct {
 	skipped     int
 }
 
-func newQuietLog(log *slog.Logger) *quietLog { return &quietLog{log, map[string]topic{}} }
+func newRateLimitedLog(log *slog.Logger) *rateLimitedLog {
+	return &rateLimitedLog{log, map[string]topic{}}
+}
 
-func (q *quietLog) warn(about, message string, args ...any) {
+func (q *rateLimitedLog) warn(about, message string, args ...any) {
 	t := q.topics[about]
-	if time.Since(t.lastWritten) < quietTime {
+	if time.Since(t.lastWritten) < repeatInterval {
 		t.skipped++
 		q.topics[about] = t
 		return

@@ -26,7 +26,7 @@ func (o *operator) unreached() (names []string) {
 
 // trouble says why this operator does not take part in rounds, and what to check. It is empty if all is well.
 func (o *operator) trouble() string {
-	round, at := o.board.settled()
+	round, at := o.reports.settled()
 	unreached, late := o.unreached(), at.Sub(oracle.Time(round)).Round(time.Millisecond)
 	switch recent := time.Since(at) < o.patience(); {
 	case o.network.Size()-len(unreached) < o.network.Quorum():
@@ -46,11 +46,11 @@ func (o *operator) trouble() string {
 }
 
 func (o *operator) status() client.Status {
-	round, _ := o.board.settled()
+	round, _ := o.reports.settled()
 	s := client.Status{Operator: o.name(o.self), Network: o.network.ID(), Period: o.Config.Period.String(),
 		Clock: time.Now().UTC(), Round: round, Unreached: o.unreached(), Trouble: o.trouble(),
-		Unobserved: o.board.unobserved()}
-	latest := o.board.all()
+		Unobserved: o.reports.unobserved()}
+	latest := o.reports.all()
 	for i := range o.Config.Feeds {
 		f := &o.Config.Feeds[i]
 		if r := latest[f.Name]; r == nil || client.Overdue(o.Config, f, time.Since(oracle.Time(r.Round))) {

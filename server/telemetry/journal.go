@@ -28,13 +28,13 @@ const (
 
 // messages describe the events for readers who do not know their names.
 var messages = map[event]string{
-	electionStarted:   "this member stands for election",
+	electionStarted:   "this member started an election",
 	leaderElected:     "a leader was elected",
 	logReplicated:     "a follower has received entries",
 	commitApplied:     "entries were applied",
 	partitionDetected: "the connection to other members was lost",
-	partitionHealed:   "the connection to other members is back",
-	conflictResolved:  "conflicting versions of a key became one",
+	partitionHealed:   "the connection to other members was restored",
+	conflictResolved:  "conflicting versions of a key were merged",
 }
 
 // A Format is how the lines of a journal look.

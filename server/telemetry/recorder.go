@@ -204,7 +204,7 @@ func (r *Recorder) State(id uint32, to process.ID, bytes int64, err error) {
 	name := r.name(to)
 	r.mu.Unlock()
 	if err == nil {
-		r.journal.Log().Info("sent the application's state", "group", id, "to", name, "bytes", bytes)
+		r.journal.Log().Info("sent a snapshot", "group", id, "to", name, "bytes", bytes)
 	}
 }
 

@@ -61,9 +61,9 @@ func (p *page) number(expression string) (n int) {
 // act pushes a button, and waits until so many more things were done.
 func (p *page) act(name string, more int) {
 	p.t.Helper()
-	before := p.number("Number(document.querySelector('#now').textContent.match(/and (\\d+) things/)[1])")
+	before := p.number("Number(document.querySelector('#now').textContent.match(/, (\\d+) step/)[1])")
 	p.push(name)
-	p.until(fmt.Sprintf("document.querySelector('#now').textContent.includes('and %d things')", before+more))
+	p.until(fmt.Sprintf("document.querySelector('#now').textContent.includes(', %d step')", before+more))
 }
 
 // row is the text of a replica's row.
@@ -76,7 +76,7 @@ func TestPlay(t *testing.T) {
 	p := open(t, view(t))
 	p.says("How raft works")
 	p.push("Step")
-	p.says("and 1 things were done")
+	p.says(", 1 step,")
 	for p.number("document.querySelectorAll('#group tbody tr').length") != 3 {
 		t.Fatal("there are not three replicas")
 	}
@@ -98,9 +98,9 @@ func TestPlay(t *testing.T) {
 	p.says("In the protocol: Step 3 Step 4")
 	p.shoot("view")
 	flights := p.number("document.querySelectorAll('#flights tbody tr').length")
-	p.push("Lose")
+	p.push("Drop")
 	p.until(fmt.Sprintf("document.querySelectorAll('#flights tbody tr').length === %d", flights-1))
-	p.push("Copy")
+	p.push("Duplicate")
 	p.until(fmt.Sprintf("document.querySelectorAll('#flights tbody tr').length === %d", flights))
 	p.act("Deliver", 1)
 	p.act("Run 25 steps", 25)
@@ -108,7 +108,7 @@ func TestPlay(t *testing.T) {
 
 	p.push(fmt.Sprintf("Cut the link from %d to %d", leader, other))
 	p.until("document.querySelector('[aria-pressed=true]') !== null")
-	p.push("Mend all links")
+	p.push("Heal all links")
 	p.until("document.querySelector('[aria-pressed=true]') === null")
 	p.push(fmt.Sprintf("Pause replica %d", other))
 	p.until(row(other) + ".includes('paused')")
@@ -124,7 +124,7 @@ func TestPlay(t *testing.T) {
 	// A link has all that was done.
 	done := p.number("JSON.parse(decodeURIComponent(location.hash.slice(1))).actions.length")
 	again := p.beside(linkOf(p))
-	again.says(fmt.Sprintf("and %d things were done", done))
+	again.says(fmt.Sprintf(", %d steps,", done))
 }
 
 func linkOf(p *page) string {
@@ -190,10 +190,10 @@ func TestCounterexample(t *testing.T) {
 	run := filepath.Join(t.TempDir(), "run.jsonl")
 	althing(t, 1, "explore", "pbft", "--elections=0", "--requests=2", "--liar=2", "--trace="+run)
 	p := open(t, view(t, run))
-	p.says("The protocol broke a promise: ")
+	p.says("The protocol violated a guarantee: ")
 	const events = "parseInt(document.querySelector('#now').textContent)"
 	whole := p.number(events)
-	p.press("checkbox", "Only the events that it takes", " ")
+	p.press("checkbox", "Only the minimized trace", " ")
 	p.until(fmt.Sprintf("%s < %d", events, whole))
 	p.shoot("violation")
 	p.push("Go to its cause")
@@ -213,7 +213,7 @@ func TestOwnProtocol(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	p := open(t, serve(t, exec.Command(echo)))
-	p.says("and 0 things were done")
+	p.says(", 0 steps,")
 	p.act("Submit to replica 1", 1)
 	p.act("Step", 1)
 	p.says("2→1 Said")
@@ -222,9 +222,9 @@ func TestOwnProtocol(t *testing.T) {
 // TestChoice begins a play of another protocol.
 func TestChoice(t *testing.T) {
 	p := open(t, view(t))
-	p.says("and 0 things were done")
+	p.says(", 0 steps,")
 	p.press("combobox", "Protocol", "n")
-	p.push("Begin")
+	p.push("Start")
 	p.says("How nakamoto works")
 	p.act("Have replica 2 find a block", 1)
 	p.until("document.querySelector('#flights').innerText.includes('Headers')")

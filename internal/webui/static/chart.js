@@ -22,10 +22,10 @@ const time = (r) => (r.perSecond > 0 ? r.mean : null)
 
 /** @type {{title: string, unit: string, of: Measure}[]} */
 const charts = [
-	{ title: 'Writes a second', unit: '/s', of: (p) => p.write.perSecond },
-	{ title: 'Time of a write', unit: ' ms', of: (p) => time(p.write) },
-	{ title: 'Linearizable reads a second', unit: '/s', of: (p) => p.read.perSecond },
-	{ title: 'Time to flush the log to the disk', unit: ' ms', of: (p) => time(p.flush) },
+	{ title: 'Writes per second', unit: '/s', of: (p) => p.write.perSecond },
+	{ title: 'Write latency', unit: ' ms', of: (p) => time(p.write) },
+	{ title: 'Linearizable reads per second', unit: '/s', of: (p) => p.read.perSecond },
+	{ title: 'WAL fsync latency', unit: ' ms', of: (p) => time(p.flush) },
 ]
 
 /** round returns a number above n that people like to read. @param {number} n */
@@ -68,7 +68,7 @@ export function drawPast(to, past) {
 	const names = Object.keys(past).sort()
 	const now = Math.max(0, ...names.map((n) => past[n]?.at(-1)?.time ?? 0))
 	if (now === 0) {
-		fill(to, h('p', { class: 'quiet' }, 'The first values come ten seconds after the start.'))
+		fill(to, h('p', { class: 'quiet' }, 'The first values appear ten seconds after startup.'))
 		return
 	}
 	const first = Math.min(...names.map((n) => past[n]?.[0]?.time ?? now))

@@ -1,4 +1,4 @@
-// The page of a running cluster.
+// The dashboard of a running cluster.
 
 import { drawPast } from './chart.js'
 import { showControl } from './control.js'
@@ -9,7 +9,7 @@ import { listen } from './listen.js'
 /** @typedef {import('./state.js').State} State */
 /** @typedef {import('./state.js').Member} Member */
 
-/** size returns bytes as people say them. @param {number} n */
+/** size formats bytes with a binary unit. @param {number} n */
 function size(n) {
 	const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB']
 	let i = 0
@@ -21,8 +21,8 @@ function size(n) {
 
 const count = new Intl.NumberFormat('en')
 
-/** follows says how far a member follows. @param {Member} m @param {Member | undefined} leader */
-function follows(m, leader) {
+/** replication describes a member's lag. @param {Member} m @param {Member | undefined} leader */
+function replication(m, leader) {
 	if (m.error) {
 		return null
 	}
@@ -65,7 +65,7 @@ function role(m, leader) {
 /** @param {State} state */
 function showMembers(state) {
 	const led = state.members.find((m) => !m.error && m.name === state.leader)
-	const head = ['Member', 'Role', 'Follows', 'Disk free', 'Data', 'Leases', 'Watches', 'Notice']
+	const head = ['Member', 'Role', 'Replication', 'Disk free', 'Data', 'Leases', 'Watches', 'Notice']
 	const numbers = ['Disk free', 'Data', 'Leases', 'Watches']
 	fill(find('members'),
 		h('thead', null, h('tr', null,
@@ -80,12 +80,12 @@ function showMembers(state) {
 				h('th', { scope: 'row' },
 					h('span', { class: 'name' }, m.name), h('div', { class: 'quiet mono' }, m.url)),
 				h('td', null, role(m, led)),
-				h('td', null, follows(m, led) ?? '–'),
+				h('td', null, replication(m, led) ?? '–'),
 				number(m.error ? '–' : size(m.diskFree ?? 0), tight ? 'bad' : ''),
 				number(m.error ? '–' : size(m.stored ?? 0)),
 				number(m.error ? '–' : count.format(m.leases ?? 0)),
 				number(m.error ? '–' : count.format(m.watches ?? 0)),
-				h('td', { class: m.error || alarms.length ? 'wide bad' : 'wide quiet' }, notice || 'nothing waits'))
+				h('td', { class: m.error || alarms.length ? 'wide bad' : 'wide quiet' }, notice || 'nothing pending'))
 		})))
 }
 
@@ -195,8 +195,8 @@ async function start() {
 		} else {
 			const note = find('connection')
 			note.hidden = data === true
-			note.textContent = data === true ? '' : 'The server of this page does not answer. What you see is old; ' +
-				'the page of another member may know more.'
+			note.textContent = data === true ? '' : 'The server of this page does not answer. The data shown are stale; ' +
+				'try the dashboard of another member.'
 		}
 	})
 }

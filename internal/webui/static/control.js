@@ -1,4 +1,4 @@
-// The buttons that break members, where "althing up" offers them.
+// The fault injection controls of "althing up".
 
 import { fill, find, h, s } from './dom.js'
 
@@ -9,12 +9,12 @@ const words = {
 	stop: ['Stop', 'is stopped'],
 	start: ['Start', 'starts'],
 	pause: ['Pause', 'is paused'],
-	resume: ['Resume', 'goes on'],
-	cut: ['Cut off', 'is cut off from the other members'],
-	join: ['Connect', 'is connected again'],
+	resume: ['Resume', 'is running again'],
+	cut: ['Partition', 'is partitioned from the other members'],
+	join: ['Reconnect', 'is connected again'],
 	slow: ['Slow its disk', 'has a slow disk'],
-	fast: ['Mend its disk', 'has a fast disk again'],
-	heal: ['Heal all', 'All members are well again.'],
+	fast: ['Restore its disk', 'has a fast disk again'],
+	heal: ['Heal all', 'All faults are healed.'],
 	load: ['Start the load', 'A client writes ten times a second.'],
 	unload: ['Stop the load', 'The client has stopped.'],
 }
@@ -25,7 +25,7 @@ async function order(member, action) {
 	done.textContent = ''
 	const response = await fetch('do', { method: 'POST', body: JSON.stringify({ member, action }) })
 	const said = words[action]?.[1] ?? 'Done.'
-	done.textContent = !response.ok ? `That did not work: ${await response.text()}` :
+	done.textContent = !response.ok ? `The action failed: ${await response.text()}` :
 		member ? `${member} ${said}.` : said
 	done.className = response.ok ? 'quiet' : 'bad'
 }
@@ -71,10 +71,10 @@ export function showControl(condition) {
 		})
 	}
 	fill(find('control-body'),
-		h('div', { class: 'patients' }, ...Object.keys(condition.members).sort().map((name) => {
+		h('div', { class: 'targets' }, ...Object.keys(condition.members).sort().map((name) => {
 			const m = condition.members[name]
-			return h('div', { class: 'patient', role: 'group', 'aria-label': name },
-				h('strong', null, name), h('span', { class: m?.state ? 'tag bad' : 'tag good' }, m?.state || 'runs'),
+			return h('div', { class: 'target', role: 'group', 'aria-label': name },
+				h('strong', null, name), h('span', { class: m?.state ? 'tag bad' : 'tag good' }, m?.state || 'running'),
 				...(m?.actions ?? []).map((a) => button(name, a)))
 		})),
 		h('div', { class: 'row' }, button('', condition.load.on ? 'unload' : 'load'), button('', 'heal')),

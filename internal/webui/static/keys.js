@@ -118,7 +118,7 @@ function login(to, said) {
 		}
 	})
 	to.replaceChildren(h('section', { class: 'card' }, h('h2', null, 'Log in to see keys'),
-		h('p', { class: 'quiet' }, 'The cluster has users. You see what your user may read.'), form, status))
+		h('p', { class: 'quiet' }, 'Authentication is enabled. You see the keys that your user may read.'), form, status))
 	form.querySelector('input')?.focus()
 }
 
@@ -144,13 +144,13 @@ async function list(to, prefix) {
 /** @param {Element} to @param {string} prefix @param {Range} found @param {string} problem */
 function show(to, prefix, found, problem) {
 	const detail = h('section', { class: 'card', 'aria-label': 'Key', 'aria-live': 'polite' },
-		h('p', { class: 'quiet' }, 'Choose a key to see its value and what it was before.'))
+		h('p', { class: 'quiet' }, 'Choose a key to see its value and history.'))
 	const all = Number(found.count ?? 0)
 	const keys = found.kvs ?? []
-	const said = problem || (all === 0 ? 'No key begins like that.' : `${all} ${all === 1 ? 'key' : 'keys'}` +
+	const said = problem || (all === 0 ? 'No key has that prefix.' : `${all} ${all === 1 ? 'key' : 'keys'}` +
 		(keys.length < all ? `, the first ${keys.length} of them here` : '') + `, at revision ${found.header.revision}`)
 	const form = h('form', { class: 'row', role: 'search' },
-		field('Keys that begin with', { name: 'prefix', value: prefix }), h('button', null, 'Show'))
+		field('Key prefix', { name: 'prefix', value: prefix }), h('button', null, 'Show'))
 	form.addEventListener('submit', (e) => {
 		e.preventDefault()
 		void list(to, String(new FormData(form).get('prefix')))
@@ -171,7 +171,7 @@ function show(to, prefix, found, problem) {
 /** history shows the value of a key, and those before it. @param {Element} to @param {string} key */
 async function history(to, key) {
 	const versions = h('ol', { class: 'versions' })
-	const more = h('button', { type: 'button' }, 'Show what it was before')
+	const more = h('button', { type: 'button' }, 'Show the previous version')
 	const said = h('p', { class: 'quiet' })
 	let revision = '0' // the current one
 	const load = async (/** @type {number} */ n) => {
@@ -200,7 +200,7 @@ async function history(to, key) {
 		try {
 			await load(n)
 		} catch (error) {
-			said.textContent = `There is no more: ${/** @type {Error} */ (error).message}`
+			said.textContent = `No earlier version is available: ${/** @type {Error} */ (error).message}`
 			more.remove()
 		}
 	}

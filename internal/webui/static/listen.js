@@ -1,4 +1,4 @@
-// The way from a tab to the stream of events.
+// Connects a tab to the stream of server-sent events.
 
 /** @typedef {(kind: string, data: unknown) => void} Listener */
 

@@ -1,4 +1,4 @@
-// A recorded run, from the compact form in which it comes: see packedRun in package stage.
+// A recorded run, from the compact form in which it comes: see packedRun in package playground.
 
 /**
  * @typedef {object} PackedRun
@@ -40,7 +40,7 @@ export async function eventsOf(run) {
 }
 
 /**
- * linesOf returns the words about one event of a run.
+ * linesOf returns the description of one event of a run.
  *
  * @param {PackedRun} run
  * @param {number} index

@@ -1,5 +1,5 @@
-// The page that plays protocols, and shows runs. The server remembers nothing: it gets all actions since the beginning,
-// and answers with what came of them.
+// The protocol playground and trace viewer. The server is stateless: each request carries all actions so far, and the
+// response is their result.
 
 import { h, find, fill } from './dom.js'
 import { Lanes } from './lanes.js'
@@ -109,17 +109,22 @@ function complain(text) {
 	fill(find('wrong'), text && h('p', { class: 'notice bad' }, text))
 }
 
+/** @param {number} n @param {string} noun */
+function count(n, noun) {
+	return `${n} ${noun}${n === 1 ? '' : 's'}`
+}
+
 /** @param {Scene} scene */
 function show(scene) {
-	complain(scene.violation ? `The protocol broke a promise: ${scene.violation}` : scene.cannot ?? '')
+	complain(scene.violation ? `The protocol violated a guarantee: ${scene.violation}` : scene.cannot ?? '')
 	const done = scene.events.findIndex((e) => e.action === scene.actions.length - 1) // and what followed by itself
 	lanes.show(scene.events, scene.flights.filter((f) => f.from !== f.to), Boolean(scene.violation),
 		scene.violation || done < 0 ? undefined : done)
-	fill(find('now'), `${(scene.time / 1e6).toFixed(1)} ms have passed, and ${play.actions.length} things were done. ` +
-		`Messages on their way: ${scene.flights.length}.`)
-	fill(find('group'), table(['', 'is', 'term', 'leader', 'log', 'what to do'], scene.replicas.map(replica)))
+	fill(find('now'), `${(scene.time / 1e6).toFixed(1)} ms, ${count(play.actions.length, 'step')}, ` +
+		`${count(scene.flights.length, 'message')} in flight.`)
+	fill(find('group'), table(['', 'role', 'term', 'leader', 'log', 'actions'], scene.replicas.map(replica)))
 	fill(find('flights'), scene.flights.length === 0 ? h('p', { class: 'quiet' }, 'None.') :
-		table(['from', 'to', 'message', 'what to do'], scene.flights.map(flight)))
+		table(['from', 'to', 'message', 'actions'], scene.flights.map(flight)))
 	fill(find('answers'), scene.answers.length === 0 ? h('p', { class: 'quiet' }, 'Nothing yet.') :
 		h('ol', null, ...scene.answers.map((a) => h('li', { class: 'mono' }, a))))
 }
@@ -149,7 +154,7 @@ function flight(f) {
 	return h('tr', null, h('td', null, f.from), h('td', null, f.to),
 		h('td', null, h('strong', null, f.msg), ' ', h('span', { class: 'mono quiet' }, f.fields)),
 		h('td', null, act('Deliver', { do: 'deliver', flight: f.id }), ' ',
-			act('Lose', { do: 'drop', flight: f.id }), ' ', act('Copy', { do: 'duplicate', flight: f.id })))
+			act('Drop', { do: 'drop', flight: f.id }), ' ', act('Duplicate', { do: 'duplicate', flight: f.id })))
 }
 
 /** @param {Replica} r */
@@ -159,11 +164,11 @@ function replica(r) {
 	return h('tr', null,
 		h('th', { scope: 'row' }, node),
 		h('td', null, runs ? r.role : r.state,
-			r.name === node ? null : h('div', { class: 'bad' }, `poses as ${r.name}`)),
+			r.name === node ? null : h('div', { class: 'bad' }, `impersonates ${r.name}`)),
 		h('td', { class: 'number' }, r.epoch), h('td', { class: 'number' }, r.leader || '–'),
 		h('td', null, `${r.commit} of ${r.last} committed`,
-			r.unsynced ? h('div', { class: 'warn' }, `${r.unsynced} not on the disk `,
-				act('Write', { do: 'sync', node }, `Have the disk of replica ${node} write`)) : null,
+			r.unsynced ? h('div', { class: 'warn' }, `${r.unsynced} not yet durable `,
+				act('Sync', { do: 'sync', node }, `Sync the disk of replica ${node}`)) : null,
 			r.why ? h('div', { class: 'quiet' }, r.why) : null),
 		h('td', null, h('div', { class: 'row' },
 			r.state === 'down' ? act('Restart', { do: 'restart', node }, `Restart replica ${node}`) :
@@ -260,7 +265,7 @@ function explain() {
 			h('p', { class: 'quiet' }, s.paper),
 			h('ol', null, ...s.steps.map((t, i) => h('li', { id: `step-${i + 1}`, tabindex: -1 }, t))),
 			s.messages && h('details', null, h('summary', null, 'Messages'), h('pre', null, s.messages)),
-			s.words && h('details', null, h('summary', null, 'Words'), h('pre', null, s.words)))
+			s.words && h('details', null, h('summary', null, 'Terms'), h('pre', null, s.words)))
 	}
 }
 
@@ -322,9 +327,9 @@ async function still(record) {
 	const wrong = events.findLast((e) => e.kind === 'violation')
 	document.title = `${record.name}: ${record.header.protocol}, seed ${record.header.seed}`
 	fill(find('title'), document.title)
-	complain(wrong ? `The protocol broke a promise: ${wrong.note}` : '')
+	complain(wrong ? `The protocol violated a guarantee: ${wrong.note}` : '')
 	lanes.show(events, [], false)
-	fill(find('now'), `${events.length} events. Those that led to the selected one are drawn stronger.`)
+	fill(find('now'), `${events.length} events. The causal past of the selected one is highlighted.`)
 }
 
 async function start() {
@@ -347,7 +352,7 @@ async function start() {
 		try {
 			play = { ...play, ...JSON.parse(decodeURIComponent(location.hash.slice(1))) }
 		} catch {
-			complain('The link holds no play.')
+			complain('The link contains no valid scenario.')
 		}
 	}
 	control('protocol').value = play.protocol

@@ -103,7 +103,7 @@ const (
 	noOrder  = "concurrent changes of what has an order cannot be merged. There are strings, counters, sets and hashes"
 	noText   = "concurrent changes would lose each other's text. SET the whole value, or use a set or a hash"
 	noFloat  = "sums of fractions depend on their order. Count whole numbers, such as cents, with INCRBY"
-	noPush   = "the server sends nothing unasked. Watches are in the etcd API"
+	noPush   = "the server pushes no messages. Watches are in the etcd API"
 	noScript = "scripts would run on different data at each node"
 	noTake   = "two clients could be given the same value"
 	noTwo    = "two keys cannot be changed together"

@@ -71,7 +71,8 @@ func TestCommands(t *testing.T) {
 			SREM s b c -> 2
 			EXISTS s -> 0
 			SADD s a -> 1
-			GET s` + wrongType + "HGET s f" + wrongType + "INCR s" + wrongType + "HSET s f v" + wrongType + "HDEL s f" + wrongType + `
+			GET s` + wrongType + "HGET s f" + wrongType + "INCR s" + wrongType + "HSET s f v" +
+			wrongType + "HDEL s f" + wrongType + `
 			MGET s -> [nil]
 			SET s x -> OK
 			SADD s a` + wrongType + "SREM s a" + wrongType + "SCARD s" + wrongType,

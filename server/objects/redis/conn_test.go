@@ -38,7 +38,7 @@ func TestInput(t *testing.T) {
 			"Protocol error: invalid bulk length: a request has at most 16777216 bytes"},
 		{"*" + strings.Repeat("1", maxLine), "Protocol error: too big count string"},
 		{strings.Repeat("a ", maxLine), "Protocol error: too big inline request"},
-		{"set a \"b c\"\r\n", "Protocol error: a typed line has words without quotes: use redis-cli for others"},
+		{"set a \"b c\"\r\n", "Protocol error: inline commands do not support quotes: use redis-cli"},
 		{"POST / HTTP/1.1\r\n", errBrowser.Error()},
 		{"x\r\nHost: here\r\n", "[x] " + errBrowser.Error()},
 	} {

@@ -1,16 +1,15 @@
-// Package redis speaks the protocol of Redis, version 2 and 3, over the store that always takes writes. So every client
-// of Redis has counters, sets, hashes and texts that each member changes, also while it cannot reach the others, and
-// that merge afterwards.
+// Package redis serves the Redis protocol (RESP2 and RESP3) on the Dynamo-style store. Counters, sets, hashes and
+// strings are CRDTs: every member accepts writes to them, even during a partition, and they merge afterwards.
 //
 // # Which commands
 //
-// Those whose answers can be kept: table.go. One that cannot is refused with the reason, and never half done: see
+// table.go lists those whose semantics survive a merge. Any other is refused with the reason and has no effect: see
 // refused in command.go. "SET k v NX" is a lock, for example, and two sides of a partition would both get it.
 //
 // # One key
 //
-// A Redis key is one key of the store, of the content dynamo.Any. So a read is one request, and each node sees to the
-// types: WRONGTYPE needs no second one. What became of concurrent changes:
+// A Redis key is one key of the store, of the content dynamo.Any. So a read is one request, and each node checks the
+// types: WRONGTYPE needs no second one. Concurrent changes merge as follows:
 //
 //	SET and SET         the later one by the clocks
 //	INCR and INCR       both count

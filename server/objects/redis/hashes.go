@@ -116,7 +116,7 @@ func hincrby(r *request) {
 }
 
 func hscan(r *request) {
-	x, ok := r.scanning(r.args[2:])
+	x, ok := r.scanOptions(r.args[2:])
 	if !ok {
 		return
 	}

@@ -120,8 +120,8 @@ func (r *request) page(cursor uint64, limit int) (all [][]byte, next uint64, err
 	return all, next, err
 }
 
-// A scanning has the options of SCAN, SSCAN and HSCAN.
-type scanning struct {
+// scanOptions are the options of SCAN, SSCAN and HSCAN.
+type scanOptions struct {
 	cursor  uint64
 	pattern pattern
 	count   int
@@ -129,9 +129,9 @@ type scanning struct {
 	names   bool // HSCAN NOVALUES
 }
 
-// scanning reads the options. args begin with the cursor.
-func (r *request) scanning(args [][]byte) (x scanning, ok bool) {
-	x = scanning{count: 10, pattern: newPattern([]byte("*"))}
+// scanOptions parses the options. args begin with the cursor.
+func (r *request) scanOptions(args [][]byte) (x scanOptions, ok bool) {
+	x = scanOptions{count: 10, pattern: newPattern([]byte("*"))}
 	var err error
 	if x.cursor, err = strconv.ParseUint(string(args[0]), 10, 64); err != nil {
 		r.fail("ERR invalid cursor")
@@ -171,7 +171,7 @@ func (r *request) scanning(args [][]byte) (x scanning, ok bool) {
 }
 
 func scan(r *request) {
-	x, ok := r.scanning(r.args[1:])
+	x, ok := r.scanOptions(r.args[1:])
 	if !ok {
 		return
 	}

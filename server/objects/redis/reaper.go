@@ -7,45 +7,45 @@ import (
 	"althing/protocol/dynamo"
 )
 
-// A key whose last element was removed has no value, but 200 bytes that say what was removed: else a node that was away
-// could bring it back. When all owners have them, they can go. The server sees to this in the background.
+// A key whose last element was removed has no value, but a tombstone of about 200 bytes. Without it, a node that was
+// down could resurrect the element. Once all replicas have the tombstone, the server erases it in the background.
 
 const (
-	// maxUntidy is how many such keys the server remembers. What is beyond, or is forgotten when the member ends, costs
-	// disk space and nothing else.
-	maxUntidy = 1 << 14
-	// tidiers is how many keys are looked at simultaneously: few beside what clients ask.
-	tidiers = 4
-	// tidyPause is how long the server waits if an owner cannot be reached.
-	tidyPause = 10 * time.Second
+	// maxUnreaped is how many such keys the server remembers. What is beyond, or is forgotten when the member ends,
+	// costs disk space and nothing else.
+	maxUnreaped = 1 << 14
+	// reapers is how many keys are processed concurrently: few, so that client requests are not delayed.
+	reapers = 4
+	// reapPause is how long the server waits if an owner cannot be reached.
+	reapPause = 10 * time.Second
 )
 
-// A tidier has the keys without a value.
-type tidier struct {
+// A reaper queues the keys without a value, whose tombstones can be erased.
+type reaper struct {
 	keys    chan string
 	waiting atomic.Int64 // keys that are not in the channel, because an owner could not be reached
 }
 
-// untidy notes that a key may have no value.
-func (s *Server) untidy(key []byte) {
+// reapLater queues a key that may have no value.
+func (s *Server) reapLater(key []byte) {
 	select {
-	case s.tidier.keys <- string(key):
+	case s.reaper.keys <- string(key):
 	default:
 	}
 }
 
-// tidy deletes keys for good until the server ends.
-func (s *Server) tidy() {
+// reap erases queued keys permanently until the server stops.
+func (s *Server) reap() {
 	for {
 		select {
-		case key := <-s.tidier.keys:
-			if err := s.erase([]byte(key)); err != nil && s.tidier.waiting.Add(1) <= maxUntidy {
-				time.AfterFunc(tidyPause, func() {
-					s.tidier.waiting.Add(-1)
-					s.untidy([]byte(key))
+		case key := <-s.reaper.keys:
+			if err := s.erase([]byte(key)); err != nil && s.reaper.waiting.Add(1) <= maxUnreaped {
+				time.AfterFunc(reapPause, func() {
+					s.reaper.waiting.Add(-1)
+					s.reapLater([]byte(key))
 				})
 			} else if err != nil {
-				s.tidier.waiting.Add(-1)
+				s.reaper.waiting.Add(-1)
 			}
 		case <-s.ctx.Done():
 			return

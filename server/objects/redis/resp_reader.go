@@ -30,7 +30,7 @@ type protocolError string
 func (e protocolError) Error() string { return "Protocol error: " + string(e) }
 
 // errBrowser says that a page in a browser tries to send requests. Redis closes such connections, too.
-var errBrowser = errors.New("this is a request of HTTP, and the server speaks the protocol of Redis")
+var errBrowser = errors.New("this is an HTTP request, but the server speaks the Redis protocol")
 
 // An input reads the requests of one connection.
 type input struct {
@@ -204,7 +204,7 @@ func (in *input) typed() ([][]byte, error) {
 	case bytes.EqualFold(words[0], []byte("POST")) || bytes.EqualFold(words[0], []byte("Host:")):
 		return nil, errBrowser
 	case bytes.ContainsAny(b[:end], `"'`):
-		return nil, protocolError("a typed line has words without quotes: use redis-cli for others")
+		return nil, protocolError("inline commands do not support quotes: use redis-cli")
 	}
 	return words, nil
 }

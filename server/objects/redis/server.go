@@ -25,7 +25,7 @@ type Server struct {
 	began   time.Time
 	ctx     context.Context // ends with the server
 	end     context.CancelFunc
-	tidier  tidier
+	reaper  reaper
 	latest  atomic.Pointer[plan]
 
 	mu        sync.Mutex
@@ -45,9 +45,9 @@ func New(store objects.Store, buckets objects.Buckets, guard objects.Guard) *Ser
 		listeners: map[net.Listener]bool{}, conns: map[*conn]bool{}}
 	s.ctx, s.end = context.WithCancel(context.Background())
 	s.work = make(chan *request)
-	s.tidier.keys = make(chan string, maxUntidy)
-	for range tidiers {
-		s.running.Go(s.tidy)
+	s.reaper.keys = make(chan string, maxUnreaped)
+	for range reapers {
+		s.running.Go(s.reap)
 	}
 	return s
 }
@@ -73,7 +73,7 @@ func (s *Server) Serve(l net.Listener) error {
 			case <-s.ctx.Done():
 			}
 		default:
-			return fmt.Errorf("accept clients of Redis: %w", err)
+			return fmt.Errorf("accept Redis clients: %w", err)
 		}
 	}
 }

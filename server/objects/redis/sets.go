@@ -69,7 +69,7 @@ func scard(r *request) {
 
 // part returns the part of a list that begins at the cursor, and the cursor for the rest. The list is in the order of
 // its hashes, so what stays is returned once, whatever comes and goes: the cursor is the first hash that is left.
-func part[T any](list []T, hash func(T) uint64, x *scanning) (some []T, next uint64) {
+func part[T any](list []T, hash func(T) uint64, x *scanOptions) (some []T, next uint64) {
 	slices.SortFunc(list, func(a, b T) int { return cmp.Compare(hash(a), hash(b)) })
 	for i, e := range list {
 		h := hash(e)
@@ -85,7 +85,7 @@ func part[T any](list []T, hash func(T) uint64, x *scanning) (some []T, next uin
 }
 
 func sscan(r *request) {
-	x, ok := r.scanning(r.args[2:])
+	x, ok := r.scanOptions(r.args[2:])
 	if !ok {
 		return
 	}

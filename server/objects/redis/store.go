@@ -147,7 +147,7 @@ func (s *Server) after(key []byte, changes ...dynamo.Change) (*entry, error) {
 	c := dynamo.Command{Verb: "change", Key: p.name(key), Quorums: p.remove, Back: removes}
 	e, err := s.parts(&c, changes)
 	if err == nil && removes && e.changed > 0 && !e.exists() {
-		s.untidy(key)
+		s.reapLater(key)
 	}
 	return e, err
 }

@@ -11,8 +11,8 @@ import (
 	"althing/server/objects"
 )
 
-// Knobs are the query of a request. The first ones are quorums.
-type knobs struct {
+// params are the query parameters of a request. The first ones are quorums.
+type params struct {
 	R, W, PR, PW, DW, RW string // empty: as the bucket has it
 	confirms             string // nodes, of which each copy has its own here
 	strict               bool   // notfound_ok=false: a copy without the key is no answer
@@ -27,24 +27,24 @@ type knobs struct {
 	timeout              time.Duration
 }
 
-// parseKnobs reads a query. Parameters that it does not know are ignored, as clients add some of their own.
-func parseKnobs(query string) (k knobs, err error) {
+// parseParams reads a query. Parameters that it does not know are ignored, as clients add some of their own.
+func parseParams(query string) (p params, err error) {
 	if query == "" {
-		return k, nil
+		return p, nil
 	}
 	for pair := range strings.SplitSeq(query, "&") {
 		name, value, _ := strings.Cut(pair, "=")
 		if value, err = url.QueryUnescape(value); err != nil {
-			return k, &problem{http.StatusBadRequest, "query: " + err.Error()}
+			return p, &problem{http.StatusBadRequest, "query: " + err.Error()}
 		}
-		if err = k.set(name, value); err != nil {
-			return k, err
+		if err = p.set(name, value); err != nil {
+			return p, err
 		}
 	}
-	return k, nil
+	return p, nil
 }
 
-func (k *knobs) set(name, value string) (err error) {
+func (p *params) set(name, value string) (err error) {
 	quorum := func(to *string) error {
 		if value == "default" {
 			value = ""
@@ -66,40 +66,40 @@ func (k *knobs) set(name, value string) (err error) {
 	}
 	switch name {
 	case "r":
-		return quorum(&k.R)
+		return quorum(&p.R)
 	case "w":
-		return quorum(&k.W)
+		return quorum(&p.W)
 	case "pr":
-		return quorum(&k.PR)
+		return quorum(&p.PR)
 	case "pw":
-		return quorum(&k.PW)
+		return quorum(&p.PW)
 	case "dw":
-		return quorum(&k.DW)
+		return quorum(&p.DW)
 	case "rw":
-		return quorum(&k.RW)
+		return quorum(&p.RW)
 	case "node_confirms":
-		return quorum(&k.confirms)
+		return quorum(&p.confirms)
 	case "notfound_ok":
-		return truth(&k.strict, "false")
+		return truth(&p.strict, "false")
 	case "basic_quorum":
-		return truth(&k.basic, "true")
+		return truth(&p.basic, "true")
 	case "returnbody", "returnvalue":
-		return truth(&k.body, "true")
+		return truth(&p.body, "true")
 	case "include_context":
-		return truth(&k.brief, "false")
+		return truth(&p.brief, "false")
 	case "who":
-		return truth(&k.who, "true")
+		return truth(&p.who, "true")
 	case "props":
-		return truth(&k.noProps, "false")
+		return truth(&p.noProps, "false")
 	case "keys":
-		k.list = value
+		p.list = value
 	case "buckets":
-		k.all = value
+		p.all = value
 	case "vtag":
-		k.vtag = value
+		p.vtag = value
 	case "timeout":
 		ms, err := strconv.ParseInt(value, 10, 32)
-		if k.timeout = time.Duration(ms) * time.Millisecond; err != nil || ms <= 0 {
+		if p.timeout = time.Duration(ms) * time.Millisecond; err != nil || ms <= 0 {
 			return &problem{http.StatusBadRequest, fmt.Sprintf("timeout query parameter must be an integer greater "+
 				"than 0, %s is invalid", value)}
 		}
@@ -130,20 +130,20 @@ func count(quorum string, n int) int {
 type choice struct{ name, value string }
 
 // reads returns the quorums of a read. An error says that there are not as many copies.
-func (k *knobs) reads(b *objects.Properties) (string, error) {
-	text, err := k.join(b, "r/pr", choice{"r", or(k.R, b.R)}, choice{"pr", or(k.PR, b.PR)})
-	if k.strict {
+func (p *params) reads(b *objects.Properties) (string, error) {
+	text, err := p.join(b, "r/pr", choice{"r", or(p.R, b.R)}, choice{"pr", or(p.PR, b.PR)})
+	if p.strict {
 		text = strings.TrimPrefix(text+",notfound_ok=false", ",")
 	}
-	if k.strict && k.basic {
+	if p.strict && p.basic {
 		text += ",basic_quorum=true"
 	}
 	return text, err
 }
 
 // writes returns the quorums of a write.
-func (k *knobs) writes(b *objects.Properties) (string, error) {
-	return k.join(b, "w/dw/pw", choice{"w", or(k.W, b.W)}, choice{"pw", or(k.PW, b.PW)}, choice{"dw", or(k.DW, b.DW)})
+func (p *params) writes(b *objects.Properties) (string, error) {
+	return p.join(b, "w/dw/pw", choice{"w", or(p.W, b.W)}, choice{"pw", or(p.PW, b.PW)}, choice{"dw", or(p.DW, b.DW)})
 }
 
 func or(a, b string) string {
@@ -154,10 +154,10 @@ func or(a, b string) string {
 }
 
 // join returns the quorums in the language of package dynamo. The first one is of any nodes.
-func (k *knobs) join(b *objects.Properties, names string, all ...choice) (string, error) {
-	if k.confirms != "" {
-		if all[0].value = or(all[0].value, "quorum"); count(k.confirms, b.Copies) > count(all[0].value, b.Copies) {
-			all[0].value = k.confirms
+func (p *params) join(b *objects.Properties, names string, all ...choice) (string, error) {
+	if p.confirms != "" {
+		if all[0].value = or(all[0].value, "quorum"); count(p.confirms, b.Copies) > count(all[0].value, b.Copies) {
+			all[0].value = p.confirms
 		}
 	}
 	text := ""

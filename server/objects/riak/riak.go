@@ -1,7 +1,7 @@
-// Package riak is the HTTP API of Riak over the store that always takes writes, so that its clients, curl
-// first of all, can use it. docs/operating/dynamo.md has the reference, and what differs from Riak.
+// Package riak serves Riak's HTTP API on the Dynamo-style store, for Riak clients and curl.
+// docs/operating/dynamo.md has the reference and the differences from Riak.
 //
-// # Words
+// # Terms
 //
 //	kind      what a path calls a bucket type: default for any values, counters, sets and maps
 //	sibling   one of several values that were written without knowledge of each other
@@ -52,7 +52,7 @@ type request struct {
 	ctx  context.Context
 	user string
 	address
-	knobs
+	params
 	id     string // of the bucket
 	bucket objects.Properties
 }
@@ -82,7 +82,7 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	var err error
 	if q.address, err = parseAddress(r.URL); err == nil {
-		q.knobs, err = parseKnobs(r.URL.RawQuery)
+		q.params, err = parseParams(r.URL.RawQuery)
 	}
 	if err != nil {
 		q.failWith(err)
