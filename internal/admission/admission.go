@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// A Gate counts requests in flight. When they take longer than half of Wait, it lets in only as many as are
-// done in the time Wait, at the best rate of the last seconds: so it stays open while the server rests for a moment.
+// A Gate counts requests in flight. When their latency exceeds half of Wait, it admits only as many as complete
+// within Wait at the peak throughput of the last seconds, so a brief stall does not close it.
 type Gate struct {
 	Wait  time.Duration // that a request may take under full load
 	Least int           // requests that are let in however slow the server is

@@ -8,9 +8,9 @@ import (
 	"althing/process"
 )
 
-// A member signs all messages that leave at one time with one signature, as a client does with its commands: it is for
-// the root of a tree of hashes, whose leaves are the digests of the messages. Whoever has verified the first of them
-// needs only a few hashes for each of the others. A message that leaves alone has the plain signature of its digest.
+// A member signs all messages that leave together at once, as a client does with its commands: it signs the root of a
+// Merkle tree whose leaves are the messages' digests. After verifying one of them, a receiver needs only a few hashes
+// for each of the others. A message that leaves alone has the plain signature of its digest.
 //
 // The digest of a message is never that of two nodes: its hash begins with the length of a name, which is longer
 // than the one byte that join begins with.
@@ -33,7 +33,7 @@ func (r *Keyring) Together(n int) (s process.Signer, done func()) {
 	return j, j.sign
 }
 
-// height returns how many hashes lie on the way from a leaf to the root.
+// height returns the length of a Merkle path.
 func (j *batchSigner) height() int { return bits.Len(uint(j.most - 1)) }
 
 // Sign implements process.Signer.
@@ -50,7 +50,7 @@ func (j *batchSigner) sign() {
 	if len(j.leaves) == 0 {
 		return
 	}
-	level := make([]hash, 1<<j.height()) // beside the last leaf is nothing
+	level := make([]hash, 1<<j.height()) // Unused leaves are zero.
 	copy(level, j.leaves)
 	for depth := range j.height() {
 		at := ed25519.SignatureSize + 1 + sha256.Size*depth
@@ -69,8 +69,8 @@ func (j *batchSigner) sign() {
 	}
 }
 
-// climb returns the root of the tree that has a digest among its leaves. way is what follows the signature: the place
-// of the digest, and the hashes beside its way. It is empty if the digest was signed alone.
+// climb returns the root of the tree that has a digest among its leaves. way is what follows the signature: the leaf
+// index and the Merkle path. It is empty if the digest was signed alone.
 func climb(at hash, way []byte) (root hash, ok bool) {
 	if len(way) == 0 {
 		return at, true

@@ -24,9 +24,8 @@ const (
 	HeaderChange = "althing-change-bin"
 )
 
-// A client signs all commands that wait at one time with one signature, for that is the dear part. It
-// is for the root of a tree of hashes, whose leaves are the commands. What goes with each command is the
-// signature, its place among the leaves, and the hashes beside its way to the root.
+// Signatures are expensive, so a client signs all waiting commands at once: it signs the root of a Merkle tree whose
+// leaves are the commands. Each command carries the signature, its leaf index and its Merkle path.
 
 // MaxTogether bounds the commands that one signature is for.
 const MaxTogether = 64
@@ -62,7 +61,7 @@ func SignCommands(k ed25519.PrivateKey, cluster, first uint64, cmds [][]byte) []
 	paths := make([][]byte, len(cmds))
 	for depth := 0; len(level) > 1; depth++ {
 		if len(level)%2 == 1 {
-			level = append(level, hash{}) // beside the last one is nothing
+			level = append(level, hash{}) // The last node has no sibling.
 		}
 		for i := range paths {
 			paths[i] = append(paths[i], level[i>>depth^1][:]...)

@@ -7,7 +7,7 @@ import (
 	fast "github.com/oasisprotocol/curve25519-voi/primitives/ed25519"
 )
 
-// Clients verifies what clients have signed. Signatures that come together take half as long as one after the other.
+// Clients verifies what clients have signed. Batch verification takes half the time per signature.
 // It remembers the keys of the clients in the form that verification needs. The zero value is ready, and any goroutine
 // may use it.
 type Clients struct {

@@ -34,11 +34,11 @@ type verified struct {
 	signature [ed25519.SignatureSize]byte
 }
 
-// maxChecked bounds each half of Ring.recent: a few seconds of full load, in 2 MB.
+// maxChecked bounds each half of Keyring.recent: a few seconds of full load, in 2 MB.
 const maxChecked = 1 << 14
 
-// NewKeyring returns the ring of the member that has the private key. Signatures for another cluster,
-// protocol or group are worth nothing here.
+// NewKeyring returns the keyring of the member that has the private key. Signatures made for another cluster,
+// protocol or group do not verify.
 func NewKeyring(
 	k ed25519.PrivateKey, public map[process.ID]Public, cluster uint64, protocol string, group uint32,
 ) (*Keyring, error) {
@@ -55,7 +55,7 @@ func NewKeyring(
 	return r, nil
 }
 
-// Learn takes in the public key of a member that has joined. One call runs at a time.
+// Learn adds the public key of a new member. Calls must not be concurrent.
 func (r *Keyring) Learn(id process.ID, p Public) error {
 	x, err := newMemberKey(p)
 	if err != nil {
@@ -73,8 +73,8 @@ func (r *Keyring) Learn(id process.ID, p Public) error {
 	return nil
 }
 
-// rules are those of ZIP 215: a signature that is verified with others holds exactly if it holds alone. By the rules of
-// the standard library it may not, if its signer wants that.
+// rules are those of ZIP 215: batch and single verification agree on every signature. Under the standard library's
+// rules, a signer can craft one on which they differ.
 var rules = &fast.Options{Verify: fast.VerifyOptionsZIP_215}
 
 func (r *Keyring) message(digest []byte) []byte {
@@ -88,7 +88,7 @@ func (r *Keyring) Sign(digest []byte) []byte {
 	return s
 }
 
-// Has reports whether the ring has the key of a member.
+// Has reports whether the keyring has the key of a member.
 func (r *Keyring) Has(id process.ID) bool { return (*r.public.Load())[id] != nil }
 
 // Failures returns how many signatures did not verify. The cause may be a missing key.

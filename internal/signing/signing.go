@@ -17,7 +17,7 @@ import (
 // A Public is the public key of a member.
 type Public [ed25519.PublicKeySize]byte
 
-// String returns the key as people pass it on.
+// String returns the key in the form that flags and URLs use.
 func (p Public) String() string { return base64.RawURLEncoding.EncodeToString(p[:]) }
 
 // MarshalText implements encoding.TextMarshaler.

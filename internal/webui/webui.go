@@ -26,11 +26,11 @@ var static embed.FS
 // Files has all files of the pages: cluster.html, style.css, dom.js and so on.
 var Files, _ = fs.Sub(static, "static") // the folder is there, or this would not compile
 
-// policy lets a page load only what its own server has, and run no script that is in the page itself.
+// policy is the Content-Security-Policy: same-origin resources only, and no inline scripts.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"worker-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-// Secure sets the headers that keep a page to itself.
+// Secure sets the security headers of a page.
 func Secure(h http.Header) {
 	h.Set("Content-Security-Policy", policy)
 	h.Set("X-Content-Type-Options", "nosniff")
@@ -58,9 +58,8 @@ func Handler(index string) http.Handler {
 	})
 }
 
-// Guard returns h for pages of this server alone. A page of another site could otherwise use it through the browser of
-// a visitor who reaches it: by a request of its own, or under a name of its own that leads to this address. names
-// returns the names that the server is known by, beside localhost and addresses; *: any.
+// Guard protects h from cross-site requests (CSRF) and DNS rebinding, by which another site could use it through a
+// visitor's browser. names returns the server's host names in addition to localhost and IP addresses; * allows any.
 func Guard(names func() []string, h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		Secure(w.Header())

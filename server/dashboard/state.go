@@ -20,7 +20,7 @@ import (
 // maxAnswer bounds the answer of a member, in bytes: an hour is some 100 KB.
 const maxAnswer = 4 << 20
 
-// A Report is what a member says of itself.
+// A Report is the status that a member serves.
 type Report struct {
 	Name     string `json:"name"`
 	ID       string `json:"id"`
@@ -80,7 +80,7 @@ func (p *Page) ask(ctx context.Context, past bool) []Answer {
 		all[i] = Answer{Name: at.Name, URL: at.URL}
 		calls.Go(func() {
 			r, err := p.askOne(ctx, at.URL, past)
-			if err == nil && r.Name != at.Name && r.ID != at.Name { // the ID is the name of one that was never told
+			if err == nil && r.Name != at.Name && r.ID != at.Name { // A member whose name is unknown is listed by its ID.
 				err = fmt.Errorf("%s answers there", r.Name)
 			}
 			if all[i].Report = r; err != nil {
@@ -141,7 +141,7 @@ func (p *Page) state(all []Answer) *State {
 	return s
 }
 
-// noted returns the reports that have notes: those of members that are gone are of the last time they told their past.
+// noted returns the reports that have notes. For an unreachable member, that is its last report with history.
 func (p *Page) noted(all []Answer) (reports []*Report) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -158,11 +158,11 @@ func (p *Page) noted(all []Answer) (reports []*Report) {
 const (
 	// maxNotes are sent to browsers.
 	maxNotes = 100
-	// sameNote is the time within which several members note the same event.
+	// sameNote is the window within which equal notes of several members count as one event.
 	sameNote = 10 * time.Second
 )
 
-// notesOf returns the notes of all members, the newest first. What several noted is there once.
+// notesOf returns the notes of all members, the newest first. Duplicates are merged.
 func notesOf(all []*Report) []telemetry.Note {
 	notes := []telemetry.Note{}
 	for _, r := range all {
@@ -182,7 +182,7 @@ func notesOf(all []*Report) []telemetry.Note {
 	return notes[:min(len(notes), maxNotes)]
 }
 
-// past returns the points of each member, as it told them last.
+// past returns the points of each member, from its last report with history.
 func (p *Page) past(all []Answer) map[string][]telemetry.Point {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -100,14 +100,14 @@ func TestExamine(t *testing.T) {
 		{"a range", []string{"althing_ranges_without_leader 2\n", "", ""}, "critical ranges 2 ranges have no leader"},
 		{"a liar", []string{"althing_proven_liars 1\n", "", ""}, "critical liar n1 has equivocation evidence"},
 		{"writes undone", []string{`althing_entries_undone_total{certainty="certain"} 3` + "\n", "", ""},
-			"critical undone 3 writes"},
+			"critical undone 3 acknowledged writes"},
 		{"a full disk", []string{"althing_disk_free_bytes 1e8\n", "", ""}, "critical disk-full 95.4 MiB free"},
 		{"a nearly full disk", []string{"althing_disk_free_bytes 1e9\n", "", ""}, "warning disk-full 954 MiB free"},
 		{"the quota", []string{
 			"etcd_mvcc_db_total_size_in_use_in_bytes 9\netcd_server_quota_backend_bytes 10\n", "", ""},
 			"warning quota 9 bytes of a quota of 10 bytes"},
 		{"old revisions", []string{"etcd_debugging_mvcc_current_revision 6e6\n", "", ""}, "advice revisions 6000000"},
-		{"a slow disk", []string{"", slow, ""}, "warning disk-slow n2 takes 512ms"},
+		{"a slow disk", []string{"", slow, ""}, "warning disk-slow n2 is 512ms"},
 		{"a follower behind", []string{`replication_lag_seconds{follower_id="n3"} 40` + "\n", "", ""},
 			"warning lag n3 is 40s behind the leader"},
 		{"too little CPU", []string{"etcd_server_heartbeat_send_failures_total 9999\n", "", ""}, "warning overload n1"},
@@ -116,7 +116,7 @@ func TestExamine(t *testing.T) {
 			fmt.Sprintf(certificate, "expiry", noon.Unix()+9999), "", ""}, "warning certificate at n1 expires on"},
 		{"a certificate that expired", []string{fmt.Sprintf(certificate, "renewal", noon.Unix()-99) +
 			fmt.Sprintf(certificate, "expiry", noon.Unix()-9), "", ""}, "critical certificate expired on 2027-01-15"},
-		{"hints", []string{"althing_objects_hints 20000\n", "", ""}, "advice hints n1 keeps 20000 keys"},
+		{"hints", []string{"althing_objects_hints 20000\n", "", ""}, "advice hints n1 holds 20000 hints"},
 	} {
 		all := Examine(of(t, c.beside...))
 		var want []string

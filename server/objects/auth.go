@@ -11,7 +11,7 @@ import (
 	"althing/server/kv/auth"
 )
 
-// Users are those of the etcd API: etcdctl adds them, and their roles.
+// Users authenticates and authorizes requests with the users and roles of the etcd API.
 type Users struct {
 	store *kv.Store
 
@@ -24,7 +24,7 @@ func NewUsers(store *kv.Store) *Users {
 	return &Users{store: store, known: make(map[[sha256.Size]byte]uint64)}
 }
 
-// maxKnown bounds the passwords that are remembered, as hashes: to check one takes as long as a thousand requests.
+// maxKnown bounds the cache of verified password hashes. Verifying a password costs as much as a thousand requests.
 const maxKnown = 10_000
 
 var errLogin = &Refusal{Why: Denied, Text: "the user name or the password is wrong"}

@@ -47,7 +47,7 @@ func (a *Agreed) now() map[string]Properties {
 	}
 	r, err := a.store.Range(&kv.Range{Key: []byte(bucketsPrefix), End: []byte(bucketsEnd)})
 	if err != nil {
-		return a.all // the store fails, and the member with it
+		return a.all // A failed store stops the member.
 	}
 	all := make(map[string]Properties)
 	for i := range r.KVs {

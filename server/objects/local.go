@@ -25,7 +25,7 @@ type Local struct {
 	clock   *clusterClock
 	text    bool // the store understands text alone
 
-	// Full says why this node has no room for writes; empty: it has. Nil: it always has. Deletes need none.
+	// Full, if set, returns why this node has no space for writes, or "" if it has. Deletes are always accepted.
 	Full func() string
 }
 
@@ -82,7 +82,7 @@ var reasons = map[process.Reason]Reason{
 	process.Busy: Busy, process.Changing: Busy, process.TooFew: TooFew, process.NotLeader: TooFew,
 }
 
-// explain returns the error that an API understands.
+// explain translates an error of the node into a Refusal or ErrUnsure.
 func explain(err error) error {
 	var refused *node.RefusedError
 	var unsure *node.UnsureError
@@ -107,7 +107,7 @@ const (
 	// listBytes is how much is read at a time to list keys, and listMost how many keys one node returns.
 	listBytes = 1 << 20
 	listMost  = 10_000
-	// listTimeout bounds how long a node is waited for that does not answer.
+	// listTimeout bounds the wait for an unresponsive node.
 	listTimeout = 10 * time.Second
 )
 
@@ -207,18 +207,18 @@ func (l *Local) page(ctx context.Context, prefix string, cursor uint64, limit in
 	}
 }
 
-// What nodes ask each other.
+// The kinds of peer RPC.
 const (
 	askKeys byte = iota + 1
 	askHolding
 )
 
-// answer answers the question of another node.
+// answer handles a peer RPC.
 func (l *Local) answer(ctx context.Context, _ process.ID, question []byte) []byte {
 	d := wire.Decoder{B: question}
 	if d.Byte() == askHolding {
 		h, err := l.holding()
-		b, _ := json.Marshal(&h) // numbers and texts always have a form
+		b, _ := json.Marshal(&h) // Numbers and strings always marshal.
 		if err != nil {
 			return nil
 		}
@@ -251,12 +251,12 @@ func parsePage(b []byte) (p page, err error) {
 	return p, nil
 }
 
-// A Holding is how much a node has to do with the data.
+// A Holding summarizes a node's partition replicas and pending handoffs.
 type Holding struct {
 	Role    string    `json:"role"`    // node, removed, or blank: it has not heard of the others yet
-	Parts   int       `json:"parts"`   // of the data that it owns: a partition counts for each number of copies
+	Parts   int       `json:"parts"`   // partition replicas that it owns, counted once per replication factor
 	Leaving int       `json:"leaving"` // parts that it no longer owns, and that not all owners have yet
-	Hints   int64     `json:"hints"`   // keys that it keeps for others
+	Hints   int64     `json:"hints"`   // keys that await hinted handoff
 	Clock   time.Time `json:"clock"`
 	Sending int       `json:"sending"` // parts that it owns, and still has to compare with a new owner
 	Awaited int       `json:"awaited"` // members that are up, and have yet to send it its new parts
@@ -277,7 +277,7 @@ func (l *Local) holding() (h Holding, err error) {
 	return h, err
 }
 
-// holdingTimeout is how long a node is waited for that is connected and says nothing, as one does whose process hangs.
+// holdingTimeout bounds the wait for a node that is connected but silent, such as a hung process.
 const holdingTimeout = 2 * time.Second
 
 // HoldingOf returns what a node has.
@@ -294,7 +294,7 @@ func (l *Local) HoldingOf(ctx context.Context, id process.ID) (h Holding, err er
 	return h, err
 }
 
-// Report returns what the process of this node says of itself.
+// Report returns the statistics of this node's Dynamo process.
 func (l *Local) Report() (r dynamo.Report, err error) {
 	err = l.data.Look(func(p process.Process) {
 		if d, ok := p.(*dynamo.Replica); ok {

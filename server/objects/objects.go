@@ -11,21 +11,21 @@ import (
 	"althing/protocol/dynamo"
 )
 
-// A Store does requests on the node of a member. All methods may be called by any goroutine.
+// A Store executes requests on a member's node. It is safe for concurrent use.
 type Store interface {
-	// Do has a command done, and returns its answer. An error is a *Refusal if nothing was done, or ErrUnsure.
+	// Do executes a command. An error is a *Refusal if the command had no effect, or else ErrUnsure.
 	Do(ctx context.Context, c *dynamo.Command) (*dynamo.Answer, error)
 
 	// Keys returns full names of keys that begin with prefix, of all nodes that can be reached, from cursor on;
 	// 0 is the beginning. It returns about limit of them, in an order that stays, and the cursor for the rest; 0
-	// if there is none. What is there all the time is returned, and maybe twice.
+	// if there is none. A key that exists throughout the scan is returned at least once.
 	Keys(ctx context.Context, prefix string, cursor uint64, limit int) (keys []string, next uint64, err error)
 
-	// Stats returns numbers of this node for people, by name.
+	// Stats returns this node's statistics, by name.
 	Stats() map[string]any
 }
 
-// ErrUnsure says that a write was begun, and that too few nodes answered: it may show later, or not.
+// ErrUnsure says that a write started but reached no quorum, so it may or may not become visible.
 var ErrUnsure = errors.New("the outcome is unknown: the write may show later")
 
 // A Refusal says why nothing was done.
@@ -40,11 +40,11 @@ func (r *Refusal) Error() string { return r.Text }
 type Reason uint8
 
 const (
-	Invalid Reason = iota + 1 // the request makes no sense: never
-	TooFew                    // fewer nodes can be reached than were asked for: later, or ask for less
-	Behind                    // no node that can be reached has what the token stands for: later
-	Busy                      // too much is under way: later
-	Denied                    // this user may not do it
+	Invalid Reason = iota + 1 // The request is invalid: do not retry.
+	TooFew                    // The quorum is unreachable: retry later, or with a smaller one.
+	Behind                    // No reachable node has the writes that the token covers: retry later.
+	Busy                      // The node is overloaded: retry later.
+	Denied                    // The user lacks the permission.
 )
 
 // Properties are those of a bucket. What its keys hold, and on how many nodes, is chosen before the bucket has keys.
@@ -73,15 +73,15 @@ func (p Properties) Strict() Properties {
 
 // Buckets are the properties of all buckets. They are the same at all members.
 type Buckets interface {
-	// Properties returns those of a bucket; ok is false if it has the usual ones.
+	// Properties returns those of a bucket; ok is false if it has the defaults.
 	Properties(bucket string) (p Properties, ok bool)
-	// SetProperties changes them; nil: back to the usual ones. It needs a majority of the members.
+	// SetProperties changes them; nil: back to the defaults. It needs a majority of the members.
 	SetProperties(ctx context.Context, bucket string, p *Properties) error
 	// Names returns the buckets that have properties of their own.
 	Names() []string
 }
 
-// A Guard knows users.
+// A Guard authenticates and authorizes users.
 type Guard interface {
 	// Enabled reports whether requests need a user.
 	Enabled() bool

@@ -18,7 +18,7 @@ import (
 	"althing/server/oraclenode/client"
 )
 
-// A refusal is an error with its status of HTTP.
+// A refusal is an error with an HTTP status.
 type refusal struct {
 	status int
 	error

@@ -2,11 +2,11 @@
 // (protocol/ocr) on a node, keeps the reports, and serves them over HTTP.
 //
 // Its data are in a folder of the data directory that is named after the network's ID, so other operators or another
-// name begin anew beside the old data:
+// name start afresh beside the old data:
 //
 //	wal          the last round in which it voted, and the latest report of each feed
 //	history.db   earlier reports, up to a size
-//	evidence     proofs that an operator signed two reports for one round
+//	evidence     equivocation evidence: two reports that one operator signed for the same round
 package oraclenode
 
 import (
@@ -45,11 +45,12 @@ type Options struct {
 	Peers, API   net.Listener // Run closes them
 	HistoryBytes int64        // 0: DefaultHistoryBytes
 	Log          *slog.Logger
-	// Wrap, if set, returns the process that runs in place of the honest one: a liar, for tests and demonstrations.
+	// Wrap, if set, returns the process that runs in place of the honest one: a Byzantine one, for tests and
+	// demonstrations.
 	Wrap func(process.Process) process.Process
 }
 
-// An operator is one that runs.
+// An operator is the state of a running oracle node.
 type operator struct {
 	Options
 	network *oracle.Network
@@ -113,7 +114,7 @@ func (o *operator) serve(ctx context.Context) (err error) {
 }
 
 func (o *operator) openNode() error {
-	// An earlier life may have voted in the round that is due by the others' clocks, and its disk may be lost.
+	// An earlier incarnation may have voted in the round that is due by the others' clocks, and its disk may be lost.
 	after := time.Now().Add(o.Config.Period / 2)
 	p := ocr.New(ocr.Options{Period: o.Config.Period, Feeds: o.Config.Rules(), After: uint64(after.UnixMilli())})
 	plain := p.New

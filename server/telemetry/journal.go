@@ -28,13 +28,13 @@ const (
 
 // messages describe the events for readers who do not know their names.
 var messages = map[event]string{
-	electionStarted:   "this member started an election",
+	electionStarted:   "this member stands for election",
 	leaderElected:     "a leader was elected",
 	logReplicated:     "a follower has received entries",
 	commitApplied:     "entries were applied",
 	partitionDetected: "the connection to other members was lost",
-	partitionHealed:   "the connection to other members was restored",
-	conflictResolved:  "conflicting versions of a key were merged",
+	partitionHealed:   "the connection to other members is back",
+	conflictResolved:  "conflicting versions of a key became one",
 }
 
 // A Format is how the lines of a journal look.
@@ -135,7 +135,7 @@ func (j *Journal) PartitionHealed(nodes []string) {
 	j.write(slog.LevelInfo, partitionHealed, slog.Any("nodes", nodes))
 }
 
-// ConflictResolved says by which strategy versions of a key became one.
+// ConflictResolved logs the strategy that merged conflicting versions of a key.
 func (j *Journal) ConflictResolved(key, strategy string) {
 	j.write(slog.LevelInfo, conflictResolved, slog.String("key", key), slog.String("strategy", strategy))
 }

@@ -195,8 +195,8 @@ async function start() {
 		} else {
 			const note = find('connection')
 			note.hidden = data === true
-			note.textContent = data === true ? '' : 'The server of this page does not answer. The data shown are stale; ' +
-				'try the dashboard of another member.'
+			note.textContent = data === true ? '' : 'The server of this page does not answer. ' +
+				'The data shown are stale; try the dashboard of another member.'
 		}
 	})
 }

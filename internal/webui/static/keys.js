@@ -118,7 +118,7 @@ function login(to, said) {
 		}
 	})
 	to.replaceChildren(h('section', { class: 'card' }, h('h2', null, 'Log in to see keys'),
-		h('p', { class: 'quiet' }, 'Authentication is enabled. You see the keys that your user may read.'), form, status))
+		h('p', { class: 'quiet' }, 'Authentication is enabled. You see what your user may read.'), form, status))
 	form.querySelector('input')?.focus()
 }
 

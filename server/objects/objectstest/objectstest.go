@@ -94,7 +94,7 @@ func (c *Cluster) Cut(a, b int) {
 	}
 }
 
-// Heal mends all connections.
+// Heal restores all connections.
 func (c *Cluster) Heal() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

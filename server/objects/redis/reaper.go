@@ -11,8 +11,8 @@ import (
 // down could resurrect the element. Once all replicas have the tombstone, the server erases it in the background.
 
 const (
-	// maxUnreaped is how many such keys the server remembers. What is beyond, or is forgotten when the member ends,
-	// costs disk space and nothing else.
+	// maxUnreaped is how many such keys the server remembers. A key beyond that, or one that is forgotten when the
+	// member exits, costs disk space and nothing else.
 	maxUnreaped = 1 << 14
 	// reapers is how many keys are processed concurrently: few, so that client requests are not delayed.
 	reapers = 4
