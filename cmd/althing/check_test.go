@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"althing/cmd/internal/cli/check"
 )
 
 // write puts text into a file of its own.
@@ -72,10 +74,10 @@ func TestCheck(t *testing.T) {
 // TestCheckHelp: the history in the help is one, and says what the help says of it.
 func TestCheckHelp(t *testing.T) {
 	code, out, err := command("check", "--help")
-	if code != exitOK || !strings.Contains(out, strings.Split(sampleHistory, "\n")[5]) {
+	if code != exitOK || !strings.Contains(out, strings.Split(check.SampleHistory, "\n")[5]) {
 		t.Errorf("exit %d:\n%s%s", code, out, err)
 	}
-	path := write(t, sampleHistory)
+	path := write(t, check.SampleHistory)
 	for level, want := range map[string]int{"linearizable": exitBad, "sequential": exitOK} {
 		if code, out, err := command("check", "--model=kv", "--consistency="+level, path); code != want {
 			t.Errorf("%s: exit %d:\n%s%s", level, code, out, err)

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"althing/cmd/internal/cli/maelstrom"
+	"althing/cmd/internal/cli/serve"
 	"althing/cmd/internal/usable"
 	"althing/protocol"
 )
@@ -27,19 +29,19 @@ func offered(t *testing.T, line string) (values []string) {
 
 // TestCompletionOffersWhatIsAccepted asks each command's own validation about every protocol.
 func TestCompletionOffersWhatIsAccepted(t *testing.T) {
-	serves := func(name string) error { _, err := served(name); return err }
-	maelstrom := func(workload string) func(string) error {
+	serves := func(name string) error { _, err := serve.FindProtocol(name); return err }
+	onMaelstrom := func(workload string) func(string) error {
 		return func(name string) error {
-			_, err := (&maelstromCommand{Workload: workload, Protocol: name}).options()
+			_, err := (&maelstrom.Command{Workload: workload, Protocol: name}).Options()
 			return err
 		}
 	}
 	for line, accepts := range map[string]func(string) error{
 		"serve --protocol":                          serves,
 		"up --protocol":                             serves,
-		"maelstrom --protocol":                      maelstrom("lin-kv"),
-		"maelstrom --workload=broadcast --protocol": maelstrom("broadcast"),
-		"maelstrom --workload echo --protocol":      maelstrom("echo"),
+		"maelstrom --protocol":                      onMaelstrom("lin-kv"),
+		"maelstrom --workload=broadcast --protocol": onMaelstrom("broadcast"),
+		"maelstrom --workload echo --protocol":      onMaelstrom("echo"),
 	} {
 		values := offered(t, line)
 		for _, p := range protocol.Steppable {

@@ -5,11 +5,13 @@ import (
 	"testing"
 
 	"github.com/alecthomas/kong"
+
+	"althing/cmd/internal/flagutil"
 )
 
 // TestConnectionFlags checks that every command that names a cluster's URL takes the same login and TLS flags.
 func TestConnectionFlags(t *testing.T) {
-	parser, err := kong.New(new(commands), quantities())
+	parser, err := kong.New(new(commands), flagutil.Quantities())
 	noError(t, err)
 	var checked []string
 	for _, command := range parser.Model.Leaves(false) {

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"althing/cmd/internal/cli/cluster"
 	"althing/internal/freeport"
 )
 
@@ -36,7 +37,7 @@ func TestDamagedDisk(t *testing.T) {
 	replace := members[2].await(t, "replace it.*althing (member replace c --endpoints=[^`]+)", 1)[0][1]
 	members[2].stop(t, syscall.SIGKILL)
 	code, out, err := command(append(strings.Fields(replace), "--output=json")...)
-	var done replacement
+	var done cluster.Replacement
 	if code != exitOK || json.Unmarshal([]byte(out), &done) != nil || len(done.Start) < 2 {
 		t.Fatalf("exit %d: %s%s", code, out, err)
 	}

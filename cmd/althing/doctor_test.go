@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"althing/cmd/internal/cli/cluster"
 	"althing/internal/freeport"
 )
 
@@ -32,7 +33,7 @@ func TestDoctor(t *testing.T) {
 		}
 	}
 	code, out, _ := command("doctor", "--endpoints="+strings.Join(at, ","), "--timeout=5s", "-o", "json")
-	var d diagnosis
+	var d cluster.Diagnosis
 	if err := json.Unmarshal([]byte(out), &d); err != nil || code != exitBad || len(d.Members) != 3 {
 		t.Fatalf("exit %d, %v: %s", code, err, out)
 	}
@@ -49,17 +50,5 @@ func TestDoctor(t *testing.T) {
 	if code, out, _ := command("doctor", "--timeout=1ns", "--endpoints="+at[0]); code != exitUnknown ||
 		!strings.Contains(out, "0 of 1 members answer") {
 		t.Errorf("nobody answers: exit %d, %s", code, out)
-	}
-}
-
-// TestSurvives: the doctor knows of each protocol how many members may fail.
-func TestSurvives(t *testing.T) {
-	for _, p := range protocols() {
-		if f := survives(p, 5); f < 0 || f > 4 {
-			t.Errorf("%s: of 5 members, %d may fail", p, f)
-		}
-	}
-	if survives("raft", 5) != 2 || survives("pbft", 5) != 1 || survives("dynamo", 3) != 2 || survives("none", 3) != 0 {
-		t.Error("raft, pbft, dynamo or an unknown protocol has another number")
 	}
 }

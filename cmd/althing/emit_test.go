@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 
+	"althing/cmd/internal/cli/serve"
+	"althing/cmd/internal/instance"
 	"althing/internal/freeport"
 	"althing/protocol"
 )
@@ -52,7 +54,7 @@ func emittedServes(t *testing.T, wish []string) {
 	var keys []string
 	for i := range commands {
 		name := fmt.Sprint("n", i+1)
-		code, key, err := command("keys", "new", filepath.Join(dir, name+".althing", signingFile))
+		code, key, err := command("keys", "new", filepath.Join(dir, name+".althing", instance.SigningKeyFile))
 		if code != exitOK {
 			t.Fatal(err)
 		}
@@ -150,18 +152,18 @@ func TestEmittedFlags(t *testing.T) {
 		"--problem=partitioning --nodes=9 --tolerate=1 --consistency=linearizable",
 	} {
 		for _, c := range emits(t, strings.Fields(args)...) {
-			s, err := parseServe(c[1:])
+			s, err := serve.Parse(c[1:])
 			if err != nil {
 				t.Fatalf("%s: %v", args, err)
 			}
-			p, err := s.plan()
+			p, err := s.Config()
 			if err != nil {
 				t.Errorf("%s: %v", args, err)
 				continue
 			}
 			row, ok := protocol.Find(s.Protocol)
-			if !ok || !row.Facts.Serves() && !row.Facts.Stores || len(p.config.Founders) < 1 {
-				t.Errorf("%s: %s, %d founders", args, s.Protocol, len(p.config.Founders))
+			if !ok || !row.Facts.Serves() && !row.Facts.Stores || len(p.Member.Founders) < 1 {
+				t.Errorf("%s: %s, %d founders", args, s.Protocol, len(p.Member.Founders))
 			}
 			rows[s.Protocol] = true
 		}

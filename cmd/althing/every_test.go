@@ -11,6 +11,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"althing/cmd/internal/cli/serve"
 	"althing/internal/freeport"
 	"althing/protocol"
 )
@@ -20,7 +21,7 @@ import (
 // Any other is refused before anything is started or written.
 func TestEveryProtocolServes(t *testing.T) {
 	for _, p := range protocol.All {
-		if _, err := served(p.Name); err != nil {
+		if _, err := serve.FindProtocol(p.Name); err != nil {
 			refusedToServe(t, p.Name)
 			continue
 		}
@@ -65,7 +66,7 @@ func TestEveryProtocolServes(t *testing.T) {
 		})
 	}
 	for name, why := range map[string]string{"causal": "total order", "paxos": "total order", "total": "loss of one"} {
-		if _, err := served(name); err == nil || !strings.Contains(err.Error(), why) {
+		if _, err := serve.FindProtocol(name); err == nil || !strings.Contains(err.Error(), why) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

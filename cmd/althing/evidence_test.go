@@ -10,8 +10,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
+	"althing/cmd/internal/cli/bft"
+	"althing/cmd/internal/localcluster"
 	"althing/internal/freeport"
 	"althing/process"
 	"althing/protocol"
@@ -29,8 +30,8 @@ func TestProofOfLie(t *testing.T) {
 		fmt.Sprintf("--client=127.0.0.1:%d", freeport.Block(t, 50)))
 	up.await(t, `Ready after`, 1)
 	up.await(t, `n4 .*n2 signed two different \w+s for slot \d+ in view \d+, which no honest member does`, 1)
-	var c cluster
-	b, err := os.ReadFile(filepath.Join(dir, clusterFile))
+	var c localcluster.Layout
+	b, err := os.ReadFile(filepath.Join(dir, localcluster.LayoutFile))
 	if err == nil {
 		err = json.Unmarshal(b, &c)
 	}
@@ -51,7 +52,7 @@ func TestProofOfLie(t *testing.T) {
 			t.Errorf("althing evidence %s: exit %d: %s%s", path, code, out, said)
 		}
 	}
-	var all []verdict
+	var all []bft.Verdict
 	code, out, _ := command("evidence", own, "--output=json")
 	if err := json.Unmarshal([]byte(out), &all); err != nil || code != exitOK || len(all) != 1 || !all[0].Holds ||
 		all[0].Liar != "n2" || "n2="+all[0].Key.String() != c.Keys[1] || all[0].FoundBy != "n4" {
@@ -120,9 +121,8 @@ func TestLiarsAreFound(t *testing.T) {
 		at := endpoints(t, dir)
 		c := dial(t, at[0], at[2], at[3])
 		if p.Facts.Stores { // the liar lies about transactions
-			c := txFlags{URL: at[0], Timeout: time.Minute}
 			eventually(t, p.Name+" finds the liar", func() bool {
-				_, _, _ = c.ask("POST", "/tx", "add n 1")
+				command("tx", "submit", "--url="+at[0], "--timeout=1m", "add n 1")
 				return strings.Contains(up.text(), "n2 signed two different ")
 			})
 		}

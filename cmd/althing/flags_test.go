@@ -2,15 +2,14 @@ package main
 
 import (
 	"bytes"
-	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/alecthomas/kong"
 
+	"althing/cmd/internal/cli/serve"
+	"althing/cmd/internal/etcdcompat"
 	"althing/internal/terminal"
 )
 
@@ -99,7 +98,11 @@ func TestServeFlags(t *testing.T) {
 		{"--no-such-flag", "--no-such-flag"},
 		{"--config-file=/no/such/file", "--config-file=/no/such/file"},
 	} {
-		if _, err := planOf(t, false, strings.Fields(c.args)...); err == nil {
+		s, invalid := parseServe(t, "althing", strings.Fields(c.args)...)
+		if invalid == nil {
+			_, invalid = s.Config()
+		}
+		if invalid == nil {
 			t.Errorf("%s: no error", c.args)
 			continue // rather than start a member
 		}
@@ -115,133 +118,9 @@ func TestServeFlags(t *testing.T) {
 	}
 }
 
-func TestServePlan(t *testing.T) {
-	s, err := parseServe([]string{"--name=b", "--listen-client-urls=http://0.0.0.0:2379",
-		"--advertise-client-urls=http://b:2379", "--listen-peer-urls=http://0.0.0.0:2380",
-		"--initial-advertise-peer-urls=http://b:2380",
-		"--initial-cluster=a=http://a:2380,b=http://b:2380,c=http://c:2380,c=http://c2:2380"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	p, err := s.plan()
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := &p.config
-	if p.dir != "b.althing" || len(c.Founders) != 3 || len(c.Founders["c"]) != 2 ||
-		!slices.Equal(c.ClientURLs, []string{"http://b:2379"}) || c.Heartbeat.Milliseconds() != 100 ||
-		c.Election.Milliseconds() != 500 || c.RequestBytes != 3<<19 || c.TxnOps != 128 || c.QuotaBytes != 2<<30 {
-		t.Errorf("%+v", p)
-	}
-	// As etcdctl prints it: b has been added and has not started.
-	s, err = parseServe([]string{"--initial-cluster-state=existing", "--name=c",
-		"--initial-cluster=a=http://a:2380,=http://b:2380,c=http://c:2380"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if p, err = s.plan(); err != nil || !slices.Equal(p.config.Others, []string{"http://b:2380", "http://a:2380"}) {
-		t.Errorf("one that joins: %+v: %v", p, err)
-	}
-	if s, err = parseServe(nil); err != nil {
-		t.Fatal(err)
-	}
-	if p, err = s.plan(); err != nil || len(p.config.Founders) != 1 {
-		t.Errorf("without flags: %+v: %v", p, err)
-	}
-}
-
-func TestConfigFile(t *testing.T) {
-	flags := serveFlags(t)
-	for name, c := range map[string]struct{ text, want string }{
-		"unknown key": {"name: a\nnmae: b\n", `2:1: there is no flag "nmae"`},
-		"unknown keys": {"nmae: b\nname: a\npeer-transport-security:\n  cert: x\n",
-			`1:1: there is no flag "nmae", did you mean name?; 4:3: there is no flag "cert"`},
-		"no section":    {"client-transport-security: x\n", "1:28: client-transport-security: expected lines"},
-		"twice":         {"name: a\nname: b\n", "2:1"},
-		"twice, quoted": {"name: a\n\"name\": b\n", "2:1"},
-		"wrong type":    {"name: a\n\nheartbeat-interval: soon\n", "3:21: heartbeat-interval: expected"},
-		"a fraction":    {"max-txn-ops: 1.5\n", "1:14: max-txn-ops"},
-		"not a boolean": {"client-cert-auth: 3\n", "1:19: client-cert-auth"},
-		"octal":         {"max-txn-ops: 010\n", "1:14: expected a number without a leading zero"},
-		"a mapping":     {"join:\n  a: b\n", "2:"},
-		"list in list":  {"join: [[a]]\n", "1:8: expected a value, not a list in a list"},
-		"an anchor":     {"name: &x a\n", "expected a value"},
-		"no mapping":    {"- name\n", "1:1: expected lines"},
-		"two documents": {"name: a\n---\nname: b\n", "more than one YAML document"},
-		"itself":        {"config-file: x\n", `there is no flag "config-file"`},
-		"no YAML":       {"name: [a\n", "1:7"},
-	} {
-		if v, err := parseConfig([]byte(c.text), flags); err == nil || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%s: %v, %v; want %q", name, v, err, c.want)
-		}
-	}
-	const good = "\ufeff# mine\r\nname: 'no'\nelection-timeout: 500\njoin:\n- http://a:1\n- http://b:1\n"
-	file := filepath.Join(t.TempDir(), "good.yaml")
-	if err := os.WriteFile(file, []byte(good), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	v, err := readConfig(file, flags)
-	if err != nil || v["name"] != "no" || v["election-timeout"] != "500" || v["join"] != "http://a:1,http://b:1" {
-		t.Errorf("%v: %v", v, err)
-	}
-	const nested = "discovery-config:\n  token: t\n  client:\n    endpoints: [a, b]\n    dial-timeout: 7\n" +
-		"    secure:\n      cacert: c\n    auth: {username: u}\n"
-	v, err = parseConfig([]byte(nested), flags)
-	if want := map[string]string{"discovery-token": "t", "discovery-endpoints": "a,b", "discovery-dial-timeout": "7ns",
-		"discovery-cacert": "c", "discovery-user": "u"}; err != nil || !maps.Equal(v, want) {
-		t.Errorf("%v: %v", v, err)
-	}
-	for _, empty := range []string{"", "# nothing\n", "---\n", "name:\nmax-wals: ~\npeer-transport-security:\n"} {
-		if v, err := parseConfig([]byte(empty), flags); err != nil || len(v) != 0 {
-			t.Errorf("%q: %v: %v", empty, v, err)
-		}
-	}
-	big := filepath.Join(t.TempDir(), "big.yaml")
-	if err := os.WriteFile(big, bytes.Repeat([]byte("#"), maxConfigBytes+1), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := readConfig(big, flags); err == nil || !strings.Contains(err.Error(), "the limit is") {
-		t.Errorf("a file without end: %v", err)
-	}
-}
-
-func serveFlags(t testing.TB) []*kong.Flag {
-	t.Helper()
-	parser, err := kong.New(new(serveCommand))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return parser.Model.Flags
-}
-
-// The command line comes before the environment, and that before the file.
-func TestPrecedence(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "c.yaml")
-	text := "name: of-file\ninitial-cluster-token: of-file\ndata-dir: of-file\nelection-timeout: 600\n"
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("ALTHING_NAME", "of-env")
-	t.Setenv("ALTHING_DATA_DIR", "of-env")
-	t.Setenv("ETCD_NAME", "of-somebody-else")
-	var c commands
-	parser, err := kong.New(&c, kong.PostBuild(new(invocation).environment))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := parser.Parse([]string{"serve", "--config-file", file, "--data-dir=of-line"}); err != nil {
-		t.Fatal(err)
-	}
-	s := &c.Serve
-	if s.DataDir != "of-line" || s.Name != "of-env" || s.InitialClusterToken != "of-file" || s.ElectionTimeout != 600 ||
-		s.HeartbeatInterval != 100 {
-		t.Errorf("%+v", s)
-	}
-}
-
 // Every flag says what it is for, and nothing is said of flags that are gone.
 func TestHelp(t *testing.T) {
-	parser, err := kong.New(new(commands), kong.PostBuild(new(invocation).environment),
+	parser, err := kong.New(new(commands), kong.PostBuild(etcdcompat.NewCommandLine("althing").Install),
 		terminal.Explain(allHelp...))
 	if err != nil {
 		t.Fatal(err)
@@ -302,20 +181,19 @@ func TestExitCodes(t *testing.T) {
 	}
 }
 
-func FuzzParseConfig(f *testing.F) {
-	flags := serveFlags(f)
-	for _, s := range []string{
-		"name: a\n", "join: [a, b]\n", "- a\n", "name: &x [*x]\n", "{name: 'a'}", "\x00", "a: !!binary x",
-		"join:\n  - a\n  -\n", "name: |\n  a\n", "? a\n: b\n", "<<: {name: a}\n",
-	} {
-		f.Add([]byte(s))
+// parseServe parses the flags of serve as the program does under a name, without starting a member.
+func parseServe(t *testing.T, program string, args ...string) (*serve.Command, error) {
+	t.Helper()
+	c, line := new(commands), etcdcompat.NewCommandLine(program)
+	parser, err := kong.New(c, kong.PostBuild(line.Install))
+	noError(t, err)
+	if args, err = line.Rewrite(append([]string{"serve"}, args...)); err != nil {
+		return nil, err
 	}
-	f.Fuzz(func(t *testing.T, b []byte) {
-		values, err := parseConfig(b, flags)
-		for k := range values {
-			if err == nil && find(flags, k) == nil {
-				t.Errorf("%q is no flag", k)
-			}
-		}
-	})
+	context, err := parser.Parse(args)
+	if err != nil {
+		return nil, err
+	}
+	c.Serve.SetOrigin(line.Origin(context))
+	return &c.Serve, nil
 }

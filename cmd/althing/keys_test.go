@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"althing/cmd/internal/cli/serve"
 )
 
 // What is wrong with a key is said with the flag, the member and the way out.
@@ -36,7 +38,7 @@ func TestKeyFlags(t *testing.T) {
 			t.Errorf("%s: exit %d, %s; want %q", c.args, code, err, c.want)
 		}
 	}
-	if s, err := parseServe([]string{"--member-keys=x=" + one + ", y=" + two}); err != nil || len(s.MemberKeys) != 2 {
+	if s, err := serve.Parse([]string{"--member-keys=x=" + one + ", y=" + two}); err != nil || len(s.MemberKeys) != 2 {
 		t.Errorf("%v, %v", s, err)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
+	"althing/cmd/internal/cli/serve"
 	"althing/internal/freeport"
 	"althing/policy"
 	"althing/process"
@@ -36,7 +37,7 @@ func lieAs(name string) {
 	if name == "" || !slices.Contains(os.Args, "--name="+name) {
 		return
 	}
-	rulesOf = func(*policy.Policies) pnyx.Rules { return nil }
+	serve.NewRules = func(*policy.Policies) pnyx.Rules { return nil }
 	for i := range protocol.All {
 		p := &protocol.All[i]
 		if honest := p.New; p.Facts.Faults == process.Byzantine {

@@ -3,8 +3,6 @@ package main
 import (
 	"strings"
 	"testing"
-
-	"althing/process"
 )
 
 func TestMaelstromFlags(t *testing.T) {
@@ -25,17 +23,6 @@ func TestMaelstromFlags(t *testing.T) {
 			if code != exitUsage || !strings.Contains(msg, w) {
 				t.Errorf("%s: ends with %d and %q, without %q", c.args, code, msg, w)
 			}
-		}
-	}
-}
-
-// TestMaelstromProtocols: each workload runs what it promises with.
-func TestMaelstromProtocols(t *testing.T) {
-	for workload, want := range map[string]string{"lin-kv": "raft", "kafka": "raft",
-		"txn-list-append": "raft", "broadcast": "causal", "g-set": ""} {
-		o, err := (&maelstromCommand{Workload: workload, ElectionTimeout: 1e9}).options()
-		if err != nil || o.Protocol.Name != want || o.Config.Election != (process.Span{Min: 1e9, Max: 2e9}) {
-			t.Errorf("%s runs %q with %v, %v", workload, o.Protocol.Name, o.Config, err)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"althing/cmd/internal/cli/cluster"
 	"althing/internal/freeport"
 )
 
@@ -42,7 +43,7 @@ func TestReplaceAndForce(t *testing.T) {
 	}
 	members[2].stop(t, syscall.SIGKILL)
 	code, out, err := replace("c", "--output=json")
-	var done replacement
+	var done cluster.Replacement
 	if code != exitOK || json.Unmarshal([]byte(out), &done) != nil || len(done.Start) < 2 {
 		t.Fatalf("exit %d: %s%s", code, out, err)
 	}

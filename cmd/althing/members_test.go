@@ -12,6 +12,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"althing/cmd/internal/instance"
+	"althing/cmd/internal/localcluster"
 	"althing/internal/freeport"
 	"althing/internal/signing"
 )
@@ -25,8 +27,8 @@ func TestMembersChangeWhereSomeMayLie(t *testing.T) {
 		fmt.Sprintf("--client=127.0.0.1:%d", freeport.Block(t, 50)))
 	up.await(t, `Ready after`, 1)
 	at := endpoints(t, data)
-	var c cluster
-	b, err := os.ReadFile(filepath.Join(data, clusterFile))
+	var c localcluster.Layout
+	b, err := os.ReadFile(filepath.Join(data, localcluster.LayoutFile))
 	if err == nil {
 		err = json.Unmarshal(b, &c)
 	}
@@ -43,7 +45,7 @@ func TestMembersChangeWhereSomeMayLie(t *testing.T) {
 	if err := os.Mkdir(own, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	key, err := signing.Create(filepath.Join(own, signingFile))
+	key, err := signing.Create(filepath.Join(own, instance.SigningKeyFile))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +66,7 @@ func TestMembersChangeWhereSomeMayLie(t *testing.T) {
 		t.Fatal(err)
 	}
 	refuses("a stranger", through(stranger), url, "does not know the operator")
-	operator := through(filepath.Join(data, operatorFile))
+	operator := through(filepath.Join(data, localcluster.OperatorKeyFile))
 	refuses("a member without a key", operator, "http://"+peer, "KEY@")
 
 	w := beginWrites(t, at[1:]) // n1 is going to leave

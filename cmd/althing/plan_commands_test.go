@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"althing/cmd/internal/cli/serve"
 	planner "althing/plan"
 )
 
@@ -110,9 +111,9 @@ func tryRecommended(t *testing.T, args []string) {
 	}
 	if _, member, ok := strings.Cut(strings.ReplaceAll(out, "\\\n", " "), "\nalthing serve "); ok {
 		line, _, _ := strings.Cut(member, "\n")
-		s, err := parseServe(strings.Fields(line))
+		s, err := serve.Parse(strings.Fields(line))
 		if err == nil {
-			_, err = s.plan()
+			_, err = s.Config()
 		}
 		if err != nil {
 			t.Errorf("%s: serve refuses its command: %v", args, err)

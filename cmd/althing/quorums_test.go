@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"althing/cmd/internal/cli/up"
+	"althing/cmd/internal/flagutil"
 	"althing/internal/freeport"
 )
 
@@ -29,14 +31,14 @@ func leads(t *testing.T, at []string) int {
 func TestQuorums(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	u := &upCommand{Data: dir, Nodes: 5, Protocol: "multipaxos", Quorums: quorums{4, 2}, LogLevel: "info",
+	u := &up.Command{Data: dir, Nodes: 5, Protocol: "multipaxos", Quorums: flagutil.Quorums{4, 2}, LogLevel: "info",
 		Client: fmt.Sprintf("127.0.0.1:%d", freeport.Block(t, 50))}
-	c, err := u.cluster()
+	c, err := u.Layout()
 	if err != nil {
 		t.Fatal(err)
 	}
 	members := make([]*program, 5)
-	begin := func(i int) { members[i] = launch(t, append([]string{"serve"}, u.serve(c, i)...)...) }
+	begin := func(i int) { members[i] = launch(t, append([]string{"serve"}, u.ServeFlags(c, i)...)...) }
 	kill := func(i int) {
 		if err := members[i].cmd.Process.Kill(); err != nil {
 			t.Fatal(err)
@@ -74,12 +76,12 @@ func TestQuorums(t *testing.T) {
 	put(t, dial(t, at[others[0]]), "four", "4")
 	holds(t, dial(t, at[others[2]]), "two", "2")
 
-	flags := u.serve(c, first)
+	flags := u.ServeFlags(c, first)
 	flags[len(flags)-1] = "--quorums=3,3"
 	other := launch(t, append([]string{"serve"}, flags...)...)
 	other.await(t, "was created with quorums of 4 and 2 among 5, and not with quorums of 3 and 3 among 5", 1)
-	u.Quorums = quorums{3, 3}
-	if _, err := u.cluster(); err == nil || !strings.Contains(err.Error(), "other quorums") {
+	u.Quorums = flagutil.Quorums{3, 3}
+	if _, err := u.Layout(); err == nil || !strings.Contains(err.Error(), "other quorums") {
 		t.Errorf("another up with other quorums: %v", err)
 	}
 }

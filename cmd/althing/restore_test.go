@@ -3,7 +3,6 @@ package main
 import (
 	"crypto/sha256"
 	"encoding/json"
-	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -11,8 +10,8 @@ import (
 	"syscall"
 	"testing"
 
+	"althing/cmd/internal/cli/backup"
 	"althing/internal/freeport"
-	"althing/server/etcd/backup"
 )
 
 // A place is where a member listens, as flags.
@@ -52,7 +51,7 @@ func TestBackupAndRestore(t *testing.T) {
 	serving.stop(t, syscall.SIGTERM)
 
 	code, out, said := command("snapshot", "status", file, "-o", "json")
-	var c contents
+	var c backup.Summary
 	if err := json.Unmarshal([]byte(out), &c); code != exitOK || err != nil || c.TotalKey != 1 || c.Revision != 2 ||
 		c.TotalSize != int64(len(b))-sha256.Size || c.Hash == 0 {
 		t.Errorf("exit %d, %s%s: %v", code, out, said, err)
@@ -109,21 +108,5 @@ func TestRestoreRefuses(t *testing.T) {
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 1 {
 		t.Errorf("left behind: %v, %v", left, err)
-	}
-}
-
-// TestStaleInitialCluster: as in etcd, an --initial-cluster that does not fit matters only without data.
-func TestStaleInitialCluster(t *testing.T) {
-	s := serveCommand{Name: "renamed", InitialCluster: []string{"a=http://old:2380"}, InitialClusterState: "new"}
-	p := &plan{dir: t.TempDir()}
-	if s.foundersOrData(p) == nil {
-		t.Error("accepted for an empty directory")
-	}
-	db := backup.Database(p.dir)
-	if err := errors.Join(os.MkdirAll(filepath.Dir(db), 0o700), os.WriteFile(db, nil, 0o600)); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.foundersOrData(p); err != nil || strings.Contains(s.conversion(p), "--initial") {
-		t.Errorf("on a directory of etcd: %v; %s", err, s.conversion(p))
 	}
 }

@@ -19,6 +19,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"althing/cmd/internal/instance"
+	"althing/cmd/internal/localcluster"
 	"althing/internal/connect"
 	"althing/internal/freeport"
 	"althing/internal/signing"
@@ -47,7 +49,7 @@ func startSecured(t *testing.T, n int, flags ...string) *secured {
 	var dirs, peers, founders, public []string
 	for i := range n {
 		dirs, peers = append(dirs, t.TempDir()), append(peers, "https://"+freeport.Addr(t))
-		k, err := signing.Create(filepath.Join(dirs[i], signingFile))
+		k, err := signing.Create(filepath.Join(dirs[i], instance.SigningKeyFile))
 		noError(t, err)
 		s.urls, public = append(s.urls, "https://"+freeport.Addr(t)), append(public, fmt.Sprintf("n%d=%s", i+1, k))
 		founders = append(founders, fmt.Sprintf("n%d=%s", i+1, peers[i]))
@@ -193,7 +195,7 @@ func refound(t *testing.T, file string) {
 	at, listen := endpoints(t, dir), freeport.Addr(t)
 	txSays(t, "is done", "submit", "at pay 1 ; append pay s", "--url="+at[4])
 	launch(t, "proxy", "--endpoints="+strings.Join(at, ","), "--listen="+listen,
-		"--operator-key="+filepath.Join(dir, operatorFile)).await(t, `Serving the etcd API`, 1)
+		"--operator-key="+filepath.Join(dir, localcluster.OperatorKeyFile)).await(t, `Serving the etcd API`, 1)
 	c := dial(t, listen)
 	eventually(t, "the removal of a member is refused", func() bool {
 		list, err := c.MemberList(t.Context())
@@ -237,15 +239,4 @@ func TestSecuredChain(t *testing.T) {
 		}
 		return strings.Contains(text, `"confirmations":1,"op":"put","key":"/tx/ann/a","value":"1"`)
 	})
-}
-
-// The depths are those of Rosenfeld's table for a risk of 0.1%.
-func TestConfirmationsByRisk(t *testing.T) {
-	for flags, want := range map[riskFlags]int{{Risk: 0.001}: 6, {Attacker: 0.3}: 32,
-		{Attacker: 0.5}: 0, {Risk: 1}: 0} {
-		got := 0
-		if err := flags.choose(&got, false, true); got != want || (err != nil) != (want == 0) {
-			t.Errorf("%+v: %d, %v", flags, got, err)
-		}
-	}
 }

@@ -13,6 +13,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"althing/cmd/internal/cli/up"
 	"althing/internal/freeport"
 )
 
@@ -21,15 +22,15 @@ import (
 // the writes that are gone, and its metrics count them.
 func TestUndoneKeysAreNamed(t *testing.T) {
 	dir := t.TempDir()
-	u := &upCommand{Data: dir, Nodes: 3, Protocol: "primarybackup-async", LogLevel: "info",
+	u := &up.Command{Data: dir, Nodes: 3, Protocol: "primarybackup-async", LogLevel: "info",
 		Client: fmt.Sprintf("127.0.0.1:%d", freeport.Block(t, 30))}
-	c, err := u.cluster()
+	c, err := u.Layout()
 	if err != nil {
 		t.Fatal(err)
 	}
 	members := make([]*program, 3)
 	begin := func(i int) {
-		args := append([]string{"serve", "--election-timeout=2000"}, u.serve(c, i)...)
+		args := append([]string{"serve", "--election-timeout=2000"}, u.ServeFlags(c, i)...)
 		members[i] = launch(t, args...)
 	}
 	for i := range members {

@@ -21,6 +21,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"althing/cmd/internal/localcluster"
 	"althing/internal/freeport"
 )
 
@@ -146,8 +147,8 @@ func eventually(t *testing.T, what string, f func() bool) {
 // endpoints returns where the cluster in a directory serves clients.
 func endpoints(t *testing.T, dir string) (list []string) {
 	t.Helper()
-	var c cluster
-	b, err := os.ReadFile(filepath.Join(dir, clusterFile))
+	var c localcluster.Layout
+	b, err := os.ReadFile(filepath.Join(dir, localcluster.LayoutFile))
 	if err == nil {
 		err = json.Unmarshal(b, &c)
 	}

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/alecthomas/kong"
+
+	"althing/cmd/internal/flagutil"
 )
 
 // TestQuantities: flags of every command take quantities as people write them.
@@ -34,22 +36,20 @@ func TestQuantities(t *testing.T) {
 	}
 }
 
-// TestStrangers: a variable that belongs to no flag is named, but none that Kubernetes sets.
-func TestStrangers(t *testing.T) {
+// TestUnknownVariables: a variable that belongs to no flag is named, but none that Kubernetes sets.
+func TestUnknownVariables(t *testing.T) {
 	for _, name := range []string{"ALTHING_NAM", "ALTHING_NAME", "ALTHING_SERVICE_HOST", "ALTHING_PORT_2379_TCP_ADDR",
 		"ALTHING_FROM_USER", "ALTHING_PEERS_SERVICE_PORT", "ALTHING_PORT"} {
 		t.Setenv(name, "x")
 	}
-	line := new(invocation)
-	parser, err := kong.New(new(commands), kong.PostBuild(line.environment))
-	if err != nil {
-		t.Fatal(err)
-	}
-	line.strangers(parser)
+	s, err := parseServe(t, "althing")
+	noError(t, err)
+	c, err := s.Config()
+	noError(t, err)
 	want := "environment variables that belong to no flag: ALTHING_NAM, did you mean ALTHING_NAME"
-	if len(line.remarks) != 1 || !strings.HasPrefix(line.remarks[0], want) ||
-		strings.Contains(line.remarks[0], "PORT") {
-		t.Errorf("%q", line.remarks)
+	if len(c.Warnings) != 1 || !strings.HasPrefix(c.Warnings[0], want) ||
+		strings.Contains(c.Warnings[0], "PORT") {
+		t.Errorf("%q", c.Warnings)
 	}
 }
 
@@ -57,7 +57,7 @@ func TestStrangers(t *testing.T) {
 func TestSizes(t *testing.T) {
 	for text, want := range map[string]int64{"2GB": 2e9, "2 GiB": 2 << 30, "2147483648": 2 << 30} {
 		c := new(commands)
-		parser, err := kong.New(c, quantities())
+		parser, err := kong.New(c, flagutil.Quantities())
 		if err != nil {
 			t.Fatal(err)
 		}

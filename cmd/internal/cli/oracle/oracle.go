@@ -1,0 +1,102 @@
+// Package oracle has the commands of althing oracle, and althing sim oracle.
+package oracle
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"time"
+
+	"althing/internal/terminal"
+	"althing/internal/textfile"
+	"althing/oracle/feeds"
+	"althing/server/oraclenode/client"
+	"althing/server/telemetry"
+)
+
+// Commands are those of althing oracle.
+type Commands struct {
+	Up     upCommand     `cmd:"" help:"Run a network on this machine, with sources of its own."`
+	Serve  serveCommand  `cmd:"" help:"Run one operator of a network."`
+	Test   testCommand   `cmd:"" help:"Fetch the sources once, and show how the value of each feed comes about."`
+	Get    getCommand    `cmd:"" help:"Print the latest values, or the history of a feed, after checking the signatures."`
+	Verify verifyCommand `cmd:"" help:"Check a report, or the proof of a lie, offline."`
+	Status statusCommand `cmd:"" help:"Show which operators take part, which feeds are dead, and who deviated."`
+	Store  storeCommand  `cmd:"" help:"Keep feeds with their signatures in a cluster with the etcd API."`
+}
+
+const (
+	configName = "feeds.yaml"
+	upDir      = "oracle-data"
+)
+
+// load reads a configuration. Without a name it takes the one in this folder, or that of althing oracle up.
+func load(name string) (*feeds.Config, string, error) {
+	for _, usual := range []string{configName, filepath.Join(upDir, configName)} {
+		if _, err := os.Stat(usual); name == "" && !errors.Is(err, fs.ErrNotExist) {
+			name = usual
+		}
+	}
+	if name == "" {
+		return nil, "", terminal.Usage(errors.New("there is no feeds.yaml in this folder: name the configuration of " +
+			"the network, or start one with althing oracle up"))
+	}
+	text, err := textfile.ReadFile(name, feeds.MaxFileBytes)
+	if err != nil {
+		return nil, name, terminal.Ending(err, terminal.ExitUsage)
+	}
+	c, err := feeds.Parse(text)
+	if err != nil {
+		return nil, name, badFile(name, "%w", err)
+	}
+	return c, name, nil
+}
+
+func badFile(name, format string, args ...any) error {
+	return terminal.Ending(fmt.Errorf("%s: %w", name, fmt.Errorf(format, args...)), terminal.ExitUsage)
+}
+
+// networkFlags are for commands that need the operators' keys.
+type networkFlags struct {
+	Config string `env:"ALTHING_ORACLE_CONFIG" placeholder:"FILE"`
+}
+
+func (f *networkFlags) network() (c *feeds.Config, err error) {
+	if c, f.Config, err = load(f.Config); err == nil && c.Network == nil {
+		return nil, badFile(f.Config, "it names no operators: add network and operators, or use --config with the "+
+			"file that has them")
+	}
+	return c, err
+}
+
+// readerFlags are for commands that ask the operators.
+type readerFlags struct {
+	networkFlags
+	Timeout time.Duration `default:"5s"`
+}
+
+func (f *readerFlags) connect() (*feeds.Config, *client.Client, error) {
+	if f.Timeout <= 0 {
+		return nil, nil, terminal.Wrong("timeout", f.Timeout, "expected more than 0")
+	}
+	c, err := f.network()
+	if err != nil {
+		return nil, nil, err
+	}
+	reader, err := client.New(c, f.Timeout)
+	if err != nil {
+		return nil, nil, badFile(f.Config, "%w", err)
+	}
+	return c, reader, nil
+}
+
+type outputFlag struct {
+	Output string `short:"o" enum:"text,json" default:"text"`
+}
+
+func logger(name string, format telemetry.Format, level slog.Level, to *terminal.Output) *slog.Logger {
+	return telemetry.NewJournal(name, telemetry.Outlet{To: to.Err, Format: format, Level: level}).Log()
+}

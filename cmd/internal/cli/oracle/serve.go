@@ -1,0 +1,131 @@
+package oracle
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"net"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"althing/internal/fdlimit"
+	"althing/internal/signing"
+	"althing/internal/terminal"
+	"althing/oracle/feeds"
+	"althing/process"
+	"althing/server/oraclenode"
+	"althing/server/oraclenode/fetch"
+	"althing/server/telemetry"
+	"althing/sim/oraclesim"
+)
+
+const keyName = "signing.key"
+
+type serveCommand struct {
+	networkFlags
+	DataDir     string `default:"oracle-data" placeholder:"DIR"`
+	SigningKey  string `placeholder:"FILE"`
+	ListenPeer  string `placeholder:"HOST:PORT"`
+	ListenAPI   string `name:"listen-api" placeholder:"HOST:PORT"`
+	HistorySize int64  `default:"256MiB" placeholder:"BYTES"`
+	LogLevel    string `enum:"debug,info,warn,error" default:"info"`
+	LogFormat   string `enum:"text,json" default:"text"`
+	Lie         bool
+}
+
+// Run serves until a signal.
+func (s *serveCommand) Run(to *terminal.Output) error {
+	c, err := s.network()
+	if err != nil {
+		return err
+	}
+	ctx, stop := terminal.Interrupted()
+	defer stop()
+	o, err := s.options(c, to)
+	if err != nil {
+		return err
+	}
+	return oraclenode.Run(ctx, o)
+}
+
+// options finds the operator by its key, and opens its ports.
+func (s *serveCommand) options(c *feeds.Config, to *terminal.Output) (o oraclenode.Options, err error) {
+	o = oraclenode.Options{Config: c, Dir: s.DataDir, HistoryBytes: s.HistorySize}
+	if err := s.check(c); err != nil {
+		return o, err
+	}
+	file := cmp.Or(s.SigningKey, filepath.Join(s.DataDir, keyName))
+	if o.Key, err = signing.Load(file); errors.Is(err, fs.ErrNotExist) {
+		return o, terminal.Wrong("signing-key", file, "the file does not exist; create the operator's key with\n\n"+
+			"    althing keys new %s", file)
+	} else if err != nil {
+		return o, terminal.Ending(err, terminal.ExitUsage)
+	}
+	public := signing.Of(o.Key)
+	number := c.Network.Number(public[:])
+	if number == 0 {
+		return o, badFile(s.Config, "no operator has the key %s, which is that of %s: add it, or name another with "+
+			"--signing-key", public, file)
+	}
+	if s.Lie {
+		o.Wrap = func(p process.Process) process.Process { return oraclesim.Liar(p, process.ID(number)) }
+	}
+	if o.Fetcher, err = fetch.New(c, os.Getenv); err != nil {
+		return o, badFile(s.Config, "%w", err)
+	}
+	name := c.Network.Operator(number).Name
+	level, err := telemetry.ParseLevel(s.LogLevel)
+	if err != nil {
+		return o, err
+	}
+	o.Log = logger(name, telemetry.Format(s.LogFormat), level, to)
+	if o.Peers, o.API, err = s.listen(c.Addresses[name]); err != nil {
+		return o, err
+	}
+	o.API = fdlimit.Clients(o.API, o.Log)
+	return o, nil
+}
+
+func (s *serveCommand) check(c *feeds.Config) error {
+	if s.HistorySize <= 0 {
+		return terminal.Wrong("history-size", s.HistorySize, "expected more than 0, such as 1GB")
+	}
+	if len(c.Feeds) == 0 {
+		return badFile(s.Config, "it has no feeds")
+	}
+	owners := map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(c.Addresses)) {
+		peer := c.Addresses[name].Peer
+		if peer == "" {
+			return badFile(s.Config, "operator %s has no address: add \"peer: HOST:PORT\"", name)
+		} else if other := owners[peer]; other != "" {
+			return badFile(s.Config, "operators %s and %s have the same peer, %s", other, name, peer)
+		}
+		owners[peer] = name
+	}
+	return nil
+}
+
+func (s *serveCommand) listen(own feeds.Addresses) (peers, api net.Listener, err error) {
+	const hint = "listen for %s: %w; --listen-%s takes another address, such as 0.0.0.0:PORT behind NAT"
+	address := s.ListenAPI
+	if address == "" {
+		u, err := url.Parse(own.API)
+		if err != nil || u.Scheme != "http" {
+			return nil, nil, badFile(s.Config, "this operator has no \"api: http://HOST:PORT\": add it, or, behind a "+
+				"proxy for https, give --listen-api")
+		}
+		address = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "80"))
+	}
+	if peers, err = net.Listen("tcp", cmp.Or(s.ListenPeer, own.Peer)); err != nil {
+		return nil, nil, fmt.Errorf(hint, "operators", err, "peer")
+	}
+	if api, err = net.Listen("tcp", address); err != nil {
+		return nil, nil, errors.Join(fmt.Errorf(hint, "readers", err, "api"), peers.Close())
+	}
+	return peers, api, nil
+}

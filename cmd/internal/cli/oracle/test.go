@@ -1,0 +1,141 @@
+package oracle
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"althing/internal/terminal"
+	"althing/oracle/feeds"
+	"althing/server/oraclenode/client"
+	"althing/server/oraclenode/fetch"
+)
+
+type testCommand struct {
+	File string `arg:"" optional:""`
+	outputFlag
+}
+
+// tested is what the command found, as JSON has it.
+type tested struct {
+	Documents []testedDocument `json:"documents"`
+	Feeds     []testedFeed     `json:"feeds"`
+}
+
+type testedDocument struct {
+	URL          string `json:"url"`
+	Status       int    `json:"status,omitempty"`
+	Bytes        int    `json:"bytes"`
+	Milliseconds int64  `json:"milliseconds"`
+	Excerpt      string `json:"excerpt,omitempty"`
+	Error        string `json:"error,omitempty"`
+}
+
+type testedFeed struct {
+	Name      string          `json:"name"`
+	Sources   []testedSource  `json:"sources"`
+	Aggregate feeds.Aggregate `json:"aggregate"`
+	Value     string          `json:"value,omitempty"`
+	Unit      string          `json:"unit,omitempty"`
+	Error     string          `json:"error,omitempty"`
+}
+
+type testedSource struct {
+	Name     string `json:"name"`
+	Found    string `json:"found,omitempty"`
+	Value    string `json:"value,omitempty"`
+	Rejected string `json:"rejected,omitempty"`
+	Error    string `json:"error,omitempty"`
+}
+
+// Run does what an operator does at the beginning of a round. It fails if a feed has no value.
+func (c *testCommand) Run(to *terminal.Output) error {
+	config, file, err := load(c.File)
+	if err != nil {
+		return err
+	} else if len(config.Feeds) == 0 {
+		return badFile(file, "it has no feeds")
+	}
+	fetcher, err := fetch.New(config, os.Getenv)
+	if err != nil {
+		return badFile(file, "%w", err)
+	}
+	defer fetcher.Close()
+	t, failed := evaluate(config, fetcher.Fetch(context.Background(), time.Now()))
+	if c.Output == "json" {
+		err = to.JSON(t)
+	} else {
+		err = t.print(to)
+	}
+	if failed > 0 {
+		return fmt.Errorf("no value for %d of %d feeds", failed, len(t.Feeds))
+	}
+	return err
+}
+
+func evaluate(c *feeds.Config, responses []fetch.Response) (t tested, failed int) {
+	for i, r := range responses {
+		d := testedDocument{c.Documents[i].URL, r.Status, r.Bytes, r.Took.Milliseconds(), r.Excerpt, ""}
+		if r.Err != nil {
+			d.Error = r.Err.Error()
+		}
+		t.Documents = append(t.Documents, d)
+	}
+	contents := fetch.Contents(responses)
+	for i := range c.Feeds {
+		f := &c.Feeds[i]
+		r := f.Evaluate(contents)
+		shown := testedFeed{Name: f.Name, Aggregate: f.Aggregate, Value: r.Value.String(), Unit: f.Unit}
+		if r.Err != nil {
+			shown.Value, shown.Error, failed = "", r.Err.Error(), failed+1
+		}
+		for j, a := range r.Answers {
+			s := testedSource{Name: f.Sources[j].Name, Found: a.Found, Value: a.Value.String(), Rejected: a.Rejected}
+			if a.Err != nil {
+				s.Value, s.Error = "", a.Err.Error()
+			}
+			shown.Sources = append(shown.Sources, s)
+		}
+		t.Feeds = append(t.Feeds, shown)
+	}
+	return t, failed
+}
+
+func (t *tested) print(to *terminal.Output) error {
+	for _, d := range t.Documents {
+		if d.Error != "" {
+			fmt.Fprintf(to.Out, "%s: FAILED: %s\n", d.URL, client.Plain(d.Error))
+		} else {
+			fmt.Fprintf(to.Out, "%s: %d bytes in %d ms\n", d.URL, d.Bytes, d.Milliseconds)
+		}
+		if d.Excerpt != "" {
+			fmt.Fprintf(to.Out, "  %s\n", client.Plain(d.Excerpt))
+		}
+	}
+	w := table(to)
+	for _, f := range t.Feeds {
+		fmt.Fprintf(w, "\n%s\n  source\tfound\tvalue\tfilters\n", f.Name)
+		for _, s := range f.Sources {
+			verdict := "passed"
+			if s.Error != "" {
+				verdict = "no value: " + client.Plain(s.Error)
+			} else if s.Rejected != "" {
+				verdict = "rejected: " + s.Rejected
+			}
+			fmt.Fprintf(w, "  %s\t%.40s\t%s\t%s\n", s.Name, client.Plain(s.Found), s.Value, verdict)
+		}
+		if f.Error != "" {
+			fmt.Fprintf(w, "  NO VALUE: %s\n", f.Error)
+		} else {
+			fmt.Fprintf(w, "  %s: %s\n", f.Aggregate, strings.TrimSpace(f.Value+" "+f.Unit))
+		}
+	}
+	return w.Flush()
+}
+
+func table(to *terminal.Output) *tabwriter.Writer {
+	return tabwriter.NewWriter(to.Out, 0, 0, 3, ' ', 0)
+}

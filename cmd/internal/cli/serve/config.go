@@ -1,0 +1,136 @@
+package serve
+
+import (
+	"errors"
+	"math"
+	"time"
+
+	"althing/cmd/internal/instance"
+	"althing/cmd/internal/usable"
+	"althing/internal/terminal"
+	"althing/process"
+	"althing/server/capability"
+	"althing/server/etcd"
+	"althing/server/member"
+)
+
+// plan checks the flags, and each against the others.
+func (s *Command) Config() (*instance.Config, error) {
+	p := &instance.Config{Dir: s.DataDir, Warnings: s.origin.Warnings, DefaultMetrics: !s.origin.Set["listen-metrics-urls"]}
+	c := &p.Member
+	c.Name, c.Token = s.Name, s.InitialClusterToken
+	if err := s.bootstrap().CheckName(); err != nil {
+		return nil, err
+	}
+	if p.Dir == "" {
+		if p.Dir = s.Name + ".althing"; s.origin.AsEtcd {
+			p.Dir = s.Name + ".etcd"
+		}
+	}
+	var err error
+	if c.Protocol, err = FindProtocol(s.Protocol); err != nil {
+		return nil, err
+	}
+	for _, check := range []func(*instance.Config) error{
+		s.logging, s.numbers, s.compaction, s.urls, s.tls, s.serving, s.users, s.discovery, s.foundersOrData,
+		s.signing, s.policies, s.sealing, s.ranges,
+	} {
+		if err := check(p); err != nil {
+			return nil, err
+		}
+	}
+	mode := capability.Of(c.Protocol.Name, false)
+	if c.ForceNewCluster = s.ForceNewCluster; s.ForceNewCluster && !mode.Supports(capability.ForceNewCluster) {
+		return nil, terminal.Wrong("force-new-cluster", true, "%s",
+			mode.Refusal(capability.ForceNewCluster, capability.Target{}))
+	}
+	c.Protocol, err = s.Quorums.Apply(c.Protocol, len(c.Founders))
+	return p, err
+}
+
+// FindProtocol returns a protocol that can serve.
+func FindProtocol(name string) (process.Protocol, error) {
+	p, err := usable.Serve.Find(name)
+	if err != nil {
+		return p, terminal.Wrong("protocol", name, "%v", err)
+	}
+	return p, nil
+}
+
+// minDataCache is room for the largest values that are read at one time.
+const minDataCache = 4 << 20
+
+// maxQuota is more than any store holds.
+const maxQuota = 1 << 50
+
+func (s *Command) numbers(p *instance.Config) error {
+	for _, n := range []struct {
+		flag           string
+		value, low, up int64
+	}{
+		{"heartbeat-interval", int64(s.HeartbeatInterval), 1, 60_000},
+		{"election-timeout", int64(s.ElectionTimeout), 5, 600_000},
+		{"quota-backend-bytes", s.QuotaBackendBytes, math.MinInt64, maxQuota},
+		{"max-request-bytes", int64(s.MaxRequestBytes), 1 << 10, 32 << 20},
+		{"max-txn-ops", int64(s.MaxTxnOps), 1, 1 << 16},
+		{"acks", int64(s.Acks), 1, 1 << 10},
+		{"backup-keep", int64(s.BackupKeep), 0, 1 << 20},
+		{"snapshot-count", int64(min(s.SnapshotCount, 1<<62)), 0, 1 << 40}, // 0: the default, as in etcd
+	} {
+		if n.value < n.low || n.value > n.up {
+			return terminal.Wrong(n.flag, n.value, "expected from %d to %d", n.low, n.up)
+		}
+	}
+	if s.ElectionTimeout < 5*s.HeartbeatInterval {
+		return terminal.Wrong("election-timeout", s.ElectionTimeout,
+			"expected at least 5 times --heartbeat-interval=%d, "+
+				"or a few lost heartbeats would cause an election", s.HeartbeatInterval)
+	}
+	if s.BackupInterval < time.Second {
+		return terminal.Wrong("backup-interval", s.BackupInterval, "expected at least 1s, such as 30m")
+	}
+	c := &p.Member
+	c.Backups = member.Backups{Dir: s.BackupDir, Every: s.BackupInterval, Keep: s.BackupKeep}
+	c.Heartbeat = time.Duration(s.HeartbeatInterval) * time.Millisecond
+	c.Election = time.Duration(s.ElectionTimeout) * time.Millisecond
+	c.LeaseReads, c.CompactEvery, c.Profiles = s.LeaseReads, s.SnapshotCount, s.EnablePprof
+	if s.DataCacheBytes < minDataCache {
+		return terminal.Wrong("data-cache-bytes", s.DataCacheBytes, "expected at least %d", minDataCache)
+	}
+	c.Acks, c.DataCache = s.Acks, s.DataCacheBytes
+	if s.QuotaBackendBytes < 0 { // no quota, as in etcd; 0 is the default
+		s.QuotaBackendBytes = maxQuota
+	}
+	c.QuotaBytes, c.RequestBytes, c.TxnOps = s.QuotaBackendBytes, s.MaxRequestBytes, s.MaxTxnOps
+	return nil
+}
+
+// compaction reads the settings of automatic compaction.
+func (s *Command) compaction(p *instance.Config) (err error) {
+	p.Member.Compaction, err = etcd.ParseCompaction(s.AutoCompactionMode, s.AutoCompactionRetention)
+	switch {
+	case errors.Is(err, etcd.ErrCompactionMode):
+		return terminal.Wrong("auto-compaction-mode", s.AutoCompactionMode, "%v", err)
+	case err != nil:
+		return terminal.Wrong("auto-compaction-retention", s.AutoCompactionRetention, "with "+
+			"--auto-compaction-mode=%s %v", s.AutoCompactionMode, err)
+	}
+	return nil
+}
+
+// foundersOrData reads the founding members like founders. But etcd ignores these flags once it has data, so they may
+// have gone stale by then, and must not keep the member from starting.
+func (s *Command) foundersOrData(p *instance.Config) error {
+	err := s.bootstrap().Configure(&p.Member)
+	if err == nil || !member.HasData(p.Dir) {
+		return err
+	}
+	p.Member.Founders = nil
+	p.Warnings = append(p.Warnings, "ignored because the data directory lists the members: "+err.Error())
+	return nil
+}
+
+func (s *Command) bootstrap() instance.Bootstrap {
+	return instance.Bootstrap{Name: s.Name, InitialCluster: s.InitialCluster, Join: s.Join,
+		Existing: s.InitialClusterState == "existing"}
+}

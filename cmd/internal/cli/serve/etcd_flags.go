@@ -1,0 +1,119 @@
+package serve
+
+import (
+	"strings"
+	"time"
+
+	"golang.org/x/crypto/bcrypt"
+
+	"althing/cmd/internal/instance"
+	"althing/internal/terminal"
+	"althing/server/etcd/token"
+	"althing/server/gateway"
+)
+
+// etcdFlags are flags of etcd that mean the same here, beside those in serveCommand.
+type etcdFlags struct {
+	Version bool
+
+	WALDir               string   `name:"wal-dir" placeholder:"DIR"`
+	ListenClientHTTPURLs []string `name:"listen-client-http-urls" placeholder:"URL"`
+	SocketReusePort      bool
+	SocketReuseAddress   bool
+
+	MaxConcurrentStreams  uint32        `default:"4294967295"`
+	GRPCKeepaliveMinTime  time.Duration `name:"grpc-keepalive-min-time" default:"5s"`
+	GRPCKeepaliveInterval time.Duration `name:"grpc-keepalive-interval" default:"2h"`
+	GRPCKeepaliveTimeout  time.Duration `name:"grpc-keepalive-timeout" default:"20s"`
+
+	WatchProgressNotifyInterval time.Duration `default:"10m"`
+	WarningUnaryRequestDuration time.Duration `default:"0s"`
+	MaxLearners                 int           `default:"1"`
+	StrictReconfigCheck         bool          `default:"false"`
+	FeatureGates                []string      `placeholder:"NAME=true"`
+	InitialCorruptCheck         bool
+	CorruptCheckTime            time.Duration `default:"0s"`
+	CompactHashCheckEnabled     bool
+	CompactHashCheckTime        time.Duration `default:"1m"`
+
+	EnableGRPCGateway bool     `name:"enable-grpc-gateway" default:"true"`
+	CORS              []string `name:"cors" placeholder:"ORIGIN"`
+	HostWhitelist     []string `placeholder:"HOST"`
+	EnableV2          bool     `name:"enable-v2"`
+	Proxy             string   `enum:"off,readonly,on" default:"off"`
+
+	Logger     string   `enum:"zap" default:"zap"`
+	LogOutputs []string `default:"default" placeholder:"FILE"`
+
+	AuthToken    string `default:"simple"`
+	AuthTokenTTL int    `name:"auth-token-ttl" default:"300" placeholder:"SECONDS"`
+	BcryptCost   int    `default:"10"`
+}
+
+// strictHealthyTime is how long etcd wants a cluster to be healthy before its members change.
+const strictHealthyTime = 5 * time.Second
+
+// serving reads how clients are served.
+func (s *Command) serving(p *instance.Config) error {
+	if err := s.gates(p); err != nil {
+		return err
+	}
+	if s.EnableV2 { // as samples of etcd 3.4 and 3.5 have it
+		p.Warnings = append(p.Warnings, "version 2 of etcd's API is not served, although --enable-v2 is set: clients "+
+			"need version 3")
+	}
+	switch {
+	case s.Proxy != "off":
+		return terminal.Wrong("proxy", s.Proxy, "the proxy for version 2 of etcd's API is gone: connect clients to "+
+			"the members")
+	case s.WatchProgressNotifyInterval <= 0:
+		return terminal.Wrong("watch-progress-notify-interval", s.WatchProgressNotifyInterval, "expected more than "+
+			"0, such as 5s")
+	case s.MaxLearners < 1:
+		return terminal.Wrong("max-learners", s.MaxLearners, "expected at least 1")
+	case min(s.GRPCKeepaliveMinTime, s.GRPCKeepaliveInterval, s.GRPCKeepaliveTimeout) < 0:
+		return terminal.Wrong("grpc-keepalive-min-time", s.GRPCKeepaliveMinTime, "expected no negative duration, and "+
+			"none for --grpc-keepalive-interval and --grpc-keepalive-timeout")
+	}
+	c := &p.Member
+	c.LogDir, c.NoJSON = s.WALDir, !s.EnableGRPCGateway
+	c.Access = gateway.Access{Origins: s.CORS, Hosts: s.HostWhitelist}
+	if s.origin.AsEtcd && len(s.CORS) == 0 { // --cors= allows all there
+		c.Access.Origins = []string{"*"}
+	}
+	if err := c.Access.Check(); err != nil {
+		return terminal.Wrong("cors", strings.Join(s.CORS, ","), "%v", err)
+	}
+	c.Streams, c.ProgressInterval, c.Learners = s.MaxConcurrentStreams, s.WatchProgressNotifyInterval, s.MaxLearners
+	c.SlowCall = max(s.WarningUnaryRequestDuration, 0)
+	if s.StrictReconfigCheck {
+		c.CalmBeforeChange = strictHealthyTime
+	}
+	c.PingMin = max(s.GRPCKeepaliveMinTime, 1) // 0: as often as they like
+	c.PingInterval, c.PingTimeout = orNever(s.GRPCKeepaliveInterval), orNever(s.GRPCKeepaliveTimeout)
+	return nil
+}
+
+// orNever returns a duration in which nothing happens for 0, as these flags mean it.
+func orNever(d time.Duration) time.Duration {
+	if d == 0 {
+		return 20 * 24 * time.Hour // what the kernel takes, too
+	}
+	return d
+}
+
+// users reads how users are known.
+func (s *Command) users(p *instance.Config) (err error) {
+	if s.AuthTokenTTL < 1 || s.AuthTokenTTL > 1<<30 {
+		return terminal.Wrong("auth-token-ttl", s.AuthTokenTTL, "expected at least 1 second")
+	}
+	if s.BcryptCost < bcrypt.MinCost || s.BcryptCost > bcrypt.MaxCost {
+		return terminal.Wrong("bcrypt-cost", s.BcryptCost, "expected from %d to %d", bcrypt.MinCost, bcrypt.MaxCost)
+	}
+	c := &p.Member
+	c.PasswordCost = s.BcryptCost
+	if c.Tokens, err = token.Parse(s.AuthToken, time.Duration(s.AuthTokenTTL)*time.Second); err != nil {
+		return terminal.Wrong("auth-token", s.AuthToken, "%v", err)
+	}
+	return nil
+}

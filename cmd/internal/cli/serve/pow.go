@@ -1,0 +1,101 @@
+package serve
+
+import (
+	"cmp"
+	"time"
+
+	"althing/cmd/internal/instance"
+	"althing/confirm"
+	"althing/internal/terminal"
+	"althing/server/member"
+)
+
+// powFlags are for protocols whose members seal blocks by work.
+type powFlags struct {
+	BlockTime     time.Duration `default:"2s" placeholder:"TIME"`
+	Confirmations int           `default:"6" placeholder:"N"`
+	SealCPU       float64       `name:"seal-cpu" default:"0.1" placeholder:"PART"`
+	RiskFlags
+}
+
+// RiskFlags choose the number of confirmations.
+type RiskFlags struct {
+	Risk     float64 `placeholder:"CHANCE"`
+	Attacker float64 `placeholder:"SHARE"`
+}
+
+// Choose sets the confirmations that the flags ask for, if there are any. given says that --confirmations is there,
+// and seals that the protocol has blocks.
+func (r RiskFlags) Choose(confirmations *int, given, seals bool) error {
+	if r == (RiskFlags{}) {
+		return nil
+	}
+	risk, attacker := cmp.Or(r.Risk, 0.001), cmp.Or(r.Attacker, 0.1)
+	switch {
+	case !seals:
+		return terminal.Wrong("risk", risk, "--risk and --attacker work only with --protocol=nakamoto")
+	case given:
+		return terminal.Wrong("confirmations", *confirmations, "--risk and --attacker choose them: leave it out")
+	case !(risk > 0 && risk < 1):
+		return terminal.Wrong("risk", risk, "expected a chance between 0 and 1, such as 0.001")
+	case !(attacker > 0 && attacker < 0.5):
+		return terminal.Wrong("attacker", attacker, "expected a share of the power below 0.5")
+	}
+	n, err := confirm.Rosenfeld.Blocks(attacker, risk)
+	if err != nil || n > maxConfirmations {
+		return terminal.Wrong("risk", risk, "it takes more than %d confirmations against this attacker",
+			maxConfirmations)
+	}
+	*confirmations = n
+	return nil
+}
+
+const (
+	// minBlockTime is the shortest time between blocks: their times are whole seconds.
+	minBlockTime = time.Second
+	maxBlockTime = 24 * time.Hour
+	// maxConfirmations make a write wait for a month with blocks of Bitcoin's pace.
+	maxConfirmations = 4096
+	// hashesPerSecond is what half of a processor tries. Where it is wrong, the first blocks come sooner or later
+	// than the others.
+	hashesPerSecond = 1 << 20
+)
+
+// sealing reads how blocks are sealed. The block time becomes a part of the protocol: members that differ in it would
+// refuse each other's blocks.
+func (s *Command) sealing(p *instance.Config) error {
+	c := &p.Member
+	if err := s.RiskFlags.Choose(&s.Confirmations, s.origin.Set["confirmations"], c.Protocol.Facts.Seals); err != nil {
+		return err
+	}
+	if !c.Protocol.Facts.Seals {
+		for _, flag := range []string{"block-time", "confirmations", "seal-cpu"} {
+			if s.origin.Set[flag] {
+				return terminal.Wrong(flag, "", "only nakamoto seals blocks, and the protocol is %s", c.Protocol.Name)
+			}
+		}
+		return nil
+	}
+	if s.SealCPU <= 0 || s.SealCPU > 1 {
+		return terminal.Wrong("seal-cpu", s.SealCPU, "expected more than 0, and at most 1")
+	}
+	if err := CheckBlocks(s.BlockTime, s.Confirmations); err != nil {
+		return err
+	}
+	c.Sealing = member.Sealing{Interval: s.BlockTime, Effort: uint64(s.BlockTime.Seconds() * hashesPerSecond),
+		Depth: s.Confirmations, Share: s.SealCPU}
+	c.Election = max(c.Election, time.Duration(s.Confirmations)*s.BlockTime) // calls wait for longer than that
+	c.Protocol.Variant = "--block-time=" + s.BlockTime.String()
+	return nil
+}
+
+func CheckBlocks(interval time.Duration, confirmations int) error {
+	if interval < minBlockTime || interval > maxBlockTime {
+		return terminal.Wrong("block-time", interval, "expected from %v to %v", minBlockTime, maxBlockTime)
+	}
+	if confirmations < 1 || confirmations > maxConfirmations {
+		return terminal.Wrong("confirmations", confirmations, "expected from 1 to %d; althing calc confirmations "+
+			"prints how sure each number is", maxConfirmations)
+	}
+	return nil
+}

@@ -1,0 +1,282 @@
+// Package sim implements the commands that test a protocol without a server: sim (seeded simulation), explore (model
+// checking) and trace. They share the code that replays, shrinks and explains a counterexample.
+package sim
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"althing/cmd/internal/cli/pow"
+	"althing/cmd/internal/flagutil"
+	"althing/cmd/internal/usable"
+	"althing/internal/campaign"
+	"althing/internal/terminal"
+	"althing/process"
+	"althing/quorum"
+	"althing/sim"
+	"althing/sim/fault"
+	"althing/trace/refine"
+	"althing/trace/replay"
+)
+
+type Command struct {
+	Protocol string `arg:"" default:"raft"`
+
+	Seed      uint64            `default:"1"`
+	Seeds     int               `default:"1" placeholder:"N"`
+	Part      campaign.Part     `placeholder:"I/N"`
+	Nodes     flagutil.Positive `placeholder:"N"`
+	Quorums   flagutil.Quorums  `placeholder:"Q1,Q2"`
+	Faults    string            `default:"all" placeholder:"LIST"`
+	Duration  time.Duration     `default:"10s"`
+	Liars     int               `placeholder:"N"`
+	TwinsOnly bool
+	Clients   flagutil.Positive `placeholder:"N"`
+	Rate      int               `placeholder:"N"`
+	Trace     string            `placeholder:"FILE"`
+	Short     string            `placeholder:"FILE"`
+	Replay    string            `placeholder:"FILE"`
+	TLA       string            `name:"tla" placeholder:"DIR"`
+	List      bool
+	KeepOn    bool
+	NoShrink  bool
+
+	pow.Race
+	pow.Network
+}
+
+// errViolation says that a promise was broken; the details have been printed.
+var errViolation = errors.New("a promise was broken")
+
+// Run simulates, and prints any violation.
+func (s *Command) Run(to *terminal.Output) error {
+	if s.Part.Divided() && (s.List || s.Network.Wanted() || s.Race.Wanted() || s.Replay+s.Trace != "") {
+		return terminal.Wrong("part", s.Part,
+			"only the seeds of a simulation under faults can be divided, without a trace")
+	}
+	if s.List {
+		return printCatalog(to.Out)
+	}
+	if s.Liars > 0 && (s.Network.Wanted() || s.Race.Wanted()) {
+		fmt.Fprintln(to.Err, "Warning: --liars has no effect with --attacker or --regions.")
+	}
+	if s.Network.Wanted() {
+		return s.Network.Spread(s.Protocol, int(s.Nodes), s.Seed, s.Race, to)
+	}
+	if s.Race.Wanted() {
+		return s.Race.Race(s.Protocol, s.Seed, to)
+	}
+	if s.Replay != "" && s.Quorums == nil {
+		return s.replay(to)
+	}
+	p, o, err := s.options()
+	if err != nil {
+		return err
+	}
+	if most := quorum.MostFaults(o.Nodes, quorum.Byzantine); o.Nodes > 0 && o.Liars > most {
+		fmt.Fprintf(to.Err, "Warning: simulating %d Byzantine replicas, because %d need --nodes %d.\n", most, o.Liars,
+			3*o.Liars+1)
+	} else if o.Nodes == 0 && o.Liars > 1 {
+		fmt.Fprintf(to.Err, "Warning: each seed draws a group, which may tolerate fewer than %d Byzantine replicas. "+
+			"Add --nodes %d.\n", o.Liars, 3*o.Liars+1)
+	}
+	if s.TwinsOnly && s.Liars == 0 {
+		fmt.Fprintln(to.Err, "Warning: --twins-only has no effect without --liars.")
+	}
+	if s.Seeds == 1 && !s.Part.Divided() {
+		return s.one(p, o, to)
+	}
+	return s.swarm(p, o, to)
+}
+
+func (s *Command) options() (p process.Protocol, o sim.Options, err error) {
+	p, err = usable.Sim.Find(s.Protocol)
+	faults, ferr := fault.Parse(s.Faults)
+	switch {
+	case err != nil:
+		err = terminal.Usage(fmt.Errorf("there is no protocol %q: %w", s.Protocol, err))
+	case ferr != nil:
+		err = terminal.Wrong("faults", s.Faults, "%v", ferr)
+	case s.Seeds < 1:
+		err = terminal.Wrong("seeds", s.Seeds, "expected at least 1")
+	case s.Nodes > sim.MaxNodes && p.Facts.Seals:
+		err = terminal.Wrong("nodes", s.Nodes, "expected from 1 to %d under faults; for thousands of miners "+
+			"without faults, add --regions=all", sim.MaxNodes)
+	case s.Nodes < 0 || s.Nodes > sim.MaxNodes:
+		err = terminal.Wrong("nodes", s.Nodes, "expected from 1 to %d", sim.MaxNodes)
+	case s.Duration <= 0 || s.Duration > 24*time.Hour:
+		err = terminal.Wrong("duration", s.Duration, "expected more than 0, and at most 24h")
+	case s.Liars < 0:
+		err = terminal.Wrong("liars", s.Liars, "expected 0 or more")
+	case s.Liars > 0 && p.Facts.Faults != process.Byzantine:
+		err = terminal.Wrong("liars", s.Liars, "%s tolerates no Byzantine replica; pbft, hotstuff, tendermint, pnyx "+
+			"and nakamoto do", p.Name)
+	case s.Clients < 0 || s.Clients > sim.MaxClients:
+		err = terminal.Wrong("clients", s.Clients, "expected from 1 to %d", sim.MaxClients)
+	case s.Rate < 0 || s.Rate > 100_000:
+		err = terminal.Wrong("rate", s.Rate, "expected from 1 to 100000, or 0 to draw it from the seed")
+	case s.Trace != "" && s.Seeds > 1:
+		err = terminal.Wrong("trace", s.Trace, "works only with one seed: a trace holds one run")
+	case s.Quorums != nil && s.Trace+s.Short+s.Replay != "":
+		err = terminal.Wrong("quorums", s.Quorums, "cannot be combined with --trace, --short or --replay: traces do "+
+			"not record quorums")
+	case s.TLA != "" && (s.Trace == "" || !slices.Contains(refine.Protocols(), s.Protocol)):
+		err = terminal.Wrong("tla", s.TLA, "needs --trace and a protocol with a specification: "+
+			"%s", strings.Join(refine.Protocols(), ", "))
+	}
+	if err == nil {
+		p, err = s.Quorums.Apply(p, int(s.Nodes))
+	}
+	o = sim.Options{Seed: s.Seed, Nodes: int(s.Nodes), Duration: s.Duration, Clients: int(s.Clients), Rate: s.Rate,
+		Faults: faults, Liars: s.Liars, TwinsOnly: s.TwinsOnly || s.TLA != ""} // The specifications model twins.
+	return p, o, err
+}
+
+// one runs one seed.
+func (s *Command) one(p process.Protocol, o sim.Options, to *terminal.Output) (err error) {
+	var flush func() error
+	if s.Trace != "" {
+		f, err := os.Create(s.Trace)
+		if err != nil {
+			return terminal.Wrong("trace", s.Trace, "%v", err)
+		}
+		w := bufio.NewWriter(f)
+		o.Trace, flush = w, func() error { return errors.Join(w.Flush(), f.Close()) }
+	}
+	r, err := sim.Run(p, o)
+	if flush != nil {
+		if err = errors.Join(err, flush()); err != nil {
+			return fmt.Errorf("write the trace: %w", err)
+		}
+	}
+	o.Trace = nil
+	if r.Violation != nil {
+		s.broken(p, o, &r, to)
+		return errViolation
+	}
+	t := new(totals)
+	t.add(&r)
+	t.print(to, p.Name, r.Took)
+	fmt.Fprintf(to.Out, "  digest         %016x (the same options always give the same digest)\n", r.Digest)
+	if s.Trace != "" {
+		fmt.Fprintf(to.Out, "  trace          %s\n", s.Trace)
+	}
+	if s.TLA != "" {
+		return follow(s.Trace, s.TLA, to)
+	}
+	return nil
+}
+
+// swarm runs many seeds on all cores.
+func (s *Command) swarm(p process.Protocol, o sim.Options, to *terminal.Output) error {
+	var t totals
+	var failed []sim.Result
+	began, told := time.Now(), time.Time{}
+	show := terminal.Interactive(to.Err)
+	first, share := s.Part.Share(uint64(s.Seeds))
+	o.Seed += first
+	n := int(share)
+	sim.Swarm(p, n, o, func(r sim.Result) bool {
+		if t.add(&r); r.Violation != nil {
+			failed = append(failed, r)
+		}
+		if now := time.Now(); show && (now.Sub(told) > 100*time.Millisecond || t.seeds == n) {
+			told = now
+			fmt.Fprintf(to.Err, "\r%s %d/%d seeds, %d failed ", terminal.Bar(t.seeds, n), t.seeds, n, len(failed))
+		}
+		return s.KeepOn || len(failed) == 0
+	})
+	if show {
+		fmt.Fprintln(to.Err)
+	}
+	t.print(to, p.Name, time.Since(began))
+	s.result(p, o, &t, failed).Print(to.Out)
+	if len(failed) == 0 {
+		return nil
+	}
+	var seeds []string
+	for i := range failed {
+		seeds = append(seeds, fmt.Sprint(failed[i].Seed))
+	}
+	fmt.Fprintf(to.Out, "\nSeeds that failed: %s. The first:\n", strings.Join(seeds, " "))
+	o.Seed = failed[0].Seed
+	s.broken(p, o, &failed[0], to)
+	return errViolation
+}
+
+// result returns what a part of the seeds has found.
+func (s *Command) result(p process.Protocol, o sim.Options, t *totals, failed []sim.Result) campaign.Result {
+	o.Seed = s.Seed
+	r := campaign.Result{Part: s.Part, Work: fmt.Sprintf("%s --seeds %d", s.line(p, o), s.Seeds),
+		Counts: map[string]uint64{"seeds": uint64(t.seeds), "events": t.events, "elections": t.elections,
+			"committed": uint64(t.entries), "answered": uint64(t.done)}}
+	for i := range failed {
+		o.Seed = failed[i].Seed
+		r.Failures = append(r.Failures, fmt.Sprintf("%s: %s", failed[i].Violation.Name, s.line(p, o)))
+	}
+	return r
+}
+
+// shrinkTime bounds each of the two searches for a shorter run: of the schedule, and of its trace.
+const shrinkTime = 30 * time.Second
+
+// broken prints the violation, the command that repeats it, and the shortest run
+// found that shows it.
+func (s *Command) broken(p process.Protocol, o sim.Options, r *sim.Result, to *terminal.Output) {
+	fmt.Fprintf(to.Out, "\nBROKEN: %v\n  %s\n", r.Violation, r.Options)
+	fmt.Fprintf(to.Out, "  repeat: %s\n", s.line(p, o))
+	if s.NoShrink {
+		return
+	}
+	fmt.Fprintf(to.Err, "Searching for a shorter run for up to %v; --no-shrink skips this.\n", 2*shrinkTime)
+	ctx, cancel := context.WithTimeout(context.Background(), shrinkTime)
+	defer cancel()
+	short, err := sim.ShrinkContext(ctx, p, o, 0)
+	if err != nil {
+		fmt.Fprintf(to.Out, "  no shorter run found: %v\n", err)
+		return
+	}
+	fmt.Fprintf(to.Out, "\nShortest failing run found: %d steps of %d, after %d tries: %v\n  %s\n",
+		short.Length, short.Before, short.Replays, short.Violation, short.Options)
+	err = explainViolation(p, &replay.Trace{Header: short.Header, Events: short.Events}, s.Short, to)
+	switch {
+	case errors.Is(err, replay.ErrPasses): // what clients saw is wrong: all of it is shown
+		fmt.Fprintln(to.Out)
+		for _, step := range short.Steps {
+			fmt.Fprintln(to.Out, "  "+step)
+		}
+	case err != nil:
+		fmt.Fprintf(to.Out, "  its causes could not be determined: %v\n", err)
+	}
+}
+
+// line returns the command that runs one seed with these options.
+func (s *Command) line(p process.Protocol, o sim.Options) string {
+	again := fmt.Sprintf("althing sim %s --seed %d --faults %s --duration %v", p.Name, o.Seed, o.Faults,
+		o.Duration)
+	if o.Nodes != 0 {
+		again += fmt.Sprintf(" --nodes %d", o.Nodes)
+	}
+	if o.Liars != 0 {
+		again += fmt.Sprintf(" --liars %d", o.Liars)
+	}
+	if o.TwinsOnly && o.Liars != 0 {
+		again += " --twins-only"
+	}
+	if s.Quorums != nil {
+		again += " --quorums " + s.Quorums.String()
+	}
+	if o.Clients != 0 {
+		again += fmt.Sprintf(" --clients %d", o.Clients)
+	}
+	if o.Rate != 0 {
+		again += fmt.Sprintf(" --rate %d", o.Rate)
+	}
+	return again
+}

@@ -1,0 +1,258 @@
+// Package tx implements "althing tx", the command line of the consortium client in server/consortium/client.
+package tx
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"althing/cmd/internal/flagutil"
+	"althing/internal/connect"
+	"althing/internal/printable"
+	"althing/internal/terminal"
+	"althing/protocol/pnyx"
+	"althing/server/consortium/api"
+	"althing/server/consortium/client"
+)
+
+type Commands struct {
+	Submit  submitCommand  `cmd:"" help:"Submit a transaction, and wait until it is done or refused."`
+	Wait    waitCommand    `cmd:"" help:"Wait until a transaction is done or dropped."`
+	Get     getCommand     `cmd:"" help:"Print the value of a key."`
+	Explain explainCommand `cmd:"" help:"Say who endorsed a transaction, who did not and why, and what it waits for."`
+	Receipt receiptCommand `cmd:"" help:"Print or check the proof of what became of a transaction."`
+	Export  exportCommand  `cmd:"" help:"Print all data, as a backup or to found a cluster with other members."`
+}
+
+// clientFlags say which member is asked.
+type clientFlags struct {
+	URL     string        `default:"http://localhost:2379" placeholder:"URL"`
+	Timeout time.Duration `default:"30s"`
+	connect.Flags
+}
+
+// run validates the flags, and calls use with a client and a context that ends with a signal.
+func (c *clientFlags) run(keys flagutil.MemberKeys, use func(context.Context, *client.Client) error) error {
+	if c.Timeout <= 0 {
+		return terminal.Wrong("timeout", c.Timeout, "expected more than 0")
+	}
+	if !strings.Contains(c.URL, "://") {
+		c.URL = c.Scheme() + c.URL
+	}
+	if _, err := flagutil.ParseURLs("url", []string{c.URL}); err != nil {
+		return err
+	}
+	transport, err := c.HTTP(c.Timeout)
+	if err != nil {
+		return err
+	}
+	defer transport.CloseIdleConnections()
+	user, password, _ := c.Login() // HTTP has checked the flags.
+	ctx, stop := terminal.Interrupted()
+	defer stop()
+	return advise(use(ctx, &client.Client{URL: c.URL, HTTP: transport, User: user, Password: password,
+		MemberKeys: keys}))
+}
+
+// advise adds the way out on the command line to an error of the client, and marks rejected requests as usage errors.
+func advise(err error) error {
+	switch {
+	case errors.Is(err, client.ErrLoginRequired):
+		err = fmt.Errorf("%w: add --user=NAME:PASSWORD", err)
+	case errors.Is(err, client.ErrOutcomeUnknown):
+		err = fmt.Errorf("%w: althing tx explain shows its ID and what it waits for", err)
+	case errors.Is(err, client.ErrKeyMismatch):
+		err = fmt.Errorf("%w (--member-keys)", err)
+	}
+	if errors.As(err, new(client.RequestError)) {
+		return terminal.Usage(err)
+	}
+	return err
+}
+
+type submitCommand struct {
+	clientFlags
+	Operations []string            `arg:"" placeholder:"OPERATION"`
+	MemberKeys flagutil.MemberKeys `placeholder:"NAME=KEY,..."`
+}
+
+// Help shows operations.
+func (submitCommand) Help() string {
+	return `Operations are done together, or none is. Each is a word, a key and a value; a semicolon stands between two:
+
+  althing tx submit "equal asset/7 north ; set asset/7 south ; add south/assets 1"
+
+  set, append          replace the value, or put text behind it
+  add, multiply        with exact decimal numbers
+  insert, remove       an element of a set
+  equal                requires that the value is this one
+  at                   requires that the key was written so many times; 0: never
+
+Keys and values with spaces are quoted: set name "a b". With --member-keys, the proof that the transaction is done is
+checked, and the member that is asked need not be trusted.`
+}
+
+// Run prints the ID of the transaction.
+func (c *submitCommand) Run(to *terminal.Output) error {
+	operations := strings.Join(c.Operations, " ")
+	if _, err := pnyx.ParseCommand(operations); err != nil {
+		return terminal.Usage(err)
+	}
+	return c.run(c.MemberKeys, func(ctx context.Context, member *client.Client) error {
+		a, err := member.Submit(ctx, operations)
+		if err == nil {
+			fmt.Fprintf(to.Out, "transaction %s is done\n", a.ID)
+		}
+		return err
+	})
+}
+
+type waitCommand struct {
+	clientFlags
+	ID string `arg:""`
+}
+
+// Run prints the outcome of the transaction once it is final.
+func (c *waitCommand) Run(to *terminal.Output) error {
+	return c.run(nil, func(ctx context.Context, member *client.Client) error {
+		ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+		defer cancel()
+		a, err := member.Wait(ctx, c.ID)
+		switch {
+		case err == nil:
+			fmt.Fprintf(to.Out, "transaction %s is %s\n", a.ID, a.Outcome)
+			return client.OutcomeError(a)
+		case ctx.Err() != nil && a.Outcome != "":
+			return fmt.Errorf("after %v, %w", c.Timeout, client.OutcomeError(a))
+		}
+		return err
+	})
+}
+
+type getCommand struct {
+	clientFlags
+	Name       string              `arg:"" name:"key-name" placeholder:"KEY"`
+	MemberKeys flagutil.MemberKeys `placeholder:"NAME=KEY,..."`
+}
+
+// Help says whom the command trusts.
+func (getCommand) Help() string {
+	return `Without --member-keys you trust the member that you ask, and its value may be a moment old. With them, a
+quorum has to sign that the key has this value now, which takes as long as a transaction.`
+}
+
+// Run prints the value unchanged.
+func (c *getCommand) Run(to *terminal.Output) error {
+	return c.run(c.MemberKeys, func(ctx context.Context, member *client.Client) error {
+		item, err := member.Get(ctx, c.Name)
+		if err != nil {
+			return err
+		}
+		if item.Version == 0 {
+			return fmt.Errorf("%s has no value", c.Name)
+		}
+		fmt.Fprintf(to.Out, "%s\n", item.Value)
+		return nil
+	})
+}
+
+type explainCommand struct {
+	clientFlags
+	ID string `arg:"" optional:""`
+}
+
+// Run prints what the member knows.
+func (c *explainCommand) Run(to *terminal.Output) error {
+	return c.run(nil, func(ctx context.Context, member *client.Client) error {
+		all, err := c.answers(ctx, member)
+		if err != nil {
+			return err
+		}
+		if len(all) == 0 {
+			fmt.Fprintln(to.Out, "No transaction is open at this member, and none has failed since it was started.")
+		}
+		for _, a := range all {
+			fmt.Fprintln(to.Out, cmp.Or(a.Text, "transaction "+a.ID+" is "+a.Outcome))
+			if a.Operations != "" {
+				fmt.Fprintln(to.Out, " ", a.Operations)
+			}
+		}
+		return nil
+	})
+}
+
+func (c *explainCommand) answers(ctx context.Context, member *client.Client) ([]api.Answer, error) {
+	if c.ID == "" {
+		return member.Troubled(ctx)
+	}
+	a, err := member.Status(ctx, c.ID)
+	return []api.Answer{a}, err
+}
+
+type exportCommand struct{ clientFlags }
+
+// Help shows the way to a new cluster.
+func (exportCommand) Help() string {
+	return `etcdctl snapshot save lacks these data. A new cluster, with any members and policies, begins with them:
+
+  althing tx export > data.jsonl
+  althing up --protocol=pnyx --nodes=7 --data=new --initial-data=data.jsonl
+
+You trust the member that you ask. While nothing is written, all honest members print the same bytes.`
+}
+
+// Run prints the export, and nothing if it is incomplete.
+func (c *exportCommand) Run(to *terminal.Output) error {
+	return c.run(nil, func(ctx context.Context, member *client.Client) error {
+		b, err := member.Export(ctx)
+		if err == nil {
+			_, err = to.Out.Write(b)
+		}
+		return err
+	})
+}
+
+type receiptCommand struct {
+	clientFlags
+	ID         string              `arg:"" name:"id-or-file"`
+	MemberKeys flagutil.MemberKeys `placeholder:"NAME=KEY,..."`
+}
+
+// Help says what a receipt is worth.
+func (receiptCommand) Help() string {
+	return `With the ID of a transaction, the receipt is fetched from a member and printed. With a file, it is checked,
+and no member is asked:
+
+  althing tx receipt 2.17 > receipt.json
+  althing tx receipt receipt.json --member-keys n1=KEY,n2=KEY,n3=KEY,n4=KEY
+
+The file has the public keys, too. Without --member-keys you trust whoever gave you the file that they are those of the
+members. It exits with 1 if the receipt proves nothing.`
+}
+
+// Run prints a receipt, or what it proves.
+func (c *receiptCommand) Run(to *terminal.Output) error {
+	if text, err := os.ReadFile(c.ID); err == nil {
+		p, err := client.VerifyReceipt(text, c.MemberKeys)
+		if err != nil {
+			return advise(err)
+		}
+		for line := range strings.Lines(p.String()) {
+			fmt.Fprintln(to.Out, printable.String(line))
+		}
+		return nil
+	} else if _, bad := pnyx.ParseID(c.ID); bad != nil {
+		return terminal.Usage(fmt.Errorf("%w; and there is no such file", bad))
+	}
+	return c.run(c.MemberKeys, func(ctx context.Context, member *client.Client) error {
+		b, err := member.Receipt(ctx, c.ID)
+		if err == nil {
+			_, err = to.Out.Write(b)
+		}
+		return err
+	})
+}

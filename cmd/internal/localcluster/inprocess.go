@@ -1,0 +1,181 @@
+package localcluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+
+	"althing/cmd/internal/faultinject"
+	"althing/cmd/internal/instance"
+	"althing/server/dashboard"
+	"althing/server/telemetry"
+)
+
+// An inProcessMember is a member that runs in this process.
+type inProcessMember struct {
+	config  *instance.Config
+	outlet  telemetry.Outlet
+	network *faultinject.Partitioner
+	disk    faultinject.SlowDisk
+	failed  chan<- *instance.Member // gets one that cannot go on
+
+	busy        sync.Mutex       // one action at a time
+	closed      bool             // it starts no more; of busy
+	mu          sync.Mutex       // of what follows
+	m           *instance.Member // nil: it is stopped
+	gone        chan struct{}
+	partitioned bool
+}
+
+func newInProcessMember(p *instance.Config, outlet telemetry.Outlet, failed chan<- *instance.Member) *inProcessMember {
+	i := &inProcessMember{config: p, outlet: outlet, network: faultinject.NewPartitioner(), failed: failed}
+	p.WrapPeerListener = i.network.WrapListener
+	p.Member.Dial = i.network.Dial
+	p.Member.Disk = i.disk.Wrap
+	return i
+}
+
+// start starts the member, unless it runs.
+func (i *inProcessMember) start(ctx context.Context) error {
+	i.busy.Lock()
+	defer i.busy.Unlock()
+	if i.running() != nil || i.closed {
+		return nil
+	}
+	m, err := i.config.Start(ctx, i.outlet)
+	if err != nil {
+		return err
+	}
+	gone := make(chan struct{})
+	i.mu.Lock()
+	i.m, i.gone = m, gone
+	i.mu.Unlock()
+	go func() {
+		select {
+		case <-m.Failed():
+			i.failed <- m
+		case <-gone:
+		}
+	}()
+	return nil
+}
+
+// stop stops the member, if it runs.
+func (i *inProcessMember) stop() error {
+	i.busy.Lock()
+	defer i.busy.Unlock()
+	m := i.running()
+	if m == nil {
+		return nil
+	}
+	close(i.gone)
+	err := errors.Join(m.Close(), m.CloseLogs())
+	i.mu.Lock()
+	i.m = nil
+	i.mu.Unlock()
+	return err
+}
+
+// end stops the member for good.
+func (i *inProcessMember) close() error {
+	i.busy.Lock()
+	i.closed = true
+	i.busy.Unlock()
+	return i.stop()
+}
+
+func (i *inProcessMember) running() *instance.Member {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return i.m
+}
+
+func (i *inProcessMember) Condition() dashboard.Broken {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if i.m == nil {
+		return dashboard.Broken{State: "stopped", Actions: []string{"start"}}
+	}
+	var states []string
+	actions := []string{"stop", "cut", "slow"}
+	if i.partitioned {
+		states, actions[1] = append(states, "cut off"), "join"
+	}
+	if i.disk.Slow() {
+		states, actions[2] = append(states, "slow disk"), "fast"
+	}
+	return dashboard.Broken{State: strings.Join(states, ", "), Actions: actions}
+}
+
+func (i *inProcessMember) Do(ctx context.Context, action string) error {
+	switch action {
+	case "stop":
+		return i.stop()
+	case "start":
+		return i.start(ctx)
+	case "cut", "join":
+		i.mu.Lock()
+		defer i.mu.Unlock()
+		i.partitioned = action == "cut"
+		i.network.Set(i.partitioned)
+	case "slow", "fast":
+		i.disk.Set(action == "slow")
+	default:
+		return faultinject.Unsupported(i.config.Member.Name, action)
+	}
+	return nil
+}
+
+func (i *inProcessMember) Heal(ctx context.Context) error {
+	return errors.Join(i.Do(ctx, "join"), i.Do(ctx, "fast"), i.start(ctx))
+}
+
+// RunInProcess runs all members in this process, until ctx ends or one of them fails. configs has one entry for each
+// member of the layout, in its order.
+func (c *Cluster) RunInProcess(ctx context.Context, configs []*instance.Config) (err error) {
+	level := new(slog.LevelVar)
+	level.Set(configs[0].LogLevel)
+	outlet := telemetry.Outlet{To: c.Log, Format: telemetry.Text, Level: level}
+	failed := make(chan *instance.Member, len(configs))
+	members, targets := make([]*inProcessMember, len(configs)), make([]faultinject.Target, len(configs))
+	for i, p := range configs {
+		members[i] = newInProcessMember(p, outlet, failed)
+		targets[i] = members[i]
+	}
+	each := func(f func(i int) error) error {
+		errs := make([]error, len(configs))
+		var group sync.WaitGroup
+		for i := range configs {
+			group.Go(func() { errs[i] = f(i) })
+		}
+		group.Wait()
+		return errors.Join(errs...)
+	}
+	defer func() {
+		// Warnings about lost peers are useless while all members stop.
+		level.Set(slog.LevelError)
+		err = errors.Join(err, each(func(i int) error { return members[i].close() }))
+	}()
+	if err = each(func(i int) error { return members[i].start(ctx) }); err != nil {
+		return err
+	}
+	if err := c.markFounded(); err != nil {
+		return err
+	}
+	link, err := c.serveDashboard(ctx, targets)
+	if err != nil {
+		return err
+	}
+	c.Started(link)
+	go c.reportReady(ctx)
+	select {
+	case <-ctx.Done():
+		fmt.Fprintln(c.Out, "Stopping. Press Ctrl-C again to exit immediately.")
+		return nil
+	case m := <-failed:
+		return fmt.Errorf("member %s: %w", m.Name(), m.Err())
+	}
+}
