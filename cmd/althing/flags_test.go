@@ -8,6 +8,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"althing/cmd/althing/manual"
 	"althing/cmd/internal/cli/serve"
 	"althing/cmd/internal/etcdcompat"
 	"althing/internal/terminal"
@@ -118,14 +119,13 @@ func TestServeFlags(t *testing.T) {
 	}
 }
 
-// Every flag says what it is for, and nothing is said of flags that are gone.
+// Every flag has help. Help for a flag that is gone makes terminal.Explain fail.
 func TestHelp(t *testing.T) {
 	parser, err := kong.New(new(commands), kong.PostBuild(etcdcompat.NewCommandLine("althing").Install),
-		terminal.Explain(allHelp...))
+		terminal.Explain(manual.Help))
 	if err != nil {
 		t.Fatal(err)
 	}
-	said := 0
 	nodes := slices.Clone(parser.Model.Children)
 	for i := 0; i < len(nodes); i++ { // with those of commands within commands
 		n := nodes[i]
@@ -140,18 +140,7 @@ func TestHelp(t *testing.T) {
 			if v.Help == "" {
 				t.Errorf("%s: nothing is said of %s", n.Name, v.Name)
 			}
-			if v.Tag.Help == "" { // Shared flags carry their help in a tag.
-				said++
-			}
 		}
-	}
-	for _, texts := range allHelp {
-		for _, flags := range texts {
-			said -= len(flags)
-		}
-	}
-	if said != 0 {
-		t.Errorf("%d flags too many have help", -said)
 	}
 }
 

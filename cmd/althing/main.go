@@ -116,10 +116,6 @@ func (checkCommands) Help() string {
 	return check.Command{}.Help() + "\n\nIts flags are in the help of check history."
 }
 
-// allHelp has the texts of flags, from each package with commands.
-var allHelp = []terminal.Help{serveHelp, clusterHelp, backupHelp, testingHelp, plan.Help, calc.Help, pow.Help,
-	beacon.Help, oracle.Help, parts.Help, ranges.Help, manual.Help}
-
 func main() {
 	name := strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe")
 	os.Exit(runAs(name, os.Args[1:], terminal.Output{Out: os.Stdout, Err: os.Stderr}))
@@ -149,7 +145,7 @@ func runAs(name string, args []string, to terminal.Output) (code int) {
 		kong.Writers(to.Out, to.Err), kong.Exit(func(code int) { panic(exitCode(code)) }),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true}), kong.ValueFormatter(etcdcompat.FormatHelp),
 		kong.Bind(kong.HelpValueFormatter(etcdcompat.FormatHelp)), kong.PostBuild(line.Install), flagutil.Quantities(),
-		terminal.Explain(allHelp...))
+		terminal.Explain(manual.Help))
 	if err != nil {
 		return to.Fail(err)
 	}

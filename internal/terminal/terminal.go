@@ -9,7 +9,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"reflect"
+	"slices"
 
 	"github.com/alecthomas/kong"
 )
@@ -98,33 +101,67 @@ func Interactive(w io.Writer) bool {
 // such as "sim run", and by the name of the flag.
 type Help map[string]map[string]string
 
-// Explain is an option for the parser that sets the help texts. Each package with
-// commands has its own.
+// A FlagHelper is a command, or a struct of flags that commands embed, whose help texts do not all fit into struct
+// tags. FlagHelp returns the others, by the name of the flag or argument. It is called on the zero value.
+type FlagHelper interface {
+	FlagHelp() map[string]string
+}
+
+// Explain is an option for the parser that sets the help texts of each FlagHelper, and then the given ones. A text
+// for a flag that a FlagHelper's command does not have is an error.
 func Explain(texts ...Help) kong.Option {
 	return kong.PostBuild(func(k *kong.Kong) error {
+		var errs []error
 		for _, n := range k.Model.Children {
-			explain(n, n.Name, texts)
+			errs = append(errs, explain(n, n.Name, texts))
 		}
-		return nil
+		return errors.Join(errs...)
 	})
 }
 
-func explain(n *kong.Node, name string, texts []Help) {
-	for _, h := range texts {
-		for _, f := range n.Flags {
-			if text, ok := h[name][f.Name]; ok {
-				f.Help = text
-			}
+func explain(n *kong.Node, name string, texts []Help) (err error) {
+	values := slices.Clone(n.Positional)
+	for _, f := range n.Flags {
+		values = append(values, f.Value)
+	}
+	set := func(flag, text string) bool {
+		i := slices.IndexFunc(values, func(v *kong.Value) bool { return v.Name == flag })
+		if i >= 0 {
+			values[i].Help = text
 		}
-		for _, p := range n.Positional {
-			if text, ok := h[name][p.Name]; ok {
-				p.Help = text
-			}
+		return i >= 0
+	}
+	for flag, text := range flagHelp(n.Target.Type()) {
+		if !set(flag, text) {
+			err = errors.Join(err, fmt.Errorf("%s has help for %q, but no such flag or argument", name, flag))
+		}
+	}
+	for _, h := range texts {
+		for flag, text := range h[name] {
+			set(flag, text)
 		}
 	}
 	for _, c := range n.Children {
-		explain(c, name+" "+c.Name, texts)
+		err = errors.Join(err, explain(c, name+" "+c.Name, texts))
 	}
+	return err
+}
+
+// flagHelp collects the texts of a struct and of those that it embeds. The outer struct has the last word.
+func flagHelp(t reflect.Type) map[string]string {
+	all := make(map[string]string)
+	if t.Kind() != reflect.Struct {
+		return all
+	}
+	for i := range t.NumField() {
+		if f := t.Field(i); f.Anonymous {
+			maps.Copy(all, flagHelp(f.Type))
+		}
+	}
+	if h, ok := reflect.New(t).Interface().(FlagHelper); ok {
+		maps.Copy(all, h.FlagHelp())
+	}
+	return all
 }
 
 // WriteFile has write fill the file that a flag names. Without a name it does nothing.

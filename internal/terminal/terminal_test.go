@@ -67,3 +67,37 @@ func TestExplain(t *testing.T) {
 		t.Errorf("%q, %v", inner.Positional[0].Help, said)
 	}
 }
+
+type sharedFlags struct{ First, Second string }
+
+func (sharedFlags) FlagHelp() map[string]string {
+	return map[string]string{"first": "Shared.", "second": "Shared."}
+}
+
+type overridingCommand struct{ sharedFlags }
+
+func (overridingCommand) FlagHelp() map[string]string { return map[string]string{"second": "Own."} }
+
+type staleCommand struct{}
+
+func (staleCommand) FlagHelp() map[string]string { return map[string]string{"gone": "Stale."} }
+
+// Embedded structs contribute their help, a command may override it, and help for a missing flag is an error.
+func TestFlagHelper(t *testing.T) {
+	var good struct {
+		Command overridingCommand `cmd:""`
+	}
+	k, err := kong.New(&good, Explain())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if flags := k.Model.Children[0].Flags; flags[0].Help != "Shared." || flags[1].Help != "Own." {
+		t.Errorf("help: %q, %q", flags[0].Help, flags[1].Help)
+	}
+	var bad struct {
+		Command staleCommand `cmd:""`
+	}
+	if _, err := kong.New(&bad, Explain()); err == nil || !strings.Contains(err.Error(), `"gone"`) {
+		t.Errorf("help for a missing flag: %v", err)
+	}
+}

@@ -21,20 +21,33 @@ const protocolTimeout = 3 * time.Second
 type MigrateCommand struct {
 	From []string `required:"" placeholder:"URL"`
 	To   []string `default:"http://localhost:2379" placeholder:"URL"`
-	Once bool
+	Once bool     `help:"End as soon as everything is copied. No client may write to the old cluster meanwhile."`
 
 	FromUser     string `env:"ALTHING_FROM_USER" placeholder:"NAME:PASSWORD"`
-	FromPassword string `env:"ALTHING_FROM_PASSWORD" placeholder:"PASSWORD"`
+	FromPassword string `env:"ALTHING_FROM_PASSWORD" placeholder:"PASSWORD" help:"Password of --from-user."`
 	FromCACert   string `name:"from-cacert" placeholder:"FILE"`
-	FromCert     string `placeholder:"FILE"`
-	FromKey      string `placeholder:"FILE"`
+	FromCert     string `placeholder:"FILE" help:"Client certificate for the old cluster."`
+	FromKey      string `placeholder:"FILE" help:"Private key of --from-cert."`
 	ToUser       string `env:"ALTHING_TO_USER" placeholder:"NAME:PASSWORD"`
-	ToPassword   string `env:"ALTHING_TO_PASSWORD" placeholder:"PASSWORD"`
-	ToCACert     string `name:"to-cacert" placeholder:"FILE"`
-	ToCert       string `placeholder:"FILE"`
-	ToKey        string `placeholder:"FILE"`
+	ToPassword   string `env:"ALTHING_TO_PASSWORD" placeholder:"PASSWORD" help:"Password of --to-user."`
+	ToCACert     string `name:"to-cacert" placeholder:"FILE" help:"CA that signs the certificates of the new cluster."`
+	ToCert       string `placeholder:"FILE" help:"Client certificate for the new cluster."`
+	ToKey        string `placeholder:"FILE" help:"Private key of --to-cert."`
 
-	Output string `short:"o" enum:"text,json" default:"text"`
+	Output string `short:"o" enum:"text,json" default:"text" help:"text or json."`
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (MigrateCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"from": "Client URLs of the cluster to copy. Keys and leases are copied; users and the data of dynamo, " +
+			"multileader and pnyx are not.",
+		"to": "Client URLs of the cluster to copy to. It must have no keys, or be a copy that was " +
+			"interrupted.",
+		"from-user":   "User of the old cluster who has the role root.",
+		"from-cacert": "CA that signs the certificates of the old cluster.",
+		"to-user":     "User of the new cluster who has the role root.",
+	}
 }
 
 // Run copies until the first signal, and then what is left.

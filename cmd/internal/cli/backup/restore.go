@@ -36,6 +36,33 @@ type RestoreCommand struct {
 	Output        string `short:"o" enum:"text,json" default:"text"`
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (RestoreCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"file": "A backup written by etcdctl snapshot save, from Althing or etcd. Or the data directory of a " +
+			"stopped etcd. A backup contains none of the data of dynamo, multileader and pnyx.",
+		"name": "Name of this member (default: its name in etcd's data directory, or else at its first start).",
+		"data-dir": "Directory to create for this member's data; it must be empty, missing, or the directory of " +
+			"etcd that is converted (default NAME.althing).",
+		"initial-cluster": "Peer URLs of all founding members of the new cluster (default: the members in etcd's " +
+			"data directory, or else those that the flags of the first start list).",
+		"initial-cluster-token": "Distinguishes clusters that are founded with the same members.",
+		"initial-advertise-peer-urls": "URLs at which the other members reach this one (default: as in " +
+			"--initial-cluster).",
+		"skip-hash-check": "Accept a file without a hash: a copy of etcd's member/snap/db.",
+		"bump-revision": "Start the new cluster's revisions this far above those of the backup, so that no revision " +
+			"that clients have seen is used again; 0 keeps revisions and history (default 1000000000, or one year if " +
+			"revisions came from clocks).",
+		"min-revision": "Start the new cluster's revisions here at least. Needed if a cluster that was restored " +
+			"earlier has served clients since this backup was taken: choose a revision well above its last one.",
+		"mark-compacted": "Accepted for compatibility with etcdutl. With --bump-revision the old revisions always " +
+			"count as compacted, so that watchers start anew.",
+		"without-users": "Restore a backup of a cluster with authentication. The new cluster has none: it accepts " +
+			"every client.",
+		"output": "text or json.",
+	}
+}
+
 // Run restores one member.
 func (r *RestoreCommand) Run(to *terminal.Output) error {
 	c, err := r.restoration()

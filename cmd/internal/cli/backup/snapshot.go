@@ -17,8 +17,16 @@ type SnapshotCommands struct {
 
 type snapshotStatus struct {
 	File          string `arg:""`
-	SkipHashCheck bool
-	Output        string `short:"o" enum:"text,json" default:"text"`
+	SkipHashCheck bool   `help:"Accept a file without a hash: a copy of etcd's member/snap/db."`
+	Output        string `short:"o" enum:"text,json" default:"text" help:"text or json."`
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (snapshotStatus) FlagHelp() map[string]string {
+	return map[string]string{
+		"file": "A backup written by etcdctl snapshot save, from Althing or etcd. A backup contains none of the " +
+			"data of dynamo, multileader and pnyx.",
+	}
 }
 
 // A Summary is the summary of a backup. The first five fields are those of

@@ -27,13 +27,13 @@ type Check struct {
 	Output string   `short:"o" enum:"text,json" default:"text"`
 }
 
-// Help has the text of each flag and argument.
-var Help = terminal.Help{
-	"check beacon": {
+// FlagHelp implements terminal.FlagHelper.
+func (Check) FlagHelp() map[string]string {
+	return map[string]string{
 		"file":   "Rounds and chain information in JSON, in any order; - is standard input.",
 		"chain":  "Chain that you trust: quicknet, default, or a chain hash (default: the one in the files).",
 		"output": "text or json.",
-	},
+	}
 }
 
 // Help says where such files come from.

@@ -14,24 +14,34 @@ import (
 
 type Command struct {
 	Workload  string   `arg:"" enum:"put,get,get-serializable,mixed,watch,txn,range,lease"`
-	Endpoints []string `default:"127.0.0.1:2379"`
-	Clients   int      `default:"64"`
-	Conns     int      `default:"8"`
+	Endpoints []string `default:"127.0.0.1:2379" help:"Client addresses of the servers."`
+	Clients   int      `default:"64" help:"Largest number of requests in flight."`
+	Conns     int      `default:"8" help:"Number of connections, spread over the endpoints."`
 	Rate      float64
-	Duration  time.Duration `default:"10s"`
-	Warmup    time.Duration `default:"1s"`
-	Requests  uint64
-	Keys      int           `default:"10000"`
-	KeySize   int           `default:"24"`
-	ValueSize int           `default:"256"`
-	Reads     float64       `default:"0.9"`
-	Watchers  int           `default:"100"`
-	Timeout   time.Duration `default:"10s"`
-	Seed      uint64        `default:"1"`
-	PID       []int         `name:"pid"`
-	Output    string        `short:"o" enum:"text,json" default:"text"`
+	Duration  time.Duration `default:"10s" help:"How long to measure."`
+	Warmup    time.Duration `default:"1s" help:"How long to send requests before measuring."`
+	Requests  uint64        `help:"Stop after this many requests."`
+	Keys      int           `default:"10000" help:"Number of distinct keys."`
+	KeySize   int           `default:"24" help:"Size of a key in bytes."`
+	ValueSize int           `default:"256" help:"Size of a value in bytes."`
+	Reads     float64       `default:"0.9" help:"Share of reads in the mixed workload, 0 to 1."`
+	Watchers  int           `default:"100" help:"Number of watchers; each watches all keys."`
+	Timeout   time.Duration `default:"10s" help:"Time limit for a request, with its retries."`
+	Seed      uint64        `default:"1" help:"Seed of the random keys."`
+	PID       []int         `name:"pid" help:"Process IDs of servers on this machine, to measure their CPU time."`
+	Output    string        `short:"o" enum:"text,json" default:"text" help:"text or json."`
 
 	connect.Flags
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (Command) FlagHelp() map[string]string {
+	return map[string]string{
+		"workload": "put, get, get-serializable, mixed, watch, txn (compare, put, else get), range (of 500 keys), " +
+			"or lease (grant, put, keep alive, revoke).",
+		"rate": "Requests per second, sent on schedule even if the servers fall behind; latency is measured from " +
+			"the scheduled time. 0: each client sends its next request when it has an answer.",
+	}
 }
 
 // Run asks for work and prints how it went. A request that failed makes a bad

@@ -20,6 +20,16 @@ type EvidenceCommand struct {
 	Output     string              `short:"o" enum:"text,json" default:"text"`
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (EvidenceCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"path": "A file with a proof, or the data directory of a member or of althing up.",
+		"member-keys": "Public keys that you know to be those of the members: NAME=KEY, with commas between them, " +
+			"as for serve.",
+		"output": "text or json.",
+	}
+}
+
 // Help says what a proof is worth.
 func (EvidenceCommand) Help() string {
 	return `In a cluster whose members may lie, a member that finds two signed statements of another that contradict

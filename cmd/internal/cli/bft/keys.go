@@ -17,7 +17,7 @@ type KeysCommands struct {
 }
 
 type newKeyCommand struct {
-	File string `arg:""`
+	File string `arg:"" help:"File to write the private key to; it must not exist."`
 }
 
 // Run creates a key. A key that exists stays.
@@ -38,7 +38,7 @@ func (c *newKeyCommand) Run(to *terminal.Output) error {
 }
 
 type showKeyCommand struct {
-	File string `arg:""`
+	File string `arg:"" help:"File with a private key."`
 }
 
 // Run prints a public key.

@@ -29,6 +29,19 @@ type ProxyCommand struct {
 	WatchProgressNotifyInterval time.Duration `default:"10m"`
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (ProxyCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"endpoints": "One client address of each member of the cluster.",
+		"listen": "Address to serve clients at. They trust the proxy, and it signs for them: keep it on their own " +
+			"machine.",
+		"operator-key": "File with the private key of an operator: the proxy then takes etcdctl member add, remove " +
+			"and update. The members know its public key by their --operator-keys.",
+		"log-level":                      "Lowest level to log: debug, info, warn or error.",
+		"watch-progress-notify-interval": "Time between two progress notifications to a watcher without events.",
+	}
+}
+
 // Run serves until a signal.
 func (c *ProxyCommand) Run(to *terminal.Output) error {
 	level, err := telemetry.ParseLevel(c.LogLevel)

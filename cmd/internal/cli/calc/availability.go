@@ -15,10 +15,17 @@ import (
 
 type availabilityCommand struct {
 	Nodes      []int   `short:"n" default:"3"`
-	Quorum     int     `short:"q" placeholder:"N"`
-	Down       float64 `default:"0.01"`
-	RegionDown float64 `placeholder:"CHANCE"`
+	Quorum     int     `short:"q" placeholder:"N" help:"Number of nodes that must be up (default: a majority)."`
+	Down       float64 `default:"0.01" help:"Probability that a node is down while its region is up."`
+	RegionDown float64 `placeholder:"CHANCE" help:"Probability that a whole region is down."`
 	form
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (availabilityCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"nodes": "Number of nodes; for several regions, the number in each, separated by commas.",
+	}
 }
 
 // Help has examples.

@@ -10,12 +10,12 @@ import (
 )
 
 type bribeCommand struct {
-	Voters  int     `short:"n" default:"101"`
-	Reward  money   `default:"100"`
-	Penalty money   `default:"0"`
-	Appeal  percent `default:"0%"`
-	Promise *money  `placeholder:"AMOUNT"`
-	Profit  *money  `placeholder:"AMOUNT"`
+	Voters  int     `short:"n" default:"101" help:"Number of voters."`
+	Reward  money   `default:"100" help:"What a voter gets for agreeing with the result."`
+	Penalty money   `default:"0" help:"What a voter loses otherwise."`
+	Appeal  percent `default:"0%" help:"Probability that judges who are not bribed overturn a false result."`
+	Promise *money  `placeholder:"AMOUNT" help:"A bribe for each voter; prints at which belief a voter takes it."`
+	Profit  *money  `placeholder:"AMOUNT" help:"What the attacker gains if it succeeds."`
 	form
 }
 

@@ -33,7 +33,7 @@ type Commands struct {
 
 // form is the flag that all have.
 type form struct {
-	Output string `short:"o" enum:"text,json" default:"text"`
+	Output string `short:"o" enum:"text,json" default:"text" help:"text or json."`
 }
 
 // print writes an answer as JSON, or as its lines.

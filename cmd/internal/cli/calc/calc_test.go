@@ -21,7 +21,7 @@ func command(t *testing.T, words ...string) (code int, out, err string) {
 	var all struct {
 		Calc Commands `cmd:""`
 	}
-	parser, fail := kong.New(&all, kong.Writers(&o, &e), kong.Exit(func(int) {}), terminal.Explain(Help))
+	parser, fail := kong.New(&all, kong.Writers(&o, &e), kong.Exit(func(int) {}), terminal.Explain())
 	if fail != nil {
 		t.Fatal(fail)
 	}

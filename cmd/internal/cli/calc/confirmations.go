@@ -9,12 +9,19 @@ import (
 )
 
 type confirmationsCommand struct {
-	Attacker float64       `short:"q" default:"0.1"`
+	Attacker float64       `short:"q" default:"0.1" help:"Attacker's share of the mining power, 0 to 1."`
 	Blocks   int           `short:"z" default:"6"`
-	Risk     float64       `default:"0.001"`
-	Delay    time.Duration `placeholder:"TIME"`
-	Interval time.Duration `default:"10m"`
+	Risk     float64       `default:"0.001" help:"Accepted probability that the payment is reversed."`
+	Delay    time.Duration `placeholder:"TIME" help:"Time until all honest miners have a new block."`
+	Interval time.Duration `default:"10m" help:"Mean time between two blocks."`
 	form
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (confirmationsCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"blocks": "Number of confirmations; the block with the payment is the first.",
+	}
 }
 
 // Help has examples.

@@ -13,14 +13,21 @@ import (
 )
 
 type corruptionCommand struct {
-	Stakes   []money `default:"100k,100k,100k,100k"`
-	Weights  []int   `placeholder:"N"`
-	Slashed  percent `default:"100%"`
-	Income   money   `default:"0"`
+	Stakes   []money `default:"100k,100k,100k,100k" help:"Stake of each operator, separated by commas."`
+	Weights  []int   `placeholder:"N" help:"Weight of each operator in the median (default: equal)."`
+	Slashed  percent `default:"100%" help:"Part of its stake that a liar expects to lose."`
+	Income   money   `default:"0" help:"Future income that each liar loses."`
 	Failures *int    `short:"f" placeholder:"N"`
-	Sources  []money `placeholder:"AMOUNT"`
-	Profit   *money  `placeholder:"AMOUNT"`
+	Sources  []money `placeholder:"AMOUNT" help:"Cost of falsifying each source, separated by commas."`
+	Profit   *money  `placeholder:"AMOUNT" help:"What the attacker gains if it succeeds."`
 	form
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (corruptionCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"failures": "Number of liars that the protocol tolerates (default: the most that are possible).",
+	}
 }
 
 // Help has examples.

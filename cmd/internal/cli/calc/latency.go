@@ -19,14 +19,24 @@ import (
 type latencyCommand struct {
 	Regions []string `arg:"" optional:""`
 
-	Matrix  string        `placeholder:"FILE"`
-	Nodes   int           `placeholder:"N"`
-	RTT     time.Duration `name:"rtt" placeholder:"TIME"`
+	Matrix  string        `placeholder:"FILE" help:"File with the round trips between sites."`
+	Nodes   int           `placeholder:"N" help:"Number of servers with equal distances, together with --rtt."`
+	RTT     time.Duration `name:"rtt" placeholder:"TIME" help:"Round trip between any two of --nodes."`
 	Quorum  int           `short:"q" placeholder:"N"`
-	Clients []float64     `placeholder:"WEIGHT"`
-	Flush   time.Duration `placeholder:"TIME"`
+	Clients []float64     `placeholder:"WEIGHT" help:"Relative number of clients at each site (default: equal)."`
+	Flush   time.Duration `placeholder:"TIME" help:"Time of a disk flush; servers flush in parallel."`
 	Near    time.Duration `name:"client-rtt" placeholder:"TIME"`
 	form
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (latencyCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"regions": "Regions of the servers, one in each: VA OR CA IR SI TO SY SP, or as clouds call them, such as " +
+			"eu-central-1.",
+		"quorum":     "Number of servers that must store a command, with the leader (default: a majority).",
+		"client-rtt": "Round trip between a client and a server at its own site (default 0s: it is beside it).",
+	}
 }
 
 // Help has examples.

@@ -12,11 +12,11 @@ import (
 
 // poolFlags describe a pool and the average of its price.
 type poolFlags struct {
-	Reserve  money         `default:"10M"`
-	Fee      percent       `default:"0.3%"`
-	Window   time.Duration `default:"30m"`
-	Interval time.Duration `default:"12s"`
-	Profit   *money        `placeholder:"AMOUNT"`
+	Reserve  money         `default:"10M" help:"Value of one side of the pool: half of its liquidity."`
+	Fee      percent       `default:"0.3%" help:"Fee of the pool for a trade."`
+	Window   time.Duration `default:"30m" help:"Time over which the price is averaged; whole blocks count."`
+	Interval time.Duration `default:"12s" help:"Time from block to block."`
+	Profit   *money        `placeholder:"AMOUNT" help:"What the attacker gains if it succeeds."`
 }
 
 const aboutPool = "\n\nThe pool has a constant product over all prices. Concentrated liquidity can be much cheaper " +
@@ -50,9 +50,9 @@ func checkMove(move percent) error {
 }
 
 type flashloanCommand struct {
-	Move    *percent `placeholder:"PERCENT"`
-	Loan    *money   `placeholder:"AMOUNT"`
-	LoanFee percent  `default:"0.05%"`
+	Move    *percent `placeholder:"PERCENT" help:"Change of the price; for a fall write --move=-50% (default 100%)."`
+	Loan    *money   `placeholder:"AMOUNT" help:"Amount that the attacker borrows and buys with, instead of --move."`
+	LoanFee percent  `default:"0.05%" help:"Fee of the lender."`
 	poolFlags
 	form
 }
@@ -123,11 +123,18 @@ func (a flashloan) text(w io.Writer) {
 }
 
 type twapCommand struct {
-	Move       percent `default:"5%"`
+	Move       percent `default:"5%" help:"Change of the average; for a fall write --move=-5%."`
 	Mean       string  `enum:"arithmetic,geometric" default:"arithmetic"`
-	Controlled int     `default:"0"`
+	Controlled int     `default:"0" help:"Number of blocks in a row that the attacker makes; it matters from 2."`
 	poolFlags
 	form
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (twapCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"mean": "arithmetic, as in Uniswap v2, or geometric, as in v3.",
+	}
 }
 
 // Help has examples.

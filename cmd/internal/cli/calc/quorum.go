@@ -12,21 +12,31 @@ import (
 )
 
 type quorumCommand struct {
-	Expression string `arg:"" optional:""`
+	Expression string `arg:"" optional:"" help:"Read quorums, such as a*b + c*d or choose(2, a, b, c)."`
 
-	Nodes     int `short:"n" default:"3"`
-	Failures  int `short:"f" default:"-1" placeholder:"F"`
-	Byzantine bool
-	First     int `placeholder:"N"`
-	Second    int `placeholder:"N"`
-	Fast      int `placeholder:"N"`
+	Nodes     int  `short:"n" default:"3" help:"Number of voting nodes."`
+	Failures  int  `short:"f" default:"-1" placeholder:"F"`
+	Byzantine bool `help:"Failed nodes may send wrong messages, not only stop."`
+	First     int  `placeholder:"N" help:"Quorum size of the first phase: prepare, or election."`
+	Second    int  `placeholder:"N"`
+	Fast      int  `placeholder:"N"`
 
 	Writes   string  `placeholder:"EXPR"`
-	Reads    float64 `default:"0.5"`
-	Capacity float64 `default:"1"`
-	Survive  int     `placeholder:"N"`
-	Down     float64 `default:"0.01"`
+	Reads    float64 `default:"0.5" help:"Share of reads among the commands, 0 to 1."`
+	Capacity float64 `default:"1" help:"Commands per second that a node can handle."`
+	Survive  int     `placeholder:"N" help:"Number of failures in a chosen quorum that need no second attempt."`
+	Down     float64 `default:"0.01" help:"Probability that a node is down."`
 	form
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (quorumCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"failures": "Number of failures to tolerate (default: the most that are possible).",
+		"second":   "Quorum size of the second phase (default: the smallest that intersects every first quorum).",
+		"fast":     "Size of Fast Paxos' fast quorums, which accept commands directly from clients (default: none).",
+		"writes":   "Write quorums (default: the smallest sets that intersect every read quorum).",
+	}
 }
 
 // Help has examples.

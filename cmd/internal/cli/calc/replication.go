@@ -12,12 +12,19 @@ import (
 )
 
 type replicationCommand struct {
-	Replicas []time.Duration `default:"10ms,20ms,30ms"`
+	Replicas []time.Duration `default:"10ms,20ms,30ms" help:"Round trip to each replica."`
 	Hops     []time.Duration `placeholder:"TIME"`
-	Writes   float64         `placeholder:"RATE"`
-	Applied  float64         `placeholder:"RATE"`
-	For      time.Duration   `default:"1m"`
+	Writes   float64         `placeholder:"RATE" help:"Writes per second that the group accepts."`
+	Applied  float64         `placeholder:"RATE" help:"Writes per second that an asynchronous replica can apply."`
+	For      time.Duration   `default:"1m" help:"How long the writes have lasted."`
 	form
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (replicationCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"hops": "One-way delays along a chain: client to head, …, to tail, to client.",
+	}
 }
 
 // Help has examples.

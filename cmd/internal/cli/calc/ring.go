@@ -11,8 +11,8 @@ import (
 )
 
 type ringCommand struct {
-	Nodes  int `short:"n" default:"5"`
-	Points int `default:"100"`
+	Nodes  int `short:"n" default:"5" help:"Number of nodes on the ring."`
+	Points int `default:"100" help:"Number of points of each node."`
 	form
 }
 

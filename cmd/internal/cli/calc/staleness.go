@@ -12,21 +12,30 @@ import (
 )
 
 type stalenessCommand struct {
-	Replicas int `short:"n" default:"3"`
-	Read     int `short:"r" default:"1"`
-	Write    int `short:"w" default:"1"`
+	Replicas int `short:"n" default:"3" help:"N: number of replicas of a key."`
+	Read     int `short:"r" default:"1" help:"R: number of answers that a read waits for."`
+	Write    int `short:"w" default:"1" help:"W: number of acknowledgements that a write waits for."`
 
-	Network       string          `default:"ssd"`
+	Network       string          `default:"ssd" help:"Measured delay distributions to use: ssd, disk, ymmr or wan."`
 	WriteDelay    string          `placeholder:"DELAY"`
-	AckDelay      string          `placeholder:"DELAY"`
+	AckDelay      string          `placeholder:"DELAY" help:"Delay of its acknowledgement (default: from --network)."`
 	ReadDelay     string          `placeholder:"DELAY"`
-	ResponseDelay string          `placeholder:"DELAY"`
+	ResponseDelay string          `placeholder:"DELAY" help:"Delay of its answer (default: from --network)."`
 	Apart         time.Duration   `default:"-1ns" placeholder:"TIME"`
-	After         []time.Duration `default:"0s,1ms,10ms,100ms"`
-	Chance        float64         `default:"0.999"`
-	Trials        int             `default:"200000"`
-	Seed          uint64          `default:"1"`
+	After         []time.Duration `default:"0s,1ms,10ms,100ms" help:"Times after a write at which reads start."`
+	Chance        float64         `default:"0.999" help:"Required probability that a read sees the write."`
+	Trials        int             `default:"200000" help:"Number of simulated pairs of a write and a read."`
+	Seed          uint64          `default:"1" help:"Seed of the random delays."`
 	form
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (stalenessCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"write-delay": "Delay of a write from the coordinator to a replica (default: from --network).",
+		"read-delay":  "Delay of a read from the coordinator to a replica (default: from --network).",
+		"apart":       "Additional one-way delay to all replicas but one (default: from --network).",
+	}
 }
 
 // Help has examples.

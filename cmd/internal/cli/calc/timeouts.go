@@ -15,19 +15,28 @@ import (
 )
 
 type timeoutsCommand struct {
-	RTT     time.Duration `name:"rtt" default:"1ms"`
+	RTT     time.Duration `name:"rtt" default:"1ms" help:"Longest round trip between two members."`
 	Regions []string      `placeholder:"NAME"`
-	Flush   time.Duration `default:"1ms"`
-	Loss    float64       `placeholder:"CHANCE"`
-	Drift   float64       `default:"0.0001"`
-	Nodes   int           `short:"n" default:"3"`
-	Votes   int           `placeholder:"N"`
+	Flush   time.Duration `default:"1ms" help:"Slowest disk flush of a member."`
+	Loss    float64       `placeholder:"CHANCE" help:"Probability that a heartbeat is lost or late."`
+	Drift   float64       `default:"0.0001" help:"Largest error of a clock's rate, as a share."`
+	Nodes   int           `short:"n" default:"3" help:"Number of members."`
+	Votes   int           `placeholder:"N" help:"Votes needed to win an election (default: a majority)."`
 	Risk    float64       `default:"1e-6"`
 	Request time.Duration `placeholder:"TIME"`
 
-	Heartbeat time.Duration `placeholder:"TIME"`
-	Election  time.Duration `placeholder:"TIME"`
+	Heartbeat time.Duration `placeholder:"TIME" help:"Configured heartbeat interval, to check it; with --election."`
+	Election  time.Duration `placeholder:"TIME" help:"Configured election timeout, to check it; with --heartbeat."`
 	form
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (timeoutsCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"regions": "Regions of the members; the longest round trip between them counts, if it is above --rtt.",
+		"risk":    "Accepted probability that lost heartbeats alone cause an election, per timeout.",
+		"request": "Timeout of one attempt of a client; prints for how long it retries.",
+	}
 }
 
 // Help has examples.

@@ -29,6 +29,26 @@ type Command struct {
 	Page        string        `placeholder:"FILE"`
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (Command) FlagHelp() map[string]string {
+	return map[string]string{
+		"file": "Recorded histories, each checked separately; - is standard input.",
+		"model": "Type of the objects: register, cas, kv, queue, set, lock; or of the transactions: list-append, " +
+			"rw-register.",
+		"consistency": "The promise to check: linearizable; for a register or kv also sequential, causal, " +
+			"causal-convergence, causal-memory, pram, read-your-writes, monotonic-reads, monotonic-writes, " +
+			"writes-follow-reads or convergence; for transactions read-committed, monotonic-atomic-view, " +
+			"read-atomic, causal, repeatable-read, snapshot-isolation, serializable or strict-serializable.",
+		"format": "Format of the files: json, edn, log (of Jepsen, or its history.txt), itf; for transactions also " +
+			"plume, awdit; auto: detected from the first lines.",
+		"timeout": "Time limit for each object; beyond it the verdict is unknown.",
+		"order":   "Write an order of the operations that explains the history to a file; only with one history.",
+		"certificate": "Write the proof of the verdict to a file, as JSON lines; only with one history. It is " +
+			"verified in any case.",
+		"page": "Draw the history, with its order or its violation, as an HTML file; only with one history.",
+	}
+}
+
 // SampleHistory is in the help of the command. It breaks linearizability: 1 was overwritten before it was read.
 const SampleHistory = `{"process": 0, "type": "invoke", "f": "write", "key": "x", "value": 1}
 {"process": 0, "type": "ok",     "f": "write", "key": "x", "value": 1}

@@ -20,9 +20,16 @@ import (
 
 type DoctorCommand struct {
 	Endpoints []string      `default:"http://localhost:2379" placeholder:"URL"`
-	Timeout   time.Duration `default:"5s"`
-	Output    string        `short:"o" enum:"text,json" default:"text"`
+	Timeout   time.Duration `default:"5s" help:"Time limit for the answer of a member."`
+	Output    string        `short:"o" enum:"text,json" default:"text" help:"text or json."`
 	connect.Flags
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (DoctorCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"endpoints": "Client URLs of members. They name the others.",
+	}
 }
 
 // Help shows what is printed.

@@ -32,7 +32,7 @@ const (
 
 // memberFlags say which cluster a membership change is for.
 type memberFlags struct {
-	Endpoints []string `default:"http://localhost:2379" placeholder:"URL"`
+	Endpoints []string `default:"http://localhost:2379" placeholder:"URL" help:"Client URLs of running members."`
 	connect.Flags
 }
 

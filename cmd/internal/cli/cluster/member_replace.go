@@ -18,12 +18,19 @@ import (
 
 // A replaceCommand removes a member and adds a new one under its name.
 type replaceCommand struct {
-	Member   string        `arg:""`
+	Member   string        `arg:"" help:"The lost member: its name, or its ID as etcdctl prints it."`
 	PeerURLs []string      `name:"peer-urls" placeholder:"URL"`
-	Timeout  time.Duration `default:"30s"`
-	Output   string        `short:"o" enum:"text,json" default:"text"`
+	Timeout  time.Duration `default:"30s" help:"Time limit for all requests together."`
+	Output   string        `short:"o" enum:"text,json" default:"text" help:"text or json."`
 
 	memberFlags
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (replaceCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"peer-urls": "Peer URLs of the new member (default: those of the lost one).",
+	}
 }
 
 // A Replacement says which members were removed and added, and how to start the new one.

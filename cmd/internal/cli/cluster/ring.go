@@ -24,14 +24,21 @@ import (
 )
 
 type RingCommand struct {
-	URL     string   `arg:"" placeholder:"URL" default:"http://localhost:2379"`
-	Without []string `placeholder:"NAME"`
-	With    int      `placeholder:"N"`
-	Wait    bool
-	Timeout time.Duration `default:"5s"`
-	Output  string        `short:"o" enum:"text,json" default:"text"`
+	URL     string        `arg:"" placeholder:"URL" default:"http://localhost:2379"`
+	Without []string      `placeholder:"NAME" help:"Show also what moves if these members are removed."`
+	With    int           `placeholder:"N" help:"Show also what moves if so many members are added."`
+	Wait    bool          `help:"Wait until all members have joined the ring and have their data."`
+	Timeout time.Duration `default:"5s" help:"Time limit for the answer of the member."`
+	Output  string        `short:"o" enum:"text,json" default:"text" help:"text or json."`
 
 	connect.Flags
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (RingCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"url": "Client or metrics URL of a member.",
+	}
 }
 
 // Help shows what is printed.

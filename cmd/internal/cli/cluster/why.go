@@ -18,12 +18,19 @@ import (
 )
 
 type WhyCommand struct {
-	URLs    []string `arg:"" name:"url" placeholder:"URL" default:"http://localhost:2379"`
-	Cluster bool
-	Timeout time.Duration `default:"5s"`
-	Output  string        `short:"o" enum:"text,json" default:"text"`
+	URLs    []string      `arg:"" name:"url" placeholder:"URL" default:"http://localhost:2379"`
+	Cluster bool          `help:"Ask all members that the given ones know."`
+	Timeout time.Duration `default:"5s" help:"Time limit for the answer of a member."`
+	Output  string        `short:"o" enum:"text,json" default:"text" help:"text or json."`
 
 	connect.Flags
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (WhyCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"url": "Client or metrics URLs of members (default http://localhost:2379).",
+	}
 }
 
 // Help shows what members answer.

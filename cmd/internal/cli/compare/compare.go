@@ -28,24 +28,43 @@ var errBroken = errors.New("a promise was broken")
 type Command struct {
 	Protocols []string      `placeholder:"LIST"`
 	Scenario  []string      `default:"leader-crash" placeholder:"LIST"`
-	Nodes     int           `default:"5"`
+	Nodes     int           `default:"5" help:"Number of replicas."`
 	Rate      int           `default:"200" placeholder:"N"`
-	Reads     int           `default:"0" placeholder:"PERCENT"`
-	Duration  time.Duration `default:"30s"`
-	Seed      uint64        `default:"1"`
+	Reads     int           `default:"0" placeholder:"PERCENT" help:"Percentage of the operations that are reads."`
+	Duration  time.Duration `default:"30s" help:"Virtual time of a run. The fault lasts for the middle third."`
+	Seed      uint64        `default:"1" help:"Seed of all random choices."`
 	Regions   []string      `placeholder:"LIST"`
 	Ways      string        `placeholder:"TIMES"`
-	OneWay    time.Duration `default:"250us"`
-	Flush     time.Duration `default:"1ms"`
-	Heartbeat time.Duration `placeholder:"TIME"`
+	OneWay    time.Duration `default:"250us" help:"One-way delay of a message, without --regions and --ways."`
+	Flush     time.Duration `default:"1ms" help:"Mean time of a disk flush."`
+	Heartbeat time.Duration `placeholder:"TIME" help:"Interval between heartbeats (default: from the round trip)."`
 	Election  time.Duration `placeholder:"TIME"`
 	Retry     time.Duration `placeholder:"TIME"`
-	Skew      time.Duration `default:"10ms"`
+	Skew      time.Duration `default:"10ms" help:"How far clocks jump ahead in the scenario clock-skew."`
 	Quorums   []int         `placeholder:"Q1,Q2"`
 	Bucket    string        `placeholder:"NAME"`
-	Output    string        `short:"o" default:"text" placeholder:"FORM"`
-	Page      string        `placeholder:"FILE"`
+	Output    string        `short:"o" default:"text" placeholder:"FORM" help:"text or json."`
+	Page      string        `placeholder:"FILE" help:"Also write the comparison as one HTML page to this file."`
 	Wide
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (Command) FlagHelp() map[string]string {
+	return map[string]string{
+		"protocols": "Protocols to compare, separated by commas (default: all with a total order of commits).",
+		"scenario":  "Fault in the middle third of the run: leader-crash, partition, slow-disk, wan, …, or all.",
+		"rate":      "Operations per second of virtual time, of all clients together.",
+		"regions": "Regions of the replicas, in order: VA, CA, OR, IR, …; with more replicas than regions, the list " +
+			"starts again.",
+		"ways": "Places of the replicas, as one-way delays: a row for each place, with the delay to every place, " +
+			"such as 1ms,30ms/30ms,1ms.",
+		"election": "Shortest election timeout; the longest is twice that (default: from the round trip).",
+		"retry":    "Time after which a client asks another replica (default: 5/4 of the longest election timeout).",
+		"quorums": "Quorum sizes of multipaxos: for elections, then for commands (default: majorities). Of dynamo: " +
+			"how many replicas a read waits for, then a write (default: most).",
+		"bucket": "Bucket of dynamo that the keys are in: lww if the last writer wins, and the number of replicas " +
+			"of a key (default 3), as in 5 or lww5.",
+	}
 }
 
 // measured returns the protocols that are compared by default: those with a total order of commits, whose clients

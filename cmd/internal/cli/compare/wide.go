@@ -27,6 +27,19 @@ type Wide struct {
 	Interval time.Duration `placeholder:"TIME"`
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (Wide) FlagHelp() map[string]string {
+	return map[string]string{
+		"wide": "Compare decisions among up to 256 replicas (nakamoto: 4096) all over the world, without faults, " +
+			"and what attackers of each size can do. Of the flags above, only --protocols, --nodes, --regions, " +
+			"--flush and --seed change the result then.",
+		"attacker": "With --wide: share of the power of an attacker against whom decisions of nakamoto are to be " +
+			"safe (default 0.1).",
+		"risk":     "With --wide: chance that such an attacker undoes one (default 0.001).",
+		"interval": "With --wide: mean time from block to block (default 10m).",
+	}
+}
+
 // defaults completes the flags, or says which one makes no sense.
 func (w *Wide) defaults() error {
 	switch {

@@ -20,6 +20,18 @@ type Command struct {
 	ElectionTimeout time.Duration `placeholder:"TIME"`
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (Command) FlagHelp() map[string]string {
+	return map[string]string{
+		"workload": "Maelstrom's workload: lin-kv, kafka, txn-list-append, txn-rw-register, broadcast, g-set, " +
+			"g-counter, pn-counter, echo or unique-ids.",
+		"protocol": "Protocol for the workload (default: causal for broadcast; raft for lin-kv, kafka and " +
+			"transactions).",
+		"election-timeout": "Shortest time that a replica waits for a leader (default: the protocol's). Set it to " +
+			"ten times Maelstrom's --latency.",
+	}
+}
+
 // Run is a node until standard input ends.
 func (m *Command) Run(to *terminal.Output) error {
 	o, err := m.Options()

@@ -15,15 +15,22 @@ import (
 )
 
 type getCommand struct {
-	Feed string `arg:"" optional:""`
+	Feed string `arg:"" optional:"" help:"Name of a feed (default: all)."`
 	readerFlags
-	History int `placeholder:"N"`
+	History int `placeholder:"N" help:"Print so many reports of the feed, the newest first."`
 	ageFlag
 	outputFlag
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (getCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"output": "text, or json with the signatures.",
+	}
+}
+
 type ageFlag struct {
-	MaxAge *time.Duration `placeholder:"TIME"`
+	MaxAge *time.Duration `placeholder:"TIME" help:"Fail if a report is older than this."`
 }
 
 // fresh returns an error if a report is older than the flag allows.

@@ -64,6 +64,13 @@ type networkFlags struct {
 	Config string `env:"ALTHING_ORACLE_CONFIG" placeholder:"FILE"`
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (networkFlags) FlagHelp() map[string]string {
+	return map[string]string{
+		"config": "Configuration of the network (default: feeds.yaml, or else oracle-data/feeds.yaml).",
+	}
+}
+
 func (f *networkFlags) network() (c *feeds.Config, err error) {
 	if c, f.Config, err = load(f.Config); err == nil && c.Network == nil {
 		return nil, badFile(f.Config, "it names no operators: add network and operators, or use --config with the "+
@@ -75,7 +82,7 @@ func (f *networkFlags) network() (c *feeds.Config, err error) {
 // readerFlags are for commands that ask the operators.
 type readerFlags struct {
 	networkFlags
-	Timeout time.Duration `default:"5s"`
+	Timeout time.Duration `default:"5s" help:"Time to wait for each answer."`
 }
 
 func (f *readerFlags) connect() (*feeds.Config, *client.Client, error) {
@@ -94,7 +101,7 @@ func (f *readerFlags) connect() (*feeds.Config, *client.Client, error) {
 }
 
 type outputFlag struct {
-	Output string `short:"o" enum:"text,json" default:"text"`
+	Output string `short:"o" enum:"text,json" default:"text" help:"text or json."`
 }
 
 func logger(name string, format telemetry.Format, level slog.Level, to *terminal.Output) *slog.Logger {

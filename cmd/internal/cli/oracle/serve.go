@@ -27,14 +27,23 @@ const keyName = "signing.key"
 
 type serveCommand struct {
 	networkFlags
-	DataDir     string `default:"oracle-data" placeholder:"DIR"`
+	DataDir     string `default:"oracle-data" placeholder:"DIR" help:"Directory for this operator's votes and reports."`
 	SigningKey  string `placeholder:"FILE"`
 	ListenPeer  string `placeholder:"HOST:PORT"`
 	ListenAPI   string `name:"listen-api" placeholder:"HOST:PORT"`
-	HistorySize int64  `default:"256MiB" placeholder:"BYTES"`
-	LogLevel    string `enum:"debug,info,warn,error" default:"info"`
-	LogFormat   string `enum:"text,json" default:"text"`
-	Lie         bool
+	HistorySize int64  `default:"256MiB" placeholder:"BYTES" help:"Size of the earlier reports that are kept."`
+	LogLevel    string `enum:"debug,info,warn,error" default:"info" help:"debug, info, warn or error."`
+	LogFormat   string `enum:"text,json" default:"text" help:"text or json."`
+	Lie         bool   `help:"Lie in every way, to rehearse how the other operators and their alerts react."`
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (serveCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"signing-key": "Private key, which says which operator this is (default: signing.key in the data directory).",
+		"listen-peer": "Address to listen on for other operators (default: its peer in the configuration).",
+		"listen-api":  "Address to listen on for readers (default: its api in the configuration).",
+	}
 }
 
 // Run serves until a signal.

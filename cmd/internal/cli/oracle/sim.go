@@ -32,6 +32,21 @@ type Sim struct {
 	Trace        string        `placeholder:"FILE"`
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (Sim) FlagHelp() map[string]string {
+	return map[string]string{
+		"seed":          "First seed.",
+		"seeds":         "Number of seeds.",
+		"part":          "Do only the I-th of N parts; althing parts join adds up their output.",
+		"nodes":         "Number of operators (default: from 4 to 7, by the seed).",
+		"liars":         "Operators that lie (default: the most below a third). With more, reports go wrong.",
+		"sources":       "Number of sources of each feed (default: from 3 to 7, by the seed).",
+		"lying-sources": "Sources that lie or fail (default: the most below a half). With more, reports go wrong.",
+		"rounds":        "Rounds with crashes and a bad network; some without them follow.",
+		"trace":         "Write the run to this file, for althing view.",
+	}
+}
+
 const (
 	maxSources = 49 // a feed of the simulation trims 49 %, which must be all but the middle
 	maxRounds  = 100_000

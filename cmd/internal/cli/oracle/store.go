@@ -20,13 +20,20 @@ import (
 )
 
 type storeCommand struct {
-	Feeds []string `arg:"" optional:""`
+	Feeds []string `arg:"" optional:"" help:"Names of feeds (default: all)."`
 	readerFlags
 	Endpoints []string `default:"127.0.0.1:2379" placeholder:"HOST:PORT"`
-	Prefix    string   `default:"oracle/"`
-	Once      bool
+	Prefix    string   `default:"oracle/" help:"Beginning of each key; the name of the feed follows it."`
+	Once      bool     `help:"Copy the latest reports, and end."`
 
 	connect.Flags
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (storeCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"endpoints": "Members of the cluster, or an althing proxy.",
+	}
 }
 
 const (

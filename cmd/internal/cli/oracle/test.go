@@ -19,6 +19,14 @@ type testCommand struct {
 	outputFlag
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (testCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"file": "Configuration of the network (default: feeds.yaml, or else oracle-data/feeds.yaml). It needs no " +
+			"operators.",
+	}
+}
+
 // tested is what the command found, as JSON has it.
 type tested struct {
 	Documents []testedDocument `json:"documents"`

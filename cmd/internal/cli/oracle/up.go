@@ -29,6 +29,16 @@ type upCommand struct {
 	Data string `default:"oracle-data" placeholder:"DIR"`
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (upCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"nodes": "Number of operators, at the first start (default 4).",
+		"port":  "Port of the example's sources, at the first start; two for each operator follow it (default 2600).",
+		"liars": "Number of operators that lie, to see how the others deal with them.",
+		"data":  "Directory for the configuration, the keys and the reports.",
+	}
+}
+
 const (
 	defaultNodes = 4
 	defaultPort  = 2600

@@ -15,7 +15,7 @@ import (
 )
 
 type verifyCommand struct {
-	File string `arg:""`
+	File string `arg:"" help:"Reports or proofs in JSON; - is standard input."`
 	networkFlags
 	ageFlag
 	outputFlag

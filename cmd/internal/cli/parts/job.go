@@ -17,14 +17,14 @@ import (
 )
 
 type jobCommand struct {
-	Parts    int    `required:"" placeholder:"N"`
-	Parallel int    `placeholder:"N"`
-	Name     string `default:"althing-parts"`
-	Image    string
-	CPUs     int `name:"cpus" default:"2" placeholder:"N"`
-	Memory   int `default:"6144" placeholder:"MB"`
+	Parts    int    `required:"" placeholder:"N" help:"Number of parts."`
+	Parallel int    `placeholder:"N" help:"Parts that run simultaneously (default: all)."`
+	Name     string `default:"althing-parts" help:"Name of the Job."`
+	Image    string `help:"Container image (default althing:latest; for mutants althing-build:latest)."`
+	CPUs     int    `name:"cpus" default:"2" placeholder:"N" help:"Processors for each part."`
+	Memory   int    `default:"6144" placeholder:"MB" help:"Memory for each part, in MiB."`
 
-	Command []string `arg:"" passthrough:""`
+	Command []string `arg:"" passthrough:"" help:"The work, after these flags: sim …, explore …, or mutants."`
 }
 
 //go:embed job.yaml

@@ -19,31 +19,9 @@ type Commands struct {
 	Join joinCommand `cmd:"" help:"Add up the results in the output of all parts."`
 }
 
-const partHelp = "Do only the I-th of N parts; althing parts join adds up their output."
-
-// Help has the text of each flag and argument.
-var Help = terminal.Help{
-	"sim run":        {"part": partHelp},
-	"sim oracle":     {"part": partHelp},
-	"explore states": {"part": partHelp},
-	"parts job": {
-		"command":  "The work, after these flags: sim …, explore …, or mutants.",
-		"parts":    "Number of parts.",
-		"parallel": "Parts that run simultaneously (default: all).",
-		"name":     "Name of the Job.",
-		"image":    "Container image (default althing:latest; for mutants althing-build:latest).",
-		"cpus":     "Processors for each part.",
-		"memory":   "Memory for each part, in MiB.",
-	},
-	"parts join": {
-		"files":  "Output of the parts, in any order (default: standard input).",
-		"output": "text or json.",
-	},
-}
-
 type joinCommand struct {
-	Files  []string `arg:"" default:"-" sep:"none"`
-	Output string   `short:"o" enum:"text,json" default:"text"`
+	Files  []string `arg:"" default:"-" sep:"none" help:"Output of the parts, in any order (default: standard input)."`
+	Output string   `short:"o" enum:"text,json" default:"text" help:"text or json."`
 }
 
 // Run succeeds only if all parts are there, finished, and without a failure.

@@ -39,6 +39,21 @@ type Command struct {
 	proof prove.Options // tests have their own
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (Command) FlagHelp() map[string]string {
+	return map[string]string{
+		"file":    "Requirements in YAML or JSON; - is standard input. Without a file, use the flags.",
+		"schema":  "Print the JSON Schema of the input or of the output, and exit.",
+		"explain": "Also print how the decision table led to the plan.",
+		"prove":   "Test the plan in the simulator under all fault scenarios (default: only on a terminal).",
+		"emit":    "Print what starts the cluster instead: serve (command lines), compose or kubernetes.",
+		"image":   "Container image of althing, for compose and kubernetes (default " + emit.DefaultImage + ").",
+		"hosts":   "Addresses of the nodes, for serve: HOST or HOST:PORT (default n1, n2, …).",
+		"page":    "Also write the plan as one HTML page to this file.",
+		"output":  "text, json, yaml, or md (Markdown).",
+	}
+}
+
 // Help has examples.
 func (Command) Help() string {
 	return `Five nodes in three regions that must survive the loss of any one of them:
@@ -71,42 +86,6 @@ every fault scenario, and compares the results with the plan's claims.
 If no protocol meets the requirements, it prints all reasons and exits with 2. If a run contradicts
 the plan, it exits with 1.`
 }
-
-// Help has the text of each flag.
-var Help = terminal.Help{"plan": {
-	"file":     "Requirements in YAML or JSON; - is standard input. Without a file, use the flags.",
-	"problem":  "Problem to solve: " + names(plan.Problems) + ".",
-	"nodes":    "Number of nodes, 1 to 1000.",
-	"tolerate": "Number of nodes that may fail at the same time (default: the most that are possible).",
-	"regions": "Regions of the nodes, separated by commas: as AWS, Google Cloud or Azure call them, zones such as " +
-		"us-east-1a, or cities; others need --rtt.",
-	"survive-region": "The cluster must survive the loss of any one region.",
-	"consistency":    "Consistency that clients need: " + names(plan.Levels) + " (default eventual).",
-	"latency":        "One-way delay between two nodes, such as 0.5ms (default: from --regions, or 0.25 ms).",
-	"rtt":            "Round trip between two regions; repeat the flag, or separate several by commas.",
-	"partitions":     "Probability that a run has a network partition: 0.1, or 10%.",
-	"open":           "Anybody may take part, without being known to the others.",
-	"byzantine":      "Failed nodes may send wrong messages, not only stop.",
-	"available":      "Both sides of a partition must accept writes.",
-	"reads":          "Share of reads among the requests: 0.9, or 90% (default 0.5).",
-	"request-bytes":  "Size of a request, such as 256 or 64KiB (default 256 bytes).",
-	"rate":           "Requests per second, such as 5000 or 5k.",
-	"data-type":      "Type of the data: counter, flag, set, map, register, text, opaque.",
-	"scans":          "Clients read ranges of keys in order.",
-	"pinning":        "Clients choose the node for a key by name.",
-	"loss":           "Losing a few acknowledged writes is acceptable.",
-	"uncertainty":    "Largest difference between clocks (default 10ms).",
-	"down":           "Probability that a node is down at a given moment (default 0.01).",
-	"flush":          "Time of a disk flush (default 1ms).",
-	"schema":         "Print the JSON Schema of the input or of the output, and exit.",
-	"explain":        "Also print how the decision table led to the plan.",
-	"prove":          "Test the plan in the simulator under all fault scenarios (default: only on a terminal).",
-	"emit":           "Print what starts the cluster instead: serve (command lines), compose or kubernetes.",
-	"image":          "Container image of althing, for compose and kubernetes (default " + emit.DefaultImage + ").",
-	"hosts":          "Addresses of the nodes, for serve: HOST or HOST:PORT (default n1, n2, …).",
-	"page":           "Also write the plan as one HTML page to this file.",
-	"output":         "text, json, yaml, or md (Markdown).",
-}}
 
 func names[T ~string](words []T) string {
 	all := make([]string, len(words))

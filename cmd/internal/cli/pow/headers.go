@@ -14,10 +14,17 @@ import (
 
 // Headers checks a file of headers.
 type Headers struct {
-	File    string `arg:""`
+	File    string `arg:"" help:"Headers, the oldest first; - is standard input."`
 	Network string `placeholder:"NAME"`
-	Height  int    `default:"-1" placeholder:"N"`
-	Output  string `short:"o" enum:"text,json" default:"text"`
+	Height  int    `default:"-1" placeholder:"N" help:"Height of the first header, if the file does not say it."`
+	Output  string `short:"o" enum:"text,json" default:"text" help:"text or json."`
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (Headers) FlagHelp() map[string]string {
+	return map[string]string{
+		"network": "Network whose rules hold (default: that of the file's first header, if it is known, or main).",
+	}
 }
 
 // Help says where such files come from.

@@ -21,6 +21,15 @@ type Network struct {
 	Height  int      `placeholder:"N"`
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (Network) FlagHelp() map[string]string {
+	return map[string]string{
+		"regions": "With nakamoto: run --nodes miners (default 1000, up to 4096) in these regions, or in all, " +
+			"without faults, and print how fast blocks spread. With --attacker, races with that delay follow.",
+		"height": "With --regions: number of blocks to measure (default 30).",
+	}
+}
+
 const defaultMiners, defaultHeight = 1000, 30
 
 // Wanted reports whether there are flags for a network.

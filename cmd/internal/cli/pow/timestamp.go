@@ -19,12 +19,20 @@ import (
 
 // Timestamp verifies a proof of OpenTimestamps.
 type Timestamp struct {
-	Proof   string `arg:"" placeholder:"PROOF"`
+	Proof   string `arg:"" placeholder:"PROOF" help:"Proof of OpenTimestamps, a file that ends in .ots."`
 	File    string `placeholder:"FILE"`
-	Digest  string `placeholder:"HEX"`
-	Headers string `placeholder:"FILE"`
+	Digest  string `placeholder:"HEX" help:"Digest of that file in hexadecimal, if the file itself is not here."`
+	Headers string `placeholder:"FILE" help:"Headers of Bitcoin's main network, in any form that check headers reads."`
 	Height  int    `default:"-1" placeholder:"N"`
-	Output  string `short:"o" enum:"text,json" default:"text"`
+	Output  string `short:"o" enum:"text,json" default:"text" help:"text or json."`
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (Timestamp) FlagHelp() map[string]string {
+	return map[string]string{
+		"file":   "File that the proof is about (default: the name of the proof without .ots).",
+		"height": "Height of the first header, if the file of headers does not say it.",
+	}
 }
 
 // Help says what is proven, and by whom.

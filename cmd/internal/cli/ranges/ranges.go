@@ -38,11 +38,11 @@ type Commands struct {
 
 // clientFlags are the flags that all commands have.
 type clientFlags struct {
-	Endpoints []string `default:"http://localhost:2379" placeholder:"URL"`
+	Endpoints []string `default:"http://localhost:2379" placeholder:"URL" help:"Client URLs of members."`
 	connect.Flags
-	Wait    bool
-	Timeout time.Duration `default:"10m"`
-	Output  string        `short:"o" enum:"text,json" default:"text"`
+	Wait    bool          `help:"Wait until no split or move is under way, and every range has its leader."`
+	Timeout time.Duration `default:"10m" help:"Time limit, with --wait."`
+	Output  string        `short:"o" enum:"text,json" default:"text" help:"text or json."`
 }
 
 type listCommand struct{}
@@ -70,6 +70,17 @@ type setCommand struct {
 	SplitBytes *int64   `placeholder:"SIZE"`
 	SplitRate  *float64 `placeholder:"N"`
 	Order      *string  `enum:"sequencer,clock"`
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (setCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"ranges":      "Split the largest range until there are so many. Ranges are never joined again.",
+		"copies":      "Replicas of each range (at first 3).",
+		"split-bytes": "Split a range that is larger, with its old versions (at first 512MiB).",
+		"split-rate":  "Split a range that has more requests a second for ten seconds (at first 2500).",
+		"order":       "Where revisions come from: sequencer or clock. Only when the cluster is divided.",
+	}
 }
 
 func (c *setCommand) Run(to *terminal.Output, at *Commands) error {
@@ -101,7 +112,7 @@ func take[T any](flag *T, to ...*T) int {
 }
 
 type splitCommand struct {
-	At string `arg:"" placeholder:"KEY"`
+	At string `arg:"" placeholder:"KEY" help:"The first key of the new range."`
 }
 
 func (c *splitCommand) Run(to *terminal.Output, at *Commands) error {
@@ -109,14 +120,16 @@ func (c *splitCommand) Run(to *terminal.Output, at *Commands) error {
 }
 
 type pinCommand struct {
-	Prefix string `arg:""`
+	Prefix string `arg:"" help:"A prefix of keys, such as /registry/events/."`
 }
 
 func (c *pinCommand) Run(to *terminal.Output, at *Commands) error {
 	return at.do(to, &admin.Request{Verb: admin.Pin, Key: []byte(c.Prefix)})
 }
 
-type unpinCommand pinCommand
+type unpinCommand struct {
+	Prefix string `arg:"" help:"A prefix that is pinned."`
+}
 
 func (c *unpinCommand) Run(to *terminal.Output, at *Commands) error {
 	return at.do(to, &admin.Request{Verb: admin.Unpin, Key: []byte(c.Prefix)})
@@ -127,19 +140,29 @@ type moveCommand struct {
 	Members []string `arg:"" optional:""`
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (moveCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"range":   "Number of the range, as althing ranges shows it.",
+		"members": "Names of its members; the first leads. Without any, the cluster places it by itself again.",
+	}
+}
+
 func (c *moveCommand) Run(to *terminal.Output, at *Commands) error {
 	return at.do(to, &admin.Request{Verb: admin.Move, Range: c.Range, Members: names(c.Members)})
 }
 
 type drainCommand struct {
-	Members []string `arg:""`
+	Members []string `arg:"" help:"Names of members."`
 }
 
 func (c *drainCommand) Run(to *terminal.Output, at *Commands) error {
 	return at.do(to, &admin.Request{Verb: admin.Drain, Members: names(c.Members)})
 }
 
-type keepCommand drainCommand
+type keepCommand struct {
+	Members []string `arg:"" help:"Names of members."`
+}
 
 func (c *keepCommand) Run(to *terminal.Output, at *Commands) error {
 	return at.do(to, &admin.Request{Verb: admin.Keep, Members: names(c.Members)})

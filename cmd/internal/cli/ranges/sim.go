@@ -16,19 +16,29 @@ import (
 
 // Sim is the command althing sim ranges.
 type Sim struct {
-	Seed        uint64        `default:"1"`
-	Seeds       int           `default:"1" placeholder:"N"`
-	Part        campaign.Part `placeholder:"I/N"`
-	Nodes       int           `placeholder:"N"`
-	Ranges      int           `placeholder:"N"`
-	Copies      int           `placeholder:"N"`
+	Seed        uint64        `default:"1" help:"First seed. The same seed and flags give the same run."`
+	Seeds       int           `default:"1" placeholder:"N" help:"Number of seeds to run."`
+	Part        campaign.Part `placeholder:"I/N" help:"Run only part I of N of the seeds, from 0."`
+	Nodes       int           `placeholder:"N" help:"Number of members (default: 3 to 5, by the seed)."`
+	Ranges      int           `placeholder:"N" help:"Number of ranges at the start (default: 1 to 4, by the seed)."`
+	Copies      int           `placeholder:"N" help:"Replicas of each range (default 3)."`
 	Faults      string        `default:"all" placeholder:"LIST"`
-	Duration    time.Duration `default:"3s"`
-	Delay       time.Duration `placeholder:"TIME"`
+	Duration    time.Duration `default:"3s" help:"Simulated time with faults."`
+	Delay       time.Duration `placeholder:"TIME" help:"How long a message takes (default 100µs; with --orders 30ms)."`
 	Uncertainty time.Duration `placeholder:"TIME"`
 	ClockError  time.Duration `placeholder:"TIME"`
 	Growth      bool          `xor:"table"`
-	Orders      bool          `xor:"table"`
+	Orders      bool          `xor:"table" help:"Print how long operations take with the sequencer, and with clocks."`
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (Sim) FlagHelp() map[string]string {
+	return map[string]string{
+		"faults":      "Faults, as for althing sim. With members, ranges are split and moved.",
+		"uncertainty": "Take revisions from clocks that claim to be within this of the true time.",
+		"clock-error": "How far clocks really are from the true time (default: --uncertainty). More breaks the order.",
+		"growth":      "Print how puts grow from 3 to 30 members, or to --nodes, whose processors take measured times.",
+	}
 }
 
 // Run simulates until the first seed that breaks a promise, or prints a table.

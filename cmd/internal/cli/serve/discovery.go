@@ -42,6 +42,31 @@ type discoveryFlags struct {
 	DiscoveryProxy string `placeholder:"URL"`
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (discoveryFlags) FlagHelp() map[string]string {
+	return map[string]string{
+		"discovery-srv": "Domain whose SRV records _etcd-server._tcp and _etcd-server-ssl._tcp list the founding " +
+			"members.",
+		"discovery-srv-name": "Suffix of the names of these records, after a dash.",
+		"discovery-token":    "Name of the new cluster in the store at --discovery-endpoints.",
+		"discovery-endpoints": "Client URLs of a running cluster in whose store the founding members " +
+			"find each other.",
+		"discovery-dial-timeout":             "Time limit for connecting to --discovery-endpoints.",
+		"discovery-request-timeout":          "Time limit for a request to --discovery-endpoints.",
+		"discovery-keepalive-time":           "Silence after which --discovery-endpoints are pinged.",
+		"discovery-keepalive-timeout":        "Time that --discovery-endpoints have to answer a ping.",
+		"discovery-insecure-transport":       "Connect to --discovery-endpoints without TLS.",
+		"discovery-insecure-skip-tls-verify": "Do not check the certificates of --discovery-endpoints.",
+		"discovery-cert":                     "Certificate of this client of --discovery-endpoints.",
+		"discovery-key":                      "Private key of --discovery-cert.",
+		"discovery-cacert":                   "CA that signs the certificates of --discovery-endpoints.",
+		"discovery-user":                     "User of --discovery-endpoints, with its password or without.",
+		"discovery-password":                 "Password of --discovery-user.",
+		"discovery":                          "Not supported: etcd's discovery service of version 2.",
+		"discovery-proxy":                    "Not supported, like --discovery.",
+	}
+}
+
 // discovery reads how the founding members are found.
 func (s *Command) discovery(p *instance.Config) error {
 	switch {

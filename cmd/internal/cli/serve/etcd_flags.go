@@ -50,6 +50,50 @@ type etcdFlags struct {
 	BcryptCost   int    `default:"10"`
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (etcdFlags) FlagHelp() map[string]string {
+	return map[string]string{
+		"version": "Print the version of etcd's API that clients are told, and that of Althing.",
+		"wal-dir": "Directory for the log of a new member, on a disk of its own for example. It is in the folder " +
+			"althing there.",
+		"listen-client-http-urls": "URLs that serve JSON and HTTP for clients. With them, --listen-client-urls " +
+			"serve only gRPC.",
+		"socket-reuse-port": "Listen at ports where other programs listen that allow it, too " +
+			"(SO_REUSEPORT).",
+		"socket-reuse-address":           "Listen at addresses that were in use a moment ago (SO_REUSEADDR).",
+		"max-concurrent-streams":         "Largest number of calls at one time on a client's connection.",
+		"grpc-keepalive-min-time":        "Clients that ping more often than this are sent away.",
+		"grpc-keepalive-interval":        "Silence of a client after which it is pinged; 0: never.",
+		"grpc-keepalive-timeout":         "Time that a client has to answer a ping; 0: no limit.",
+		"watch-progress-notify-interval": "Time between two progress notifications to a watcher without events.",
+		"warning-unary-request-duration": "Log calls that take as long, one a second at most; 0: none.",
+		"max-learners":                   "Largest number of learners.",
+		"strict-reconfig-check": "Add and remove members only after the cluster has had a leader for 5 s, and while " +
+			"it would have a quorum if the next member never started (default in etcd: true).",
+		"feature-gates": "Experimental features of etcd. InitialCorruptCheck and CompactHashCheck have members " +
+			"compare their data; the others change nothing.",
+		"initial-corrupt-check": "Compare the data with those of the other members before clients are served, and " +
+			"do not start if they differ.",
+		"corrupt-check-time": "Time between two comparisons of all members' data by the leader, which raises the " +
+			"alarm CORRUPT if they differ; 0: never.",
+		"compact-hash-check-enabled": "As --corrupt-check-time=1h, or at --compact-hash-check-time if that is longer.",
+		"compact-hash-check-time":    "See --compact-hash-check-enabled.",
+		"enable-grpc-gateway":        "Serve etcd's API as JSON over HTTP.",
+		"cors": "Sites whose pages may send requests from a browser, such as https://example.com, or * for all " +
+			"(default: none).",
+		"host-whitelist": "Names of this member in HTTP requests that are accepted without TLS, or * for all " +
+			"(default: all).",
+		"enable-v2":   "Not supported: only version 3 of etcd's API is served.",
+		"proxy":       "Only off: the proxy for version 2 of etcd's API is gone.",
+		"logger":      "zap, the only value that etcd takes.",
+		"log-outputs": "Where the log goes: stderr, stdout, or files, as JSON lines.",
+		"auth-token": "Tokens of users: simple, or jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=5m with the " +
+			"same keys on all members.",
+		"auth-token-ttl": "Seconds that a simple token is valid after its last use.",
+		"bcrypt-cost":    "Cost of the hashes of passwords, as bcrypt counts it.",
+	}
+}
+
 // strictHealthyTime is how long etcd wants a cluster to be healthy before its members change.
 const strictHealthyTime = 5 * time.Second
 

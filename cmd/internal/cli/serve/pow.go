@@ -18,10 +18,29 @@ type powFlags struct {
 	RiskFlags
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (powFlags) FlagHelp() map[string]string {
+	return map[string]string{
+		"block-time": "Time between two blocks, with nakamoto. It never changes, and all members need the same.",
+		"confirmations": "Blocks that confirm a write before it is answered, with nakamoto; althing calc " +
+			"confirmations prints how sure each number is.",
+		"seal-cpu": "Part of one processor with which the member seals blocks, with nakamoto.",
+	}
+}
+
 // RiskFlags choose the number of confirmations.
 type RiskFlags struct {
 	Risk     float64 `placeholder:"CHANCE"`
 	Attacker float64 `placeholder:"SHARE"`
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (RiskFlags) FlagHelp() map[string]string {
+	return map[string]string{
+		"risk": "With nakamoto, in place of --confirmations: the chance that --attacker undoes an answered write " +
+			"(default 0.001).",
+		"attacker": "With nakamoto, for --risk: an attacker's share of the power (default 0.1).",
+	}
 }
 
 // Choose sets the confirmations that the flags ask for, if there are any. given says that --confirmations is there,

@@ -79,6 +79,64 @@ type Command struct {
 	origin etcdcompat.Origin
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (Command) FlagHelp() map[string]string {
+	return map[string]string{
+		"config-file": "YAML file with values for the other flags, under their names, or one of etcd. Flags and " +
+			"environment variables override it, unless the program is called etcd.",
+		"name":                  "Name of this member.",
+		"data-dir":              "Directory for this member's data (default NAME.althing).",
+		"listen-client-urls":    "URLs to listen on for clients.",
+		"advertise-client-urls": "URLs at which clients reach this member (default: --listen-client-urls).",
+		"listen-peer-urls":      "URLs to listen on for the other members.",
+		"listen-metrics-urls": "URLs that serve the page of the cluster, /metrics, /health, /readyz, /livez and " +
+			"/version.",
+		"listen-redis-urls": "With --protocol=dynamo: URLs for clients of Redis, as redis:// or rediss://. The " +
+			"default has no TLS, so it stays closed with --trusted-ca-file.",
+		"initial-advertise-peer-urls": "URLs at which other members reach this one (default: --listen-peer-urls).",
+		"initial-cluster": "Peer URLs of all founding members of a new cluster, or of all members of an existing " +
+			"one (default: this member alone).",
+		"initial-cluster-state": "new: found a cluster; existing: join the other members in --initial-cluster, or " +
+			"see --join.",
+		"initial-cluster-token": "Distinguishes clusters that are founded with the same members.",
+		"join":                  "Client URLs of running members of the cluster that this new member joins.",
+		"force-new-cluster": "Continue as the only member, with the data in --data-dir, when the other members are " +
+			"lost for good. Remove the flag afterwards.",
+		"heartbeat-interval": "Milliseconds between heartbeats (default 100).",
+		"election-timeout":   "Shortest time in milliseconds that a member waits for a leader (default 500).",
+		"lease-reads": "The leader answers reads under its lease, without asking the other members. The rates of " +
+			"the members' clocks must differ by less than 5%.",
+		"acks": "Number of backups that must store a write before it is acknowledged; for primarybackup-semisync.",
+		"quorums": "Quorum sizes of multipaxos: for elections, then for writes (default: majorities). They never " +
+			"change, and all members need the same. A member that joins adds the number of voters: Q1,Q2,N.",
+		"initial-data": "With --protocol=pnyx: a file of althing tx export that the cluster began with, the same " +
+			"for all members, for good.",
+		"policies": "With --protocol=pnyx: a file with policies, the same for all members, for good " +
+			"(docs/operating/consortium.md).",
+		"quota-backend-bytes": "Limit on the size of the stored keys and values in bytes; above it, puts fail.",
+		"max-request-bytes":   "Largest write request in bytes.",
+		"max-txn-ops":         "Largest number of operations in a transaction.",
+		"snapshot-count":      "Number of entries applied between two checkpoints.",
+		"data-cache-bytes": "With --protocol=dynamo: memory for data that were used lately, and as much again for " +
+			"parts of files.",
+		"protocol":             "Agreement protocol; all members need the same.",
+		"auto-compaction-mode": "Unit of --auto-compaction-retention: periodic (time) or revision.",
+		"auto-compaction-retention": "How much history the leader keeps: hours, a duration such as 30m, or a number " +
+			"of revisions; 0 keeps all.",
+		"backup-dir": "Write backups to this directory regularly. One member that does so is enough. With dynamo " +
+			"and multileader, backups contain none of the Riak and Redis data.",
+		"backup-interval": "Time between two backups.",
+		"backup-keep":     "Number of this member's backups to keep; 0 keeps all.",
+		"disk-check-time": "Time between two checks of the store's files for damage, which read all of them slowly; " +
+			"0: never.",
+		"enable-pprof": "Serve profiles of this process at /debug/pprof/, on the metrics URLs.",
+		"log-level":    "Lowest level to log: debug, info, warn or error.",
+		"log-format": "Format of the log on standard error: json or text (console in etcd); auto: text on a " +
+			"terminal, otherwise json.",
+		"log-file": "Also log to this file, as JSON lines.",
+	}
+}
+
 // SetOrigin tells the command how it was invoked. The parser only fills in the values of the flags.
 func (s *Command) SetOrigin(o etcdcompat.Origin) { s.origin = o }
 

@@ -17,6 +17,19 @@ type rangeFlags struct {
 	ClockUncertainty time.Duration `placeholder:"TIME"`
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (rangeFlags) FlagHelp() map[string]string {
+	return map[string]string{
+		"ranges": "Divide the keys into so many ranges, each a group of its own, as soon as all members are of this " +
+			"release (docs/operating/sharding.md). It cannot be undone, and is ignored once the cluster is divided.",
+		"range-copies": "With --ranges: replicas of each range.",
+		"range-order": "With --ranges: where revisions come from. sequencer is a small group; clock is for members " +
+			"far apart with good clocks.",
+		"clock-uncertainty": "With revisions from clocks: how far this member's is from the true time at most " +
+			"(default: what the kernel says).",
+	}
+}
+
 // CheckRanges checks the value of --ranges.
 func CheckRanges(n int, protocol string) error {
 	switch {

@@ -19,6 +19,19 @@ type signingFlags struct {
 	OperatorKeys []signing.Public    `placeholder:"KEY,..."`
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (signingFlags) FlagHelp() map[string]string {
+	return map[string]string{
+		"signing-key": "File with this member's private key, for protocols that survive members that lie (default: " +
+			"signing.key in the data directory); see althing keys.",
+		"member-keys": "Public keys of all founding members: NAME=KEY, with commas between them. A member that " +
+			"joins takes these or the current members' keys, and learns the rest if enough of them remain. Later " +
+			"starts know them.",
+		"operator-keys": "Public keys of those who may add and remove members, for protocols that survive members " +
+			"that lie, with commas between them; see althing proxy --operator-key.",
+	}
+}
+
 // signing reads the member's key, if the protocol needs one.
 func (s *Command) signing(p *instance.Config) error {
 	c := &p.Member

@@ -45,6 +45,43 @@ type tlsFlags struct {
 	TLSMaxVersion          string   `name:"tls-max-version" enum:",TLS1.2,TLS1.3" default:""`
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (tlsFlags) FlagHelp() map[string]string {
+	return map[string]string{
+		"cert-file":        "TLS certificate that clients see.",
+		"key-file":         "Private key of --cert-file.",
+		"trusted-ca-file":  "CA that signs client certificates. With it, every client needs a certificate.",
+		"client-cert-auth": "Require client certificates; --trusted-ca-file alone does so too.",
+		"client-cert-file": "Certificate with which this member calls clients' URLs of others (default: --cert-file).",
+		"client-key-file":  "Private key of --client-cert-file.",
+		"client-crl-file": "List of revoked certificates of clients, PEM or DER. It is read again for each " +
+			"connection.",
+		"client-cert-allowed-cn":       "Common names of the client certificates that are accepted (default: all).",
+		"client-cert-allowed-hostname": "Hosts for one of which a client's certificate must be (default: any).",
+		"auto-tls":                     "TLS for clients with a certificate that this member makes and signs itself.",
+		"peer-cert-file":               "TLS certificate that the other members see.",
+		"peer-key-file":                "Private key of --peer-cert-file.",
+		"peer-trusted-ca-file": "CA that signs members' certificates. With it, every member needs a " +
+			"certificate.",
+		"peer-client-cert-auth": "Require certificates of members; --peer-trusted-ca-file alone does so too.",
+		"peer-client-cert-file": "Certificate with which this member calls the others (default: " +
+			"--peer-cert-file).",
+		"peer-client-key-file": "Private key of --peer-client-cert-file.",
+		"peer-crl-file": "List of revoked certificates of members, PEM or DER. It is read again for " +
+			"each connection.",
+		"peer-cert-allowed-cn":       "Common names of the members' certificates that are accepted (default: all).",
+		"peer-cert-allowed-hostname": "Hosts for one of which a member's certificate must be (default: any).",
+		"peer-auto-tls": "TLS between members with certificates that they make and sign themselves. It keeps others " +
+			"from listening, and lets any member in.",
+		"peer-skip-client-san-verification": "Take a member's certificate also from hosts and addresses other than " +
+			"those that it names (default: true; in etcd: false).",
+		"self-signed-cert-validity": "Years for which the certificates of --auto-tls and --peer-auto-tls are valid.",
+		"cipher-suites":             "Cipher suites for TLS 1.2, under Go's names (default: Go's choice).",
+		"tls-min-version":           "Lowest version of TLS: TLS1.2 or TLS1.3.",
+		"tls-max-version":           "Highest version of TLS: TLS1.2 or TLS1.3 (default: the newest).",
+	}
+}
+
 // A tlsSide is what one kind of callers connects to: clients, or other members.
 type tlsSide struct {
 	prefix  string // of its flags

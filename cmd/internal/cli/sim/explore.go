@@ -26,39 +26,55 @@ type ExploreCommands struct {
 }
 
 type exploreCommand struct {
-	Protocol string `arg:"" default:"raft"`
+	Protocol string `arg:"" default:"raft" help:"Protocol to explore."`
 
-	Replicas    int `default:"3" placeholder:"N"`
-	Elections   int `default:"1" placeholder:"N"`
-	Beats       int `default:"0" placeholder:"N"`
-	Requests    int `default:"1" placeholder:"N"`
-	Reads       int `default:"0" placeholder:"N"`
-	Crashes     int `default:"0" placeholder:"N"`
-	Compactions int `default:"0" placeholder:"N"`
-	Duplicates  int `default:"0" placeholder:"N"`
-	Drops       int `default:"0" placeholder:"N"`
-	Seals       int `default:"0" placeholder:"N"`
-	Liar        int `default:"0" placeholder:"ID"`
-	Unordered   bool
-	QuickDisks  bool
+	Replicas    int  `default:"3" placeholder:"N" help:"Number of voters (default 3)."`
+	Elections   int  `default:"1" placeholder:"N" help:"Number of timeouts at replicas that do not lead (default 1)."`
+	Beats       int  `default:"0" placeholder:"N" help:"Number of timeouts at a leader."`
+	Requests    int  `default:"1" placeholder:"N" help:"Number of commands; each may go to any replica (default 1)."`
+	Reads       int  `default:"0" placeholder:"N"`
+	Crashes     int  `default:"0" placeholder:"N"`
+	Compactions int  `default:"0" placeholder:"N"`
+	Duplicates  int  `default:"0" placeholder:"N" help:"Number of messages that arrive twice."`
+	Drops       int  `default:"0" placeholder:"N"`
+	Seals       int  `default:"0" placeholder:"N"`
+	Liar        int  `default:"0" placeholder:"ID"`
+	Unordered   bool `help:"Links may reorder messages: many more states."`
+	QuickDisks  bool `help:"Records are durable immediately, even with --crashes."`
 
 	Search    string        `default:"breadth" enum:"breadth,depth,walk"`
-	Walks     uint64        `placeholder:"N"`
-	MaxDepth  int           `placeholder:"N"`
-	MaxStates uint64        `placeholder:"N"`
+	Walks     uint64        `placeholder:"N" help:"Number of random runs."`
+	MaxDepth  int           `placeholder:"N" help:"Largest number of steps from the start."`
+	MaxStates uint64        `placeholder:"N" help:"Stop after this many states."`
 	Memory    uint64        `default:"4096" placeholder:"MB"`
-	Timeout   time.Duration `placeholder:"TIME"`
-	Workers   int           `placeholder:"N"`
-	Seed      uint64        `default:"0"`
+	Timeout   time.Duration `placeholder:"TIME" help:"Stop after this time."`
+	Workers   int           `placeholder:"N" help:"Number of threads (default: one for each core)."`
+	Seed      uint64        `default:"0" help:"Seed of the fingerprints and of the random runs."`
 	Part      campaign.Part `placeholder:"I/N"`
-	Trace     string        `placeholder:"FILE"`
+	Trace     string        `placeholder:"FILE" help:"Write a counterexample's events to a file, as JSON lines."`
 	Short     string        `placeholder:"FILE"`
-	Script    string        `placeholder:"FILE"`
+	Script    string        `placeholder:"FILE" help:"Write a counterexample to a file, as a script that replays it."`
 
-	Checkpoint string `placeholder:"FILE"`
-	Resume     bool
+	Checkpoint string `placeholder:"FILE" help:"Save the search to a file every minute, and when it is interrupted."`
+	Resume     bool   `help:"Continue from the file of --checkpoint, if it exists."`
 
 	said string // the bounds
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (exploreCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"reads":       "Number of reads that bypass the log; each may go to any replica.",
+		"crashes":     "Number of crashes, each with a restart; any prefix of unsynced records may survive.",
+		"compactions": "Number of times that a replica saves its applied state and compacts its log.",
+		"drops":       "Number of messages lost; not with --unordered, where any message may never arrive.",
+		"seals":       "Number of blocks that get their seal, for protocols that prove work.",
+		"liar":        "Replica that lies: a second copy of it runs under the same key.",
+		"search":      "breadth: shortest counterexamples; depth: less memory; walk: random runs.",
+		"memory":      "Stop when the states take this many megabytes (default 4096).",
+		"part":        "Do only the I-th of N parts; althing parts join adds up their output.",
+		"short":       "Write only the events that cause the violation to a file, as JSON lines.",
+	}
 }
 
 // Run explores the states and prints the result.

@@ -14,12 +14,19 @@ import (
 type flpCommand struct {
 	Protocol string `arg:"" default:"raft"`
 
-	Steps     int    `default:"60" placeholder:"N"`
-	Draw      uint64 `default:"40" placeholder:"N"`
-	MaxStates int    `default:"2000000" placeholder:"N"`
-	Mermaid   string `placeholder:"FILE"`
-	Plantuml  string `placeholder:"FILE"`
-	Trace     string `placeholder:"FILE"`
+	Steps     int    `default:"60" placeholder:"N" help:"Number of events for which the run stays undecided, at least."`
+	Draw      uint64 `default:"40" placeholder:"N" help:"Number of events to draw."`
+	MaxStates int    `default:"2000000" placeholder:"N" help:"Largest number of states of a model to visit."`
+	Mermaid   string `placeholder:"FILE" help:"Write the run to a file, as a Mermaid diagram."`
+	Plantuml  string `placeholder:"FILE" help:"Write the run to a file, as a PlantUML diagram."`
+	Trace     string `placeholder:"FILE" help:"Write the run to a file, as JSON lines."`
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (flpCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"protocol": "A protocol, or a model of binary consensus: wait-all, eager, coordinator, ben-or.",
+	}
 }
 
 // Run shows what FLP says of a protocol.

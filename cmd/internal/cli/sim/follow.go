@@ -19,6 +19,14 @@ type followCommand struct {
 	TLA  string `name:"tla" placeholder:"DIR"`
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (followCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"file": "A trace, as written by althing sim --trace.",
+		"tla":  "Write the run and the modules of the specification to a directory, for TLC.",
+	}
+}
+
 // Run checks the trace against the specification.
 func (c *followCommand) Run(to *terminal.Output) error { return follow(c.File, c.TLA, to) }
 

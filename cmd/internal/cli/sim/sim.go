@@ -26,29 +26,45 @@ import (
 )
 
 type Command struct {
-	Protocol string `arg:"" default:"raft"`
+	Protocol string `arg:"" default:"raft" help:"Protocol to simulate."`
 
-	Seed      uint64            `default:"1"`
-	Seeds     int               `default:"1" placeholder:"N"`
+	Seed      uint64            `default:"1" help:"First seed. The same seed always gives the same run."`
+	Seeds     int               `default:"1" placeholder:"N" help:"Number of seeds to run."`
 	Part      campaign.Part     `placeholder:"I/N"`
-	Nodes     flagutil.Positive `placeholder:"N"`
+	Nodes     flagutil.Positive `placeholder:"N" help:"Number of voters at the start (default: drawn from the seed)."`
 	Quorums   flagutil.Quorums  `placeholder:"Q1,Q2"`
 	Faults    string            `default:"all" placeholder:"LIST"`
 	Duration  time.Duration     `default:"10s"`
 	Liars     int               `placeholder:"N"`
 	TwinsOnly bool
-	Clients   flagutil.Positive `placeholder:"N"`
+	Clients   flagutil.Positive `placeholder:"N" help:"Number of clients (default: drawn from the seed)."`
 	Rate      int               `placeholder:"N"`
-	Trace     string            `placeholder:"FILE"`
+	Trace     string            `placeholder:"FILE" help:"Write the run to a file, as JSON lines; only with one seed."`
 	Short     string            `placeholder:"FILE"`
-	Replay    string            `placeholder:"FILE"`
+	Replay    string            `placeholder:"FILE" help:"Run a trace again and compare; other flags are ignored."`
 	TLA       string            `name:"tla" placeholder:"DIR"`
-	List      bool
-	KeepOn    bool
-	NoShrink  bool
+	List      bool              `help:"Print the protocols, which failures they survive and what they promise."`
+	KeepOn    bool              `help:"Continue after a seed that fails."`
+	NoShrink  bool              `help:"Do not search for a shorter run when one fails."`
 
 	pow.Race
 	pow.Network
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (Command) FlagHelp() map[string]string {
+	return map[string]string{
+		"part":     "Do only the I-th of N parts; althing parts join adds up their output.",
+		"quorums":  "Quorum sizes of multipaxos' two phases among --nodes voters, or Q1,Q2,N (default: majorities).",
+		"faults":   "Faults to inject, separated by commas: none, net, disk, clock, crash, ops, all, or one kind.",
+		"duration": "Virtual time with faults. Afterwards all faults end, and the group must make progress.",
+		"liars": "Number of Byzantine replicas, at most as many as the protocol tolerates. An adversary mutates " +
+			"their messages.",
+		"twins-only": "Leave out the adversary: each Byzantine replica is only a pair of twins that run honest code.",
+		"rate":       "Requests per second of virtual time (default: drawn from the seed).",
+		"short":      "If a run fails, write the shortest failing run found to a file, as JSON lines.",
+		"tla":        "Check the trace against its protocol's TLA+ specification, and write it to a directory for TLC.",
+	}
 }
 
 // errViolation says that a promise was broken; the details have been printed.

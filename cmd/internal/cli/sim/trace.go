@@ -34,9 +34,9 @@ type TraceCommands struct {
 
 // diagramFlags are the arguments that all diagrams share.
 type diagramFlags struct {
-	File string `arg:""`
-	From uint64 `placeholder:"SEQ"`
-	To   uint64 `placeholder:"SEQ"`
+	File string `arg:"" help:"A trace, as written by althing sim --trace."`
+	From uint64 `placeholder:"SEQ" help:"Number of the first event to draw (default 1)."`
+	To   uint64 `placeholder:"SEQ" help:"Number of the last event to draw (default: the last event)."`
 }
 
 type textCommand struct{ diagramFlags }
@@ -99,7 +99,7 @@ func readTrace(file string, use func(*trace.Reader) error) error {
 }
 
 type shivizCommand struct {
-	File string `arg:""`
+	File string `arg:"" help:"A trace, as written by althing sim --trace."`
 }
 
 // Run exports the trace.
@@ -111,6 +111,16 @@ type checkShiviz struct {
 	File       string `arg:""`
 	Expression string `placeholder:"REGEXP"`
 	Between    string `placeholder:"REGEXP"`
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (checkShiviz) FlagHelp() map[string]string {
+	return map[string]string{
+		"file": "A ShiViz log.",
+		"expression": "Regular expression that takes the entries apart, with the groups host, clock and event " +
+			"(default: the first line of the log, or ShiViz's usual one).",
+		"between": "Regular expression for the lines between two executions (default: the second line of the log).",
+	}
 }
 
 // Run prints the problems, and returns an error if there are any.
@@ -136,7 +146,7 @@ func (c *checkShiviz) Run(to *terminal.Output) error {
 }
 
 type itfCommand struct {
-	File string `arg:""`
+	File string `arg:"" help:"A trace, as written by althing sim --trace."`
 }
 
 // Run exports the trace.
@@ -145,10 +155,18 @@ func (c *itfCommand) Run(to *terminal.Output) error {
 }
 
 type goCommand struct {
-	File    string `arg:""`
-	Package string `placeholder:"NAME"`
-	Name    string `default:"Replay" placeholder:"NAME"`
+	File    string `arg:"" help:"A trace, as written by althing sim --short or explore --trace."`
+	Package string `placeholder:"NAME" help:"Package of the test (default: the protocol's, with _test appended)."`
+	Name    string `default:"Replay" placeholder:"NAME" help:"Name of the test, without the prefix Test."`
 	Expect  string `default:"kept" enum:"kept,violated"`
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (goCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"expect": "kept: the test passes if no promise is broken; violated: it passes as long as the trace still " +
+			"breaks its promise.",
+	}
 }
 
 // Run writes the test.

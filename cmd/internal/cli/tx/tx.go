@@ -30,8 +30,8 @@ type Commands struct {
 
 // clientFlags say which member is asked.
 type clientFlags struct {
-	URL     string        `default:"http://localhost:2379" placeholder:"URL"`
-	Timeout time.Duration `default:"30s"`
+	URL     string        `default:"http://localhost:2379" placeholder:"URL" help:"Client URL of a member."`
+	Timeout time.Duration `default:"30s" help:"Time limit."`
 	connect.Flags
 }
 
@@ -80,6 +80,15 @@ type submitCommand struct {
 	MemberKeys flagutil.MemberKeys `placeholder:"NAME=KEY,..."`
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (submitCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"operations": "What to do; see below.",
+		"member-keys": "Public keys that you know to be those of the members: NAME=KEY, with commas between them, " +
+			"as for serve.",
+	}
+}
+
 // Help shows operations.
 func (submitCommand) Help() string {
 	return `Operations are done together, or none is. Each is a word, a key and a value; a semicolon stands between two:
@@ -113,7 +122,7 @@ func (c *submitCommand) Run(to *terminal.Output) error {
 
 type waitCommand struct {
 	clientFlags
-	ID string `arg:""`
+	ID string `arg:"" help:"Transaction, as submit or explain printed it."`
 }
 
 // Run prints the outcome of the transaction once it is final.
@@ -139,6 +148,15 @@ type getCommand struct {
 	MemberKeys flagutil.MemberKeys `placeholder:"NAME=KEY,..."`
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (getCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"key-name": "Key.",
+		"member-keys": "Public keys that you know to be those of the members: NAME=KEY, with commas between them, " +
+			"as for serve.",
+	}
+}
+
 // Help says whom the command trusts.
 func (getCommand) Help() string {
 	return `Without --member-keys you trust the member that you ask, and its value may be a moment old. With them, a
@@ -162,7 +180,7 @@ func (c *getCommand) Run(to *terminal.Output) error {
 
 type explainCommand struct {
 	clientFlags
-	ID string `arg:"" optional:""`
+	ID string `arg:"" optional:"" help:"Transaction (default: those that are open, and the last that failed)."`
 }
 
 // Run prints what the member knows.
@@ -220,6 +238,15 @@ type receiptCommand struct {
 	clientFlags
 	ID         string              `arg:"" name:"id-or-file"`
 	MemberKeys flagutil.MemberKeys `placeholder:"NAME=KEY,..."`
+}
+
+// FlagHelp implements terminal.FlagHelper.
+func (receiptCommand) FlagHelp() map[string]string {
+	return map[string]string{
+		"id-or-file": "Transaction, as submit printed it; or a file with a receipt.",
+		"member-keys": "Public keys that you know to be those of the members: NAME=KEY, with commas between them, " +
+			"as for serve.",
+	}
 }
 
 // Help says what a receipt is worth.

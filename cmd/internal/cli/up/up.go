@@ -46,6 +46,29 @@ type Command struct {
 	LogLevel string `enum:"debug,info,warn,error" default:"info"`
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (Command) FlagHelp() map[string]string {
+	return map[string]string{
+		"nodes": "Number of members of a new cluster (default 3).",
+		"ranges": "Divide the keys into so many ranges, each a group of its own (docs/operating/sharding.md). It " +
+			"also divides a cluster that has data, for good.",
+		"data": "Directory for the cluster's data. When you run up again with the same directory, the cluster " +
+			"continues with its data.",
+		"client": "Client address of the first member of a new cluster (default 127.0.0.1:2379). Each further " +
+			"member listens on a port 10 higher.",
+		"processes": "Run each member as a process of its own, and restart it if it dies.",
+		"protocol":  "Protocol of a new cluster (default raft); althing sim --list prints them all.",
+		"quorums": "Quorum sizes of a new cluster with multipaxos: for elections, then for writes (default: " +
+			"majorities). Their sum must exceed the number of members.",
+		"policies": "With --protocol=pnyx: a file with the policies of a new cluster " +
+			"(docs/operating/consortium.md).",
+		"initial-data":  "With --protocol=pnyx: a file of althing tx export that a new cluster begins with.",
+		"block-time":    "Time between two blocks of a new cluster with nakamoto (default 2s).",
+		"confirmations": "Blocks that confirm a write before it is answered, with nakamoto (default 6).",
+		"log-level":     "Lowest level to log: debug, info, warn or error.",
+	}
+}
+
 // Run runs the cluster until a signal.
 func (u *Command) Run(to *terminal.Output) error {
 	if err := u.check(); err != nil {

@@ -22,6 +22,15 @@ type Command struct {
 	Output string `short:"o" placeholder:"FILE"`
 }
 
+// FlagHelp implements terminal.FlagHelper.
+func (Command) FlagHelp() map[string]string {
+	return map[string]string{
+		"file":   "A run that sim, explore or a test recorded (--trace). None: protocols to play with.",
+		"listen": "Where the page is served. Port 0 takes a free one.",
+		"output": "Write the run as one page, which needs no server, to this file instead.",
+	}
+}
+
 // Help shows an example.
 func (Command) Help() string {
 	return `Every protocol of the catalogue can be stepped: deliver or lose a message, crash a replica, let a timer
