@@ -80,7 +80,7 @@ func (p *Page) ask(ctx context.Context, past bool) []Answer {
 		all[i] = Answer{Name: at.Name, URL: at.URL}
 		calls.Go(func() {
 			r, err := p.askOne(ctx, at.URL, past)
-			if err == nil && r.Name != at.Name && r.ID != at.Name { // A member whose name is unknown is listed by its ID.
+			if err == nil && r.Name != at.Name && r.ID != at.Name { // An unnamed member is listed by its ID.
 				err = fmt.Errorf("%s answers there", r.Name)
 			}
 			if all[i].Report = r; err != nil {

@@ -1,5 +1,5 @@
-// Package browser tests the pages of the built command in a real browser, as people use them: by what a page says and by
-// its controls, as the accessibility tree names them.
+// Package browser tests the web pages of the built command in a real browser, as users see them: by their text, and
+// by their controls as the accessibility tree names them.
 package browser
 
 import (
