@@ -28,10 +28,10 @@ import (
 // The token of a user with the role root therefore carries the password, encrypted with the cluster's secret. The
 // member that gets a change of users and roles signs it with the password key, which all members verify.
 
-// vouchMethod asks another member to check a password, and to vouch for its key.
-const vouchMethod = "/althing.Members/Vouch"
+// attestMethod asks another member to check a password, and to vouch for its key.
+const attestMethod = "/althing.Members/Vouch"
 
-var errNotVouched = status.Error(codes.Unavailable, "etcdserver: too few members have confirmed the password: "+
+var errNotAttested = status.Error(codes.Unavailable, "etcdserver: too few members have confirmed the password: "+
 	"try again when more of them are up")
 
 func passwordCipher(secret []byte) cipher.AEAD {
@@ -79,8 +79,8 @@ func (s *Server) rootLogin(ctx context.Context) (*pb.AuthenticateRequest, error)
 	return &pb.AuthenticateRequest{Name: c.User, Password: string(password)}, nil
 }
 
-// administer has a change of users and roles decided.
-func (s *Server) administer(ctx context.Context, c *kv.ChangeAccess) (*kv.Result, error) {
+// changeAccess has a change of users and roles decided.
+func (s *Server) changeAccess(ctx context.Context, c *kv.ChangeAccess) (*kv.Result, error) {
 	for {
 		version := s.Store.ClusterVersion()
 		login, err := s.rootLogin(ctx)
@@ -88,7 +88,7 @@ func (s *Server) administer(ctx context.Context, c *kv.ChangeAccess) (*kv.Result
 			return nil, err
 		}
 		if login != nil {
-			return s.administerAs(ctx, login, c)
+			return s.changeAccessAs(ctx, login, c)
 		}
 		r, err := s.propose(ctx, c)
 		if r == nil || !errors.Is(r.Err, kv.ErrUnconfirmed) || s.Store.ClusterVersion() == version {
@@ -97,8 +97,8 @@ func (s *Server) administer(ctx context.Context, c *kv.ChangeAccess) (*kv.Result
 	}
 }
 
-// administerAs signs a change with the key of a password that is right.
-func (s *Server) administerAs(
+// changeAccessAs signs a change with the key of a password that is right.
+func (s *Server) changeAccessAs(
 	ctx context.Context, login *pb.AuthenticateRequest, c *kv.ChangeAccess,
 ) (*kv.Result, error) {
 	cmd := kv.Encode(c)
@@ -109,7 +109,7 @@ func (s *Server) administerAs(
 	if err != nil {
 		return nil, err
 	}
-	if err := s.gatherVouches(ctx, login, signing.Of(key)); err != nil {
+	if err := s.gatherAttestations(ctx, login, signing.Of(key)); err != nil {
 		return nil, err
 	}
 	number := s.nextNumber()
@@ -135,25 +135,25 @@ func (s *Server) nextNumber() uint64 {
 	}
 }
 
-// gatherVouches makes a key known as a user's, if the user's record lacks it: the password was set by an earlier
+// gatherAttestations makes a key known as a user's, if the user's record lacks it: the password was set by an earlier
 // release or by etcd, or as a hash. That shows the password to other members, so it asks as few as possible.
 //
 // A round through the log can take seconds. The first two vouches therefore share one, and they still take effect if
 // the client gives up, so that its next attempt succeeds.
-func (s *Server) gatherVouches(ctx context.Context, login *pb.AuthenticateRequest, key signing.Public) error {
+func (s *Server) gatherAttestations(ctx context.Context, login *pb.AuthenticateRequest, key signing.Public) error {
 	if s.Store.MayAdminister(key) {
 		return nil
 	}
 	own := make(chan error, 1)
-	go func() { own <- s.vouchForPassword(ctx, login) }()
+	go func() { own <- s.attestPassword(ctx, login) }()
 	awaitOwn := sync.OnceValue(func() error { return <-own })
 	voters := s.Store.State().Group.Voters
 	for _, i := range rand.Perm(len(voters)) {
 		if voters[i] == s.Self || s.Store.MayAdminister(key) {
 			continue
 		}
-		asking, cancel := context.WithTimeout(ctx, answerPatience)
-		_ = (&linkConn{s.Group, voters[i]}).Invoke(asking, vouchMethod, login, new(pb.AuthenticateResponse))
+		asking, cancel := context.WithTimeout(ctx, forwardTimeout)
+		_ = (&peerConn{s.Group, voters[i]}).Invoke(asking, attestMethod, login, new(pb.AuthenticateResponse))
 		cancel()
 		err := awaitOwn()
 		if err == nil && !s.Store.MayAdminister(key) {
@@ -167,16 +167,16 @@ func (s *Server) gatherVouches(ctx context.Context, login *pb.AuthenticateReques
 		return err
 	}
 	if !s.Store.MayAdminister(key) {
-		return errNotVouched
+		return errNotAttested
 	}
 	s.Log.Warn("other members were shown a password that has no key yet: change it with etcdctl user passwd",
 		"user", login.GetName())
 	return nil
 }
 
-// vouchForPassword vouches for the key of a password, if that is right. It needs no barrier for that: a vouch names the
+// attestPassword vouches for the key of a password, if that is right. It needs no barrier for that: a vouch names the
 // revision at which the password was right, and counts for nothing if the user has changed since.
-func (s *Server) vouchForPassword(ctx context.Context, login *pb.AuthenticateRequest) error {
+func (s *Server) attestPassword(ctx context.Context, login *pb.AuthenticateRequest) error {
 	t := s.Store.Access()
 	if !hasPassword(t.User(login.GetName()), login.GetPassword()) {
 		if err := s.barrier(ctx); err != nil {

@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	// maxWait is how long a write may take under full load where members may lie: there each request that
+	// maxLatency is how long a write may take under full load where members may lie: there each request that
 	// waits for long has its leader suspected.
-	maxWait = 500 * time.Millisecond
-	// fewWrites are so few that they are taken on however slow the group is.
-	fewWrites = 64
-	// manyWrites are taken on before it is known how fast it is.
-	manyWrites = 1024
+	maxLatency = 500 * time.Millisecond
+	// minInFlight are so few that they are taken on however slow the group is.
+	minInFlight = 64
+	// initialInFlight are taken on before it is known how fast it is.
+	initialInFlight = 1024
 )
 
 // takeOn reports whether a request may begin now. If it may, the caller must call leave when it has ended.
@@ -31,10 +31,10 @@ func (s *Server) takeOn(r any) (leave func(), ok bool) {
 	return func() {}, true
 }
 
-// A bounded context is that of a request, ended after the timeout of the server.
+// A lazyDeadline context is that of a request, ended after the timeout of the server.
 // Each request has one, and most are decided without anybody waiting for its
 // end: so it takes a timer only when somebody does.
-type bounded struct {
+type lazyDeadline struct {
 	context.Context
 	at time.Time // before the deadline that the request came with, if it has any
 
@@ -44,20 +44,20 @@ type bounded struct {
 	over  bool
 }
 
-// bound returns ctx, ended after the timeout of the server if it goes on longer.
+// withTimeout returns ctx, ended after the timeout of the server if it goes on longer.
 // The caller must call stop when the request is done.
-func (s *Server) bound(ctx context.Context) (short context.Context, stop context.CancelFunc) {
+func (s *Server) withTimeout(ctx context.Context) (short context.Context, stop context.CancelFunc) {
 	at := time.Now().Add(s.timeout())
 	if d, ok := ctx.Deadline(); ok && !d.After(at) {
 		return ctx, func() {}
 	}
-	b := &bounded{Context: ctx, at: at}
+	b := &lazyDeadline{Context: ctx, at: at}
 	return b, b.end
 }
 
-func (b *bounded) Deadline() (time.Time, bool) { return b.at, true }
+func (b *lazyDeadline) Deadline() (time.Time, bool) { return b.at, true }
 
-func (b *bounded) Done() <-chan struct{} {
+func (b *lazyDeadline) Done() <-chan struct{} {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.inner == nil {
@@ -69,7 +69,7 @@ func (b *bounded) Done() <-chan struct{} {
 	return b.inner.Done()
 }
 
-func (b *bounded) Err() error {
+func (b *lazyDeadline) Err() error {
 	b.mu.Lock()
 	inner, over := b.inner, b.over
 	b.mu.Unlock()
@@ -87,7 +87,7 @@ func (b *bounded) Err() error {
 	return nil
 }
 
-func (b *bounded) end() {
+func (b *lazyDeadline) end() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.over = true

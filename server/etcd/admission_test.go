@@ -31,7 +31,7 @@ func TestBound(t *testing.T) {
 			}
 		}
 		parent, cancel := context.WithCancel(t.Context())
-		ctx, stop := s.bound(parent)
+		ctx, stop := s.withTimeout(parent)
 		check("under way", ctx, nil)
 		if d, ok := ctx.Deadline(); !ok || time.Until(d) > s.timeout() {
 			t.Errorf("the deadline is %v, %v", d, ok)
@@ -41,19 +41,19 @@ func TestBound(t *testing.T) {
 		check("canceled", ctx, context.Canceled)
 		stop()
 
-		ctx, stop = s.bound(t.Context())
+		ctx, stop = s.withTimeout(t.Context())
 		stop()
 		check("stopped", ctx, context.Canceled)
 
-		ctx, stop = s.bound(t.Context())
-		ctx.(*bounded).at = time.Now().Add(-time.Second)
+		ctx, stop = s.withTimeout(t.Context())
+		ctx.(*lazyDeadline).at = time.Now().Add(-time.Second)
 		check("late", ctx, context.DeadlineExceeded)
 		check("late", ctx, context.DeadlineExceeded)
 		stop()
 		check("late, and stopped", ctx, context.DeadlineExceeded)
 
 		short, cancel := context.WithTimeout(t.Context(), time.Second)
-		if ctx, _ = s.bound(short); ctx != short {
+		if ctx, _ = s.withTimeout(short); ctx != short {
 			t.Error("a request that has less time than the server's gets another context")
 		}
 		cancel()

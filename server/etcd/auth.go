@@ -31,7 +31,7 @@ type authService struct {
 
 // change has a change of users and roles decided.
 func (s *authService) change(ctx context.Context, r proto.Message) (*pb.ResponseHeader, error) {
-	if err := s.knownByAll(levelAccess, "users and roles", ""); err != nil {
+	if err := s.requireVersion(versionAuth, "users and roles", ""); err != nil {
 		return nil, err
 	}
 	c, err := ChangeOf(r, s.PasswordCost)
@@ -41,7 +41,7 @@ func (s *authService) change(ctx context.Context, r proto.Message) (*pb.Response
 	if err != nil {
 		return nil, err
 	}
-	result, err := s.administer(ctx, &kv.ChangeAccess{Change: c})
+	result, err := s.changeAccess(ctx, &kv.ChangeAccess{Change: c})
 	if err != nil {
 		return nil, err
 	}
@@ -110,7 +110,7 @@ func (s *authService) Authenticate(ctx context.Context, r *pb.AuthenticateReques
 		return nil, clientError(ctx, err)
 	}
 	if signed(ctx) {
-		if err := s.vouch(ctx, auth.Identity{User: u.Name, Revision: t.Revision}); err != nil {
+		if err := s.attest(ctx, auth.Identity{User: u.Name, Revision: t.Revision}); err != nil {
 			return nil, err
 		}
 	}
@@ -123,14 +123,14 @@ func (s *authService) knowsPassword(ctx context.Context, u *auth.User, password 
 	if proof == "" {
 		return hasPassword(u, password)
 	}
-	client, err := (&batched{s.Server}).client(ctx)
+	client, err := (&batchService{s.Server}).client(ctx)
 	return err == nil && u != nil && u.PasswordKey() != nil &&
 		ed25519.Verify(u.PasswordKey(), SignInText(s.Cluster, client), []byte(proof))
 }
 
-// vouch tells the other members that the client of a call, which signs its commands, is a user.
-func (s *authService) vouch(ctx context.Context, who auth.Identity) error {
-	c, err := (&batched{s.Server}).client(ctx)
+// attest tells the other members that the client of a call, which signs its commands, is a user.
+func (s *authService) attest(ctx context.Context, who auth.Identity) error {
+	c, err := (&batchService{s.Server}).client(ctx)
 	if err == nil {
 		_, err = s.do(ctx, process.Command, kv.Encode(&kv.AuthAttestation{Client: c, Who: who}))
 	}

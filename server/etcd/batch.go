@@ -20,68 +20,68 @@ import (
 	"althing/server/kv"
 )
 
-// batched is the service of package batches, for the proxies of clients that trust no single member.
-type batched struct{ *Server }
+// batchService is the service of package batches, for the proxies of clients that trust no single member.
+type batchService struct{ *Server }
 
 // client returns whose commands a call is about, if it may be told of them.
-func (s *batched) client(ctx context.Context) (c signing.Public, err error) {
+func (s *batchService) client(ctx context.Context) (c signing.Public, err error) {
 	if !s.Byzantine {
-		return c, errTrusting
+		return c, errNotByzantine
 	}
-	if err := s.knownByAll(levelBatches, "batches of signed requests", ""); err != nil {
+	if err := s.requireVersion(versionBatches, "batches of signed requests", ""); err != nil {
 		return c, err
 	}
 	err = c.UnmarshalText([]byte(headerOf(ctx, signing.HeaderClient)))
 	if err != nil || !signing.Proves(c, s.Cluster, []byte(headerOf(ctx, signing.HeaderSignature))) {
-		return c, errForged
+		return c, errBadSignature
 	}
 	return c, nil
 }
 
-// A talk is the stream to one proxy.
-type talk struct {
+// A batchStream is the stream to one proxy.
+type batchStream struct {
 	*Server
 	client signing.Public
 	ctx    context.Context
 
-	mu     sync.Mutex
-	untold []told
-	bytes  int64         // of the results in untold
-	wake   chan struct{} // there is something to tell, or the stream ends
-	over   bool
-	err    error // why the stream ends; nil: the proxy has closed it
+	mu      sync.Mutex
+	pending []pendingAnswer
+	bytes   int64         // of the results in untold
+	wake    chan struct{} // there is something to tell, or the stream ends
+	ended   bool
+	err     error // why the stream ends; nil: the proxy has closed it
 }
 
-// told is what is to be told of one command: its result, or why it was not submitted.
-type told struct {
+// pendingAnswer is what is to be told of one command: its result, or why it was not submitted.
+type pendingAnswer struct {
 	number uint64
 	result *kv.Result
 	bftstream.Answer
 }
 
-// maxUntold and maxUntoldBytes bound what waits for a proxy that does not listen. The bytes allow for a full batch of
+// maxPending and maxUntoldBytes bound what waits for a proxy that does not listen. The bytes allow for a full batch of
 // gets of the largest values.
 const (
-	maxUntold      = 4096
-	maxUntoldBytes = 512 << 20
+	maxPending      = 4096
+	maxPendingBytes = 512 << 20
 )
 
-var errDeaf = status.Error(codes.ResourceExhausted, "the proxy does not take its answers")
+var errSlowProxy = status.Error(codes.ResourceExhausted, "the proxy does not take its answers")
 
 // Talk implements bftstream.Handler.
-func (s *batched) Talk(to grpc.ServerStream) error {
+func (s *batchService) Talk(to grpc.ServerStream) error {
 	c, err := s.client(to.Context())
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(to.Context())
 	defer cancel()
-	t := &talk{Server: s.Server, client: c, ctx: ctx, wake: make(chan struct{}, 1)}
-	defer s.Store.Listen(c, func(number uint64, r *kv.Result) { t.tell(told{number: number, result: r}) })()
+	t := &batchStream{Server: s.Server, client: c, ctx: ctx, wake: make(chan struct{}, 1)}
+	defer s.Store.Listen(c, func(number uint64, r *kv.Result) { t.enqueue(pendingAnswer{number: number, result: r}) })()
 	if err := bftstream.Send(to, (&bftstream.Answer{}).Append(nil)); err != nil {
 		return err
 	}
-	go func() { t.end(t.listen(to)) }()
+	go func() { t.end(t.receive(to)) }()
 	for {
 		select {
 		case <-t.wake:
@@ -89,8 +89,8 @@ func (s *batched) Talk(to grpc.ServerStream) error {
 			return rpctypes.ErrGRPCStopped
 		}
 		t.mu.Lock()
-		all, over, err := t.untold, t.over, t.err
-		t.untold, t.bytes = nil, 0
+		all, over, err := t.pending, t.ended, t.err
+		t.pending, t.bytes = nil, 0
 		t.mu.Unlock()
 		if over {
 			return err
@@ -103,47 +103,47 @@ func (s *batched) Talk(to grpc.ServerStream) error {
 	}
 }
 
-func (t *talk) tell(x told) {
+func (t *batchStream) enqueue(x pendingAnswer) {
 	t.mu.Lock()
-	t.untold = append(t.untold, x)
+	t.pending = append(t.pending, x)
 	if x.result != nil {
 		t.bytes += kv.ReplySize(x.result.Reply)
 	}
-	deaf := len(t.untold) > maxUntold || t.bytes > maxUntoldBytes
+	deaf := len(t.pending) > maxPending || t.bytes > maxPendingBytes
 	t.mu.Unlock()
 	if deaf {
-		t.end(errDeaf)
+		t.end(errSlowProxy)
 		return
 	}
-	t.rouse()
+	t.signal()
 }
 
-func (t *talk) end(why error) {
+func (t *batchStream) end(why error) {
 	t.mu.Lock()
-	if !t.over {
-		t.over, t.err = true, why
+	if !t.ended {
+		t.ended, t.err = true, why
 	}
-	t.untold = nil
+	t.pending = nil
 	t.mu.Unlock()
-	t.rouse()
+	t.signal()
 }
 
-func (t *talk) rouse() {
+func (t *batchStream) signal() {
 	select {
 	case t.wake <- struct{}{}:
 	default: // it was woken already
 	}
 }
 
-func (x *told) encode() []byte {
+func (x *pendingAnswer) encode() []byte {
 	if x.result != nil {
 		x.Answer = bftstream.Told(x.number, resultsOf(x.result))
 	}
 	return x.Append(nil)
 }
 
-// listen takes what the proxy says.
-func (t *talk) listen(from grpc.ServerStream) error {
+// receive takes what the proxy says.
+func (t *batchStream) receive(from grpc.ServerStream) error {
 	for {
 		b, err := bftstream.Receive(from)
 		if errors.Is(err, io.EOF) {
@@ -159,7 +159,7 @@ func (t *talk) listen(from grpc.ServerStream) error {
 		if r.Signed != nil {
 			err = t.submit(r.Signed)
 		} else if known := t.Store.Known(t.client, r.Number); known != nil {
-			t.tell(told{number: r.Number, result: known})
+			t.enqueue(pendingAnswer{number: r.Number, result: known})
 		}
 		if err != nil {
 			return err
@@ -168,21 +168,21 @@ func (t *talk) listen(from grpc.ServerStream) error {
 }
 
 // submit has a signed command decided. Its result is told by Store.Listen.
-func (t *talk) submit(cmd []byte) error {
+func (t *batchStream) submit(cmd []byte) error {
 	decoded, err := kv.Decode(cmd)
 	c, ok := decoded.(*kv.Signed)
 	if err != nil || !ok || c.Client != t.client || !t.Store.Holds(c) {
-		return errForged
+		return errBadSignature
 	}
 	if known := t.Store.Known(c.Client, c.Number); known != nil {
-		t.tell(told{number: c.Number, result: known})
+		t.enqueue(pendingAnswer{number: c.Number, result: known})
 		return nil
 	}
 	refuse := func(err error, never bool) {
 		why := bftstream.Answer{Number: c.Number, Why: status.Convert(clientError(t.ctx, err)), Never: never}
-		t.tell(told{Answer: why})
+		t.enqueue(pendingAnswer{Answer: why})
 	}
-	if err := t.takes(c); err != nil {
+	if err := t.validate(c); err != nil {
 		refuse(err, true)
 		return nil
 	}
@@ -200,14 +200,14 @@ func (t *talk) submit(cmd []byte) error {
 		if err != nil {
 			refuse(err, false)
 		} else if ok && r.Err != nil && t.Store.Known(c.Client, c.Number) == nil {
-			t.tell(told{number: c.Number, result: r}) // it was done before, and nobody knows what came of it
+			t.enqueue(pendingAnswer{number: c.Number, result: r}) // it was done before, and nobody knows what came of it
 		}
 	})
 	return nil
 }
 
-// takes returns why a command cannot be done, whenever it is asked for.
-func (t *talk) takes(c *kv.Signed) error {
+// validate returns why a command cannot be done, whenever it is asked for.
+func (t *batchStream) validate(c *kv.Signed) error {
 	inner, err := kv.Decode(c.Command)
 	if err != nil {
 		return err
@@ -224,7 +224,7 @@ func (t *talk) takes(c *kv.Signed) error {
 		if err := kv.Validate(one, t.TxnOps); errors.Is(err, kv.ErrTooManyOps) {
 			return err // all else is told when it is applied
 		}
-		if full && needsRoom(one) {
+		if full && needsSpace(one) {
 			return rpctypes.ErrGRPCNoSpace
 		}
 	}
@@ -276,7 +276,7 @@ func responseOf(r *kv.Result) proto.Message {
 }
 
 // Fetch implements bftstream.Handler.
-func (s *batched) Fetch(number uint64, to grpc.ServerStream) error {
+func (s *batchService) Fetch(number uint64, to grpc.ServerStream) error {
 	c, err := s.client(to.Context())
 	if err != nil {
 		return err

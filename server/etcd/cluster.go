@@ -21,15 +21,15 @@ import (
 	"althing/server/node"
 )
 
-// cluster is the service etcdserverpb.Cluster. The leader makes all changes, one at a
+// clusterService is the service etcdserverpb.Cluster. The leader makes all changes, one at a
 // time: only it knows which members are healthy, and it checks each change against the
 // state after the previous one.
-type cluster struct {
+type clusterService struct {
 	pb.UnimplementedClusterServer
 	*Server
 }
 
-func (s *cluster) MemberList(
+func (s *clusterService) MemberList(
 	ctx context.Context, r *pb.MemberListRequest,
 ) (*pb.MemberListResponse, error) {
 	if r.GetLinearizable() {
@@ -49,7 +49,7 @@ func (s *Server) members() []kv.Member {
 	})
 }
 
-func (s *cluster) MemberAdd(
+func (s *clusterService) MemberAdd(
 	ctx context.Context, r *pb.MemberAddRequest,
 ) (*pb.MemberAddResponse, error) {
 	if s.Byzantine {
@@ -72,7 +72,7 @@ func (s *cluster) MemberAdd(
 				}
 				err := ro.mayAdd(r.GetIsLearner(), s.Learners)
 				if err == nil && !r.GetIsLearner() {
-					err = s.knownByAll(levelVotes, "how an added member gets its vote",
+					err = s.requireVersion(versionPromotion, "how an added member gets its vote",
 						", or add the member as a learner and promote it")
 				}
 				if err != nil {
@@ -96,7 +96,7 @@ func (s *cluster) MemberAdd(
 	return response, nil
 }
 
-func (s *cluster) MemberRemove(
+func (s *clusterService) MemberRemove(
 	ctx context.Context, r *pb.MemberRemoveRequest,
 ) (*pb.MemberRemoveResponse, error) {
 	members, err := s.changeMembers(ctx, capability.Remove, func(ro *roster) (kv.MemberChange, error) {
@@ -127,7 +127,7 @@ func (s *cluster) MemberRemove(
 	return &pb.MemberRemoveResponse{Header: s.headerNow(), Members: members}, nil
 }
 
-func (s *cluster) MemberUpdate(
+func (s *clusterService) MemberUpdate(
 	ctx context.Context, r *pb.MemberUpdateRequest,
 ) (*pb.MemberUpdateResponse, error) {
 	urls, err := CleanURLs(r.GetPeerURLs())
@@ -157,7 +157,7 @@ func (s *cluster) MemberUpdate(
 	return &pb.MemberUpdateResponse{Header: s.headerNow(), Members: members}, nil
 }
 
-func (s *cluster) MemberPromote(
+func (s *clusterService) MemberPromote(
 	ctx context.Context, r *pb.MemberPromoteRequest,
 ) (*pb.MemberPromoteResponse, error) {
 	leads := false
@@ -191,7 +191,7 @@ func (s *cluster) MemberPromote(
 
 // orApplied returns the leader's answer to a change. Moving or removing the leader closes the connection to it,
 // often before its answer. The change has succeeded all the same if the member list shows it.
-func (s *cluster) orApplied(
+func (s *clusterService) orApplied(
 	ctx context.Context, members []*pb.Member, err error, applied func(*roster) bool,
 ) ([]*pb.Member, error) {
 	if errors.Is(err, errUnanswered) && (applied(s.roster()) || s.barrier(ctx) == nil && applied(s.roster())) {
@@ -202,7 +202,7 @@ func (s *cluster) orApplied(
 
 // changeMembers changes the group, here or at the leader, and returns the
 // members after it.
-func (s *cluster) changeMembers(
+func (s *clusterService) changeMembers(
 	ctx context.Context, p capability.Procedure, plan func(*roster) (kv.MemberChange, error),
 	there func(context.Context, pb.ClusterClient) ([]*pb.Member, error),
 ) ([]*pb.Member, error) {
@@ -226,7 +226,7 @@ func (s *cluster) changeMembers(
 
 // change has a plan carried out: it is made of what is in force, and proposed.
 // While the protocol is busy with another change it is made anew.
-func (s *cluster) change(
+func (s *clusterService) change(
 	ctx context.Context, epoch uint64, plan func(*roster) (kv.MemberChange, error),
 ) error {
 	s.changes.Lock()
@@ -261,24 +261,24 @@ func (s *Server) roster() *roster {
 	st, _ := s.Group.Status()
 	ro := &roster{
 		members: s.Store.Members(), group: state.Group.Clone(), last: s.Store.LastReplica(),
-		progress: s.Group.Progress(), healthy: s.Election, commit: st.Commit,
+		progress: s.Group.Progress(), healthyWithin: s.Election, commit: st.Commit,
 	}
 	voters := len(ro.group.Voters)
-	ro.calm = s.CalmBeforeChange == 0 || voters == 1 ||
-		s.lead.lasts() >= s.CalmBeforeChange && ro.wellVoters() >= quorum.Majority(voters+1)
+	ro.stable = s.CalmBeforeChange == 0 || voters == 1 ||
+		s.lead.stableFor() >= s.CalmBeforeChange && ro.healthyVoters() >= quorum.Majority(voters+1)
 	return ro
 }
 
 // A roster is the members as the leader knows them, and the group that is
 // wanted.
 type roster struct {
-	members  []kv.Member // by Replica
-	group    process.Group
-	last     process.ID // the highest that any replica ever had
-	progress []process.Progress
-	healthy  time.Duration // how lately one must have been heard of to be well
-	commit   uint64        // index of the last decided entry
-	calm     bool          // nothing that Limits.CalmBeforeChange says speaks against a change
+	members       []kv.Member // by Replica
+	group         process.Group
+	last          process.ID // the highest that any replica ever had
+	progress      []process.Progress
+	healthyWithin time.Duration // how lately one must have been heard of to be well
+	commit        uint64        // index of the last decided entry
+	stable        bool          // nothing that Limits.CalmBeforeChange says speaks against a change
 }
 
 func (ro *roster) find(id uint64) *kv.Member {
@@ -312,26 +312,26 @@ func (ro *roster) voters() (all, started int) {
 	return all, started
 }
 
-// well reports whether the leader has heard of a replica of late. Its clock is
+// isHealthy reports whether the leader has heard of a replica of late. Its clock is
 // not known here; but one of the others it must have heard just now, or it
 // would lead no more.
-func (ro *roster) well(id process.ID) bool {
+func (ro *roster) isHealthy(id process.ID) bool {
 	var now time.Duration
 	for _, p := range ro.progress {
 		now = max(now, p.Heard)
 	}
 	for _, p := range ro.progress {
 		if p.ID == id {
-			return p.Heard > 0 && now-p.Heard < ro.healthy
+			return p.Heard > 0 && now-p.Heard < ro.healthyWithin
 		}
 	}
 	return true // the leader itself
 }
 
-// wellVoters counts the voters that are well, the leader among them.
-func (ro *roster) wellVoters() (n int) {
+// healthyVoters counts the voters that are well, the leader among them.
+func (ro *roster) healthyVoters() (n int) {
 	for _, id := range ro.group.Voters {
-		if ro.well(id) {
+		if ro.isHealthy(id) {
 			n++
 		}
 	}
@@ -351,7 +351,7 @@ func (ro *roster) mayAdd(learner bool, most int) error {
 		}
 	}
 	switch {
-	case !ro.calm:
+	case !ro.stable:
 		return rpctypes.ErrGRPCUnhealthy
 	case learner && learners >= most:
 		return rpctypes.ErrGRPCTooManyLearners
@@ -374,10 +374,10 @@ func (ro *roster) mayRemove(m *kv.Member) error {
 	if left := quorum.Majority(all - 1); started < left {
 		return rpctypes.ErrGRPCMemberNotEnoughStarted
 	}
-	if !ro.well(process.ID(m.Replica)) {
+	if !ro.isHealthy(process.ID(m.Replica)) {
 		return nil // no quorum is without one that is down already
 	}
-	if !ro.calm || ro.wellVoters()-1 < quorum.Majority(len(ro.group.Voters)-1) {
+	if !ro.stable || ro.healthyVoters()-1 < quorum.Majority(len(ro.group.Voters)-1) {
 		return rpctypes.ErrGRPCUnhealthy
 	}
 	return nil
@@ -386,7 +386,7 @@ func (ro *roster) mayRemove(m *kv.Member) error {
 // mayPromote tells why m may not vote yet. Whether it has caught up, the
 // protocol knows; but one that has caught up may have stopped since.
 func (ro *roster) mayPromote(m *kv.Member) error {
-	if !ro.well(process.ID(m.Replica)) {
+	if !ro.isHealthy(process.ID(m.Replica)) {
 		return rpctypes.ErrGRPCLearnerNotReady
 	}
 	return nil

@@ -35,7 +35,7 @@ func (s *Server) keepVoting() {
 // until all members appear to be upgraded. Safety does not rest on their levels, which are not signed.
 func (s *Server) voteForVersion() {
 	votes := s.Store.VersionVotes(s.Self)
-	if len(votes) == 0 || s.reachedAll() != nil || s.knownByAll(LevelClusterVersion, "cluster versions", "") != nil {
+	if len(votes) == 0 || s.requireVersionsKnown() != nil || s.requireVersion(LevelClusterVersion, "cluster versions", "") != nil {
 		return
 	}
 	if err := s.Store.Pin(); err != nil {

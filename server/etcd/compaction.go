@@ -27,10 +27,10 @@ const (
 const (
 	// revisionInterval is how often revisions are counted.
 	revisionInterval = 5 * time.Minute
-	// periodicMost is the longest time between two compactions of a period.
-	periodicMost = time.Hour
-	// periodicParts is how many times the revision is noted between two compactions.
-	periodicParts = 10
+	// maxPeriodicInterval is the longest time between two compactions of a period.
+	maxPeriodicInterval = time.Hour
+	// periodicSamples is how many times the revision is noted between two compactions.
+	periodicSamples = 10
 	// minPeriod keeps a mistyped unit from compacting all the time.
 	minPeriod = 100 * time.Millisecond
 )
@@ -70,46 +70,46 @@ func ParseCompaction(mode, retention string) (Compaction, error) {
 	return Compaction{Period: period}, nil
 }
 
-// A compactor decides when to compact, and at which revision, as etcd does: look is
+// A compactionSchedule decides when to compact, and at which revision, as etcd does: look is
 // called at each interval.
-type compactor struct {
+type compactionSchedule struct {
 	Compaction
 	interval time.Duration // between two looks
 	every    time.Duration // between two compactions, at least
 	wait     time.Duration // from the last compaction to the next, at least
 
-	noted []int64       // the revisions at the last looks; the first is a period old
-	last  int64         // revision of the last compaction
-	done  time.Duration // when the last compaction was, or the start
+	samples []int64       // the revisions at the last looks; the first is a period old
+	last    int64         // revision of the last compaction
+	done    time.Duration // when the last compaction was, or the start
 }
 
-func newCompactor(c Compaction) *compactor {
-	p := &compactor{Compaction: c, interval: revisionInterval}
+func newCompactionSchedule(c Compaction) *compactionSchedule {
+	p := &compactionSchedule{Compaction: c, interval: revisionInterval}
 	if c.Period > 0 {
-		p.every = min(c.Period, periodicMost)
-		p.interval = p.every / periodicParts
+		p.every = min(c.Period, maxPeriodicInterval)
+		p.interval = p.every / periodicSamples
 		p.wait = c.Period // the first needs the revision of a whole period ago
 	}
 	return p
 }
 
-// note remembers the revision at the beginning of an interval.
-func (p *compactor) note(revision int64) {
-	p.noted = append(p.noted, revision)
-	if most := int(p.Period/p.interval) + 1; len(p.noted) > most {
-		p.noted = p.noted[1:]
+// sample remembers the revision at the beginning of an interval.
+func (p *compactionSchedule) sample(revision int64) {
+	p.samples = append(p.samples, revision)
+	if most := int(p.Period/p.interval) + 1; len(p.samples) > most {
+		p.samples = p.samples[1:]
 	}
 }
 
 // due returns the revision to compact at now, the end of an interval; 0: none.
-func (p *compactor) due(now time.Duration, revision int64) int64 {
+func (p *compactionSchedule) due(now time.Duration, revision int64) int64 {
 	if p.Period == 0 {
 		revision -= p.Revisions
 	} else {
 		if now-p.done < p.wait {
 			return 0
 		}
-		revision = p.noted[0]
+		revision = p.samples[0]
 	}
 	if revision <= 0 || revision == p.last {
 		return 0
@@ -119,7 +119,9 @@ func (p *compactor) due(now time.Duration, revision int64) int64 {
 }
 
 // compacted remembers a compaction that was done.
-func (p *compactor) compacted(now time.Duration, revision int64) { p.done, p.last = now, revision }
+func (p *compactionSchedule) compacted(now time.Duration, revision int64) {
+	p.done, p.last = now, revision
+}
 
 // compact keeps the store compacted while this member leads. The others note
 // revisions too, so that whoever leads next goes on without a gap.
@@ -127,10 +129,10 @@ func (s *Server) compact() {
 	if s.Compaction == (Compaction{}) {
 		return
 	}
-	p, start := newCompactor(s.Compaction), time.Now()
+	p, start := newCompactionSchedule(s.Compaction), time.Now()
 	for {
 		revision, _ := s.revisions()
-		p.note(revision)
+		p.sample(revision)
 		if !pause(s.life, p.interval) {
 			return
 		}

@@ -47,9 +47,9 @@ type at struct{ minute, revision int64 }
 
 // play has one revision made each minute, and returns the compactions.
 func play(c Compaction, minutes int64) (all []at) {
-	p := newCompactor(c)
+	p := newCompactionSchedule(c)
 	for now := time.Duration(0); ; {
-		p.note(1 + int64(now/time.Minute))
+		p.sample(1 + int64(now/time.Minute))
 		now += p.interval
 		minute := int64(now / time.Minute)
 		if minute > minutes {
@@ -85,10 +85,10 @@ func TestCompactorIntervals(t *testing.T) {
 // TestCompactorTriesAgain: what failed is due again after one interval, and a store
 // that does not change is compacted once.
 func TestCompactorTriesAgain(t *testing.T) {
-	p := newCompactor(Compaction{Period: 10 * time.Minute})
+	p := newCompactionSchedule(Compaction{Period: 10 * time.Minute})
 	var now time.Duration
 	look := func(revision int64) int64 {
-		p.note(revision)
+		p.sample(revision)
 		now += p.interval
 		return p.due(now, revision)
 	}

@@ -20,8 +20,8 @@ import (
 const (
 	// compareTimeout bounds a comparison: members read all their keys and values for it.
 	compareTimeout = 2 * time.Minute
-	// meetTimeout is how long a member that starts waits for a connection to another one.
-	meetTimeout = 2 * time.Second
+	// connectTimeout is how long a member that starts waits for a connection to another one.
+	connectTimeout = 2 * time.Second
 	// lagTimeout is how long another member may take to get to the revision.
 	lagTimeout = 5 * time.Second
 )
@@ -55,7 +55,7 @@ func (s *Server) digests(ctx context.Context, revision int64, meet time.Duration
 	for i := range members {
 		switch {
 		case process.ID(members[i].Replica) == s.Self:
-			all = slices.Insert(all, 0, digest{&members[i], shown(own.Sum)})
+			all = slices.Insert(all, 0, digest{&members[i], visibleHash(own.Sum)})
 		case said[i] != nil:
 			all = append(all, digest{&members[i], *said[i]})
 		}
@@ -66,14 +66,14 @@ func (s *Server) digests(ctx context.Context, revision int64, meet time.Duration
 // digestOf asks another member, which may be a little behind, or not connected yet.
 func (s *Server) digestOf(ctx context.Context, to process.ID, revision int64, meet time.Duration) *uint32 {
 	var h pb.HashKVResponse
-	begun, c := time.Now(), &linkConn{s.Group, to}
+	begun, c := time.Now(), &peerConn{s.Group, to}
 	for {
 		err := c.Invoke(ctx, pb.Maintenance_HashKV_FullMethodName, &pb.HashKVRequest{Revision: revision}, &h)
 		switch {
 		case err == nil:
 			return &h.Hash
 		case errors.Is(err, rpctypes.ErrGRPCNoLeader) && time.Since(begun) < meet:
-		case isAhead(err) && time.Since(begun) < lagTimeout:
+		case isFutureRevision(err) && time.Since(begun) < lagTimeout:
 		default:
 			return nil
 		}
@@ -83,8 +83,8 @@ func (s *Server) digestOf(ctx context.Context, to process.ID, revision int64, me
 	}
 }
 
-// isAhead reports whether a member has not applied a revision yet.
-func isAhead(err error) bool {
+// isFutureRevision reports whether a member has not applied a revision yet.
+func isFutureRevision(err error) bool {
 	return status.Convert(err).Message() == rpctypes.ErrorDesc(rpctypes.ErrGRPCFutureRev)
 }
 
@@ -97,7 +97,7 @@ func (s *Server) AgreesAtStart(ctx context.Context) error {
 	if revision <= 1 || s.Store.Sharded() {
 		return nil // nothing was written, it is still to come, or members hold different keys
 	}
-	all, err := s.digests(ctx, revision, meetTimeout)
+	all, err := s.digests(ctx, revision, connectTimeout)
 	if errors.Is(err, context.DeadlineExceeded) || len(all) == 0 {
 		return nil // a member that was removed, or others that take too long
 	}

@@ -24,7 +24,7 @@ var (
 	errLongPassword   = status.Error(codes.InvalidArgument, "etcdserver: the password is longer than 72 bytes")
 	errVerifyOnly     = status.Error(codes.FailedPrecondition,
 		"etcdserver: this member has only the public key of --auth-token: ask another for a token")
-	errDivided = status.Error(codes.Unavailable, "etcdserver: the keys were just divided into ranges: try again")
+	errSharded = status.Error(codes.Unavailable, "etcdserver: the keys were just divided into ranges: try again")
 	errNoHash  = status.Error(codes.Unimplemented,
 		"etcdserver: the members of a cluster with ranges hold different keys, so there is no hash to compare")
 	errUnsupported = status.Error(codes.Unimplemented,
@@ -74,7 +74,7 @@ var translations = []struct{ ours, theirs error }{
 	{kv.ErrCommand, errInvalidRequest},
 	{kv.ErrStale, rpctypes.ErrGRPCLeaderChanged},
 	{kv.ErrNotLessor, rpctypes.ErrGRPCLeaderChanged},
-	{kv.ErrDivided, errDivided},
+	{kv.ErrDivided, errSharded},
 	{kv.ErrClosed, rpctypes.ErrGRPCStopped},
 	// It was done, or perhaps was, but what came of it is not known any more:
 	// to a client that is a request that timed out.

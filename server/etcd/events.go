@@ -12,12 +12,12 @@ import (
 )
 
 // send sends items, in order of revision, in responses of whole revisions.
-func (t *stream) send(w *watch, items []*watchhub.Item) error {
+func (t *watchStream) send(w *watch, items []*watchhub.Item) error {
 	defer t.Metrics.Clients.Sent(len(items), time.Now())
 	w.idle, w.sent = false, items[len(items)-1].Revision()
 	t.sent = max(t.sent, w.sent)
 	for len(items) > 0 {
-		n := t.cut(items)
+		n := t.batchLen(items)
 		send := t.sendMessage
 		if t.encodes && !w.fragment {
 			send = t.sendEncoded
@@ -31,16 +31,16 @@ func (t *stream) send(w *watch, items []*watchhub.Item) error {
 }
 
 // event returns an item as a watch wants it.
-func (t *stream) event(w *watch, it *watchhub.Item) (*mvccpb.Event, error) {
+func (t *watchStream) event(w *watch, it *watchhub.Item) (*mvccpb.Event, error) {
 	if !w.Prev {
 		return it.Event, nil
 	}
-	e, err := it.WithPrevious(t.whole)
+	e, err := it.WithPrevious(t.history)
 	return e, clientError(t.to.Context(), err)
 }
 
 // sendMessage sends one response with items.
-func (t *stream) sendMessage(w *watch, items []*watchhub.Item) (err error) {
+func (t *watchStream) sendMessage(w *watch, items []*watchhub.Item) (err error) {
 	events := make([]*mvccpb.Event, len(items))
 	for i, it := range items {
 		if events[i], err = t.event(w, it); err != nil {
@@ -52,7 +52,7 @@ func (t *stream) sendMessage(w *watch, items []*watchhub.Item) (err error) {
 }
 
 // sendEncoded does as sendMessage does, with bytes of events that all watchers share.
-func (t *stream) sendEncoded(w *watch, items []*watchhub.Item) error {
+func (t *watchStream) sendEncoded(w *watch, items []*watchhub.Item) error {
 	r := &t.response
 	r.Reset()
 	r.B = appendNumber(t.appendHeader(r.B, items[len(items)-1].Revision()), fieldWatchID, w.ID)
@@ -70,9 +70,9 @@ func (t *stream) sendEncoded(w *watch, items []*watchhub.Item) error {
 	return t.to.SendMsg(r)
 }
 
-// cut returns how many items go into one response: as many whole revisions as
+// batchLen returns how many items go into one response: as many whole revisions as
 // are no larger than a request may be, and one at least.
-func (t *stream) cut(items []*watchhub.Item) int {
+func (t *watchStream) batchLen(items []*watchhub.Item) int {
 	size, whole := 0, 0
 	for i, it := range items {
 		if i > 0 && it.Revision() != items[i-1].Revision() {
@@ -87,7 +87,7 @@ func (t *stream) cut(items []*watchhub.Item) int {
 
 // sendFragments sends a response in pieces if it is too large and its client
 // can put them together.
-func (t *stream) sendFragments(w *watch, r *pb.WatchResponse) error {
+func (t *watchStream) sendFragments(w *watch, r *pb.WatchResponse) error {
 	if !w.fragment || proto.Size(r) < t.RequestBytes {
 		return t.to.Send(r)
 	}

@@ -36,7 +36,7 @@ func (s *Server) shortcut(method string, md metadata.MD) grpcserver.FastPath {
 	}
 	needsLeader := len(md.Get(rpctypes.MetadataRequireLeaderKey)) > 0
 	return func(c grpcserver.Call, request []byte) bool {
-		return !s.Store.Access().On && s.votes() && (!needsLeader || s.led()) && take(c, request)
+		return !s.Store.Access().On && s.isVoter() && (!needsLeader || s.hasLeader()) && take(c, request)
 	}
 }
 
@@ -61,11 +61,11 @@ func (s *Server) takePut(c grpcserver.Call, request []byte) bool {
 	if s.Store.Sharded() {
 		return s.takeRangePut(c, p, began)
 	}
-	bounded, cancel := s.bound(c.Context())
+	bounded, cancel := s.withTimeout(c.Context())
 	s.Group.Submit(bounded, process.Command, kv.Encode(&p), func(v any, err error) {
 		cancel()
 		r, err := resultOf(c.Context(), v, err)
-		if err == errDivided { // just now
+		if err == errSharded { // just now
 			s.continuePut(c, request, began)
 		} else {
 			s.answerPut(c, began, r, err)
@@ -91,8 +91,8 @@ func (s *Server) continuePut(c grpcserver.Call, request []byte, began time.Time)
 	c.Continue(func() (response any, err error) {
 		defer func() { s.observe(pb.KV_Put_FullMethodName, began, err) }()
 		p, _ := plainPut(request)
-		return guardedCall(c.Context(), s, &pb.PutRequest{Key: p.Key, Value: p.Value, Lease: p.Lease},
-			(&keyValues{Server: s}).Put)
+		return callAuthorized(c.Context(), s, &pb.PutRequest{Key: p.Key, Value: p.Value, Lease: p.Lease},
+			(&kvService{Server: s}).Put)
 	})
 }
 
@@ -101,15 +101,15 @@ func (s *Server) answerPut(c grpcserver.Call, began time.Time, r *kv.Result, err
 		c.Fail(err)
 		return
 	}
-	reply := drafts.Get().(*grpcserver.Encoded)
-	defer drafts.Put(reply)
+	reply := replyPool.Get().(*grpcserver.Encoded)
+	defer replyPool.Put(reply)
 	reply.Reset()
 	reply.B = s.appendHeader(reply.B, r.Revision)
 	c.Answer(reply)
 }
 
-// A get is a call that asks for one key as it is now.
-type get struct {
+// A getCall is a call that asks for one key as it is now.
+type getCall struct {
 	call  grpcserver.Call
 	key   []byte
 	began time.Time
@@ -118,8 +118,8 @@ type get struct {
 // takeGet answers a serializable get, and queues a linearizable one.
 func (s *Server) takeGet(c grpcserver.Call, request []byte) bool {
 	key, serializable, ok := plainGet(request)
-	switch g := (get{c, key, time.Now()}); {
-	case !ok || serializable && !s.recalls():
+	switch g := (getCall{c, key, time.Now()}); {
+	case !ok || serializable && !s.recovered():
 		return false
 	case s.Store.Sharded():
 		s.takeRangeGet(g)
@@ -132,7 +132,7 @@ func (s *Server) takeGet(c grpcserver.Call, request []byte) bool {
 }
 
 // answerGet answers from the store as it is now. It does not wait for the disk: a worker does that.
-func (s *Server) answerGet(g get) {
+func (s *Server) answerGet(g getCall) {
 	pair, rev := s.Store.Recall(g.key)
 	if pair == nil || s.Store.Access().On { // looked at after the read: the version may be for some users only
 		s.continueGet(g, true)
@@ -142,7 +142,7 @@ func (s *Server) answerGet(g get) {
 }
 
 // takeRangeGet gives a get to the ranges.
-func (s *Server) takeRangeGet(g get) {
+func (s *Server) takeRangeGet(g getCall) {
 	s.Ranges.Read(&kv.Range{Key: bytes.Clone(g.key)}, func(r *kv.Result) {
 		switch reply, _ := r.Reply.(*kv.RangeReply); {
 		case r.Err != nil:
@@ -160,9 +160,9 @@ func (s *Server) takeRangeGet(g get) {
 }
 
 // sendGet answers with a version, or that there is none.
-func (s *Server) sendGet(g get, pair *kv.KeyValue, rev int64) {
-	reply := drafts.Get().(*grpcserver.Encoded)
-	defer drafts.Put(reply)
+func (s *Server) sendGet(g getCall, pair *kv.KeyValue, rev int64) {
+	reply := replyPool.Get().(*grpcserver.Encoded)
+	defer replyPool.Put(reply)
 	reply.Reset()
 	if reply.B = s.appendHeader(reply.B, rev); pair.Version > 0 {
 		reply.B = appendRangeEnd(appendKeyValue(reply.B, pair), 1, false)
@@ -172,11 +172,11 @@ func (s *Server) sendGet(g get, pair *kv.KeyValue, rev int64) {
 }
 
 // continueGet has a worker answer a get as the handler does. If the store is fresh enough for it, it needs no barrier.
-func (s *Server) continueGet(g get, fresh bool) {
+func (s *Server) continueGet(g getCall, fresh bool) {
 	g.call.Continue(func() (response any, err error) {
 		defer func() { s.observe(pb.KV_Range_FullMethodName, g.began, err) }()
-		r, keys := &pb.RangeRequest{Key: g.key}, &keyValues{Server: s}
-		return s.guarded(g.call.Context(), r, func(ctx context.Context, _ any) (any, error) {
+		r, keys := &pb.RangeRequest{Key: g.key}, &kvService{Server: s}
+		return s.runAuthorized(g.call.Context(), r, func(ctx context.Context, _ any) (any, error) {
 			if fresh {
 				return keys.read(ctx, rangeOf(r))
 			}
@@ -193,12 +193,12 @@ const roundInterval = 2 * time.Millisecond
 // its gets have come.
 type getQueue struct {
 	mu      sync.Mutex
-	waiting []get
+	waiting []getCall
 	rounds  int         // under way
 	timer   *time.Timer // begins another round for those that wait
 }
 
-func (s *Server) queueGet(g get) {
+func (s *Server) queueGet(g getCall) {
 	q := &s.gets
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -224,7 +224,7 @@ func (s *Server) addRound() {
 // runRounds answers the gets that wait, until none does.
 func (s *Server) runRounds() {
 	q := &s.gets
-	var gets []get
+	var gets []getCall
 	for {
 		clear(gets)
 		q.mu.Lock()
@@ -242,8 +242,8 @@ func (s *Server) runRounds() {
 }
 
 // runRound answers gets after one barrier. If that takes long, each get waits by itself, within its own deadline.
-func (s *Server) runRound(gets []get) {
-	short := &bounded{Context: s.life, at: time.Now().Add(s.Election / 2)}
+func (s *Server) runRound(gets []getCall) {
+	short := &lazyDeadline{Context: s.life, at: time.Now().Add(s.Election / 2)}
 	err := s.Group.SharedBarrier(short, len(gets))
 	short.end()
 	for _, g := range gets {

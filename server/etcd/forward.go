@@ -98,7 +98,7 @@ func atLeader[T any](
 	here func(ctx context.Context, epoch uint64) (T, error),
 	there func(ctx context.Context, c grpc.ClientConnInterface) (T, error),
 ) (result T, err error) {
-	bounded, cancel := s.bound(ctx)
+	bounded, cancel := s.withTimeout(ctx)
 	defer cancel()
 	if s.Byzantine { // the leader's word is that of one member, who may lie
 		return here(bounded, 0)
@@ -112,7 +112,7 @@ func atLeader[T any](
 		case isForwarded(ctx):
 			return result, rpctypes.ErrGRPCNotLeader
 		case st.Leader != 0:
-			result, err = there(bounded, &linkConn{s.Group, st.Leader})
+			result, err = there(bounded, &peerConn{s.Group, st.Leader})
 			if errors.Is(err, node.ErrEarlier) {
 				var conn *grpc.ClientConn
 				if conn, err = s.leaderConn(st.Leader); err == nil {
@@ -121,7 +121,7 @@ func atLeader[T any](
 				}
 			}
 		}
-		if err == nil || !again(err) {
+		if err == nil || !isRetryable(err) {
 			return result, err
 		}
 		wait, stop := context.WithTimeout(bounded, forwardPause)
@@ -140,9 +140,9 @@ func isForwarded(ctx context.Context) bool {
 	return len(metadata.ValueFromIncomingContext(ctx, forwarded)) > 0
 }
 
-// again reports whether the call that failed so was not done, and another
+// isRetryable reports whether the call that failed so was not done, and another
 // member may do it.
-func again(err error) bool {
+func isRetryable(err error) bool {
 	if errors.Is(err, errNoAddress) || errors.Is(err, kv.ErrNotLessor) {
 		return true
 	}

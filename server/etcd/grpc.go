@@ -28,7 +28,7 @@ const (
 // it after. Every service of that server gets the checks of Guard, including those that are added later.
 func (s *Server) GRPCServer(o grpcserver.Options) *grpcserver.Server {
 	f := grpcserver.New(grpcserver.Options{
-		Unary: s.frontUnary, Stream: s.stream, FastPath: s.shortcut, Began: o.Began, Refused: o.Refused, TLS: o.TLS,
+		Unary: s.scanningUnary, Stream: s.stream, FastPath: s.shortcut, Began: o.Began, Refused: o.Refused, TLS: o.TLS,
 		MaxRequestBytes: s.RequestBytes + overheadBytes, MaxStreams: s.Streams,
 		PingMin: s.PingMin, PingInterval: s.PingInterval, PingTimeout: s.PingTimeout,
 	})
@@ -41,16 +41,16 @@ func (s *Server) Register(to grpc.ServiceRegistrar) { s.register(s.Guard(to), fa
 
 // register adds the services to a registrar that applies the checks. Encodes says that it takes a grpcserver.Encoded.
 func (s *Server) register(to grpc.ServiceRegistrar, encodes bool) {
-	pb.RegisterKVServer(to, &keyValues{Server: s})
-	pb.RegisterWatchServer(to, &watches{Server: s, encodes: encodes})
-	pb.RegisterLeaseServer(to, &leases{Server: s})
-	pb.RegisterClusterServer(to, &cluster{Server: s})
-	pb.RegisterMaintenanceServer(to, &maintenance{Server: s})
+	pb.RegisterKVServer(to, &kvService{Server: s})
+	pb.RegisterWatchServer(to, &watchService{Server: s, encodes: encodes})
+	pb.RegisterLeaseServer(to, &leaseService{Server: s})
+	pb.RegisterClusterServer(to, &clusterService{Server: s})
+	pb.RegisterMaintenanceServer(to, &maintenanceService{Server: s})
 	pb.RegisterAuthServer(to, &authService{Server: s})
 	concurrency.Register(to, concurrency.Handlers{
-		KV: &guardedKeys{&keyValues{Server: s}}, Lease: &leases{Server: s}, Watch: &watches{Server: s},
+		KV: &authorizedKV{&kvService{Server: s}}, Lease: &leaseService{Server: s}, Watch: &watchService{Server: s},
 	})
-	bftstream.Register(to, &batched{s})
+	bftstream.Register(to, &batchService{s})
 	grpc_health_v1.RegisterHealthServer(to, s.health)
 }
 
@@ -63,9 +63,9 @@ func (s *Server) unary(
 		defer func() { s.Observe(info.FullMethod, time.Since(start), err) }()
 	}
 	switch {
-	case s.learns() && !forLearners(r):
+	case s.isLearner() && !allowedOnLearner(r):
 		return nil, rpctypes.ErrGRPCNotSupportedForLearner
-	case requiresLeader(ctx) && !s.led():
+	case requiresLeader(ctx) && !s.hasLeader():
 		return nil, rpctypes.ErrGRPCNoLeader
 	}
 	leave, ok := s.takeOn(r)
@@ -73,15 +73,15 @@ func (s *Server) unary(
 		return nil, rpctypes.ErrGRPCRequestTooManyRequests
 	}
 	defer leave()
-	return s.guarded(ctx, r, handle)
+	return s.runAuthorized(ctx, r, handle)
 }
 
-// frontUnary is unary with the encoded and streamed range responses that only package front can send.
-func (s *Server) frontUnary(
+// scanningUnary is unary with the encoded and streamed range responses that only package front can send.
+func (s *Server) scanningUnary(
 	ctx context.Context, r any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
 ) (any, error) {
 	if q, ok := r.(*pb.RangeRequest); ok && len(q.GetRangeEnd()) > 0 && s.scans(q) {
-		handle = func(ctx context.Context, _ any) (any, error) { return (&keyValues{Server: s}).anyRange(ctx, q) }
+		handle = func(ctx context.Context, _ any) (any, error) { return (&kvService{Server: s}).scanRange(ctx, q) }
 	}
 	return s.unary(ctx, r, info, handle)
 }
@@ -90,8 +90,8 @@ func (s *Server) frontUnary(
 // while it is read.
 func (s *Server) scans(r *pb.RangeRequest) bool { return !r.GetCountOnly() && rangeOf(r).Streams() }
 
-// forLearners reports whether one who does not vote yet may answer.
-func forLearners(r any) bool {
+// allowedOnLearner reports whether one who does not vote yet may answer.
+func allowedOnLearner(r any) bool {
 	switch r := r.(type) {
 	case *pb.StatusRequest, *grpc_health_v1.HealthCheckRequest:
 		return true
@@ -106,7 +106,7 @@ func requiresLeader(ctx context.Context) bool {
 	return len(v) > 0 && v[0] == rpctypes.MetadataHasLeader
 }
 
-func (s *Server) led() bool {
+func (s *Server) hasLeader() bool {
 	st, _ := s.Group.Status()
 	return st.Leader != 0
 }
@@ -122,15 +122,15 @@ func (s *Server) stream(
 	}
 	learns := info.FullMethod == pb.Maintenance_Snapshot_FullMethodName ||
 		info.FullMethod == grpc_health_v1.Health_Watch_FullMethodName
-	if !learns && s.learns() {
+	if !learns && s.isLearner() {
 		return rpctypes.ErrGRPCNotSupportedForLearner
 	}
 	to = s.counted(to, info.FullMethod)
-	to = &guardedStream{to, s}
+	to = &authorizedStream{to, s}
 	if !requiresLeader(to.Context()) {
 		return handle(service, to)
 	}
-	if !s.led() {
+	if !s.hasLeader() {
 		return rpctypes.ErrGRPCNoLeader
 	}
 	ctx, cancel := context.WithCancelCause(to.Context())
@@ -143,16 +143,16 @@ func (s *Server) stream(
 		case <-ctx.Done():
 		}
 	}()
-	return handle(service, &ledStream{to, ctx})
+	return handle(service, &contextStream{to, ctx})
 }
 
-// A ledStream ends with its own context.
-type ledStream struct {
+// A contextStream ends with its own context.
+type contextStream struct {
 	grpc.ServerStream
 	ctx context.Context
 }
 
-func (l *ledStream) Context() context.Context { return l.ctx }
+func (l *contextStream) Context() context.Context { return l.ctx }
 
 // A countedStream counts the messages of a stream.
 type countedStream struct {

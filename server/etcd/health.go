@@ -138,13 +138,13 @@ func (s *Server) serializableRead(context.Context) error {
 
 // linearizableRead also requires that the member is listed as started, so that /health and /readyz both imply it.
 func (s *Server) linearizableRead(ctx context.Context) error {
-	if !s.led() {
+	if !s.hasLeader() {
 		return rpctypes.ErrGRPCNoLeader // whoever asks need not wait for one
 	}
 	if err := s.barrier(ctx); err != nil {
 		return err
 	}
-	bounded, cancel := s.bound(ctx)
+	bounded, cancel := s.withTimeout(ctx)
 	defer cancel()
 	if !s.AwaitRecord(bounded) {
 		return errUnlisted
@@ -165,7 +165,7 @@ func (s *Server) noCorruption(context.Context) error {
 }
 
 func (s *Server) nonLearner(context.Context) error {
-	if !s.votes() {
+	if !s.isVoter() {
 		return errors.New("this member is not a voter (yet)")
 	}
 	return nil

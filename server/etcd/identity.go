@@ -70,10 +70,10 @@ func (s *Server) identify(ctx context.Context, t *auth.Table) (auth.Identity, er
 	return auth.Identity{}, auth.ErrNoName
 }
 
-// admit returns the context of a request with whose it is, or why the request may not be done. What goes
+// authorize returns the context of a request with whose it is, or why the request may not be done. What goes
 // through the log is decided there: see kv.As.
-func (s *Server) admit(ctx context.Context, t *auth.Table, r any) (context.Context, error) {
-	if !t.On || isFree(r) {
+func (s *Server) authorize(ctx context.Context, t *auth.Table, r any) (context.Context, error) {
+	if !t.On || isPublic(r) {
 		return ctx, nil
 	}
 	who, err := s.identify(ctx, t)
@@ -83,8 +83,8 @@ func (s *Server) admit(ctx context.Context, t *auth.Table, r any) (context.Conte
 	return context.WithValue(ctx, identityKey{}, who), s.permit(t, who, r)
 }
 
-// isFree reports whether a request may be anybody's.
-func isFree(r any) bool {
+// isPublic reports whether a request may be anybody's.
+func isPublic(r any) bool {
 	switch r.(type) {
 	case *pb.AuthenticateRequest, *pb.AuthStatusRequest, *grpc_health_v1.HealthCheckRequest,
 		*grpc_health_v1.HealthListRequest, *pb.WatchRequest, // watches are told by their own responses
@@ -129,13 +129,13 @@ func (s *Server) permit(t *auth.Table, who auth.Identity, r any) error {
 	return err
 }
 
-// guarded does a request if it may be done. The answer to a reader is made again if users or roles changed
+// runAuthorized does a request if it may be done. The answer to a reader is made again if users or roles changed
 // meanwhile: it may hold what was written after a permission was taken away.
-func (s *Server) guarded(ctx context.Context, r any, do grpc.UnaryHandler) (any, error) {
+func (s *Server) runAuthorized(ctx context.Context, r any, do grpc.UnaryHandler) (any, error) {
 	refused := false
 	for {
 		t := s.Store.Access()
-		named, err := s.admit(ctx, t, r)
+		named, err := s.authorize(ctx, t, r)
 		if err != nil {
 			// This member may be the last to hear that the request is allowed.
 			if refused || s.barrier(ctx) != nil || s.Store.Access() == t {
@@ -145,7 +145,7 @@ func (s *Server) guarded(ctx context.Context, r any, do grpc.UnaryHandler) (any,
 			continue
 		}
 		response, err := do(named, r)
-		if s.Store.Access() == t || !reads(r) || ctx.Err() != nil {
+		if s.Store.Access() == t || !isRead(r) || ctx.Err() != nil {
 			return response, err
 		}
 		if c, ok := response.(io.Closer); ok {
@@ -154,8 +154,8 @@ func (s *Server) guarded(ctx context.Context, r any, do grpc.UnaryHandler) (any,
 	}
 }
 
-// reads reports whether a request shows its client something, and does nothing else.
-func reads(r any) bool {
+// isRead reports whether a request shows its client something, and does nothing else.
+func isRead(r any) bool {
 	switch r := r.(type) {
 	case *pb.RangeRequest, *pb.LeaseTimeToLiveRequest, *pb.LeaseLeasesRequest, *pb.AuthUserGetRequest,
 		*pb.AuthRoleGetRequest, *pb.AuthUserListRequest, *pb.AuthRoleListRequest, *pb.MemberListRequest:
@@ -167,21 +167,21 @@ func reads(r any) bool {
 	return false
 }
 
-// guardedKeys are for services of this member that ask for keys as their clients.
-type guardedKeys struct{ *keyValues }
+// authorizedKV are for services of this member that ask for keys as their clients.
+type authorizedKV struct{ *kvService }
 
-func (g *guardedKeys) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
-	return guardedCall(ctx, g.Server, r, g.keyValues.Range)
+func (g *authorizedKV) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
+	return callAuthorized(ctx, g.Server, r, g.kvService.Range)
 }
 
-func (g *guardedKeys) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
-	return guardedCall(ctx, g.Server, r, g.keyValues.Txn)
+func (g *authorizedKV) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
+	return callAuthorized(ctx, g.Server, r, g.kvService.Txn)
 }
 
-func guardedCall[Q, A any](
+func callAuthorized[Q, A any](
 	ctx context.Context, s *Server, r Q, do func(context.Context, Q) (A, error),
 ) (a A, err error) {
-	_, err = s.guarded(ctx, r, func(ctx context.Context, _ any) (any, error) {
+	_, err = s.runAuthorized(ctx, r, func(ctx context.Context, _ any) (any, error) {
 		var err error
 		a, err = do(ctx, r)
 		return nil, err
@@ -189,28 +189,28 @@ func guardedCall[Q, A any](
 	return a, err
 }
 
-// A guardedStream checks each request of a stream.
-type guardedStream struct {
+// A authorizedStream checks each request of a stream.
+type authorizedStream struct {
 	grpc.ServerStream
 	s *Server
 }
 
-func (g *guardedStream) RecvMsg(m any) error {
+func (g *authorizedStream) RecvMsg(m any) error {
 	if err := g.ServerStream.RecvMsg(m); err != nil {
 		return err
 	}
-	_, err := g.s.admit(g.Context(), g.s.Store.Access(), m)
+	_, err := g.s.authorize(g.Context(), g.s.Store.Access(), m)
 	return clientError(g.Context(), err)
 }
 
-// stillReads returns an error unless the client of a stream may read keys now.
-func (s *Server) stillReads(ctx context.Context, r *pb.RangeRequest) error {
-	_, err := s.admit(ctx, s.Store.Access(), r)
+// recheckRead returns an error unless the client of a stream may read keys now.
+func (s *Server) recheckRead(ctx context.Context, r *pb.RangeRequest) error {
+	_, err := s.authorize(ctx, s.Store.Access(), r)
 	return clientError(ctx, err)
 }
 
-// showsKeys returns an error unless the client of a call may read all of some keys.
-func (s *Server) showsKeys(ctx context.Context, keys [][]byte) error {
+// permitKeys returns an error unless the client of a call may read all of some keys.
+func (s *Server) permitKeys(ctx context.Context, keys [][]byte) error {
 	who, named := identityOf(ctx)
 	if !named {
 		return nil // a member asks for its client, or nobody is asked who he is

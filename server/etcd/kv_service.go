@@ -13,18 +13,18 @@ import (
 	"althing/server/kv"
 )
 
-// keyValues is the service etcdserverpb.KV.
-type keyValues struct {
+// kvService is the service etcdserverpb.KV.
+type kvService struct {
 	pb.UnimplementedKVServer
 	*Server
 }
 
-func (s *keyValues) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
+func (s *kvService) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
 	q := rangeOf(r)
 	if err := kv.Validate(q, 0); err != nil {
 		return nil, clientError(ctx, err)
 	}
-	if err := s.fresh(ctx, r.GetSerializable()); err != nil {
+	if err := s.waitReadable(ctx, r.GetSerializable()); err != nil {
 		return nil, err
 	}
 	if err := s.awaitRevision(ctx); err != nil {
@@ -34,7 +34,7 @@ func (s *keyValues) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRes
 }
 
 // read does a valid Range on the store as it is.
-func (s *keyValues) read(ctx context.Context, q *kv.Range) (*pb.RangeResponse, error) {
+func (s *kvService) read(ctx context.Context, q *kv.Range) (*pb.RangeResponse, error) {
 	reply, err := readOp(ctx, s.Server, q, s.Store.Range)
 	if err != nil {
 		return nil, clientError(ctx, err)
@@ -42,7 +42,7 @@ func (s *keyValues) read(ctx context.Context, q *kv.Range) (*pb.RangeResponse, e
 	return pbRange(s.header(reply.Revision), reply), nil
 }
 
-func (s *keyValues) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
+func (s *kvService) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
 	c := putOf(r)
 	if err := kv.Validate(c, 0); err != nil {
 		return nil, clientError(ctx, err)
@@ -58,7 +58,7 @@ func (s *keyValues) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse,
 	return response, nil
 }
 
-func (s *keyValues) DeleteRange(
+func (s *kvService) DeleteRange(
 	ctx context.Context, r *pb.DeleteRangeRequest,
 ) (*pb.DeleteRangeResponse, error) {
 	c := deleteOf(r)
@@ -76,7 +76,7 @@ func (s *keyValues) DeleteRange(
 	return response, nil
 }
 
-func (s *keyValues) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
+func (s *kvService) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
 	t, err := txnOf(r, 0)
 	if err == nil {
 		err = kv.Validate(t, s.TxnOps)
@@ -95,7 +95,7 @@ func (s *keyValues) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse,
 		}
 		return pbTxn(s.header(result.Revision), reply), nil
 	}
-	if err := s.fresh(ctx, serializable(r)); err != nil {
+	if err := s.waitReadable(ctx, serializable(r)); err != nil {
 		return nil, err
 	}
 	reply, err := readOp(ctx, s.Server, t, s.Store.Txn)
@@ -105,7 +105,7 @@ func (s *keyValues) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse,
 	return pbTxn(s.header(reply.Revision), reply), nil
 }
 
-func (s *keyValues) Compact(
+func (s *kvService) Compact(
 	ctx context.Context, r *pb.CompactionRequest,
 ) (*pb.CompactionResponse, error) {
 	result, err := s.compactOrRaise(ctx, r.GetRevision())
@@ -127,13 +127,13 @@ const firstChunkKeys = 10
 
 // RangeStream implements pb.KVServer: a Range in pieces that, merged, are its
 // response. All are of one revision. Only the last has header, count and more.
-func (s *keyValues) RangeStream(r *pb.RangeRequest, to pb.KV_RangeStreamServer) error {
+func (s *kvService) RangeStream(r *pb.RangeRequest, to pb.KV_RangeStreamServer) error {
 	ctx := to.Context()
 	q := rangeOf(r)
 	if err := kv.Validate(q, 0); err != nil {
 		return clientError(ctx, err)
 	}
-	if err := s.fresh(ctx, r.GetSerializable()); err != nil {
+	if err := s.waitReadable(ctx, r.GetSerializable()); err != nil {
 		return err
 	}
 	if !q.Streams() || s.Store.Sharded() { // sorted, filtered or from ranges: all of it has to be in memory first
@@ -141,7 +141,7 @@ func (s *keyValues) RangeStream(r *pb.RangeRequest, to pb.KV_RangeStreamServer) 
 		if err != nil {
 			return clientError(ctx, err)
 		}
-		if err := s.stillReads(ctx, r); err != nil {
+		if err := s.recheckRead(ctx, r); err != nil {
 			return err
 		}
 		next, stop := iter.Pull(slices.Values(reply.KVs))
@@ -155,7 +155,7 @@ func (s *keyValues) RangeStream(r *pb.RangeRequest, to pb.KV_RangeStreamServer) 
 	if err != nil {
 		return clientError(ctx, err)
 	}
-	if err := s.stillReads(ctx, r); err != nil { // no later change can be in scan
+	if err := s.recheckRead(ctx, r); err != nil { // no later change can be in scan
 		_ = scan.Close() // the first error is the one to tell
 		return err
 	}
@@ -175,7 +175,7 @@ func (s *keyValues) RangeStream(r *pb.RangeRequest, to pb.KV_RangeStreamServer) 
 }
 
 // sendChunks sends all that next gives but what is to go with the last response.
-func (s *keyValues) sendChunks(
+func (s *kvService) sendChunks(
 	next func() (kv.KeyValue, bool), to pb.KV_RangeStreamServer,
 ) (chunk []kv.KeyValue, err error) {
 	most, size := firstChunkKeys, 0

@@ -9,25 +9,25 @@ import (
 	"althing/server/kv"
 )
 
-// leadership tells streams whether the cluster has a leader.
-type leadership struct {
+// leaderMonitor tells streams whether the cluster has a leader.
+type leaderMonitor struct {
 	mu    sync.Mutex
 	lost  chan struct{} // closed after a long time without a leader
 	since time.Time     // a leader has been known without a long break; zero: there is none
 }
 
-func newLeadership() *leadership { return &leadership{lost: make(chan struct{})} }
+func newLeadership() *leaderMonitor { return &leaderMonitor{lost: make(chan struct{})} }
 
 // watch returns a channel that is closed once there has been no leader for
 // three elections: clients that require one are then sent elsewhere.
-func (l *leadership) watch() <-chan struct{} {
+func (l *leaderMonitor) watch() <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.lost
 }
 
-// lasts returns how long there has been a leader without a long break.
-func (l *leadership) lasts() time.Duration {
+// stableFor returns how long there has been a leader without a long break.
+func (l *leaderMonitor) stableFor() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.since.IsZero() {
@@ -36,7 +36,7 @@ func (l *leadership) lasts() time.Duration {
 	return time.Since(l.since)
 }
 
-func (l *leadership) set(led bool) {
+func (l *leaderMonitor) set(led bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !led {
@@ -96,7 +96,7 @@ func (s *Server) followLeader() {
 		}
 		led = st.Leader != 0
 		if st.Leader == s.Self && !s.Byzantine {
-			s.reign(changed)
+			s.runEpoch(changed)
 			continue
 		}
 		select {
@@ -108,10 +108,10 @@ func (s *Server) followLeader() {
 	}
 }
 
-// reign keeps the deadlines of leases until changed is closed. That a lease has
+// runEpoch keeps the deadlines of leases until changed is closed. That a lease has
 // run out takes effect through the log alone, and only in the reign that
 // decided it: so it does no harm if two believe that they reign.
-func (s *Server) reign(changed <-chan struct{}) {
+func (s *Server) runEpoch(changed <-chan struct{}) {
 	ctx, cancel := context.WithCancel(s.life)
 	defer cancel()
 	go func() {
@@ -161,12 +161,12 @@ func (s *Server) keepLeases(ctx context.Context, lessor *kv.Lessor) {
 				s.Metrics.Clients.Expired.Add(float64(len(c.Leases)))
 			}
 		}
-		s.recordLeases(ctx)
+		s.checkpoint(ctx)
 	}
 }
 
-// recordLeases records what leases have left, of those for which it is due.
-func (s *Server) recordLeases(ctx context.Context) {
+// checkpoint records what leases have left, of those for which it is due.
+func (s *Server) checkpoint(ctx context.Context) {
 	if s.Byzantine {
 		return
 	}
@@ -181,21 +181,21 @@ func (s *Server) recordLeases(ctx context.Context) {
 	}
 }
 
-// handOverPatience bounds how long leases are recorded before another member leads.
-const handOverPatience = time.Second
+// checkpointTimeout bounds how long leases are recorded before another member leads.
+const checkpointTimeout = time.Second
 
 // BeforeHandOver records what all leases have left. Whoever has another member lead calls
 // it first: a lease whose client is gone would have its whole time again.
 func (s *Server) BeforeHandOver(ctx context.Context) {
-	bounded, cancel := context.WithTimeout(ctx, handOverPatience)
+	bounded, cancel := context.WithTimeout(ctx, checkpointTimeout)
 	defer cancel()
 	s.Store.Lessor().RecordAll()
-	s.recordLeases(bounded)
+	s.checkpoint(bounded)
 }
 
 // decide proposes a decision of this reign, and returns whether it has taken effect.
 func (s *Server) decide(ctx context.Context, c kv.Command) bool {
-	bounded, cancel := s.bound(ctx)
+	bounded, cancel := s.withTimeout(ctx)
 	defer cancel()
 	v, err := s.Group.Do(bounded, process.Command, kv.Encode(c))
 	if err != nil {

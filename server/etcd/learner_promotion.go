@@ -17,9 +17,9 @@ const (
 	// maxLag is how many entries a member may lack when it gets its vote: from
 	// then on a decision may have to wait for it.
 	maxLag = 1000
-	// settleInterval is how often the leader looks. Whoever adds a member and stops
+	// promotionInterval is how often the leader looks. Whoever adds a member and stops
 	// another soon after relies on the new one's vote.
-	settleInterval = 100 * time.Millisecond
+	promotionInterval = 100 * time.Millisecond
 )
 
 // A step is one difference between the group and the member records. A new voter
@@ -34,10 +34,10 @@ type step struct {
 type stepKind uint8
 
 const (
-	nothing  stepKind = iota
-	giveVote          // the record is of a voter, and the replica is a learner
-	setVoter          // the record is of a learner, and the replica votes
-	forget            // the replica is not in the group
+	noStep         stepKind = iota
+	promoteReplica          // the record is of a voter, and the replica is a learner
+	markVoter               // the record is of a learner, and the replica votes
+	dropRecord              // the replica is not in the group
 )
 
 // nextStep returns the first step that can be made now.
@@ -47,26 +47,26 @@ func (ro *roster) nextStep() step {
 		id := process.ID(m.Replica)
 		switch votes := ro.group.Votes(id); {
 		case !ro.group.Has(id):
-			return step{forget, m.ID}
+			return step{dropRecord, m.ID}
 		case m.Learner && votes:
-			return step{setVoter, m.ID}
+			return step{markVoter, m.ID}
 		case !m.Learner && !votes && ro.caughtUp(id):
-			return step{giveVote, m.ID}
+			return step{promoteReplica, m.ID}
 		}
 	}
 	return step{}
 }
 
-// take plans a step.
-func (ro *roster) take(s step) (c kv.MemberChange) {
+// plan plans a step.
+func (ro *roster) plan(s step) (c kv.MemberChange) {
 	m := ro.find(s.member)
 	switch s.kind {
-	case giveVote:
+	case promoteReplica:
 		ro.promote(process.ID(m.Replica))
-	case setVoter:
+	case markVoter:
 		m.Learner = false
 		c.Upsert = m
-	case forget:
+	case dropRecord:
 		c.Remove = m.ID
 	}
 	return c
@@ -75,14 +75,14 @@ func (ro *roster) take(s step) (c kv.MemberChange) {
 // caughtUp reports whether a learner is well and has nearly all of the log.
 func (ro *roster) caughtUp(id process.ID) bool {
 	i := slices.IndexFunc(ro.progress, func(p process.Progress) bool { return p.ID == id })
-	return i >= 0 && ro.well(id) && ro.progress[i].Match > 0 && ro.progress[i].Match+maxLag >= ro.commit
+	return i >= 0 && ro.isHealthy(id) && ro.progress[i].Match > 0 && ro.progress[i].Match+maxLag >= ro.commit
 }
 
 // settle changes the group until it matches the member records, while this member
 // leads.
 func (s *Server) settle() {
 	var last step
-	for pause(s.life, settleInterval) {
+	for pause(s.life, promotionInterval) {
 		epoch, ok := s.leading()
 		if !ok || s.Admits {
 			last = step{}
@@ -91,7 +91,7 @@ func (s *Server) settle() {
 		next := s.roster().nextStep()
 		// Records and group are not read at one moment, so that a record has no
 		// replica must be seen twice.
-		if next.kind != nothing && (next.kind != forget || next == last) {
+		if next.kind != noStep && (next.kind != dropRecord || next == last) {
 			s.makeStep(epoch, next)
 		}
 		last = next
@@ -102,21 +102,21 @@ func (s *Server) makeStep(epoch uint64, next step) {
 	ctx, cancel := context.WithTimeout(s.life, s.timeout())
 	defer cancel()
 	made := false
-	err := (&cluster{Server: s}).change(ctx, epoch, func(ro *roster) (kv.MemberChange, error) {
+	err := (&clusterService{Server: s}).change(ctx, epoch, func(ro *roster) (kv.MemberChange, error) {
 		if made = ro.nextStep() == next; !made {
 			return kv.MemberChange{}, errOvertaken
 		}
-		return ro.take(next), nil
+		return ro.plan(next), nil
 	})
 	switch {
 	case err == nil:
 		s.Log.Info([...]string{
-			giveVote: "the member has caught up and is now a voter",
-			setVoter: "the member list now shows the member as a voter",
-			forget:   "removed the member from the member list, because it is not in the group",
+			promoteReplica: "the member has caught up and is now a voter",
+			markVoter:      "the member list now shows the member as a voter",
+			dropRecord:     "removed the member from the member list, because it is not in the group",
 		}[next.kind], "member", fmt.Sprintf("%x", next.member))
 	case made && s.life.Err() == nil:
 		s.Log.Warn("could not yet apply the member list to the group: retrying",
-			"member", fmt.Sprintf("%x", next.member), "error", err, "pause", settleInterval)
+			"member", fmt.Sprintf("%x", next.member), "error", err, "pause", promotionInterval)
 	}
 }

@@ -20,9 +20,9 @@ import (
 	"althing/server/kv/auth"
 )
 
-// leases is the service etcdserverpb.Lease. That a lease is granted or revoked
+// leaseService is the service etcdserverpb.Lease. That a lease is granted or revoked
 // goes through the log; how long it has left only the leader knows.
-type leases struct {
+type leaseService struct {
 	pb.UnimplementedLeaseServer
 	*Server
 }
@@ -35,7 +35,7 @@ func (s *Server) minTTL() int64 {
 
 // LeaseGrant implements pb.LeaseServer. It raises a TTL that is too short; the
 // response tells.
-func (s *leases) LeaseGrant(
+func (s *leaseService) LeaseGrant(
 	ctx context.Context, r *pb.LeaseGrantRequest,
 ) (*pb.LeaseGrantResponse, error) {
 	if r.GetTTL() > kv.MaxTTL {
@@ -60,7 +60,7 @@ func (s *leases) LeaseGrant(
 	}
 }
 
-func (s *leases) LeaseRevoke(
+func (s *leaseService) LeaseRevoke(
 	ctx context.Context, r *pb.LeaseRevokeRequest,
 ) (*pb.LeaseRevokeResponse, error) {
 	result, err := s.propose(ctx, &kv.LeaseRevoke{IDs: []int64{r.GetID()}})
@@ -72,7 +72,7 @@ func (s *leases) LeaseRevoke(
 
 // LeaseKeepAlive implements pb.LeaseServer: one response for each request, with
 // a TTL of 0 for a lease that there is not, or not any more.
-func (s *leases) LeaseKeepAlive(to pb.Lease_LeaseKeepAliveServer) error {
+func (s *leaseService) LeaseKeepAlive(to pb.Lease_LeaseKeepAliveServer) error {
 	// Recv knows nothing of the loss of a leader: it waits on its own goroutine,
 	// which ends when the stream has.
 	done := make(chan error, 1)
@@ -102,7 +102,7 @@ func (s *leases) LeaseKeepAlive(to pb.Lease_LeaseKeepAliveServer) error {
 	}
 }
 
-func (s *leases) keepAlive(to pb.Lease_LeaseKeepAliveServer, id int64) error {
+func (s *leaseService) keepAlive(to pb.Lease_LeaseKeepAliveServer, id int64) error {
 	// The revision is that before the renewal: what a client sees at a later
 	// one, it may take to have happened after.
 	response := &pb.LeaseKeepAliveResponse{Header: s.headerNow(), ID: id}
@@ -133,7 +133,7 @@ func (s *Server) renewAtLeader(ctx context.Context, id int64) (ttl int64, err er
 	return atLeader(ctx, s,
 		func(ctx context.Context, epoch uint64) (int64, error) { return s.renew(ctx, epoch, id) },
 		func(ctx context.Context, c grpc.ClientConnInterface) (int64, error) {
-			ttl, err := renewThere(ctx, c, id)
+			ttl, err := renewRemotely(ctx, c, id)
 			if err == nil && ttl > 0 || err != nil && !errors.Is(err, rpctypes.ErrGRPCLeaseNotFound) {
 				return ttl, err
 			}
@@ -146,7 +146,7 @@ func (s *Server) renewAtLeader(ctx context.Context, id int64) (ttl int64, err er
 
 // renew gives a lease its full time from now, and returns it in seconds.
 func (s *Server) renew(ctx context.Context, epoch uint64, id int64) (ttl int64, err error) {
-	if err := s.knowLease(ctx, id); err != nil {
+	if err := s.syncLease(ctx, id); err != nil {
 		return 0, err
 	}
 	ttl, clear, err := s.Store.Lessor().KeepAlive(id)
@@ -176,41 +176,41 @@ func (s *Server) renew(ctx context.Context, epoch uint64, id int64) (ttl int64, 
 	return ttl, err
 }
 
-// knowLease sees to it that a lease granted a moment ago, through another
+// syncLease sees to it that a lease granted a moment ago, through another
 // member, is known here before one says that there is none.
-func (s *Server) knowLease(ctx context.Context, id int64) error {
+func (s *Server) syncLease(ctx context.Context, id int64) error {
 	if _, ok := s.Store.Lease(id); ok {
 		return nil
 	}
 	return s.barrier(ctx)
 }
 
-func renewThere(ctx context.Context, c grpc.ClientConnInterface, id int64) (ttl int64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, answerPatience)
+func renewRemotely(ctx context.Context, c grpc.ClientConnInterface, id int64) (ttl int64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
 	defer cancel()
-	if l, ok := c.(*linkConn); ok {
+	if l, ok := c.(*peerConn); ok {
 		r := new(pb.LeaseKeepAliveResponse)
 		err := l.Invoke(ctx, pb.Lease_LeaseKeepAlive_FullMethodName, &pb.LeaseKeepAliveRequest{ID: id}, r)
-		return r.GetTTL(), harmless(err)
+		return r.GetTTL(), asRetryable(err)
 	}
 	call, err := pb.NewLeaseClient(c).LeaseKeepAlive(ctx)
 	if err != nil {
-		return 0, harmless(err)
+		return 0, asRetryable(err)
 	}
 	if err := call.Send(&pb.LeaseKeepAliveRequest{ID: id}); err != nil && !errors.Is(err, io.EOF) {
-		return 0, harmless(err)
+		return 0, asRetryable(err)
 	}
 	r, err := call.Recv() // and this tells why, if Send found the stream ended
-	return r.GetTTL(), harmless(err)
+	return r.GetTTL(), asRetryable(err)
 }
 
-// answerPatience bounds one try of a call that is passed on and does no harm if it is
+// forwardTimeout bounds one try of a call that is passed on and does no harm if it is
 // done twice: its answer may be lost with a connection.
-const answerPatience = 3 * time.Second
+const forwardTimeout = 3 * time.Second
 
-// harmless turns the loss of a connection, or of an answer, into an error after which
+// asRetryable turns the loss of a connection, or of an answer, into an error after which
 // atLeader tries again: to do it twice does no harm.
-func harmless(err error) error {
+func asRetryable(err error) error {
 	switch status.Code(err) {
 	case codes.Unavailable, codes.DeadlineExceeded:
 		return rpctypes.ErrGRPCNoLeader
@@ -220,7 +220,7 @@ func harmless(err error) error {
 
 // LeaseTimeToLive implements pb.LeaseServer: a TTL of -1 for a lease that there
 // is not.
-func (s *leases) LeaseTimeToLive(
+func (s *leaseService) LeaseTimeToLive(
 	ctx context.Context, r *pb.LeaseTimeToLiveRequest,
 ) (*pb.LeaseTimeToLiveResponse, error) {
 	response, err := atLeader(ctx, s.Server,
@@ -228,16 +228,16 @@ func (s *leases) LeaseTimeToLive(
 			return s.timeToLive(ctx, epoch, r)
 		},
 		func(ctx context.Context, c grpc.ClientConnInterface) (*pb.LeaseTimeToLiveResponse, error) {
-			ctx, cancel := context.WithTimeout(ctx, answerPatience)
+			ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
 			defer cancel()
 			response, err := pb.NewLeaseClient(c).LeaseTimeToLive(ctx, r)
 			if err == nil && response.GetTTL() < 0 {
 				err = s.barrier(ctx) // until the keys are gone here too
 			}
-			return response, harmless(err)
+			return response, asRetryable(err)
 		})
 	if err == nil {
-		err = s.showsKeys(ctx, response.GetKeys())
+		err = s.permitKeys(ctx, response.GetKeys())
 	}
 	if err != nil {
 		return nil, err
@@ -249,7 +249,7 @@ func (s *leases) LeaseTimeToLive(
 func (s *Server) timeToLive(
 	ctx context.Context, epoch uint64, r *pb.LeaseTimeToLiveRequest,
 ) (*pb.LeaseTimeToLiveResponse, error) {
-	if err := s.knowLease(ctx, r.GetID()); err != nil {
+	if err := s.syncLease(ctx, r.GetID()); err != nil {
 		return nil, err
 	}
 	response := &pb.LeaseTimeToLiveResponse{Header: s.headerNow(), ID: r.GetID(), TTL: -1}
@@ -271,7 +271,7 @@ func (s *Server) timeToLive(
 
 // LeaseLeases implements pb.LeaseServer: what this member knows, with those
 // first that run out first if it leads.
-func (s *leases) LeaseLeases(
+func (s *leaseService) LeaseLeases(
 	ctx context.Context, _ *pb.LeaseLeasesRequest,
 ) (*pb.LeaseLeasesResponse, error) {
 	response := &pb.LeaseLeasesResponse{Header: s.headerNow()}

@@ -13,18 +13,18 @@ import (
 	"althing/server/kv"
 )
 
-// longBytes is from which size on the reply to a range is not made as a whole. Its
+// largeRangeBytes is from which size on the reply to a range is not made as a whole. Its
 // keys are read twice then: once for their size, which comes first in a message, and
 // once on their way to the client, who says how fast.
-const longBytes = 1 << 20
+const largeRangeBytes = 1 << 20
 
-// anyRange does a Range of many keys, and returns a *grpcserver.Encoded or a *longRange.
-func (s *keyValues) anyRange(ctx context.Context, r *pb.RangeRequest) (any, error) {
+// scanRange does a Range of many keys, and returns a *grpcserver.Encoded or a *longRange.
+func (s *kvService) scanRange(ctx context.Context, r *pb.RangeRequest) (any, error) {
 	q := rangeOf(r)
 	if err := kv.Validate(q, 0); err != nil {
 		return nil, clientError(ctx, err)
 	}
-	if err := s.fresh(ctx, r.GetSerializable()); err != nil {
+	if err := s.waitReadable(ctx, r.GetSerializable()); err != nil {
 		return nil, err
 	}
 	scan, err := s.Store.Scan(q)
@@ -34,12 +34,12 @@ func (s *keyValues) anyRange(ctx context.Context, r *pb.RangeRequest) (any, erro
 	if err != nil {
 		return nil, clientError(ctx, err)
 	}
-	if reply, err := s.short(scan); err != nil {
+	if reply, err := s.encodeSmall(scan); err != nil {
 		return nil, clientError(ctx, err)
 	} else if reply != nil {
 		return reply, nil
 	}
-	l := &longRange{scan: scan}
+	l := &largeRange{scan: scan}
 	count, err := scan.Measure(func(kv *kv.KeyValue) { l.size += int64(keyValueBytes(kv)) })
 	if err != nil {
 		_ = scan.Close() // the first error is the one to tell
@@ -50,15 +50,15 @@ func (s *keyValues) anyRange(ctx context.Context, r *pb.RangeRequest) (any, erro
 	return l, nil
 }
 
-// drafts are memory in which replies grow.
-var drafts = sync.Pool{New: func() any { return new(grpcserver.Encoded) }}
+// replyPool are memory in which replies grow.
+var replyPool = sync.Pool{New: func() any { return new(grpcserver.Encoded) }}
 
-// short returns the reply and closes the scan if it fits into a message that is made
+// encodeSmall returns the reply and closes the scan if it fits into a message that is made
 // as a whole; nil if not.
-func (s *keyValues) short(scan *kv.Scan) (*grpcserver.Encoded, error) {
-	draft := drafts.Get().(*grpcserver.Encoded)
-	defer drafts.Put(draft)
-	for draft.Reset(); len(draft.B) < longBytes; {
+func (s *kvService) encodeSmall(scan *kv.Scan) (*grpcserver.Encoded, error) {
+	draft := replyPool.Get().(*grpcserver.Encoded)
+	defer replyPool.Put(draft)
+	for draft.Reset(); len(draft.B) < largeRangeBytes; {
 		pair, ok := scan.Look()
 		if !ok {
 			end, err := scan.Finish()
@@ -73,18 +73,18 @@ func (s *keyValues) short(scan *kv.Scan) (*grpcserver.Encoded, error) {
 	return nil, nil
 }
 
-// A longRange is a pb.RangeResponse that is read from the store while it is written.
+// A largeRange is a pb.RangeResponse that is read from the store while it is written.
 // It implements grpcserver.Long.
-type longRange struct {
+type largeRange struct {
 	scan *kv.Scan
 	size int64
 	end  []byte // header, count and more: fields of a message may come in any order
 	buf  []byte
 }
 
-func (l *longRange) Size() int64 { return l.size }
+func (l *largeRange) Size() int64 { return l.size }
 
-func (l *longRange) WriteTo(w io.Writer) (n int64, err error) {
+func (l *largeRange) WriteTo(w io.Writer) (n int64, err error) {
 	for {
 		pair, ok := l.scan.Look()
 		if !ok {
@@ -103,4 +103,4 @@ func (l *longRange) WriteTo(w io.Writer) (n int64, err error) {
 	return n + int64(k), err
 }
 
-func (l *longRange) Close() error { return l.scan.Close() }
+func (l *largeRange) Close() error { return l.scan.Close() }

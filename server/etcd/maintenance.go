@@ -16,13 +16,13 @@ import (
 	"althing/server/kv"
 )
 
-// maintenance is the service etcdserverpb.Maintenance.
-type maintenance struct {
+// maintenanceService is the service etcdserverpb.Maintenance.
+type maintenanceService struct {
 	pb.UnimplementedMaintenanceServer
 	*Server
 }
 
-func (s *maintenance) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmResponse, error) {
+func (s *maintenanceService) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmResponse, error) {
 	if r.GetAction() == pb.AlarmRequest_GET {
 		if err := s.barrier(ctx); err != nil {
 			return nil, err
@@ -58,7 +58,7 @@ func (s *maintenance) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmR
 	return response, nil
 }
 
-func (s *maintenance) Status(context.Context, *pb.StatusRequest) (*pb.StatusResponse, error) {
+func (s *maintenanceService) Status(context.Context, *pb.StatusRequest) (*pb.StatusResponse, error) {
 	st, _ := s.Group.Status()
 	total, inUse := s.Size()
 	response := &pb.StatusResponse{
@@ -70,7 +70,7 @@ func (s *maintenance) Status(context.Context, *pb.StatusRequest) (*pb.StatusResp
 		RaftIndex:        st.Commit,
 		RaftTerm:         st.Epoch,
 		RaftAppliedIndex: s.Group.Applied(),
-		IsLearner:        !s.votes(),
+		IsLearner:        !s.isVoter(),
 		StorageVersion:   majorMinor(s.Version),
 		DowngradeInfo:    &pb.DowngradeInfo{},
 	}
@@ -94,18 +94,18 @@ func majorMinor(version string) string {
 	return strings.Join(parts[:min(2, len(parts))], ".")
 }
 
-// votes reports whether this member takes part in decisions. A voter that was
+// isVoter reports whether this member takes part in decisions. A voter that was
 // added does so once it has caught up: see step.
-func (s *Server) votes() bool {
+func (s *Server) isVoter() bool {
 	g := s.Store.State().Group
 	return g.Votes(s.Self)
 }
 
-// learns reports whether this member refuses what etcd's learners refuse. One
+// isLearner reports whether this member refuses what etcd's learners refuse. One
 // that was added as a voter does not, also before it votes: the others answer
 // for it.
-func (s *Server) learns() bool {
-	if s.votes() {
+func (s *Server) isLearner() bool {
+	if s.isVoter() {
 		return false // as nearly always
 	}
 	members := s.Store.Members()
@@ -115,7 +115,7 @@ func (s *Server) learns() bool {
 
 // Defragment implements pb.MaintenanceServer: the space that compactions gave up is free when it
 // returns. Reads and writes go on meanwhile.
-func (s *maintenance) Defragment(
+func (s *maintenanceService) Defragment(
 	ctx context.Context, _ *pb.DefragmentRequest,
 ) (*pb.DefragmentResponse, error) {
 	s.Metrics.Clients.Defrags.Inc()
@@ -127,15 +127,15 @@ func (s *maintenance) Defragment(
 }
 
 // Hash implements pb.MaintenanceServer: HashKV of the present.
-func (s *maintenance) Hash(ctx context.Context, _ *pb.HashRequest) (*pb.HashResponse, error) {
+func (s *maintenanceService) Hash(ctx context.Context, _ *pb.HashRequest) (*pb.HashResponse, error) {
 	h, err := s.hash(0)
 	if err != nil {
 		return nil, clientError(ctx, err)
 	}
-	return &pb.HashResponse{Header: s.header(h.Revision), Hash: shown(h.Sum)}, nil
+	return &pb.HashResponse{Header: s.header(h.Revision), Hash: visibleHash(h.Sum)}, nil
 }
 
-func (s *maintenance) HashKV(
+func (s *maintenanceService) HashKV(
 	ctx context.Context, r *pb.HashKVRequest,
 ) (*pb.HashKVResponse, error) {
 	h, err := s.hash(r.GetRevision())
@@ -143,7 +143,7 @@ func (s *maintenance) HashKV(
 		return nil, clientError(ctx, err)
 	}
 	return &pb.HashKVResponse{
-		Header: s.headerNow(), Hash: shown(h.Sum), HashRevision: h.Revision,
+		Header: s.headerNow(), Hash: visibleHash(h.Sum), HashRevision: h.Revision,
 		CompactRevision: cmp.Or(h.Compacted, -1), // -1 before the first compaction, as in etcd
 	}, nil
 }
@@ -155,11 +155,11 @@ func (s *Server) hash(revision int64) (kv.Hash, error) {
 	return s.Store.HashKV(revision)
 }
 
-// shown returns the hash that clients see. A store without keys has 0, which JSON leaves out.
-func shown(sum uint32) uint32 { return max(sum, 1) }
+// visibleHash returns the hash that clients see. A store without keys has 0, which JSON leaves out.
+func visibleHash(sum uint32) uint32 { return max(sum, 1) }
 
 // MoveLeader implements pb.MaintenanceServer: it returns once the other leads.
-func (s *maintenance) MoveLeader(
+func (s *maintenanceService) MoveLeader(
 	ctx context.Context, r *pb.MoveLeaderRequest,
 ) (*pb.MoveLeaderResponse, error) {
 	if _, ok := s.leading(); !ok {
@@ -177,7 +177,7 @@ func (s *maintenance) MoveLeader(
 		return &pb.MoveLeaderResponse{Header: s.headerNow()}, nil
 	}
 	s.BeforeHandOver(ctx)
-	bounded, cancel := s.bound(ctx)
+	bounded, cancel := s.withTimeout(ctx)
 	defer cancel()
 	cmd := binary.AppendUvarint(nil, uint64(target))
 	if _, err := s.Group.Do(bounded, process.Transfer, cmd); err != nil {
@@ -198,7 +198,7 @@ func (s *maintenance) MoveLeader(
 
 // Downgrade implements pb.MaintenanceServer. No earlier version of etcd reads the data of this
 // server, so none is a valid target; "althing migrate" copies them to a cluster of etcd.
-func (s *maintenance) Downgrade(_ context.Context, r *pb.DowngradeRequest) (*pb.DowngradeResponse, error) {
+func (s *maintenanceService) Downgrade(_ context.Context, r *pb.DowngradeRequest) (*pb.DowngradeResponse, error) {
 	if r.GetAction() == pb.DowngradeRequest_CANCEL { // nothing is under way, which etcd takes for a success, too
 		return &pb.DowngradeResponse{Header: s.headerNow(), Version: majorMinor(s.Version)}, nil
 	}

@@ -46,7 +46,7 @@ func (s *Server) renewTrust(ctx context.Context) error {
 
 // keepTrust waits until the store is divided, and then renews the trust before it ends.
 func (s *Server) keepTrust() {
-	for s.Ranges != nil && !s.Store.Sharded() && pause(s.life, settleInterval) {
+	for s.Ranges != nil && !s.Store.Sharded() && pause(s.life, promotionInterval) {
 	}
 	if s.Store.Sharded() {
 		close(s.divided)
@@ -67,7 +67,7 @@ func (s *Server) announce(ctx context.Context) error {
 		if to := process.ID(m.Replica); to != s.Self {
 			asked.Go(func() {
 				barrier := &pb.MemberListRequest{Linearizable: true}
-				if _, err := pb.NewClusterClient(&linkConn{s.Group, to}).MemberList(distrusted, barrier); err != nil {
+				if _, err := pb.NewClusterClient(&peerConn{s.Group, to}).MemberList(distrusted, barrier); err != nil {
 					<-distrusted.Done()
 				}
 			})

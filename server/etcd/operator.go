@@ -16,11 +16,11 @@ import (
 	"althing/server/kv"
 )
 
-// levelEras is the first level of members whose group can change although some of them may lie.
-const levelEras = 3
+// versionReconfig is the first level of members whose group can change although some of them may lie.
+const versionReconfig = 3
 
 var (
-	errNotOrdered = status.Error(codes.FailedPrecondition, "etcdserver: in a Byzantine fault-tolerant cluster, an "+
+	errNoOperatorSignature = status.Error(codes.FailedPrecondition, "etcdserver: in a Byzantine fault-tolerant cluster, an "+
 		"operator signs membership changes: start `althing proxy --operator-key=OPERATOR_KEY "+
 		"--endpoints=ALL_MEMBERS`, and send the request there")
 	errReplicaUsed = status.Error(codes.OutOfRange, "etcdserver: the number of the new replica was used before")
@@ -31,7 +31,7 @@ var (
 func (s *Server) changeSigned(ctx context.Context, p capability.Procedure) ([]*pb.Member, error) {
 	cmd := []byte(headerOf(ctx, signing.HeaderChange))
 	if len(cmd) == 0 {
-		return nil, cmp.Or(s.refuse(p), errNotOrdered)
+		return nil, cmp.Or(s.refuse(p), errNoOperatorSignature)
 	}
 	if err := s.Store.Ordered(cmd); errors.Is(err, kv.ErrNoOperator) {
 		return nil, status.Error(codes.PermissionDenied, "etcdserver: this member does not know the operator who "+
@@ -39,14 +39,14 @@ func (s *Server) changeSigned(ctx context.Context, p capability.Procedure) ([]*p
 	} else if err != nil {
 		return nil, clientError(ctx, err)
 	}
-	if err := s.knownByAll(levelEras, "how the group changes", ""); err != nil {
+	if err := s.requireVersion(versionReconfig, "how the group changes", ""); err != nil {
 		return nil, err
 	}
 	g, c, _ := kv.DecodeMembers(cmd) // as Ordered did
 	if err := s.refuse(procedureOf(&g)); err != nil {
 		return nil, err
 	}
-	if s.isDone(&g, &c) {
+	if s.isApplied(&g, &c) {
 		return pbMembers(s.members()), nil
 	}
 	last := s.Store.LastReplica()
@@ -54,7 +54,7 @@ func (s *Server) changeSigned(ctx context.Context, p capability.Procedure) ([]*p
 	if slices.ContainsFunc(g.Voters, returns) {
 		return nil, errReplicaUsed
 	}
-	bounded, cancel := s.bound(ctx)
+	bounded, cancel := s.withTimeout(ctx)
 	defer cancel()
 	v, err := s.Group.Do(bounded, process.Members, cmd)
 	if err == nil {
@@ -68,8 +68,8 @@ func (s *Server) changeSigned(ctx context.Context, p capability.Procedure) ([]*p
 	return pbMembers(s.members()), nil
 }
 
-// isDone reports whether the members are as a change wants them: the client has asked another member, too.
-func (s *Server) isDone(g *process.Group, c *kv.MemberChange) bool {
+// isApplied reports whether the members are as a change wants them: the client has asked another member, too.
+func (s *Server) isApplied(g *process.Group, c *kv.MemberChange) bool {
 	if !slices.Equal(s.Store.State().Group.Voters, g.Voters) {
 		return false
 	}

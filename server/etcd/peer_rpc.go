@@ -19,10 +19,10 @@ import (
 	"althing/server/node"
 )
 
-// A linkConn calls another member by the connections that members have: client
+// A peerConn calls another member by the connections that members have: client
 // addresses need not be reachable for members, nor their certificates be for clients.
 // It has no streams; the method LeaseKeepAlive takes one request for one response.
-type linkConn struct {
+type peerConn struct {
 	group *node.Group
 	to    process.ID
 }
@@ -32,7 +32,7 @@ var errUnanswered = status.Error(codes.Unavailable, node.ErrUnanswered.Error())
 
 // Invoke implements grpc.ClientConnInterface. It returns an error that wraps
 // node.ErrEarlier if the member cannot be called so.
-func (l *linkConn) Invoke(ctx context.Context, method string, args, reply any, _ ...grpc.CallOption) error {
+func (l *peerConn) Invoke(ctx context.Context, method string, args, reply any, _ ...grpc.CallOption) error {
 	request, ok := args.(proto.Message)
 	response, ok2 := reply.(proto.Message)
 	if !ok || !ok2 {
@@ -63,7 +63,7 @@ func (l *linkConn) Invoke(ctx context.Context, method string, args, reply any, _
 	return proto.Unmarshal(b[n:], response)
 }
 
-func (*linkConn) NewStream(
+func (*peerConn) NewStream(
 	_ context.Context, _ *grpc.StreamDesc, method string, _ ...grpc.CallOption,
 ) (grpc.ClientStream, error) {
 	return nil, status.Errorf(codes.Unimplemented, "%s is a stream", method)
@@ -91,12 +91,12 @@ func (s *Server) call(ctx context.Context, question []byte) (proto.Message, erro
 	if d.Bad {
 		return nil, errInvalidRequest
 	}
-	if s.Byzantine && method == vouchMethod {
+	if s.Byzantine && method == attestMethod {
 		var login pb.AuthenticateRequest
 		if err := proto.Unmarshal(d.B, &login); err != nil {
 			return nil, err
 		}
-		return new(pb.AuthenticateResponse), s.vouchForPassword(ctx, &login)
+		return new(pb.AuthenticateResponse), s.attestPassword(ctx, &login)
 	}
 	if s.Byzantine && method != pb.Maintenance_HashKV_FullMethodName { // this member would sign for what a liar asks
 		return nil, status.Errorf(codes.PermissionDenied, "members that may lie do not forward %s", method)
@@ -121,14 +121,14 @@ func (s *Server) call(ctx context.Context, question []byte) (proto.Message, erro
 		if err := decode(&r); err != nil {
 			return nil, err
 		}
-		return (&maintenance{Server: s}).HashKV(ctx, &r)
+		return (&maintenanceService{Server: s}).HashKV(ctx, &r)
 	}
 	for _, of := range []struct {
 		desc    *grpc.ServiceDesc
 		service any
 	}{
-		{&pb.Lease_ServiceDesc, &leases{Server: s}},
-		{&pb.Cluster_ServiceDesc, &cluster{Server: s}},
+		{&pb.Lease_ServiceDesc, &leaseService{Server: s}},
+		{&pb.Cluster_ServiceDesc, &clusterService{Server: s}},
 	} {
 		for _, m := range of.desc.Methods {
 			if method != "/"+of.desc.ServiceName+"/"+m.MethodName {

@@ -11,8 +11,8 @@ import (
 	"althing/server/kv"
 )
 
-// alarmTime is how long raising or clearing the alarm of the quota may take.
-const alarmTime = time.Second
+// alarmTimeout is how long raising or clearing the alarm of the quota may take.
+const alarmTimeout = time.Second
 
 // A quota is what a server knows of the alarm that it raised itself.
 type quota struct {
@@ -33,14 +33,14 @@ func (s *Server) exceeds(ctx context.Context, bytes int64) (bool, error) {
 	return s.inUse()+bytes > s.QuotaBytes, nil
 }
 
-// withinQuota refuses a request of so many bytes if they are beyond the quota, and raises the
+// enforce refuses a request of so many bytes if they are beyond the quota, and raises the
 // alarm. Each member decides this before a proposal, so that what is in the log does not depend
 // on what the sweepers have removed. Requests under way are not counted.
-func (s *Server) withinQuota(ctx context.Context, bytes int64) error {
+func (s *Server) enforce(ctx context.Context, bytes int64) error {
 	if s.inUse()+bytes <= s.QuotaBytes { // nearly always
 		return nil
 	}
-	bounded, cancel := s.bound(ctx)
+	bounded, cancel := s.withTimeout(ctx)
 	defer cancel()
 	over, err := s.exceeds(bounded, bytes)
 	if err != nil {
@@ -51,18 +51,18 @@ func (s *Server) withinQuota(ctx context.Context, bytes int64) error {
 	}
 	if s.quota.mu.TryLock() { // otherwise somebody else is raising the alarm
 		defer s.quota.mu.Unlock()
-		if !s.quotaAlarm() {
-			s.setQuotaAlarm(true)
+		if !s.alarmRaised() {
+			s.setAlarm(true)
 		}
 	}
 	return rpctypes.ErrGRPCNoSpace
 }
 
-// mindQuota raises the alarm if other members' requests went beyond the quota, and clears it
+// reconcile raises the alarm if other members' requests went beyond the quota, and clears it
 // once a tenth of the quota is free again. It clears only what this server raised: an alarm that
 // somebody else raised, or that is older than this server, an operator clears.
-func (s *Server) mindQuota() {
-	ctx, cancel := context.WithTimeout(s.life, alarmTime)
+func (s *Server) reconcile() {
+	ctx, cancel := context.WithTimeout(s.life, alarmTimeout)
 	defer cancel()
 	over, err := s.exceeds(ctx, 0)
 	if err != nil {
@@ -70,26 +70,26 @@ func (s *Server) mindQuota() {
 	}
 	s.quota.mu.Lock()
 	defer s.quota.mu.Unlock()
-	up := s.quotaAlarm()
+	up := s.alarmRaised()
 	if !up {
 		s.quota.raisedAt = 0 // it was cleared by hand
 	}
 	switch {
 	case !up && over:
-		s.setQuotaAlarm(true)
+		s.setAlarm(true)
 	case up && s.inUse() < s.quota.raisedAt-s.QuotaBytes/10:
-		s.setQuotaAlarm(false)
+		s.setAlarm(false)
 	}
 }
 
-// quotaAlarm reports whether the alarm of this member is raised.
-func (s *Server) quotaAlarm() bool {
+// alarmRaised reports whether the alarm of this member is raised.
+func (s *Server) alarmRaised() bool {
 	return slices.Contains(s.Store.Alarms(), kv.Alarm{Member: s.Member, Kind: kv.NoSpace})
 }
 
-// setQuotaAlarm raises or clears the alarm of this member, under the lock of the quota.
-func (s *Server) setQuotaAlarm(raise bool) {
-	ctx, cancel := context.WithTimeout(s.life, alarmTime)
+// setAlarm raises or clears the alarm of this member, under the lock of the quota.
+func (s *Server) setAlarm(raise bool) {
+	ctx, cancel := context.WithTimeout(s.life, alarmTimeout)
 	defer cancel()
 	inUse := s.inUse()
 	set := &kv.SetAlarm{Alarm: kv.Alarm{Member: s.Member, Kind: kv.NoSpace}, Raise: raise}

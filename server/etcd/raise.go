@@ -13,8 +13,8 @@ import (
 // that do not know the header, such as etcd, answer that the revision is in the future.
 const HeaderRaise = "althing-raise-revision"
 
-// levelRaise is the first level of members that know kv.Raise.
-const levelRaise = 6
+// versionRaise is the first level of members that know kv.Raise.
+const versionRaise = 6
 
 // compactOrRaise does a client's compaction.
 func (s *Server) compactOrRaise(ctx context.Context, revision int64) (*kv.Result, error) {
@@ -27,10 +27,10 @@ func (s *Server) compactOrRaise(ctx context.Context, revision int64) (*kv.Result
 	if err := kv.Validate(raise, 0); err != nil {
 		return nil, clientError(ctx, err)
 	}
-	if err := s.reachedAll(); err != nil && !s.Store.Sharded() { // Ranges use only commands that release 0.2 knows.
+	if err := s.requireVersionsKnown(); err != nil && !s.Store.Sharded() { // Ranges use only commands that release 0.2 knows.
 		return nil, err
 	}
-	if err := s.knownByAll(levelRaise, "how to raise the revision", ""); err != nil {
+	if err := s.requireVersion(versionRaise, "how to raise the revision", ""); err != nil {
 		return nil, err
 	}
 	if err := s.awaitClusterVersion(ctx); err != nil {

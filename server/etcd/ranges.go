@@ -100,7 +100,7 @@ func needsRanges(c kv.Command) bool {
 
 // finishDivided does what is left of a command in a divided cluster, given what the store has made of it.
 func (s *Server) finishDivided(ctx context.Context, c kv.Command, r *kv.Result, err error) (*kv.Result, error) {
-	if err == errDivided {
+	if err == errSharded {
 		switch c := c.(type) {
 		case kv.Op:
 			return s.writeRanges(ctx, c)
@@ -137,7 +137,7 @@ func (s *Server) writeRanges(ctx context.Context, op kv.Op) (*kv.Result, error) 
 		if a.Kind == kv.Corrupt {
 			return nil, clientError(ctx, kv.ErrCorrupt)
 		}
-		if needsRoom(op) {
+		if needsSpace(op) {
 			return nil, clientError(ctx, kv.ErrNoSpace)
 		}
 	}
@@ -189,7 +189,7 @@ func (s *Server) hasOneRange() bool {
 // grantEnlisted grants a lease in a cluster with a single range. All keys of the lease will be in that range, so the
 // home group notes it in the same batch, and the first put need not wait for an entry of its own.
 func (s *Server) grantEnlisted(ctx context.Context, id int64, grant []byte) (*kv.Result, error) {
-	bounded, cancel := s.bound(ctx)
+	bounded, cancel := s.withTimeout(ctx)
 	defer cancel()
 	var v any
 	var err error
@@ -207,7 +207,7 @@ func (s *Server) grantEnlisted(ctx context.Context, id int64, grant []byte) (*kv
 
 // awaitEnd waits until the keys of leases that were revoked are deleted, and this member knows the revision.
 func (s *Server) awaitEnd(ctx context.Context, leases []int64) error {
-	bounded, cancel := s.bound(ctx)
+	bounded, cancel := s.withTimeout(ctx)
 	defer cancel()
 	for _, id := range leases {
 		for gone := s.Store.Gone(id); gone != nil; gone = s.Store.Gone(id) {

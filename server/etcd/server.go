@@ -119,10 +119,10 @@ const (
 	defaultTxnOps       = 128
 	defaultQuotaBytes   = 2 << 30
 	defaultProgress     = 10 * time.Minute
-	// minProgress keeps a mistyped interval from flooding the streams.
-	minProgress       = 100 * time.Millisecond
-	defaultWatchBytes = 4 << 20
-	defaultElection   = time.Second
+	// minProgressInterval keeps a mistyped interval from flooding the streams.
+	minProgressInterval = 100 * time.Millisecond
+	defaultWatchBytes   = 4 << 20
+	defaultElection     = time.Second
 
 	// overheadBytes is what a message may have on top of RequestBytes before
 	// gRPC refuses to read it: room for the error that tells why.
@@ -150,7 +150,7 @@ func (o *Options) complete() {
 	if o.ProgressInterval <= 0 {
 		o.ProgressInterval = defaultProgress
 	}
-	o.ProgressInterval = max(o.ProgressInterval, minProgress)
+	o.ProgressInterval = max(o.ProgressInterval, minProgressInterval)
 	o.PingMin, o.PingInterval = cmp.Or(o.PingMin, keepAliveMin), cmp.Or(o.PingInterval, keepAliveInterval)
 	o.PingTimeout = cmp.Or(o.PingTimeout, keepAliveTimeout)
 	if o.Election <= 0 {
@@ -181,7 +181,7 @@ type Server struct {
 	hubs    *watchhub.Hubs // of Ranges
 	divided chan struct{}  // closed soon after the store is divided
 	trust   trust
-	lead    *leadership
+	lead    *leaderMonitor
 	forward forwarder
 	gets    getQueue
 	intake  admission.Gate // where members may lie
@@ -219,7 +219,7 @@ func New(o Options) (*Server, error) {
 		removed: make(chan struct{}),
 		backups: make(chan struct{}, 1), caughtUp: make(chan struct{}),
 	}
-	s.intake.Wait, s.intake.Least, s.intake.Burst = maxWait, fewWrites, manyWrites
+	s.intake.Wait, s.intake.Least, s.intake.Burst = maxLatency, minInFlight, initialInFlight
 	s.life, s.end = context.WithCancel(context.Background())
 	s.hubs, s.divided, s.trust.origin = watchhub.NewHubs(s.life, o.Ranges), make(chan struct{}), time.Now()
 	s.Group.Answer(s.answer)
@@ -285,7 +285,7 @@ func (s *Server) propose(ctx context.Context, c kv.Command) (*kv.Result, error) 
 	if signed(ctx) {
 		return s.doSigned(ctx, cmd)
 	}
-	r, err := (*kv.Result)(nil), errDivided
+	r, err := (*kv.Result)(nil), errSharded
 	if !s.Store.Sharded() || !needsRanges(c) {
 		r, err = s.proposeAs(ctx, c, cmd)
 	}
@@ -310,7 +310,7 @@ func (s *Server) proposeAs(ctx context.Context, c kv.Command, cmd []byte) (*kv.R
 }
 
 func (s *Server) do(ctx context.Context, kind process.Kind, cmd []byte) (*kv.Result, error) {
-	bounded, cancel := s.bound(ctx)
+	bounded, cancel := s.withTimeout(ctx)
 	defer cancel()
 	v, err := s.Group.Do(bounded, kind, cmd)
 	return resultOf(ctx, v, err)
@@ -328,21 +328,21 @@ func resultOf(ctx context.Context, v any, err error) (*kv.Result, error) {
 	return r, clientError(ctx, r.Err)
 }
 
-// fresh returns once a read may be answered from the store: as of now, or if it is
+// waitReadable returns once a read may be answered from the store: as of now, or if it is
 // serializable, as of whenever this member heard of last.
-func (s *Server) fresh(ctx context.Context, serializable bool) error {
+func (s *Server) waitReadable(ctx context.Context, serializable bool) error {
 	if s.Store.Sharded() {
 		return nil // the ranges see to it
 	}
 	if serializable {
-		return s.local(ctx)
+		return s.waitRecovered(ctx)
 	}
 	return s.barrier(ctx)
 }
 
 // barrier returns once a read of the store is linearizable.
 func (s *Server) barrier(ctx context.Context) error {
-	bounded, cancel := s.bound(ctx)
+	bounded, cancel := s.withTimeout(ctx)
 	defer cancel()
 	_, err := s.Group.Barrier(bounded)
 	return clientError(ctx, err)

@@ -60,15 +60,15 @@ const (
 	SubmitAfter = 500 * time.Millisecond
 	// maxTurns bounds how many others a member leaves it to.
 	maxTurns = 8
-	// passedOver is how many later commands of the client are applied before this one counts as left
+	// maxReordering is how many later commands of the client are applied before this one counts as left
 	// out: more than are on their way in another order.
-	passedOver = 1024
+	maxReordering = 1024
 )
 
 var (
-	errTrusting = status.Error(codes.FailedPrecondition, "members of this cluster trust each other, and take no "+
+	errNotByzantine = status.Error(codes.FailedPrecondition, "members of this cluster trust each other, and take no "+
 		"signed requests: use their addresses directly, without a proxy")
-	errForged = status.Error(codes.InvalidArgument, "the client's signature does not hold for this request: the "+
+	errBadSignature = status.Error(codes.InvalidArgument, "the client's signature does not hold for this request: the "+
 		"client may run another release")
 )
 
@@ -76,7 +76,7 @@ var (
 // submitted it.
 func (s *Server) doSigned(ctx context.Context, cmd []byte) (*kv.Result, error) {
 	if !s.Byzantine {
-		return nil, errTrusting
+		return nil, errNotByzantine
 	}
 	c := &kv.Signed{Signature: []byte(headerOf(ctx, signing.HeaderSignature)), Command: cmd}
 	err := c.Client.UnmarshalText([]byte(headerOf(ctx, signing.HeaderClient)))
@@ -84,12 +84,12 @@ func (s *Server) doSigned(ctx context.Context, cmd []byte) (*kv.Result, error) {
 		c.Number, err = strconv.ParseUint(headerOf(ctx, signing.HeaderNumber), 10, 64)
 	}
 	if err != nil || !s.Store.Holds(c) {
-		return nil, errForged
+		return nil, errBadSignature
 	}
 	if err := s.Store.MaySubmit(s.Self, c, time.Now()); err != nil {
 		return nil, clientError(ctx, err)
 	}
-	bounded, cancel := s.bound(ctx)
+	bounded, cancel := s.withTimeout(ctx)
 	defer cancel()
 	submit := func() { s.Group.Submit(bounded, process.Command, kv.Encode(c), func(any, error) {}) }
 	if turn := headerOf(ctx, signing.HeaderWait); turn == "" {
@@ -110,7 +110,7 @@ func (s *Server) doSigned(ctx context.Context, cmd []byte) (*kv.Result, error) {
 func (s *Server) submitLate(ctx context.Context, c *kv.Signed, after time.Duration, submit func()) {
 	for before := s.Store.LastOf(c.Client); pause(ctx, after); {
 		last := s.Store.LastOf(c.Client)
-		if last == before || last > c.Number+passedOver {
+		if last == before || last > c.Number+maxReordering {
 			submit()
 			return
 		}
@@ -128,7 +128,7 @@ func (s *Server) awaitRevision(ctx context.Context) error {
 	if err != nil {
 		return status.Errorf(codes.InvalidArgument, "%s: %q is no revision", signing.HeaderRevision, text)
 	}
-	ctx, cancel := s.bound(ctx)
+	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
 	for {
 		now, later := s.Store.Changed()

@@ -18,14 +18,14 @@ import (
 // does not count.
 const blobBytes = 256 << 10
 
-// errNotKnown is the answer of a restarted member that has not heard from a leader yet: its disk
+// errStale is the answer of a restarted member that has not heard from a leader yet: its disk
 // has the state of some time ago, and more writes may have been committed since.
-var errNotKnown = status.Error(codes.FailedPrecondition, "etcdserver: this member was restarted and has found no "+
+var errStale = status.Error(codes.FailedPrecondition, "etcdserver: this member was restarted and has found no "+
 	"leader yet, so its data may be out of date: ask another member")
 
 // Snapshot implements pb.MaintenanceServer: see package backup for the file that is sent. The
 // file is written to the member's own disk first, so that a slow client holds up nothing.
-func (s *maintenance) Snapshot(_ *pb.SnapshotRequest, to pb.Maintenance_SnapshotServer) (err error) {
+func (s *maintenanceService) Snapshot(_ *pb.SnapshotRequest, to pb.Maintenance_SnapshotServer) (err error) {
 	f, revision, err := s.snapshotFile(to.Context())
 	if err != nil {
 		return err
@@ -85,7 +85,7 @@ func (s *Server) snapshotFile(ctx context.Context) (f *os.File, revision int64, 
 // Backup writes a backup of the store to a file, and returns its revision. One is written at a
 // time: that takes a part of the disk's speed, and of its room.
 func (s *Server) Backup(ctx context.Context, name string) (revision int64, err error) {
-	if err := s.known(ctx); err != nil {
+	if err := s.checkNotStale(ctx); err != nil {
 		return 0, err
 	}
 	select {
@@ -102,27 +102,27 @@ func (s *Server) Backup(ctx context.Context, name string) (revision int64, err e
 	return b.Revision, backup.Write(ctx, name, s.protocol(), b)
 }
 
-// known returns an error if the store may lack what was acknowledged before this member was
+// checkNotStale returns an error if the store may lack what was acknowledged before this member was
 // started. Without a leader it is nil for one that has all that it ever had: that may be old, but was
 // all there was at some time, and backups are wanted most when there is no majority.
-func (s *Server) known(ctx context.Context) error {
+func (s *Server) checkNotStale(ctx context.Context) error {
 	short, cancel := context.WithTimeout(ctx, 2*s.Election)
 	defer cancel()
 	if s.barrier(short) == nil {
 		return nil
 	}
-	if s.recalls() {
+	if s.recovered() {
 		return nil
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return errNotKnown
+	return errStale
 }
 
-// recalls reports whether the store shows no older state than this member has shown in any
+// recovered reports whether the store shows no older state than this member has shown in any
 // of its lives.
-func (s *Server) recalls() bool {
+func (s *Server) recovered() bool {
 	if r := s.Group.Recalled(); r > 0 && s.Group.Applied() >= r {
 		return true
 	}
@@ -134,23 +134,23 @@ func (s *Server) recalls() bool {
 	}
 }
 
-// local returns once a read that does not ask the others may be answered here. That is
+// waitRecovered returns once a read that does not ask the others may be answered here. That is
 // immediately, but for a member that started again and does not know yet what it had.
-func (s *Server) local(ctx context.Context) error {
-	if s.recalls() {
+func (s *Server) waitRecovered(ctx context.Context) error {
+	if s.recovered() {
 		return nil
 	}
-	bounded, cancel := s.bound(ctx)
+	bounded, cancel := s.withTimeout(ctx)
 	defer cancel()
 	for pause(bounded, forwardPause) {
-		if s.recalls() {
+		if s.recovered() {
 			return nil
 		}
 	}
 	if ctx.Err() != nil {
 		return clientError(ctx, ctx.Err())
 	}
-	return errNotKnown
+	return errStale
 }
 
 // CaughtUp is closed once the store has all that was decided when this server began.

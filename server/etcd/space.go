@@ -30,17 +30,17 @@ func (s *Server) space() Space {
 
 // room refuses a command of so many bytes if it needs more space than there is.
 func (s *Server) room(ctx context.Context, c kv.Command, bytes int) error {
-	if !needsRoom(c) {
+	if !needsSpace(c) {
 		return nil
 	}
 	if s.space().Refuses {
 		return rpctypes.ErrGRPCNoSpace
 	}
-	return s.withinQuota(ctx, int64(bytes))
+	return s.enforce(ctx, int64(bytes))
 }
 
-// needsRoom reports whether a command may need more space than there was.
-func needsRoom(c kv.Command) bool {
+// needsSpace reports whether a command may need more space than there was.
+func needsSpace(c kv.Command) bool {
 	switch c := c.(type) {
 	case *kv.Put, *kv.LeaseGrant:
 		return true

@@ -34,7 +34,7 @@ func (s *Server) needless() bool {
 func (s *Server) upkeep() {
 	for {
 		s.publish()
-		s.mindQuota()
+		s.reconcile()
 		if !pause(s.life, upkeepInterval) {
 			return
 		}

@@ -34,8 +34,8 @@ const (
 	reasonTooMany   = "mvcc: too many watchers on the WatchStream"
 )
 
-// watches is the service etcdserverpb.Watch.
-type watches struct {
+// watchService is the service etcdserverpb.Watch.
+type watchService struct {
 	pb.UnimplementedWatchServer
 	*Server
 	encodes bool // its streams take a grpcserver.Encoded
@@ -53,8 +53,8 @@ type watch struct {
 	key, end []byte        // as in the request
 }
 
-// A reader gives a stream the events of its watches: a *watchhub.Reader, or *watchhub.Readers.
-type reader interface {
+// A eventReader gives a stream the events of its watches: a *watchhub.Reader, or *watchhub.Readers.
+type eventReader interface {
 	Watch(w *watchhub.Watcher, next int64)
 	Forget(*watchhub.Watcher)
 	Close()
@@ -66,29 +66,29 @@ type reader interface {
 	Await(upTo int64)
 }
 
-// A stream is a client's connection with any number of watches on it. One
+// A watchStream is a client's connection with any number of watches on it. One
 // goroutine does all but read requests.
-type stream struct {
+type watchStream struct {
 	*Server
-	to       pb.Watch_WatchServer
-	requests chan *pb.WatchRequest // closed when the client is done
-	readErr  error                 // why; read after requests is closed
-	reader   reader
-	whole    *kv.Store       // that has the events; nil: they are in ranges
-	outdated <-chan struct{} // closed when they are no longer where they were
-	watches  map[int64]*watch
-	nextID   int64
-	sent     int64       // highest revision of an event sent
-	asked    bool        // for progress, and not yet answered
-	askedAt  int64       // the revision then: no answer says less
-	access   *auth.Table // by which all watches may be here
-	encodes  bool        // see watches
-	response grpcserver.Encoded
-	tick     <-chan time.Time // of progress notifications; nil while none is wanted
+	to             pb.Watch_WatchServer
+	requests       chan *pb.WatchRequest // closed when the client is done
+	readErr        error                 // why; read after requests is closed
+	reader         eventReader
+	history        *kv.Store       // that has the events; nil: they are in ranges
+	moved          <-chan struct{} // closed when they are no longer where they were
+	watches        map[int64]*watch
+	nextID         int64
+	sent           int64       // highest revision of an event sent
+	progressWanted bool        // for progress, and not yet answered
+	progressFloor  int64       // the revision then: no answer says less
+	access         *auth.Table // by which all watches may be here
+	encodes        bool        // see watches
+	response       grpcserver.Encoded
+	tick           <-chan time.Time // of progress notifications; nil while none is wanted
 }
 
-func (s *watches) Watch(to pb.Watch_WatchServer) error {
-	t := &stream{
+func (s *watchService) Watch(to pb.Watch_WatchServer) error {
+	t := &watchStream{
 		Server:   s.Server,
 		to:       to,
 		encodes:  s.encodes,
@@ -99,7 +99,7 @@ func (s *watches) Watch(to pb.Watch_WatchServer) error {
 	if s.Store.Sharded() {
 		t.reader = s.hubs.NewReaders(s.WatchBytes)
 	} else {
-		t.reader, t.whole, t.outdated = s.hub.NewReader(s.WatchBytes), s.Store, s.divided
+		t.reader, t.history, t.moved = s.hub.NewReader(s.WatchBytes), s.Store, s.divided
 	}
 	defer t.reader.Close()
 	m := s.Metrics.Clients
@@ -113,7 +113,7 @@ func (s *watches) Watch(to pb.Watch_WatchServer) error {
 }
 
 // receive reads requests until the stream ends; then Recv fails.
-func (t *stream) receive() {
+func (t *watchStream) receive() {
 	defer close(t.requests)
 	for {
 		r, err := t.to.Recv()
@@ -131,7 +131,7 @@ func (t *stream) receive() {
 }
 
 // run handles requests and events in turn, requests first.
-func (t *stream) run() error {
+func (t *watchStream) run() error {
 	for t.life.Err() == nil {
 		var r *pb.WatchRequest
 		var ok bool
@@ -156,8 +156,8 @@ func (t *stream) run() error {
 				continue
 			case <-t.to.Context().Done():
 				return context.Cause(t.to.Context())
-			case <-t.outdated:
-				return errDivided // clients go on where they were
+			case <-t.moved:
+				return errSharded // clients go on where they were
 			case <-t.life.Done():
 				continue
 			}
@@ -178,12 +178,12 @@ func (t *stream) run() error {
 
 // step sends what waits, tells the progress that was asked for, and catches up
 // a little. It reports whether there may be more to do.
-func (t *stream) step() (worked bool, err error) {
+func (t *watchStream) step() (worked bool, err error) {
 	given, upTo := t.reader.Take()
 	if err := t.sendAll(given); err != nil {
 		return false, err
 	}
-	if err := t.tellProgress(upTo); err != nil {
+	if err := t.sendProgress(upTo); err != nil {
 		return false, err
 	}
 	missed, gone, more, err := t.reader.CatchUp(t.to.Context())
@@ -198,18 +198,18 @@ func (t *stream) step() (worked bool, err error) {
 	return more || len(given) > 0, t.sendAll(missed)
 }
 
-// tellProgress answers that all watches are at revision upTo, if they are and
+// sendProgress answers that all watches are at revision upTo, if they are and
 // it was asked for. It never speaks of less than what was sent: a client would
 // take up there again.
-func (t *stream) tellProgress(upTo int64) error {
-	if !t.asked {
+func (t *watchStream) sendProgress(upTo int64) error {
+	if !t.progressWanted {
 		return nil
 	}
-	if upTo < t.askedAt || upTo < t.sent && t.whole != nil || !t.reader.AllReached(upTo) {
+	if upTo < t.progressFloor || upTo < t.sent && t.history != nil || !t.reader.AllReached(upTo) {
 		t.reader.Await(upTo)
 		return nil
 	}
-	t.asked = false
+	t.progressWanted = false
 	if len(t.watches) > 0 && upTo >= t.sent {
 		return t.to.Send(&pb.WatchResponse{Header: t.header(upTo), WatchId: noWatcher})
 	}
@@ -221,7 +221,7 @@ func (t *stream) tellProgress(upTo int64) error {
 	return nil
 }
 
-func (t *stream) handle(r *pb.WatchRequest) error {
+func (t *watchStream) handle(r *pb.WatchRequest) error {
 	defer t.Metrics.Clients.Answered(time.Now())
 	switch r := r.GetRequestUnion().(type) {
 	case *pb.WatchRequest_CreateRequest:
@@ -229,13 +229,13 @@ func (t *stream) handle(r *pb.WatchRequest) error {
 	case *pb.WatchRequest_CancelRequest:
 		return t.cancel(r.CancelRequest.GetWatchId())
 	case *pb.WatchRequest_ProgressRequest:
-		t.asked = true
-		t.askedAt, _ = t.revisions()
+		t.progressWanted = true
+		t.progressFloor, _ = t.revisions()
 	}
 	return nil
 }
 
-func (t *stream) create(r *pb.WatchCreateRequest) error {
+func (t *watchStream) create(r *pb.WatchCreateRequest) error {
 	rev, err := t.present(t.to.Context())
 	if err != nil {
 		return err
@@ -293,7 +293,7 @@ func (t *stream) create(r *pb.WatchCreateRequest) error {
 }
 
 // refusal returns why a new watch is not allowed, "" if it is.
-func (t *stream) refusal(w *watch) string {
+func (t *watchStream) refusal(w *watch) string {
 	ctx, asked := t.to.Context(), false
 	for {
 		now := t.Store.Access()
@@ -314,9 +314,9 @@ func (t *stream) refusal(w *watch) string {
 	}
 }
 
-// keepAllowed ends the watches whose users may not read their keys any more. Events are sent after it, so
+// reauthorize ends the watches whose users may not read their keys any more. Events are sent after it, so
 // nobody sees what was written after a permission was taken away.
-func (t *stream) keepAllowed() error {
+func (t *watchStream) reauthorize() error {
 	now := t.Store.Access()
 	if now == t.access {
 		return nil
@@ -328,7 +328,7 @@ func (t *stream) keepAllowed() error {
 		if err == nil {
 			continue
 		}
-		t.forget(&w.Watcher)
+		t.remove(&w.Watcher)
 		if err := t.to.Send(&pb.WatchResponse{Header: t.headerNow(), WatchId: id, Canceled: true,
 			CancelReason: clientError(t.to.Context(), err).Error()}); err != nil {
 			return err
@@ -337,26 +337,26 @@ func (t *stream) keepAllowed() error {
 	return nil
 }
 
-// forget ends a watch.
-func (t *stream) forget(w *watchhub.Watcher) {
+// remove ends a watch.
+func (t *watchStream) remove(w *watchhub.Watcher) {
 	t.reader.Forget(w)
 	delete(t.watches, w.ID)
 	t.Metrics.Clients.Watchers.Dec()
 }
 
 // cancel ends a watch at its client's wish.
-func (t *stream) cancel(id int64) error {
+func (t *watchStream) cancel(id int64) error {
 	w := t.watches[id]
 	if w == nil {
 		return nil
 	}
-	t.forget(&w.Watcher)
+	t.remove(&w.Watcher)
 	return t.to.Send(&pb.WatchResponse{Header: t.headerNow(), WatchId: id, Canceled: true})
 }
 
 // cancelCompacted ends a watch whose next revision is gone.
-func (t *stream) cancelCompacted(w *watchhub.Watcher) error {
-	t.forget(w)
+func (t *watchStream) cancelCompacted(w *watchhub.Watcher) error {
+	t.remove(w)
 	_, compacted := t.Store.Revisions()
 	return t.to.Send(&pb.WatchResponse{
 		Header: t.headerNow(), WatchId: w.ID, Canceled: true, CompactRevision: compacted,
@@ -365,7 +365,7 @@ func (t *stream) cancelCompacted(w *watchhub.Watcher) error {
 
 // notifyIdle tells the watches that want it, and were sent nothing for an
 // interval, how far they are.
-func (t *stream) notifyIdle() error {
+func (t *watchStream) notifyIdle() error {
 	defer t.Metrics.Clients.Told(time.Now())
 	given, upTo := t.reader.Take()
 	if err := t.sendAll(given); err != nil {
@@ -385,11 +385,11 @@ func (t *stream) notifyIdle() error {
 	return nil
 }
 
-func (t *stream) sendAll(given []watchhub.Delivery) error {
+func (t *watchStream) sendAll(given []watchhub.Delivery) error {
 	if len(given) == 0 {
 		return nil
 	}
-	if err := cmp.Or(t.trusted(t.to.Context()), t.keepAllowed()); err != nil {
+	if err := cmp.Or(t.trusted(t.to.Context()), t.reauthorize()); err != nil {
 		return err
 	}
 	for _, g := range given {

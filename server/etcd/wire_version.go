@@ -9,20 +9,20 @@ import (
 	"althing/process"
 )
 
-// levelVotes is the first level of a leader that gives an added voter its vote: see
+// versionPromotion is the first level of a leader that gives an added voter its vote: see
 // step. Under an earlier one it would stay a learner of the protocol.
-const levelVotes = 1
+const versionPromotion = 1
 
-// levelAccess is the first level of members that know users and roles.
-const levelAccess = 2
+// versionAuth is the first level of members that know users and roles.
+const versionAuth = 2
 
-// levelBatches is the first level of members that know kv.Batch.
-const levelBatches = 4
+// versionBatches is the first level of members that know kv.Batch.
+const versionBatches = 4
 
-// knownByAll returns an error for clients that names a member of a level below the
+// requireVersion returns an error for clients that names a member of a level below the
 // one that a feature needs. A member whose level is not known, for it is down,
 // does not count: it may be the one that is about to be replaced.
-func (s *Server) knownByAll(level int, feature, instead string) error {
+func (s *Server) requireVersion(level int, feature, instead string) error {
 	if s.WireVersions == nil {
 		return nil
 	}
@@ -39,9 +39,9 @@ func (s *Server) knownByAll(level int, feature, instead string) error {
 	return nil
 }
 
-// reachedAll returns an error for clients that names a member whose level is not known. A new command in the log needs
+// requireVersionsKnown returns an error for clients that names a member whose level is not known. A new command in the log needs
 // this check before knownByAll: a member of an earlier release that is down now would stop at the entry.
-func (s *Server) reachedAll() error {
+func (s *Server) requireVersionsKnown() error {
 	if s.WireVersions == nil {
 		return nil
 	}
