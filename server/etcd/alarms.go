@@ -1,59 +1,34 @@
 package etcd
 
 import (
-	"context"
 	"fmt"
 	"slices"
-
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"althing/server/kv"
 )
 
-// Space is what the disks of the members have room for. It is no alarm in the store: it
-// ends by itself when there is room again, and needs no log for that.
+// Space reports the disk space of the members. A shortage is not an alarm in the store: it ends by itself when there is
+// space again, without a log entry.
 type Space struct {
-	// Refuses says that too few members have room for more: what needs any is refused.
+	// Refuses says that too few members have space, so requests that need any are rejected.
 	Refuses bool
-	// Low are the members whose disks are nearly full, as clients know them.
+	// Low has the IDs of the members whose disks are nearly full.
 	Low []uint64
-	// Here says how little room this member has; empty if it has enough.
+	// Here describes this member's shortage. It is empty if there is none.
 	Here string
 }
 
-func (s *Server) space() Space {
-	if s.Space == nil {
+func (r *replica) space() Space {
+	if r.Space == nil {
 		return Space{}
 	}
-	return s.Space()
+	return r.Space()
 }
 
-// room refuses a command of so many bytes if it needs more space than there is.
-func (s *Server) room(ctx context.Context, c kv.Command, bytes int) error {
-	if !needsSpace(c) {
-		return nil
-	}
-	if s.space().Refuses {
-		return rpctypes.ErrGRPCNoSpace
-	}
-	return s.enforce(ctx, int64(bytes))
-}
-
-// needsSpace reports whether a command may need more space than there was.
-func needsSpace(c kv.Command) bool {
-	switch c := c.(type) {
-	case *kv.Put, *kv.LeaseGrant:
-		return true
-	case *kv.Txn:
-		return c.Puts()
-	}
-	return false
-}
-
-// alarms returns the alarms of the store, and one for each disk for which writes are refused.
-func (s *Server) alarms() []kv.Alarm {
-	all := s.Store.Alarms()
-	space := s.space()
+// alarms returns the store's alarms, plus one for each full disk while writes are rejected.
+func (r *replica) alarms() []kv.Alarm {
+	all := r.Store.Alarms()
+	space := r.space()
 	if !space.Refuses {
 		return all
 	}
@@ -65,15 +40,14 @@ func (s *Server) alarms() []kv.Alarm {
 	return all
 }
 
-// unhealthy says which alarm there is, "" if there is none. This member alone is unwell if
-// only its own disk is nearly full.
-func (s *Server) unhealthy(exclude []string) (reason string) {
-	for _, a := range pbAlarms(s.alarms()) {
+// alarmReason names an active alarm, or returns "". A nearly full disk makes only its own member unhealthy.
+func (r *replica) alarmReason(exclude []string) (reason string) {
+	for _, a := range pbAlarms(r.alarms()) {
 		if !slices.Contains(exclude, a.Alarm.String()) {
 			reason = "ALARM " + a.Alarm.String()
 		}
 	}
-	if here := s.space().Here; here != "" && !slices.Contains(exclude, "NOSPACE") {
+	if here := r.space().Here; here != "" && !slices.Contains(exclude, "NOSPACE") {
 		reason = fmt.Sprintf("ALARM NOSPACE: %s", here)
 	}
 	return reason

@@ -12,7 +12,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"althing/process"
 	"althing/server/etcd/backup"
 	"althing/server/etcd/token"
 	"althing/server/kv"
@@ -22,26 +21,23 @@ import (
 // secretBytes is the size of the secret that signs simple tokens.
 const secretBytes = 32
 
-// authService is the service etcdserverpb.Auth. The member that is told a password hashes it: nobody else sees it,
-// nor does the log.
+// authService implements etcdserverpb.Auth. The member that receives a password hashes it, so that it reaches neither
+// the log nor the other members.
 type authService struct {
 	pb.UnimplementedAuthServer
-	*Server
+	*backend
 }
 
-// change has a change of users and roles decided.
+// change commits the change of users and roles that a request stands for.
 func (s *authService) change(ctx context.Context, r proto.Message) (*pb.ResponseHeader, error) {
 	if err := s.requireVersion(versionAuth, "users and roles", ""); err != nil {
 		return nil, err
 	}
 	c, err := ChangeOf(r, s.PasswordCost)
-	if err == nil && s.Byzantine {
-		err = AddPasswordKey(&c, r)
-	}
 	if err != nil {
 		return nil, err
 	}
-	result, err := s.changeAccess(ctx, &kv.ChangeAccess{Change: c})
+	result, err := s.trust.ChangeAccess(ctx, c, r)
 	if err != nil {
 		return nil, err
 	}
@@ -76,11 +72,12 @@ func (s *authService) Authenticate(ctx context.Context, r *pb.AuthenticateReques
 		return nil, rpctypes.ErrGRPCAuthNotEnabled
 	}
 	u := t.User(r.GetName())
-	if s.Byzantine && headerOf(ctx, HeaderSalt) != "" {
-		if u == nil || u.PasswordKey() == nil || s.Store.ClusterVersion() == 0 { // Then not all members take proofs.
-			return nil, rpctypes.ErrGRPCAuthFailed
-		}
-		return &pb.AuthenticateResponse{Header: s.headerNow(), Token: string(u.Hash[:saltBytes])}, nil
+	salt, err := s.trust.PasswordSalt(ctx, u)
+	if err != nil {
+		return nil, err
+	}
+	if salt != "" {
+		return &pb.AuthenticateResponse{Header: s.headerNow(), Token: salt}, nil
 	}
 	if !s.knowsPassword(ctx, u, r.GetPassword()) {
 		s.Log.Warn("a client gave a wrong user name or password", "user", r.GetName())
@@ -89,9 +86,9 @@ func (s *authService) Authenticate(ctx context.Context, r *pb.AuthenticateReques
 	secret := t.Secret
 	for len(secret) == 0 {
 		mine := make([]byte, secretBytes)
-		_, _ = rand.Read(mine) // it never fails
+		_, _ = rand.Read(mine) // It never fails.
 		set := auth.Change{Verb: auth.SetSecret, Secret: mine}
-		if _, err := s.do(ctx, process.Command, kv.Encode(&kv.ChangeAccess{Change: set})); err != nil {
+		if _, err := s.commit(ctx, kv.Encode(&kv.ChangeAccess{Change: set})); err != nil {
 			return nil, err
 		}
 		now := s.Store.Access()
@@ -102,9 +99,7 @@ func (s *authService) Authenticate(ctx context.Context, r *pb.AuthenticateReques
 	}
 	// The revision is the one at which the password was right.
 	claims := token.Claims{User: u.Name, Revision: t.Revision}
-	if s.Byzantine && u.Has(auth.Root) && !signed(ctx) {
-		claims.Password = sealPassword(secret, r.GetPassword())
-	}
+	claims.Password = s.trust.TokenPassword(ctx, u, secret, r.GetPassword())
 	text, err := s.Tokens.Issue(secret, claims)
 	if err != nil {
 		return nil, clientError(ctx, err)
@@ -123,22 +118,21 @@ func (s *authService) knowsPassword(ctx context.Context, u *auth.User, password 
 	if proof == "" {
 		return hasPassword(u, password)
 	}
-	client, err := (&batchService{s.Server}).client(ctx)
+	client, err := s.trust.SigningClient(ctx)
 	return err == nil && u != nil && u.PasswordKey() != nil &&
 		ed25519.Verify(u.PasswordKey(), SignInText(s.Cluster, client), []byte(proof))
 }
 
 // attest tells the other members that the client of a call, which signs its commands, is a user.
 func (s *authService) attest(ctx context.Context, who auth.Identity) error {
-	c, err := (&batchService{s.Server}).client(ctx)
+	c, err := s.trust.SigningClient(ctx)
 	if err == nil {
-		_, err = s.do(ctx, process.Command, kv.Encode(&kv.AuthAttestation{Client: c, Who: who}))
+		_, err = s.commit(ctx, kv.Encode(&kv.AuthAttestation{Client: c, Who: who}))
 	}
 	return err
 }
 
-// ChangeOf returns the change of users and roles that a request stands for. Of a password it has the hash, which
-// is all that is kept.
+// ChangeOf returns the change of users and roles that a request stands for. The change has only the hash of a password.
 func ChangeOf(r proto.Message, cost int) (c auth.Change, err error) {
 	switch r := r.(type) {
 	case *pb.AuthEnableRequest:

@@ -19,10 +19,16 @@ import (
 	"althing/server/kv/auth"
 )
 
-// identityKey is that of the auth.Identity in the context of a call.
+// An authorizer authenticates the caller of a request, and checks the caller's permissions.
+type authorizer struct {
+	*replica
+	keys Keyspace
+}
+
+// identityKey is the context key of the caller's auth.Identity.
 type identityKey struct{}
 
-// identityOf returns whose call it is. While nobody is asked, it is nobody's.
+// identityOf returns the caller's identity. There is none while authentication is off.
 func identityOf(ctx context.Context) (who auth.Identity, named bool) {
 	who, named = ctx.Value(identityKey{}).(auth.Identity)
 	return who, named
@@ -44,22 +50,22 @@ func tokenOf(ctx context.Context) (text string, given bool) {
 	return strings.TrimPrefix(tokens[0], "Bearer "), true
 }
 
-// identify finds out whose call it is: by its token, or by the certificate of its connection.
-func (s *Server) identify(ctx context.Context, t *auth.Table) (auth.Identity, error) {
+// identify authenticates the caller by its token, or else by the certificate of its connection.
+func (a *authorizer) identify(ctx context.Context, t *auth.Table) (auth.Identity, error) {
 	if text, given := tokenOf(ctx); text == AnonymousToken {
 		return auth.Identity{}, auth.ErrNoName
 	} else if given {
-		c, err := s.Tokens.Read(t.Secret, text)
+		c, err := a.Tokens.Read(t.Secret, text)
 		who := auth.Identity{User: c.User, Revision: c.Revision}
 		if err == nil {
 			_, err = t.Know(who)
 		}
-		if err != nil { // its client has to show the password again
+		if err != nil { // The client must sign in again.
 			return auth.Identity{}, rpctypes.ErrGRPCInvalidAuthToken
 		}
 		return who, nil
 	}
-	if s.NamedByCertificate {
+	if a.NamedByCertificate {
 		if p, ok := peer.FromContext(ctx); ok {
 			if info, ok := p.AuthInfo.(credentials.TLSInfo); ok && len(info.State.VerifiedChains) > 0 {
 				name := info.State.VerifiedChains[0][0].Subject.CommonName
@@ -70,32 +76,32 @@ func (s *Server) identify(ctx context.Context, t *auth.Table) (auth.Identity, er
 	return auth.Identity{}, auth.ErrNoName
 }
 
-// authorize returns the context of a request with whose it is, or why the request may not be done. What goes
-// through the log is decided there: see kv.As.
-func (s *Server) authorize(ctx context.Context, t *auth.Table, r any) (context.Context, error) {
+// authorize returns ctx with the caller's identity, or an error if the caller may not make the request. Commands in the
+// log are authorized when they are applied: see kv.As.
+func (a *authorizer) authorize(ctx context.Context, t *auth.Table, r any) (context.Context, error) {
 	if !t.On || isPublic(r) {
 		return ctx, nil
 	}
-	who, err := s.identify(ctx, t)
+	who, err := a.identify(ctx, t)
 	if err != nil {
 		return ctx, err
 	}
-	return context.WithValue(ctx, identityKey{}, who), s.permit(t, who, r)
+	return context.WithValue(ctx, identityKey{}, who), a.permit(t, who, r)
 }
 
-// isPublic reports whether a request may be anybody's.
+// isPublic reports whether a request needs no identity.
 func isPublic(r any) bool {
 	switch r.(type) {
 	case *pb.AuthenticateRequest, *pb.AuthStatusRequest, *grpc_health_v1.HealthCheckRequest,
-		*grpc_health_v1.HealthListRequest, *pb.WatchRequest, // watches are told by their own responses
-		*wrapperspb.BytesValue: // what a proxy signs is looked at when it is applied
+		*grpc_health_v1.HealthListRequest, *pb.WatchRequest, // Watches are authorized one by one.
+		*wrapperspb.BytesValue: // A proxy's signed commands are authorized when they are applied.
 		return true
 	}
 	return false
 }
 
-// permit returns an error unless a user may make a request. One that it does not know takes root.
-func (s *Server) permit(t *auth.Table, who auth.Identity, r any) error {
+// permit returns an error unless a user may make a request. A request that it does not know requires the role root.
+func (a *authorizer) permit(t *auth.Table, who auth.Identity, r any) error {
 	switch r := r.(type) {
 	case *pb.RangeRequest:
 		return t.Permit(who, auth.Read, r.GetKey(), r.GetRangeEnd())
@@ -103,12 +109,12 @@ func (s *Server) permit(t *auth.Table, who auth.Identity, r any) error {
 		if op, err := txnOf(r, 0); err == nil && op.ReadOnly() {
 			return kv.PermitOp(t, who, op)
 		}
-	case *pb.PutRequest, *pb.DeleteRangeRequest, *pb.LeaseGrantRequest, *pb.LeaseRevokeRequest, // see kv.As
-		*pb.LeaseTimeToLiveRequest, *pb.LeaseLeasesRequest: // the response is looked at
+	case *pb.PutRequest, *pb.DeleteRangeRequest, *pb.LeaseGrantRequest, *pb.LeaseRevokeRequest, // See kv.As.
+		*pb.LeaseTimeToLiveRequest, *pb.LeaseLeasesRequest: // The handler checks the keys in the response.
 	case *queuepb.LockRequest, *queuepb.UnlockRequest, *queuepb.CampaignRequest, *queuepb.ProclaimRequest,
-		*queuepb.LeaderRequest, *queuepb.ResignRequest: // see guardedKeys
+		*queuepb.LeaderRequest, *queuepb.ResignRequest: // See authorizedKV.
 	case *pb.LeaseKeepAliveRequest:
-		return s.permitLease(s.life, who, auth.Write, r.GetID())
+		return a.permitLease(a.life, who, auth.Write, r.GetID())
 	case *pb.AlarmRequest:
 		if r.GetAction() != pb.AlarmRequest_GET {
 			return t.Rules(who)
@@ -129,32 +135,32 @@ func (s *Server) permit(t *auth.Table, who auth.Identity, r any) error {
 	return err
 }
 
-// runAuthorized does a request if it may be done. The answer to a reader is made again if users or roles changed
-// meanwhile: it may hold what was written after a permission was taken away.
-func (s *Server) runAuthorized(ctx context.Context, r any, do grpc.UnaryHandler) (any, error) {
+// runAuthorized runs a handler if the request is authorized. A read is repeated if users or roles have changed
+// meanwhile, because it may have seen what was written after a permission was revoked.
+func (a *authorizer) runAuthorized(ctx context.Context, r any, do grpc.UnaryHandler) (any, error) {
 	refused := false
 	for {
-		t := s.Store.Access()
-		named, err := s.authorize(ctx, t, r)
+		t := a.Store.Access()
+		named, err := a.authorize(ctx, t, r)
 		if err != nil {
-			// This member may be the last to hear that the request is allowed.
-			if refused || s.barrier(ctx) != nil || s.Store.Access() == t {
+			// This member may be the last to learn of a permission, so it catches up once before it refuses.
+			if refused || a.barrier(ctx) != nil || a.Store.Access() == t {
 				return nil, clientError(ctx, err)
 			}
 			refused = true
 			continue
 		}
 		response, err := do(named, r)
-		if s.Store.Access() == t || !isRead(r) || ctx.Err() != nil {
+		if a.Store.Access() == t || !isRead(r) || ctx.Err() != nil {
 			return response, err
 		}
 		if c, ok := response.(io.Closer); ok {
-			_ = c.Close() // it holds nothing that could be lost
+			_ = c.Close() // The response is only discarded.
 		}
 	}
 }
 
-// isRead reports whether a request shows its client something, and does nothing else.
+// isRead reports whether a request only reads, so that it may be repeated.
 func isRead(r any) bool {
 	switch r := r.(type) {
 	case *pb.RangeRequest, *pb.LeaseTimeToLiveRequest, *pb.LeaseLeasesRequest, *pb.AuthUserGetRequest,
@@ -167,21 +173,21 @@ func isRead(r any) bool {
 	return false
 }
 
-// authorizedKV are for services of this member that ask for keys as their clients.
+// authorizedKV is the KV service for other services of this member, which use it on behalf of their clients.
 type authorizedKV struct{ *kvService }
 
 func (g *authorizedKV) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
-	return callAuthorized(ctx, g.Server, r, g.kvService.Range)
+	return callAuthorized(ctx, g.authz, r, g.kvService.Range)
 }
 
 func (g *authorizedKV) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
-	return callAuthorized(ctx, g.Server, r, g.kvService.Txn)
+	return callAuthorized(ctx, g.authz, r, g.kvService.Txn)
 }
 
 func callAuthorized[Q, A any](
-	ctx context.Context, s *Server, r Q, do func(context.Context, Q) (A, error),
+	ctx context.Context, authz *authorizer, r Q, do func(context.Context, Q) (A, error),
 ) (a A, err error) {
-	_, err = s.runAuthorized(ctx, r, func(ctx context.Context, _ any) (any, error) {
+	_, err = authz.runAuthorized(ctx, r, func(ctx context.Context, _ any) (any, error) {
 		var err error
 		a, err = do(ctx, r)
 		return nil, err
@@ -189,37 +195,79 @@ func callAuthorized[Q, A any](
 	return a, err
 }
 
-// A authorizedStream checks each request of a stream.
+// An authorizedStream authorizes each request of a stream.
 type authorizedStream struct {
 	grpc.ServerStream
-	s *Server
+	authz *authorizer
 }
 
 func (g *authorizedStream) RecvMsg(m any) error {
 	if err := g.ServerStream.RecvMsg(m); err != nil {
 		return err
 	}
-	_, err := g.s.authorize(g.Context(), g.s.Store.Access(), m)
+	_, err := g.authz.authorize(g.Context(), g.authz.Store.Access(), m)
 	return clientError(g.Context(), err)
 }
 
-// recheckRead returns an error unless the client of a stream may read keys now.
-func (s *Server) recheckRead(ctx context.Context, r *pb.RangeRequest) error {
-	_, err := s.authorize(ctx, s.Store.Access(), r)
+// recheckRead returns an error unless the client of a stream may still read a range.
+func (a *authorizer) recheckRead(ctx context.Context, r *pb.RangeRequest) error {
+	_, err := a.authorize(ctx, a.Store.Access(), r)
 	return clientError(ctx, err)
 }
 
-// permitKeys returns an error unless the client of a call may read all of some keys.
-func (s *Server) permitKeys(ctx context.Context, keys [][]byte) error {
+// permitKeys returns an error unless the caller may read all of the given keys.
+func (a *authorizer) permitKeys(ctx context.Context, keys [][]byte) error {
 	who, named := identityOf(ctx)
 	if !named {
-		return nil // a member asks for its client, or nobody is asked who he is
+		return nil // Authentication is off, or the member that forwarded the call checks the keys.
 	}
-	t := s.Store.Access()
+	t := a.Store.Access()
 	for _, k := range keys {
 		if err := t.Permit(who, auth.Read, k, nil); err != nil {
 			return clientError(ctx, err)
 		}
 	}
 	return nil
+}
+
+// permitCommand returns an error unless the caller may execute a command now.
+func (a *authorizer) permitCommand(ctx context.Context, c kv.Command) error {
+	if err := a.keys.WaitMetadata(ctx); err != nil {
+		return err
+	}
+	t := a.Store.Access()
+	if !t.On {
+		return nil
+	}
+	who, named := identityOf(ctx)
+	if !named {
+		return clientError(ctx, auth.ErrNoName)
+	}
+	return clientError(ctx, kv.PermitCommand(t, who, c, func(who auth.Identity, lease int64) error {
+		return a.permitLease(ctx, who, auth.Write, lease)
+	}))
+}
+
+// permitLease returns an error unless a user has a right to all keys of a lease.
+func (a *authorizer) permitLease(ctx context.Context, who auth.Identity, right auth.Right, lease int64) error {
+	return kv.PermitLease(a.Store.Access(), who, right, func() ([][]byte, error) {
+		return a.keys.LeaseKeys(ctx, lease)
+	})
+}
+
+// authorizeWatch returns the caller's identity, or an error unless the caller may read a range of keys.
+func (a *authorizer) authorizeWatch(ctx context.Context, key, end []byte) (who auth.Identity, err error) {
+	for retried := false; ; retried = true {
+		t := a.Store.Access()
+		if !t.On {
+			return who, nil
+		}
+		if who, err = a.identify(ctx, t); err == nil {
+			err = t.Permit(who, auth.Read, key, end)
+		}
+		// This member may be the last to learn of a permission, so it catches up once before it refuses.
+		if err == nil || retried || a.barrier(ctx) != nil || a.Store.Access() == t {
+			return who, clientError(ctx, err)
+		}
+	}
 }

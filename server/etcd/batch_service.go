@@ -20,46 +20,31 @@ import (
 	"althing/server/kv"
 )
 
-// batchService is the service of package batches, for the proxies of clients that trust no single member.
-type batchService struct{ *Server }
-
-// client returns whose commands a call is about, if it may be told of them.
-func (s *batchService) client(ctx context.Context) (c signing.Public, err error) {
-	if !s.Byzantine {
-		return c, errNotByzantine
-	}
-	if err := s.requireVersion(versionBatches, "batches of signed requests", ""); err != nil {
-		return c, err
-	}
-	err = c.UnmarshalText([]byte(headerOf(ctx, signing.HeaderClient)))
-	if err != nil || !signing.Proves(c, s.Cluster, []byte(headerOf(ctx, signing.HeaderSignature))) {
-		return c, errBadSignature
-	}
-	return c, nil
-}
+// batchService implements package bftstream's service, for the proxies of clients that trust no single member.
+type batchService struct{ *backend }
 
 // A batchStream is the stream to one proxy.
 type batchStream struct {
-	*Server
+	*backend
 	client signing.Public
 	ctx    context.Context
 
 	mu      sync.Mutex
 	pending []pendingAnswer
-	bytes   int64         // of the results in untold
-	wake    chan struct{} // there is something to tell, or the stream ends
+	bytes   int64         // size of the results in pending
+	wake    chan struct{} // signals that answers are pending, or that the stream has ended
 	ended   bool
-	err     error // why the stream ends; nil: the proxy has closed it
+	err     error // why the stream has ended; nil if the proxy closed it
 }
 
-// pendingAnswer is what is to be told of one command: its result, or why it was not submitted.
+// A pendingAnswer is the result of one command, or the reason why it was not submitted.
 type pendingAnswer struct {
 	number uint64
 	result *kv.Result
 	bftstream.Answer
 }
 
-// maxPending and maxUntoldBytes bound what waits for a proxy that does not listen. The bytes allow for a full batch of
+// maxPending and maxPendingBytes bound the queue of a proxy that does not read. The bytes allow for a full batch of
 // gets of the largest values.
 const (
 	maxPending      = 4096
@@ -70,14 +55,15 @@ var errSlowProxy = status.Error(codes.ResourceExhausted, "the proxy does not tak
 
 // Talk implements bftstream.Handler.
 func (s *batchService) Talk(to grpc.ServerStream) error {
-	c, err := s.client(to.Context())
+	c, err := s.trust.SigningClient(to.Context())
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(to.Context())
 	defer cancel()
-	t := &batchStream{Server: s.Server, client: c, ctx: ctx, wake: make(chan struct{}, 1)}
-	defer s.Store.Listen(c, func(number uint64, r *kv.Result) { t.enqueue(pendingAnswer{number: number, result: r}) })()
+	t := &batchStream{backend: s.backend, client: c, ctx: ctx, wake: make(chan struct{}, 1)}
+	stop := s.Store.Listen(c, func(number uint64, r *kv.Result) { t.enqueue(pendingAnswer{number: number, result: r}) })
+	defer stop()
 	if err := bftstream.Send(to, (&bftstream.Answer{}).Append(nil)); err != nil {
 		return err
 	}
@@ -109,9 +95,9 @@ func (t *batchStream) enqueue(x pendingAnswer) {
 	if x.result != nil {
 		t.bytes += kv.ReplySize(x.result.Reply)
 	}
-	deaf := len(t.pending) > maxPending || t.bytes > maxPendingBytes
+	overflow := len(t.pending) > maxPending || t.bytes > maxPendingBytes
 	t.mu.Unlock()
-	if deaf {
+	if overflow {
 		t.end(errSlowProxy)
 		return
 	}
@@ -131,7 +117,7 @@ func (t *batchStream) end(why error) {
 func (t *batchStream) signal() {
 	select {
 	case t.wake <- struct{}{}:
-	default: // it was woken already
+	default: // A signal is already pending.
 	}
 }
 
@@ -142,7 +128,7 @@ func (x *pendingAnswer) encode() []byte {
 	return x.Append(nil)
 }
 
-// receive takes what the proxy says.
+// receive handles the proxy's requests until the stream ends.
 func (t *batchStream) receive(from grpc.ServerStream) error {
 	for {
 		b, err := bftstream.Receive(from)
@@ -167,7 +153,7 @@ func (t *batchStream) receive(from grpc.ServerStream) error {
 	}
 }
 
-// submit has a signed command decided. Its result is told by Store.Listen.
+// submit proposes a signed command. Store.Listen delivers its result.
 func (t *batchStream) submit(cmd []byte) error {
 	decoded, err := kv.Decode(cmd)
 	c, ok := decoded.(*kv.Signed)
@@ -200,13 +186,14 @@ func (t *batchStream) submit(cmd []byte) error {
 		if err != nil {
 			refuse(err, false)
 		} else if ok && r.Err != nil && t.Store.Known(c.Client, c.Number) == nil {
-			t.enqueue(pendingAnswer{number: c.Number, result: r}) // it was done before, and nobody knows what came of it
+			// The command is a duplicate, and its first result is lost.
+			t.enqueue(pendingAnswer{number: c.Number, result: r})
 		}
 	})
 	return nil
 }
 
-// validate returns why a command cannot be done, whenever it is asked for.
+// validate returns an error if this member will never submit a command.
 func (t *batchStream) validate(c *kv.Signed) error {
 	inner, err := kv.Decode(c.Command)
 	if err != nil {
@@ -216,28 +203,30 @@ func (t *batchStream) validate(c *kv.Signed) error {
 	if b, ok := inner.(*kv.Batch); ok {
 		all = b.Commands
 	}
-	large, full := len(c.Command) > t.RequestBytes, t.space().Refuses
+	large, full := t.gate.checkSize(len(c.Command)) != nil, t.gate.checkDisks()
 	for _, one := range all {
-		if large && len(kv.Encode(one)) > t.RequestBytes {
-			return rpctypes.ErrGRPCRequestTooLarge
+		if large { // The limit is for each command, not for the batch.
+			if err := t.gate.checkSize(len(kv.Encode(one))); err != nil {
+				return err
+			}
 		}
 		if err := kv.Validate(one, t.TxnOps); errors.Is(err, kv.ErrTooManyOps) {
-			return err // all else is told when it is applied
+			return err // Other errors are reported when the command is applied.
 		}
-		if full && needsSpace(one) {
-			return rpctypes.ErrGRPCNoSpace
+		if full != nil && needsSpace(one) {
+			return full
 		}
 	}
 	return nil
 }
 
-// resultsOf returns the results of a command, or of each in a batch, as all members tell them.
+// resultsOf encodes the results of a command, or of each command in a batch. All members produce the same bytes.
 func resultsOf(r *kv.Result) (b []byte) {
 	all := []*kv.Result{r}
 	if reply, ok := r.Reply.(*kv.BatchReply); ok {
 		all = reply.Results
 	}
-	put := &pb.PutResponse{Header: new(pb.ResponseHeader)} // for nearly all
+	put := &pb.PutResponse{Header: new(pb.ResponseHeader)} // Nearly all results reuse this.
 	var m []byte
 	for _, one := range all {
 		if one.Err != nil {
@@ -257,7 +246,7 @@ func resultsOf(r *kv.Result) (b []byte) {
 	return b
 }
 
-// responseOf returns the response to a command, with a header that has the revision alone.
+// responseOf returns the response to a command. Its header has only the revision.
 func responseOf(r *kv.Result) proto.Message {
 	h := &pb.ResponseHeader{Revision: r.Revision}
 	switch reply := r.Reply.(type) {
@@ -270,14 +259,14 @@ func responseOf(r *kv.Result) proto.Message {
 	case *kv.TxnReply:
 		return pbTxn(h, reply)
 	case *kv.LeaseReply:
-		return &pb.LeaseGrantResponse{Header: h, ID: reply.ID, TTL: reply.TTL} // and the same bytes for a renewal
+		return &pb.LeaseGrantResponse{Header: h, ID: reply.ID, TTL: reply.TTL} // A renewal has the same bytes.
 	}
-	return &pb.LeaseRevokeResponse{Header: h} // and for a compaction
+	return &pb.LeaseRevokeResponse{Header: h} // A compaction has the same bytes.
 }
 
 // Fetch implements bftstream.Handler.
 func (s *batchService) Fetch(number uint64, to grpc.ServerStream) error {
-	c, err := s.client(to.Context())
+	c, err := s.trust.SigningClient(to.Context())
 	if err != nil {
 		return err
 	}

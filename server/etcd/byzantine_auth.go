@@ -10,25 +10,62 @@ import (
 	"errors"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"golang.org/x/crypto/bcrypt"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"althing/internal/signing"
-	"althing/process"
 	"althing/server/kv"
 	"althing/server/kv/auth"
 )
 
-// In a Byzantine fault-tolerant cluster, every member can forge tokens, so a token alone authorizes no administration.
-// The token of a user with the role root therefore carries the password, encrypted with the cluster's secret. The
-// member that gets a change of users and roles signs it with the password key, which all members verify.
+// byzantineCredentials is the credentialPolicy of a Byzantine fault-tolerant cluster. Every member can forge tokens, so
+// a token alone authorizes no administration. The token of a user with the role root therefore carries the password,
+// encrypted with the cluster's secret. The member that gets a change of users and roles signs it with the password key,
+// which all members verify.
+type byzantineCredentials struct {
+	*replica
+	propose proposeFunc
+	number  atomic.Uint64 // of the last command that was signed with a password key
+}
 
-// attestMethod asks another member to check a password, and to vouch for its key.
+func (p *byzantineCredentials) ChangeAccess(
+	ctx context.Context, c auth.Change, request proto.Message,
+) (*kv.Result, error) {
+	if err := AddPasswordKey(&c, request); err != nil {
+		return nil, err
+	}
+	return p.changeAccess(ctx, &kv.ChangeAccess{Change: c})
+}
+
+func (p *byzantineCredentials) VerifyRoot(ctx context.Context) error {
+	_, err := p.rootLogin(ctx)
+	return err
+}
+
+func (p *byzantineCredentials) PasswordSalt(ctx context.Context, u *auth.User) (string, error) {
+	if headerOf(ctx, HeaderSalt) == "" {
+		return "", nil
+	}
+	if u == nil || u.PasswordKey() == nil || p.Store.ClusterVersion() == 0 { // Then not all members accept proofs.
+		return "", rpctypes.ErrGRPCAuthFailed
+	}
+	return string(u.Hash[:saltBytes]), nil
+}
+
+func (p *byzantineCredentials) TokenPassword(ctx context.Context, u *auth.User, secret []byte, password string) string {
+	if !u.Has(auth.Root) || signed(ctx) {
+		return ""
+	}
+	return sealPassword(secret, password)
+}
+
+// attestMethod asks another member to check a password, and to attest its key.
 const attestMethod = "/althing.Members/Vouch"
 
 var errNotAttested = status.Error(codes.Unavailable, "etcdserver: too few members have confirmed the password: "+
@@ -46,26 +83,22 @@ func sealPassword(secret []byte, password string) string {
 	return base64.RawURLEncoding.EncodeToString(passwordCipher(secret).Seal(nil, nil, plain, nil))
 }
 
-func hasPassword(u *auth.User, password string) bool {
-	return u != nil && !u.NoPassword && bcrypt.CompareHashAndPassword(u.Hash, []byte(password)) == nil
-}
-
 // rootLogin returns the name and password of the administrator who makes a call. It returns nil if this member's word
 // for the user is enough, or rests on something that no member can forge: a certificate, or a token issued elsewhere.
-func (s *Server) rootLogin(ctx context.Context) (*pb.AuthenticateRequest, error) {
-	if !s.Byzantine || signed(ctx) {
+func (p *byzantineCredentials) rootLogin(ctx context.Context) (*pb.AuthenticateRequest, error) {
+	if signed(ctx) {
 		return nil, nil
 	}
-	if err := s.barrier(ctx); err != nil { // A member that lags would follow the rules of cluster version 0.
+	if err := p.barrier(ctx); err != nil { // A member that lags would follow the rules of cluster version 0.
 		return nil, err
 	}
-	t := s.Store.Access()
+	t := p.Store.Access()
 	text, given := tokenOf(ctx)
-	if !t.On || s.Store.ClusterVersion() == 0 || !given {
+	if !t.On || p.Store.ClusterVersion() == 0 || !given {
 		return nil, nil
 	}
-	c, err := s.Tokens.Read(t.Secret, text)
-	if err == nil && c.Password == "" && s.Tokens.VerifiesOnly() {
+	c, err := p.Tokens.Read(t.Secret, text)
+	if err == nil && c.Password == "" && p.Tokens.VerifiesOnly() {
 		return nil, nil
 	}
 	sealed, badText := base64.RawURLEncoding.DecodeString(c.Password)
@@ -79,42 +112,42 @@ func (s *Server) rootLogin(ctx context.Context) (*pb.AuthenticateRequest, error)
 	return &pb.AuthenticateRequest{Name: c.User, Password: string(password)}, nil
 }
 
-// changeAccess has a change of users and roles decided.
-func (s *Server) changeAccess(ctx context.Context, c *kv.ChangeAccess) (*kv.Result, error) {
+// changeAccess commits a change of users and roles. It starts again if the cluster version changes the rules meanwhile.
+func (p *byzantineCredentials) changeAccess(ctx context.Context, c *kv.ChangeAccess) (*kv.Result, error) {
 	for {
-		version := s.Store.ClusterVersion()
-		login, err := s.rootLogin(ctx)
+		version := p.Store.ClusterVersion()
+		login, err := p.rootLogin(ctx)
 		if err != nil {
 			return nil, err
 		}
 		if login != nil {
-			return s.changeAccessAs(ctx, login, c)
+			return p.changeAccessAs(ctx, login, c)
 		}
-		r, err := s.propose(ctx, c)
-		if r == nil || !errors.Is(r.Err, kv.ErrUnconfirmed) || s.Store.ClusterVersion() == version {
+		r, err := p.propose(ctx, c)
+		if r == nil || !errors.Is(r.Err, kv.ErrUnconfirmed) || p.Store.ClusterVersion() == version {
 			return r, err
 		}
 	}
 }
 
-// changeAccessAs signs a change with the key of a password that is right.
-func (s *Server) changeAccessAs(
+// changeAccessAs signs a change with the key of a verified password, and commits it.
+func (p *byzantineCredentials) changeAccessAs(
 	ctx context.Context, login *pb.AuthenticateRequest, c *kv.ChangeAccess,
 ) (*kv.Result, error) {
 	cmd := kv.Encode(c)
-	if len(cmd) > s.RequestBytes {
+	if len(cmd) > p.RequestBytes {
 		return nil, rpctypes.ErrGRPCRequestTooLarge
 	}
-	key, err := keyOfLogin(s.Store.Access(), login)
+	key, err := keyOfLogin(p.Store.Access(), login)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.gatherAttestations(ctx, login, signing.Of(key)); err != nil {
+	if err := p.gatherAttestations(ctx, login, signing.Of(key)); err != nil {
 		return nil, err
 	}
-	number := s.nextNumber()
-	return s.do(ctx, process.Command, kv.Encode(&kv.Signed{Client: signing.Of(key), Number: number, Command: cmd,
-		Signature: signing.SignCommands(key, s.Cluster, number, [][]byte{cmd})[0]}))
+	number := p.nextNumber()
+	return p.commit(ctx, kv.Encode(&kv.Signed{Client: signing.Of(key), Number: number, Command: cmd,
+		Signature: signing.SignCommands(key, p.Cluster, number, [][]byte{cmd})[0]}))
 }
 
 func keyOfLogin(t *auth.Table, login *pb.AuthenticateRequest) (ed25519.PrivateKey, error) {
@@ -125,11 +158,11 @@ func keyOfLogin(t *auth.Table, login *pb.AuthenticateRequest) (ed25519.PrivateKe
 	return PasswordKey(login.GetPassword(), u.Hash)
 }
 
-// nextNumber returns a number for a signed command: the time, and none twice.
-func (s *Server) nextNumber() uint64 {
+// nextNumber returns a unique number for a signed command, based on the time.
+func (p *byzantineCredentials) nextNumber() uint64 {
 	for {
-		last := s.number.Load()
-		if next := max(last+1, uint64(time.Now().UnixNano())); s.number.CompareAndSwap(last, next) {
+		last := p.number.Load()
+		if next := max(last+1, uint64(time.Now().UnixNano())); p.number.CompareAndSwap(last, next) {
 			return next
 		}
 	}
@@ -138,26 +171,28 @@ func (s *Server) nextNumber() uint64 {
 // gatherAttestations makes a key known as a user's, if the user's record lacks it: the password was set by an earlier
 // release or by etcd, or as a hash. That shows the password to other members, so it asks as few as possible.
 //
-// A round through the log can take seconds. The first two vouches therefore share one, and they still take effect if
-// the client gives up, so that its next attempt succeeds.
-func (s *Server) gatherAttestations(ctx context.Context, login *pb.AuthenticateRequest, key signing.Public) error {
-	if s.Store.MayAdminister(key) {
+// A round through the log can take seconds. The first two attestations therefore share one, and they still take effect
+// if the client gives up, so that its next attempt succeeds.
+func (p *byzantineCredentials) gatherAttestations(
+	ctx context.Context, login *pb.AuthenticateRequest, key signing.Public,
+) error {
+	if p.Store.MayAdminister(key) {
 		return nil
 	}
 	own := make(chan error, 1)
-	go func() { own <- s.attestPassword(ctx, login) }()
+	go func() { own <- p.attestPassword(ctx, login) }()
 	awaitOwn := sync.OnceValue(func() error { return <-own })
-	voters := s.Store.State().Group.Voters
+	voters := p.Store.State().Group.Voters
 	for _, i := range rand.Perm(len(voters)) {
-		if voters[i] == s.Self || s.Store.MayAdminister(key) {
+		if voters[i] == p.Self || p.Store.MayAdminister(key) {
 			continue
 		}
 		asking, cancel := context.WithTimeout(ctx, forwardTimeout)
-		_ = (&peerConn{s.Group, voters[i]}).Invoke(asking, attestMethod, login, new(pb.AuthenticateResponse))
+		_ = (&peerConn{p.Group, voters[i]}).Invoke(asking, attestMethod, login, new(pb.AuthenticateResponse))
 		cancel()
 		err := awaitOwn()
-		if err == nil && !s.Store.MayAdminister(key) {
-			err = s.barrier(ctx) // Only the log tells whether it has vouched.
+		if err == nil && !p.Store.MayAdminister(key) {
+			err = p.barrier(ctx) // Only the log shows whether it has attested.
 		}
 		if err != nil {
 			return err
@@ -166,30 +201,30 @@ func (s *Server) gatherAttestations(ctx context.Context, login *pb.AuthenticateR
 	if err := awaitOwn(); err != nil {
 		return err
 	}
-	if !s.Store.MayAdminister(key) {
+	if !p.Store.MayAdminister(key) {
 		return errNotAttested
 	}
-	s.Log.Warn("other members were shown a password that has no key yet: change it with etcdctl user passwd",
+	p.Log.Warn("other members were shown a password that has no key yet: change it with etcdctl user passwd",
 		"user", login.GetName())
 	return nil
 }
 
-// attestPassword vouches for the key of a password, if that is right. It needs no barrier for that: a vouch names the
-// revision at which the password was right, and counts for nothing if the user has changed since.
-func (s *Server) attestPassword(ctx context.Context, login *pb.AuthenticateRequest) error {
-	t := s.Store.Access()
+// attestPassword attests the key of a password, if that is right. It needs no barrier for that: an attestation names
+// the revision at which the password was right, and is void if the user has changed since.
+func (p *byzantineCredentials) attestPassword(ctx context.Context, login *pb.AuthenticateRequest) error {
+	t := p.Store.Access()
 	if !hasPassword(t.User(login.GetName()), login.GetPassword()) {
-		if err := s.barrier(ctx); err != nil {
+		if err := p.barrier(ctx); err != nil {
 			return err
 		}
-		if t = s.Store.Access(); !hasPassword(t.User(login.GetName()), login.GetPassword()) {
+		if t = p.Store.Access(); !hasPassword(t.User(login.GetName()), login.GetPassword()) {
 			return rpctypes.ErrGRPCAuthFailed
 		}
 	}
 	key, err := keyOfLogin(t, login)
 	if err == nil {
 		who := auth.Identity{User: login.GetName(), Revision: t.Revision}
-		_, err = s.do(ctx, process.Command, kv.Encode(&kv.AuthAttestation{Client: signing.Of(key), Who: who}))
+		_, err = p.commit(ctx, kv.Encode(&kv.AuthAttestation{Client: signing.Of(key), Who: who}))
 	}
 	return err
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
@@ -17,7 +16,7 @@ import (
 	"althing/server/kv"
 )
 
-// CommandOf returns the command that a request stands for in the log. Clients that sign sign that.
+// CommandOf returns the log command that a request stands for. This is what clients sign.
 func CommandOf(r proto.Message) (c kv.Command, err error) {
 	switch r := r.(type) {
 	case *pb.PutRequest:
@@ -51,17 +50,17 @@ func headerOf(ctx context.Context, name string) string {
 	return ""
 }
 
-// signed reports whether the client of a call signs for it: see package keys.
+// signed reports whether the client has signed a call: see package signing.
 func signed(ctx context.Context) bool { return headerOf(ctx, signing.HeaderClient) != "" }
 
 const (
-	// SubmitAfter is how long a member leaves it to another to submit the commands of a client, while
-	// none of them is applied.
+	// SubmitAfter is how long a member waits for another to submit a client's command, while none of that client's
+	// commands is applied.
 	SubmitAfter = 500 * time.Millisecond
-	// maxTurns bounds how many others a member leaves it to.
+	// maxTurns bounds how many other members it waits for.
 	maxTurns = 8
-	// maxReordering is how many later commands of the client are applied before this one counts as left
-	// out: more than are on their way in another order.
+	// maxReordering is how many later commands of a client may be applied before one counts as censored. It is more
+	// than can overtake a command in flight.
 	maxReordering = 1024
 )
 
@@ -72,73 +71,55 @@ var (
 		"client may run another release")
 )
 
-// doSigned has a signed command decided, and returns what came of it when it is applied here, whoever
-// submitted it.
-func (s *Server) doSigned(ctx context.Context, cmd []byte) (*kv.Result, error) {
-	if !s.Byzantine {
-		return nil, errNotByzantine
+func (t *byzantineTrust) SigningClient(ctx context.Context) (c signing.Public, err error) {
+	if err := t.requireVersion(versionBatches, "batches of signed requests", ""); err != nil {
+		return c, err
 	}
+	err = c.UnmarshalText([]byte(headerOf(ctx, signing.HeaderClient)))
+	if err != nil || !signing.Proves(c, t.Cluster, []byte(headerOf(ctx, signing.HeaderSignature))) {
+		return c, errBadSignature
+	}
+	return c, nil
+}
+
+// ProposeSigned returns the result once this member has applied the command, whichever member submitted it.
+func (t *byzantineTrust) ProposeSigned(ctx context.Context, cmd []byte) (*kv.Result, error) {
 	c := &kv.Signed{Signature: []byte(headerOf(ctx, signing.HeaderSignature)), Command: cmd}
 	err := c.Client.UnmarshalText([]byte(headerOf(ctx, signing.HeaderClient)))
 	if err == nil {
 		c.Number, err = strconv.ParseUint(headerOf(ctx, signing.HeaderNumber), 10, 64)
 	}
-	if err != nil || !s.Store.Holds(c) {
+	if err != nil || !t.Store.Holds(c) {
 		return nil, errBadSignature
 	}
-	if err := s.Store.MaySubmit(s.Self, c, time.Now()); err != nil {
+	if err := t.Store.MaySubmit(t.Self, c, time.Now()); err != nil {
 		return nil, clientError(ctx, err)
 	}
-	bounded, cancel := s.withTimeout(ctx)
+	bounded, cancel := t.withTimeout(ctx)
 	defer cancel()
-	submit := func() { s.Group.Submit(bounded, process.Command, kv.Encode(c), func(any, error) {}) }
+	submit := func() { t.Group.Submit(bounded, process.Command, kv.Encode(c), func(any, error) {}) }
 	if turn := headerOf(ctx, signing.HeaderWait); turn == "" {
 		submit()
 	} else {
-		n, _ := strconv.Atoi(turn) // clients of an earlier release say something else than a number
-		go s.submitLate(bounded, c, time.Duration(min(max(n, 1), maxTurns))*SubmitAfter, submit)
+		n, _ := strconv.Atoi(turn) // Clients of an earlier release send something other than a number.
+		go t.submitLate(bounded, c, time.Duration(min(max(n, 1), maxTurns))*SubmitAfter, submit)
 	}
-	r, err := s.Store.Outcome(bounded, c.Client, c.Number)
+	r, err := t.Store.Outcome(bounded, c.Client, c.Number)
 	if err != nil {
 		return nil, clientError(ctx, err)
 	}
 	return r, clientError(ctx, r.Err)
 }
 
-// submitLate submits a command that another member was to submit, if that does not do its work. A member
-// that has much to do does: if all others submitted the same then, there would be yet more.
-func (s *Server) submitLate(ctx context.Context, c *kv.Signed, after time.Duration, submit func()) {
-	for before := s.Store.LastOf(c.Client); pause(ctx, after); {
-		last := s.Store.LastOf(c.Client)
+// submitLate submits a command that another member should have submitted, unless that member makes progress. A busy
+// member must not be doubled by all others, which would only add to the load.
+func (t *byzantineTrust) submitLate(ctx context.Context, c *kv.Signed, after time.Duration, submit func()) {
+	for before := t.Store.LastOf(c.Client); pause(ctx, after); {
+		last := t.Store.LastOf(c.Client)
 		if last == before || last > c.Number+maxReordering {
 			submit()
 			return
 		}
 		before = last
-	}
-}
-
-// awaitRevision waits until the store has come to the revision that the client names, if it names one.
-func (s *Server) awaitRevision(ctx context.Context) error {
-	text := headerOf(ctx, signing.HeaderRevision)
-	if text == "" {
-		return nil
-	}
-	want, err := strconv.ParseInt(text, 10, 64)
-	if err != nil {
-		return status.Errorf(codes.InvalidArgument, "%s: %q is no revision", signing.HeaderRevision, text)
-	}
-	ctx, cancel := s.withTimeout(ctx)
-	defer cancel()
-	for {
-		now, later := s.Store.Changed()
-		if now >= want {
-			return nil
-		}
-		select {
-		case <-later:
-		case <-ctx.Done():
-			return rpctypes.ErrGRPCTimeout
-		}
 	}
 }

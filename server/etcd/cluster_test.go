@@ -36,7 +36,7 @@ type cluster struct {
 	limits  etcd.Limits
 	members map[process.ID]*member
 	records []kv.Member
-	earlier bool // the members are like those of commit 6270250 to one another
+	earlier bool // the members are like those of release 0.1 to one another
 	hidden  bool // the members tell client addresses that nobody listens at
 	compare time.Duration
 }

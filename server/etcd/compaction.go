@@ -11,11 +11,10 @@ import (
 	"althing/server/kv"
 )
 
-// Compaction says which old revisions the leader compacts away by itself. The
-// zero value keeps all.
+// Compaction is the retention policy of automatic compaction. The zero value keeps all revisions.
 type Compaction struct {
-	Period    time.Duration // keep the revisions of this time
-	Revisions int64         // keep so many revisions
+	Period    time.Duration // keep the revisions of this period
+	Revisions int64         // keep this many revisions
 }
 
 // The modes of compaction, as etcd's --auto-compaction-mode names them.
@@ -25,11 +24,11 @@ const (
 )
 
 const (
-	// revisionInterval is how often revisions are counted.
+	// revisionInterval is how often the revision mode checks.
 	revisionInterval = 5 * time.Minute
-	// maxPeriodicInterval is the longest time between two compactions of a period.
+	// maxPeriodicInterval is the longest time between two periodic compactions.
 	maxPeriodicInterval = time.Hour
-	// periodicSamples is how many times the revision is noted between two compactions.
+	// periodicSamples is how many times the revision is sampled between two compactions.
 	periodicSamples = 10
 	// minPeriod keeps a mistyped unit from compacting all the time.
 	minPeriod = 100 * time.Millisecond
@@ -70,17 +69,17 @@ func ParseCompaction(mode, retention string) (Compaction, error) {
 	return Compaction{Period: period}, nil
 }
 
-// A compactionSchedule decides when to compact, and at which revision, as etcd does: look is
-// called at each interval.
+// A compactionSchedule decides when to compact, and at which revision, as etcd does. Its caller calls sample at the
+// start of each interval, and due at the end.
 type compactionSchedule struct {
 	Compaction
-	interval time.Duration // between two looks
+	interval time.Duration // between two samples
 	every    time.Duration // between two compactions, at least
 	wait     time.Duration // from the last compaction to the next, at least
 
-	samples []int64       // the revisions at the last looks; the first is a period old
+	samples []int64       // the latest samples of the revision; the first is one period old
 	last    int64         // revision of the last compaction
-	done    time.Duration // when the last compaction was, or the start
+	done    time.Duration // time of the last compaction, or 0 for the start
 }
 
 func newCompactionSchedule(c Compaction) *compactionSchedule {
@@ -88,7 +87,7 @@ func newCompactionSchedule(c Compaction) *compactionSchedule {
 	if c.Period > 0 {
 		p.every = min(c.Period, maxPeriodicInterval)
 		p.interval = p.every / periodicSamples
-		p.wait = c.Period // the first needs the revision of a whole period ago
+		p.wait = c.Period // The first compaction needs a sample that is a whole period old.
 	}
 	return p
 }
@@ -101,7 +100,7 @@ func (p *compactionSchedule) sample(revision int64) {
 	}
 }
 
-// due returns the revision to compact at now, the end of an interval; 0: none.
+// due returns the revision to compact at, or 0 if no compaction is due.
 func (p *compactionSchedule) due(now time.Duration, revision int64) int64 {
 	if p.Period == 0 {
 		revision -= p.Revisions
@@ -118,48 +117,52 @@ func (p *compactionSchedule) due(now time.Duration, revision int64) int64 {
 	return revision
 }
 
-// compacted remembers a compaction that was done.
+// compacted records a successful compaction.
 func (p *compactionSchedule) compacted(now time.Duration, revision int64) {
 	p.done, p.last = now, revision
 }
 
-// compact keeps the store compacted while this member leads. The others note
-// revisions too, so that whoever leads next goes on without a gap.
-func (s *Server) compact() {
-	if s.Compaction == (Compaction{}) {
+// A compactor compacts the keyspace automatically while this member leads.
+type compactor struct {
+	*replica
+	keys    Keyspace
+	propose proposeFunc
+}
+
+// run samples revisions on every member, so that a new leader continues without a gap.
+func (c *compactor) run() {
+	if c.Compaction == (Compaction{}) {
 		return
 	}
-	p, start := newCompactionSchedule(s.Compaction), time.Now()
+	p, start := newCompactionSchedule(c.Compaction), time.Now()
 	for {
-		revision, _ := s.revisions()
-		p.sample(revision)
-		if !pause(s.life, p.interval) {
+		p.sample(c.keys.Revision())
+		if !pause(c.life, p.interval) {
 			return
 		}
-		if _, leads := s.leading(); !leads {
+		if _, leads := c.leading(); !leads {
 			continue
 		}
-		revision, _ = s.revisions()
-		at := p.due(time.Since(start), revision)
+		at := p.due(time.Since(start), c.keys.Revision())
 		if at == 0 {
 			continue
 		}
-		if err := s.compactAt(s.life, at); err != nil {
-			if s.life.Err() == nil {
-				s.Log.Warn("automatic compaction failed", "revision", at, "again in", p.interval, "error", err)
+		if err := c.compactAt(c.life, at); err != nil {
+			if c.life.Err() == nil {
+				c.Log.Warn("automatic compaction failed", "revision", at, "again in", p.interval, "error", err)
 			}
 			continue
 		}
 		p.compacted(time.Since(start), at)
-		s.Log.Info("compacted automatically", "revision", at)
+		c.Log.Info("compacted automatically", "revision", at)
 	}
 }
 
-// compactAt compacts at a revision, or finds that it was done before.
-func (s *Server) compactAt(ctx context.Context, revision int64) error {
-	if _, compacted := s.Store.Revisions(); compacted >= revision {
+// compactAt compacts at a revision, unless that has already happened.
+func (c *compactor) compactAt(ctx context.Context, revision int64) error {
+	if _, compacted := c.Store.Revisions(); compacted >= revision {
 		return nil
 	}
-	_, err := s.propose(ctx, &kv.Compact{Revision: revision})
+	_, err := c.propose(ctx, &kv.Compact{Revision: revision})
 	return err
 }

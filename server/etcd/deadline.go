@@ -4,50 +4,23 @@ import (
 	"context"
 	"sync"
 	"time"
-
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-const (
-	// maxLatency is how long a write may take under full load where members may lie: there each request that
-	// waits for long has its leader suspected.
-	maxLatency = 500 * time.Millisecond
-	// minInFlight are so few that they are taken on however slow the group is.
-	minInFlight = 64
-	// initialInFlight are taken on before it is known how fast it is.
-	initialInFlight = 1024
-)
-
-// takeOn reports whether a request may begin now. If it may, the caller must call leave when it has ended.
-func (s *Server) takeOn(r any) (leave func(), ok bool) {
-	if !s.Byzantine {
-		return func() {}, true
-	}
-	switch r.(type) {
-	case *pb.PutRequest, *pb.DeleteRangeRequest, *pb.TxnRequest, *pb.LeaseGrantRequest:
-		began := time.Now()
-		return func() { s.intake.Leave(began, time.Now()) }, s.intake.Enter(began)
-	}
-	return func() {}, true
-}
-
-// A lazyDeadline context is that of a request, ended after the timeout of the server.
-// Each request has one, and most are decided without anybody waiting for its
-// end: so it takes a timer only when somebody does.
+// A lazyDeadline is a context with a deadline that starts its timer only when Done is called. Every request has one,
+// and most finish without anybody waiting for it.
 type lazyDeadline struct {
 	context.Context
-	at time.Time // before the deadline that the request came with, if it has any
+	at time.Time // earlier than the parent's deadline, if that has one
 
 	mu    sync.Mutex
-	inner context.Context // nil: nobody waits
+	inner context.Context // nil until Done is called
 	stop  context.CancelFunc
 	over  bool
 }
 
-// withTimeout returns ctx, ended after the timeout of the server if it goes on longer.
-// The caller must call stop when the request is done.
-func (s *Server) withTimeout(ctx context.Context) (short context.Context, stop context.CancelFunc) {
-	at := time.Now().Add(s.timeout())
+// withTimeout limits ctx to the server's request timeout. The caller must call stop when the request is done.
+func (r *replica) withTimeout(ctx context.Context) (short context.Context, stop context.CancelFunc) {
+	at := time.Now().Add(r.timeout())
 	if d, ok := ctx.Deadline(); ok && !d.After(at) {
 		return ctx, func() {}
 	}
@@ -81,7 +54,7 @@ func (b *lazyDeadline) Err() error {
 	case over:
 		return context.Canceled
 	case !time.Now().Before(b.at):
-		<-b.Done() // so that it does not change any more
+		<-b.Done() // This fixes the error for later calls.
 		return context.DeadlineExceeded
 	}
 	return nil

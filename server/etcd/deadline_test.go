@@ -10,7 +10,7 @@ import (
 // TestBound: whoever waits and whoever only looks learn the same of a request's
 // end, whatever ends it.
 func TestBound(t *testing.T) {
-	s := &Server{Options: Options{Election: time.Second}}
+	s := newReplica(t.Context(), &Options{Election: time.Second})
 	for _, waits := range []bool{false, true} {
 		check := func(name string, ctx context.Context, want error) {
 			t.Helper()

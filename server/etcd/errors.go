@@ -15,7 +15,7 @@ import (
 	"althing/server/node"
 )
 
-// The text of these is not in rpctypes: no client acts on them.
+// These errors are not in rpctypes, so no client acts on them.
 var (
 	errInvalidCompare = status.Error(codes.InvalidArgument, "etcdserver: invalid compare")
 	errOvertaken      = status.Error(codes.Aborted, "etcdserver: another member change came first: try again")
@@ -24,15 +24,15 @@ var (
 	errLongPassword   = status.Error(codes.InvalidArgument, "etcdserver: the password is longer than 72 bytes")
 	errVerifyOnly     = status.Error(codes.FailedPrecondition,
 		"etcdserver: this member has only the public key of --auth-token: ask another for a token")
-	errSharded = status.Error(codes.Unavailable, "etcdserver: the keys were just divided into ranges: try again")
+	errSharded = status.Error(codes.Unavailable, "etcdserver: the cluster was just sharded into ranges: try again")
 	errNoHash  = status.Error(codes.Unimplemented,
 		"etcdserver: the members of a cluster with ranges hold different keys, so there is no hash to compare")
 	errUnsupported = status.Error(codes.Unimplemented,
 		"etcdserver: the protocol of this cluster cannot do this")
 )
 
-// translations are the errors that clients know, by what they are to us.
-// Clients compare the text, so it is the values of rpctypes that they get.
+// translations maps internal errors to those that clients know. Clients compare the text, so they must get the values
+// of rpctypes.
 var translations = []struct{ ours, theirs error }{
 	{kv.ErrCompacted, rpctypes.ErrGRPCCompacted},
 	{kv.ErrFutureRev, rpctypes.ErrGRPCFutureRev},
@@ -76,8 +76,7 @@ var translations = []struct{ ours, theirs error }{
 	{kv.ErrNotLessor, rpctypes.ErrGRPCLeaderChanged},
 	{kv.ErrDivided, errSharded},
 	{kv.ErrClosed, rpctypes.ErrGRPCStopped},
-	// It was done, or perhaps was, but what came of it is not known any more:
-	// to a client that is a request that timed out.
+	// The request was or may have been executed, but its result is lost. To a client, that is a timeout.
 	{kv.ErrDuplicate, rpctypes.ErrGRPCTimeout},
 	{kv.ErrExpired, rpctypes.ErrGRPCTimeout},
 	{node.ErrClosed, rpctypes.ErrGRPCStopped},
@@ -94,8 +93,7 @@ var refusals = [...]error{
 	process.Unsupported: errUnsupported,
 }
 
-// clientError returns what a client is told of err. ctx is that of its request,
-// without the bound that the server puts on it.
+// clientError translates err for a client. Ctx is the context of its request, without the server's own timeout.
 func clientError(ctx context.Context, err error) error {
 	if err == nil {
 		return nil

@@ -37,10 +37,10 @@ func appendBytes(b []byte, field protowire.Number, v []byte) []byte {
 	return protowire.AppendBytes(protowire.AppendTag(b, field, protowire.BytesType), v)
 }
 
-// appendHeader appends the field with what Server.header returns.
-func (s *Server) appendHeader(b []byte, revision int64) []byte {
-	st, _ := s.Group.Status()
-	return appendHeader(b, s.Cluster, s.Member, revision, st.Epoch)
+// appendHeader appends the field with what replica.header returns.
+func (r *replica) appendHeader(b []byte, revision int64) []byte {
+	st, _ := r.Group.Status()
+	return appendHeader(b, r.Cluster, r.Member, revision, st.Epoch)
 }
 
 func appendHeader(b []byte, cluster, member uint64, revision int64, term uint64) []byte {
@@ -48,7 +48,7 @@ func appendHeader(b []byte, cluster, member uint64, revision int64, term uint64)
 	at := len(b)
 	b = appendNumber(appendNumber(b, fieldHeaderCluster, cluster), fieldHeaderMember, member)
 	b = appendNumber(appendNumber(b, fieldHeaderRevision, revision), fieldHeaderTerm, term)
-	b[at-1] = byte(len(b) - at) // four numbers take less than 128 bytes
+	b[at-1] = byte(len(b) - at) // Four numbers take less than 128 bytes.
 	return b
 }
 
@@ -82,7 +82,7 @@ func appendRangeEnd(b []byte, count int64, more bool) []byte {
 	return appendNumber(appendNumber(b, fieldRangeMore, protowire.EncodeBool(more)), fieldRangeCount, count)
 }
 
-// A field is one of a request, with its bytes or its number.
+// A field is a decoded field of a request.
 type field struct {
 	tag    uint64
 	bytes  []byte
@@ -109,11 +109,11 @@ func cutField(b []byte) (f field, rest []byte) {
 	if n < 0 {
 		return field{}, nil
 	}
-	f.tag = uint64(b[0]) // the first byte of a longer tag equals none that is looked for
+	f.tag = uint64(b[0]) // The first byte of a longer tag matches none of the tags above.
 	return f, b[1+n:]
 }
 
-// plainPut reads a PutRequest that has a key, and nothing else but value and lease. The result shares b.
+// plainPut decodes a PutRequest that has a key, and at most a value and a lease besides. The result shares b.
 func plainPut(b []byte) (p kv.Put, ok bool) {
 	for len(b) > 0 {
 		var f field
@@ -131,7 +131,7 @@ func plainPut(b []byte) (p kv.Put, ok bool) {
 	return p, len(p.Key) > 0
 }
 
-// plainGet reads a RangeRequest that asks for one key as it is now. The key shares b.
+// plainGet decodes a RangeRequest for the current version of one key. The key shares b.
 func plainGet(b []byte) (key []byte, serializable, ok bool) {
 	for len(b) > 0 {
 		var f field

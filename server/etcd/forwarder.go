@@ -9,9 +9,11 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 
 	"althing/process"
 	"althing/server/kv"
@@ -19,20 +21,66 @@ import (
 )
 
 const (
-	// forwarded marks a call that one member passes to another, so that two who
-	// each take the other for the leader do not pass it on for ever.
+	// forwarded marks a call that one member passes to another, so that two members that each take the other for the
+	// leader do not pass it back and forth.
 	forwarded = "althing-forwarded"
-	// forwardPause is between two tries to find the leader.
+	// forwardPause is the pause between two attempts to find the leader.
 	forwardPause = 50 * time.Millisecond
 )
 
-// A forwarder holds the connection to the client address of the member that leads, if
-// that is of commit 6270250, which answers no questions of members: see linkConn.
+// forwardTimeout bounds one attempt of a forwarded, idempotent call, whose answer may be lost with a connection.
+const forwardTimeout = 3 * time.Second
+
+// A forwarder passes requests to the leader over the peer connections. A leader of release 0.1 answers none there, so
+// the forwarder keeps a gRPC connection to the client address of such a leader.
 type forwarder struct {
+	*replica
+
 	mu     sync.Mutex
 	target string
 	conn   *grpc.ClientConn
 	closed bool
+}
+
+// atLeader implements Trust.AtLeader. It retries until the request times out.
+func (f *forwarder) atLeader(ctx context.Context, here localCall, there remoteCall) error {
+	bounded, cancel := f.withTimeout(ctx)
+	defer cancel()
+	err := rpctypes.ErrGRPCNoLeader
+	for {
+		st, changed := f.Group.Status()
+		switch {
+		case st.Leader == f.Self:
+			err = here(bounded, st.Epoch)
+		case isForwarded(ctx):
+			return rpctypes.ErrGRPCNotLeader
+		case st.Leader != 0:
+			err = f.forward(bounded, st.Leader, there)
+		}
+		if err == nil || !isRetryable(err) {
+			return err
+		}
+		wait, stop := context.WithTimeout(bounded, forwardPause)
+		select {
+		case <-changed:
+		case <-wait.Done():
+		}
+		stop()
+		if bounded.Err() != nil || f.life.Err() != nil {
+			return clientError(ctx, err)
+		}
+	}
+}
+
+func (f *forwarder) forward(ctx context.Context, leader process.ID, call remoteCall) error {
+	if err := call(ctx, &peerConn{f.Group, leader}); !errors.Is(err, node.ErrEarlier) {
+		return err
+	}
+	conn, err := f.leaderConn(leader)
+	if err != nil {
+		return err
+	}
+	return call(metadata.AppendToOutgoingContext(ctx, forwarded, "true"), conn)
 }
 
 func (f *forwarder) close() error {
@@ -45,10 +93,8 @@ func (f *forwarder) close() error {
 	return f.conn.Close()
 }
 
-// to returns a connection to target, and drops the one to another.
-func (f *forwarder) to(
-	target string, c credentials.TransportCredentials,
-) (*grpc.ClientConn, error) {
+// dial returns a connection to target, and closes the one to any other.
+func (f *forwarder) dial(target string, c credentials.TransportCredentials) (*grpc.ClientConn, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed {
@@ -72,8 +118,8 @@ func (f *forwarder) to(
 var errNoAddress = errors.New("the leader has not published its client URLs yet")
 
 // leaderConn returns a connection to the client address of the leader.
-func (s *Server) leaderConn(leader process.ID) (*grpc.ClientConn, error) {
-	for _, m := range s.Store.Members() {
+func (f *forwarder) leaderConn(leader process.ID) (*grpc.ClientConn, error) {
+	for _, m := range f.Store.Members() {
 		if process.ID(m.Replica) != leader || len(m.ClientURLs) == 0 {
 			continue
 		}
@@ -83,65 +129,18 @@ func (s *Server) leaderConn(leader process.ID) (*grpc.ClientConn, error) {
 		}
 		c := insecure.NewCredentials()
 		if u.Scheme == "https" {
-			c = credentials.NewTLS(s.ClientTLS)
+			c = credentials.NewTLS(f.ClientTLS)
 		}
-		return s.forward.to(u.Host, c)
+		return f.dial(u.Host, c)
 	}
 	return nil, errNoAddress
-}
-
-// atLeader has a call done by the leader: here, if we lead, or there. Neither
-// may have an effect if it fails with one of these: that somebody else leads,
-// or that there is no connection. Then it is tried again until ctx ends.
-func atLeader[T any](
-	ctx context.Context, s *Server,
-	here func(ctx context.Context, epoch uint64) (T, error),
-	there func(ctx context.Context, c grpc.ClientConnInterface) (T, error),
-) (result T, err error) {
-	bounded, cancel := s.withTimeout(ctx)
-	defer cancel()
-	if s.Byzantine { // the leader's word is that of one member, who may lie
-		return here(bounded, 0)
-	}
-	err = rpctypes.ErrGRPCNoLeader
-	for {
-		st, changed := s.Group.Status()
-		switch {
-		case st.Leader == s.Self:
-			result, err = here(bounded, st.Epoch)
-		case isForwarded(ctx):
-			return result, rpctypes.ErrGRPCNotLeader
-		case st.Leader != 0:
-			result, err = there(bounded, &peerConn{s.Group, st.Leader})
-			if errors.Is(err, node.ErrEarlier) {
-				var conn *grpc.ClientConn
-				if conn, err = s.leaderConn(st.Leader); err == nil {
-					out := metadata.AppendToOutgoingContext(bounded, forwarded, "true")
-					result, err = there(out, conn)
-				}
-			}
-		}
-		if err == nil || !isRetryable(err) {
-			return result, err
-		}
-		wait, stop := context.WithTimeout(bounded, forwardPause)
-		select {
-		case <-changed:
-		case <-wait.Done():
-		}
-		stop()
-		if bounded.Err() != nil || s.life.Err() != nil {
-			return result, clientError(ctx, err)
-		}
-	}
 }
 
 func isForwarded(ctx context.Context) bool {
 	return len(metadata.ValueFromIncomingContext(ctx, forwarded)) > 0
 }
 
-// isRetryable reports whether the call that failed so was not done, and another
-// member may do it.
+// isRetryable reports whether a call that failed with err had no effect, and may succeed at another leader.
 func isRetryable(err error) bool {
 	if errors.Is(err, errNoAddress) || errors.Is(err, kv.ErrNotLessor) {
 		return true
@@ -152,4 +151,13 @@ func isRetryable(err error) bool {
 		return true
 	}
 	return false
+}
+
+// asRetryable turns the loss of a connection or an answer into an error that is retried. The call must be idempotent.
+func asRetryable(err error) error {
+	switch status.Code(err) {
+	case codes.Unavailable, codes.DeadlineExceeded:
+		return rpctypes.ErrGRPCNoLeader
+	}
+	return err
 }

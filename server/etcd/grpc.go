@@ -16,19 +16,21 @@ import (
 	"althing/server/grpcserver"
 )
 
-// How connections are kept alive, as clients expect it.
+// These are the keepalive defaults that clients expect.
 const (
-	keepAliveMin      = 5 * time.Second // a client that asks more often is sent away
+	keepAliveMin      = 5 * time.Second
 	keepAliveInterval = 2 * time.Hour
 	keepAliveTimeout  = 20 * time.Second
 )
 
-// GRPCServer returns a server of gRPC, with the limits that clients know, that serves
-// s. Of o, only Began, Refused and TLS are taken. It is not stopped by Close: stop
-// it after. Every service of that server gets the checks of Guard, including those that are added later.
+// GRPCServer returns a gRPC server for s, with the limits that clients know. It uses only Began, Refused and TLS of o.
+// Close does not stop it: stop it afterwards. Every service of that server gets the checks of Guard, including those
+// that are added later.
 func (s *Server) GRPCServer(o grpcserver.Options) *grpcserver.Server {
+	fast := &fastPath{&kvService{backend: s.backend}}
 	f := grpcserver.New(grpcserver.Options{
-		Unary: s.scanningUnary, Stream: s.stream, FastPath: s.shortcut, Began: o.Began, Refused: o.Refused, TLS: o.TLS,
+		Unary: s.scanningUnary, Stream: s.stream, FastPath: fast.route,
+		Began: o.Began, Refused: o.Refused, TLS: o.TLS,
 		MaxRequestBytes: s.RequestBytes + overheadBytes, MaxStreams: s.Streams,
 		PingMin: s.PingMin, PingInterval: s.PingInterval, PingTimeout: s.PingTimeout,
 	})
@@ -41,20 +43,22 @@ func (s *Server) Register(to grpc.ServiceRegistrar) { s.register(s.Guard(to), fa
 
 // register adds the services to a registrar that applies the checks. Encodes says that it takes a grpcserver.Encoded.
 func (s *Server) register(to grpc.ServiceRegistrar, encodes bool) {
-	pb.RegisterKVServer(to, &kvService{Server: s})
-	pb.RegisterWatchServer(to, &watchService{Server: s, encodes: encodes})
-	pb.RegisterLeaseServer(to, &leaseService{Server: s})
-	pb.RegisterClusterServer(to, &clusterService{Server: s})
-	pb.RegisterMaintenanceServer(to, &maintenanceService{Server: s})
-	pb.RegisterAuthServer(to, &authService{Server: s})
+	b := s.backend
+	keys, leases := &kvService{backend: b}, &leaseService{backend: b}
+	pb.RegisterKVServer(to, keys)
+	pb.RegisterWatchServer(to, &watchService{backend: b, encodes: encodes})
+	pb.RegisterLeaseServer(to, leases)
+	pb.RegisterClusterServer(to, &clusterService{backend: b, membership: s.membership})
+	pb.RegisterMaintenanceServer(to, &maintenanceService{backend: b, backups: s.backups})
+	pb.RegisterAuthServer(to, &authService{backend: b})
 	concurrency.Register(to, concurrency.Handlers{
-		KV: &authorizedKV{&kvService{Server: s}}, Lease: &leaseService{Server: s}, Watch: &watchService{Server: s},
+		KV: &authorizedKV{keys}, Lease: leases, Watch: &watchService{backend: b},
 	})
-	bftstream.Register(to, &batchService{s})
+	bftstream.Register(to, &batchService{b})
 	grpc_health_v1.RegisterHealthServer(to, s.health)
 }
 
-// unary is around each call.
+// unary is the interceptor of every unary call that does not take the fast path.
 func (s *Server) unary(
 	ctx context.Context, r any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
 ) (response any, err error) {
@@ -62,43 +66,28 @@ func (s *Server) unary(
 		start := time.Now()
 		defer func() { s.Observe(info.FullMethod, time.Since(start), err) }()
 	}
-	switch {
-	case s.isLearner() && !allowedOnLearner(r):
-		return nil, rpctypes.ErrGRPCNotSupportedForLearner
-	case requiresLeader(ctx) && !s.hasLeader():
-		return nil, rpctypes.ErrGRPCNoLeader
+	b := s.backend
+	if err := b.gate.checkMember(allowedOnLearner(r), requiresLeader(ctx)); err != nil {
+		return nil, err
 	}
-	leave, ok := s.takeOn(r)
+	release, ok := b.trust.Admit(r)
 	if !ok {
 		return nil, rpctypes.ErrGRPCRequestTooManyRequests
 	}
-	defer leave()
-	return s.runAuthorized(ctx, r, handle)
+	defer release()
+	return b.authz.runAuthorized(ctx, r, handle)
 }
 
-// scanningUnary is unary with the encoded and streamed range responses that only package front can send.
+// scanningUnary is unary with the encoded and streamed range responses that only package grpcserver can send.
 func (s *Server) scanningUnary(
 	ctx context.Context, r any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
 ) (any, error) {
-	if q, ok := r.(*pb.RangeRequest); ok && len(q.GetRangeEnd()) > 0 && s.scans(q) {
-		handle = func(ctx context.Context, _ any) (any, error) { return (&kvService{Server: s}).scanRange(ctx, q) }
+	if q, ok := r.(*pb.RangeRequest); ok && len(q.GetRangeEnd()) > 0 && !q.GetCountOnly() && rangeOf(q).Streams() {
+		handle = func(ctx context.Context, _ any) (any, error) {
+			return (&kvService{backend: s.backend}).scanRange(ctx, q)
+		}
 	}
 	return s.unary(ctx, r, info, handle)
-}
-
-// scans reports whether a range is read in the order of the store, and can be sent
-// while it is read.
-func (s *Server) scans(r *pb.RangeRequest) bool { return !r.GetCountOnly() && rangeOf(r).Streams() }
-
-// allowedOnLearner reports whether one who does not vote yet may answer.
-func allowedOnLearner(r any) bool {
-	switch r := r.(type) {
-	case *pb.StatusRequest, *grpc_health_v1.HealthCheckRequest:
-		return true
-	case *pb.RangeRequest:
-		return r.GetSerializable()
-	}
-	return false
 }
 
 func requiresLeader(ctx context.Context) bool {
@@ -106,13 +95,7 @@ func requiresLeader(ctx context.Context) bool {
 	return len(v) > 0 && v[0] == rpctypes.MetadataHasLeader
 }
 
-func (s *Server) hasLeader() bool {
-	st, _ := s.Group.Status()
-	return st.Leader != 0
-}
-
-// stream is around each stream. One that requires a leader ends when there has
-// been none for long.
+// stream is the interceptor of every stream. A stream that requires a leader ends after a long time without one.
 func (s *Server) stream(
 	service any, to grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler,
 ) (err error) {
@@ -120,22 +103,19 @@ func (s *Server) stream(
 		start := time.Now()
 		defer func() { s.Observe(info.FullMethod, time.Since(start), err) }()
 	}
-	learns := info.FullMethod == pb.Maintenance_Snapshot_FullMethodName ||
+	learnerMayServe := info.FullMethod == pb.Maintenance_Snapshot_FullMethodName ||
 		info.FullMethod == grpc_health_v1.Health_Watch_FullMethodName
-	if !learns && s.isLearner() {
-		return rpctypes.ErrGRPCNotSupportedForLearner
+	needsLeader := requiresLeader(to.Context())
+	if err := s.backend.gate.checkMember(learnerMayServe, needsLeader); err != nil {
+		return err
 	}
-	to = s.counted(to, info.FullMethod)
-	to = &authorizedStream{to, s}
-	if !requiresLeader(to.Context()) {
+	to = &authorizedStream{s.counted(to, info.FullMethod), s.backend.authz}
+	if !needsLeader {
 		return handle(service, to)
-	}
-	if !s.hasLeader() {
-		return rpctypes.ErrGRPCNoLeader
 	}
 	ctx, cancel := context.WithCancelCause(to.Context())
 	defer cancel(nil)
-	lost := s.lead.watch()
+	lost := s.leader.watch()
 	go func() {
 		select {
 		case <-lost:
@@ -146,7 +126,7 @@ func (s *Server) stream(
 	return handle(service, &contextStream{to, ctx})
 }
 
-// A contextStream ends with its own context.
+// A contextStream is a stream with another context.
 type contextStream struct {
 	grpc.ServerStream
 	ctx context.Context
@@ -160,7 +140,7 @@ type countedStream struct {
 	received, sent prometheus.Counter
 }
 
-// counted returns a stream of a method whose messages are among the metrics.
+// counted returns a stream that counts its messages, if the method has such metrics.
 func (s *Server) counted(to grpc.ServerStream, method string) grpc.ServerStream {
 	received, sent := s.Metrics.Messages(method)
 	if received == nil {

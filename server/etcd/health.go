@@ -14,9 +14,16 @@ import (
 	"althing/server/kv"
 )
 
-// Health returns the handler of /health, /livez, /readyz and /version, which
-// load balancers and kubelets ask.
-func (s *Server) Health() http.Handler {
+// healthHandler serves the HTTP health checks.
+type healthHandler struct {
+	*backend
+	registrar *registrar
+}
+
+// Health returns the handler of /health, /livez, /readyz and /version, for load balancers and kubelets.
+func (s *Server) Health() http.Handler { return (&healthHandler{s.backend, s.registrar}).routes() }
+
+func (s *healthHandler) routes() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /health", s.serveHealth)
 	mux.Handle("GET /livez", s.checks("livez", "serializable_read"))
@@ -28,9 +35,9 @@ func (s *Server) Health() http.Handler {
 	return mux
 }
 
-func (s *Server) serveHealth(w http.ResponseWriter, r *http.Request) {
+func (s *healthHandler) serveHealth(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
-	reason := s.unhealthy(q["exclude"])
+	reason := s.alarmReason(q["exclude"])
 	check := s.linearizableRead
 	if q.Get("serializable") == "true" {
 		check = s.serializableRead
@@ -59,14 +66,11 @@ func writeJSON(w http.ResponseWriter, code int, v any) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
-	_, _ = w.Write(b) // whoever asked is gone: nobody to tell
+	_, _ = w.Write(b) // A failure means that the client is gone.
 }
 
-// ClusterVersion returns the version of etcd's API that all members have: "3.6".
-func (s *Server) ClusterVersion() string { return majorMinor(s.Version) }
-
-func (s *Server) serveVersion(w http.ResponseWriter, _ *http.Request) {
-	cluster := s.ClusterVersion() + ".0"
+func (s *healthHandler) serveVersion(w http.ResponseWriter, _ *http.Request) {
+	cluster := majorMinor(s.Version) + ".0"
 	writeJSON(w, http.StatusOK, struct {
 		Server  string `json:"etcdserver"`
 		Cluster string `json:"etcdcluster"`
@@ -74,16 +78,9 @@ func (s *Server) serveVersion(w http.ResponseWriter, _ *http.Request) {
 	}{s.Version, cluster, cluster})
 }
 
-// Behind returns how many watchers have not been sent all events yet, and how many events wait to be sent.
-func (s *Server) Behind() (watchers, events int) {
-	watchers, events = s.hub.Behind()
-	w, e := s.hubs.Behind()
-	return watchers + w, events + e
-}
-
-// checks serves checks by name, all of them or the one that the path names.
-// Those in the query's exclude are left out; verbose tells of each.
-func (s *Server) checks(name string, names ...string) http.Handler {
+// checks serves all the named checks, or the one in the path. The query parameter exclude skips a check, and verbose
+// reports each one.
+func (s *healthHandler) checks(name string, names ...string) http.Handler {
 	run := map[string]func(context.Context) error{
 		"data_corruption":   s.noCorruption,
 		"serializable_read": s.serializableRead,
@@ -128,34 +125,34 @@ func (s *Server) checks(name string, names ...string) http.Handler {
 	})
 }
 
-func (s *Server) serializableRead(context.Context) error {
+func (s *healthHandler) serializableRead(context.Context) error {
 	_, err := s.Store.Range(&kv.Range{Key: []byte("a"), Limit: 1})
-	if errors.Is(err, kv.ErrDivided) { // the store has answered
+	if errors.Is(err, kv.ErrDivided) { // The store is alive, which is all that this checks.
 		return nil
 	}
 	return err
 }
 
 // linearizableRead also requires that the member is listed as started, so that /health and /readyz both imply it.
-func (s *Server) linearizableRead(ctx context.Context) error {
+func (s *healthHandler) linearizableRead(ctx context.Context) error {
 	if !s.hasLeader() {
-		return rpctypes.ErrGRPCNoLeader // whoever asks need not wait for one
+		return rpctypes.ErrGRPCNoLeader // A probe should not wait for an election.
 	}
 	if err := s.barrier(ctx); err != nil {
 		return err
 	}
 	bounded, cancel := s.withTimeout(ctx)
 	defer cancel()
-	if !s.AwaitRecord(bounded) {
+	if !s.registrar.awaitRecord(bounded) {
 		return errUnlisted
 	}
-	if _, err := s.present(ctx); err != nil {
+	if _, err := s.keys.WatchRevision(ctx); err != nil {
 		return err
 	}
 	return s.serializableRead(ctx)
 }
 
-func (s *Server) noCorruption(context.Context) error {
+func (s *healthHandler) noCorruption(context.Context) error {
 	for _, a := range s.Store.Alarms() {
 		if a.Kind == kv.Corrupt {
 			return fmt.Errorf("member %x raised the alarm CORRUPT", a.Member)
@@ -164,7 +161,7 @@ func (s *Server) noCorruption(context.Context) error {
 	return nil
 }
 
-func (s *Server) nonLearner(context.Context) error {
+func (s *healthHandler) nonLearner(context.Context) error {
 	if !s.isVoter() {
 		return errors.New("this member is not a voter (yet)")
 	}

@@ -2,21 +2,21 @@ package etcd
 
 import (
 	"context"
-	"iter"
-	"slices"
+	"strconv"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"althing/server/etcd/watchhub"
+	"althing/internal/signing"
 	"althing/server/kv"
 )
 
-// kvService is the service etcdserverpb.KV.
+// kvService implements etcdserverpb.KV.
 type kvService struct {
 	pb.UnimplementedKVServer
-	*Server
+	*backend
 }
 
 func (s *kvService) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
@@ -24,7 +24,7 @@ func (s *kvService) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRes
 	if err := kv.Validate(q, 0); err != nil {
 		return nil, clientError(ctx, err)
 	}
-	if err := s.waitReadable(ctx, r.GetSerializable()); err != nil {
+	if err := s.keys.WaitReadable(ctx, r.GetSerializable()); err != nil {
 		return nil, err
 	}
 	if err := s.awaitRevision(ctx); err != nil {
@@ -33,13 +33,22 @@ func (s *kvService) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRes
 	return s.read(ctx, q)
 }
 
-// read does a valid Range on the store as it is.
+// read executes a valid Range without a barrier.
 func (s *kvService) read(ctx context.Context, q *kv.Range) (*pb.RangeResponse, error) {
-	reply, err := readOp(ctx, s.Server, q, s.Store.Range)
+	reply, err := readAs[*kv.RangeReply](ctx, s.keys, q)
 	if err != nil {
 		return nil, clientError(ctx, err)
 	}
 	return pbRange(s.header(reply.Revision), reply), nil
+}
+
+// readAs is Keyspace.Read with the type of reply that belongs to op.
+func readAs[R kv.Reply](ctx context.Context, keys Keyspace, op kv.Op) (none R, err error) {
+	reply, err := keys.Read(ctx, op)
+	if err != nil {
+		return none, err
+	}
+	return reply.(R), nil
 }
 
 func (s *kvService) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
@@ -95,10 +104,10 @@ func (s *kvService) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse,
 		}
 		return pbTxn(s.header(result.Revision), reply), nil
 	}
-	if err := s.waitReadable(ctx, serializable(r)); err != nil {
+	if err := s.keys.WaitReadable(ctx, serializable(r)); err != nil {
 		return nil, err
 	}
-	reply, err := readOp(ctx, s.Server, t, s.Store.Txn)
+	reply, err := readAs[*kv.TxnReply](ctx, s.keys, t)
 	if err != nil {
 		return nil, clientError(ctx, err)
 	}
@@ -113,85 +122,34 @@ func (s *kvService) Compact(
 		return nil, err
 	}
 	if r.GetPhysical() {
-		if err := s.waitSwept(ctx, r.GetRevision()); err != nil {
+		if err := s.keys.WaitCompacted(ctx, r.GetRevision()); err != nil {
 			return nil, clientError(ctx, err)
 		}
 	}
 	return &pb.CompactionResponse{Header: s.header(result.Revision)}, nil
 }
 
-// firstChunkKeys is how many keys the first response of a stream holds: few,
-// so that a client sees the first soon. Each further one holds twice as many,
-// up to RequestBytes.
-const firstChunkKeys = 10
-
-// RangeStream implements pb.KVServer: a Range in pieces that, merged, are its
-// response. All are of one revision. Only the last has header, count and more.
-func (s *kvService) RangeStream(r *pb.RangeRequest, to pb.KV_RangeStreamServer) error {
-	ctx := to.Context()
-	q := rangeOf(r)
-	if err := kv.Validate(q, 0); err != nil {
-		return clientError(ctx, err)
+// awaitRevision waits until the store has reached the revision in the call's headers, if they have one.
+func (s *kvService) awaitRevision(ctx context.Context) error {
+	text := headerOf(ctx, signing.HeaderRevision)
+	if text == "" {
+		return nil
 	}
-	if err := s.waitReadable(ctx, r.GetSerializable()); err != nil {
-		return err
-	}
-	if !q.Streams() || s.Store.Sharded() { // sorted, filtered or from ranges: all of it has to be in memory first
-		reply, err := readOp(ctx, s.Server, q, s.Store.Range)
-		if err != nil {
-			return clientError(ctx, err)
-		}
-		if err := s.recheckRead(ctx, r); err != nil {
-			return err
-		}
-		next, stop := iter.Pull(slices.Values(reply.KVs))
-		defer stop()
-		if reply.KVs, err = s.sendChunks(next, to); err != nil {
-			return err
-		}
-		return to.Send(&pb.RangeStreamResponse{RangeResponse: pbRange(s.header(reply.Revision), reply)})
-	}
-	scan, err := s.Store.Scan(q)
+	want, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {
-		return clientError(ctx, err)
+		return status.Errorf(codes.InvalidArgument, "%s: %q is no revision", signing.HeaderRevision, text)
 	}
-	if err := s.recheckRead(ctx, r); err != nil { // no later change can be in scan
-		_ = scan.Close() // the first error is the one to tell
-		return err
-	}
-	chunk, err := s.sendChunks(scan.Next, to)
-	if err != nil {
-		_ = scan.Close() // the first error is the one to tell
-		return err
-	}
-	reply, err := scan.Finish()
-	if err != nil {
-		return clientError(ctx, err)
-	}
-	last := &pb.RangeResponse{
-		Header: s.header(reply.Revision), Kvs: pbKVs(chunk), Count: reply.Count, More: reply.More,
-	}
-	return to.Send(&pb.RangeStreamResponse{RangeResponse: last})
-}
-
-// sendChunks sends all that next gives but what is to go with the last response.
-func (s *kvService) sendChunks(
-	next func() (kv.KeyValue, bool), to pb.KV_RangeStreamServer,
-) (chunk []kv.KeyValue, err error) {
-	most, size := firstChunkKeys, 0
+	ctx, cancel := s.withTimeout(ctx)
+	defer cancel()
 	for {
-		pair, ok := next()
-		if !ok {
-			return chunk, nil
+		now, later := s.Store.Changed()
+		if now >= want {
+			return nil
 		}
-		if len(chunk) == most || size >= s.RequestBytes {
-			response := &pb.RangeResponse{Kvs: pbKVs(chunk)}
-			if err := to.Send(&pb.RangeStreamResponse{RangeResponse: response}); err != nil {
-				return nil, err
-			}
-			most, size, chunk = 2*most, 0, chunk[:0]
+		select {
+		case <-later:
+		case <-ctx.Done():
+			return rpctypes.ErrGRPCTimeout
 		}
-		chunk = append(chunk, pair)
-		size += len(pair.Key) + len(pair.Value) + watchhub.EventOverhead
 	}
 }

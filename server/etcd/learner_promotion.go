@@ -11,14 +11,13 @@ import (
 )
 
 const (
-	// maxWaiting bounds the voters that have been added and do not vote yet: each
-	// is sent the whole log. It lets a cluster of one become one of seven.
+	// maxWaiting bounds the voters that were added and do not vote yet, because each is sent the whole log. It lets a
+	// cluster of one grow to seven.
 	maxWaiting = 6
-	// maxLag is how many entries a member may lack when it gets its vote: from
-	// then on a decision may have to wait for it.
+	// maxLag is how many entries a member may lack when it is promoted. From then on, commits may have to wait for it.
 	maxLag = 1000
-	// promotionInterval is how often the leader looks. Whoever adds a member and stops
-	// another soon after relies on the new one's vote.
+	// promotionInterval is how often the leader checks. It is short, because an operator who adds a member and then
+	// stops another relies on the new one's vote.
 	promotionInterval = 100 * time.Millisecond
 )
 
@@ -35,9 +34,9 @@ type stepKind uint8
 
 const (
 	noStep         stepKind = iota
-	promoteReplica          // the record is of a voter, and the replica is a learner
-	markVoter               // the record is of a learner, and the replica votes
-	dropRecord              // the replica is not in the group
+	promoteReplica          // The record says voter, but the replica is a learner.
+	markVoter               // The record says learner, but the replica votes.
+	dropRecord              // The replica is not in the group.
 )
 
 // nextStep returns the first step that can be made now.
@@ -57,7 +56,7 @@ func (ro *roster) nextStep() step {
 	return step{}
 }
 
-// plan plans a step.
+// plan is the changePlan of a step.
 func (ro *roster) plan(s step) (c kv.MemberChange) {
 	m := ro.find(s.member)
 	switch s.kind {
@@ -72,37 +71,40 @@ func (ro *roster) plan(s step) (c kv.MemberChange) {
 	return c
 }
 
-// caughtUp reports whether a learner is well and has nearly all of the log.
+// caughtUp reports whether a learner is healthy and has nearly all of the log.
 func (ro *roster) caughtUp(id process.ID) bool {
 	i := slices.IndexFunc(ro.progress, func(p process.Progress) bool { return p.ID == id })
 	return i >= 0 && ro.isHealthy(id) && ro.progress[i].Match > 0 && ro.progress[i].Match+maxLag >= ro.commit
 }
 
-// settle changes the group until it matches the member records, while this member
-// leads.
-func (s *Server) settle() {
+// A learnerPromoter changes the group until it matches the member records, while this member leads.
+type learnerPromoter struct {
+	*replica
+	membership *membership
+}
+
+func (p *learnerPromoter) run() {
 	var last step
-	for pause(s.life, promotionInterval) {
-		epoch, ok := s.leading()
-		if !ok || s.Admits {
+	for pause(p.life, promotionInterval) {
+		epoch, ok := p.leading()
+		if !ok || p.Admits {
 			last = step{}
 			continue
 		}
-		next := s.roster().nextStep()
-		// Records and group are not read at one moment, so that a record has no
-		// replica must be seen twice.
+		next := p.membership.roster().nextStep()
+		// The records and the group are not read atomically, so a record without a replica must be seen twice.
 		if next.kind != noStep && (next.kind != dropRecord || next == last) {
-			s.makeStep(epoch, next)
+			p.makeStep(epoch, next)
 		}
 		last = next
 	}
 }
 
-func (s *Server) makeStep(epoch uint64, next step) {
-	ctx, cancel := context.WithTimeout(s.life, s.timeout())
+func (p *learnerPromoter) makeStep(epoch uint64, next step) {
+	ctx, cancel := context.WithTimeout(p.life, p.timeout())
 	defer cancel()
 	made := false
-	err := (&clusterService{Server: s}).change(ctx, epoch, func(ro *roster) (kv.MemberChange, error) {
+	err := p.membership.change(ctx, epoch, func(ro *roster) (kv.MemberChange, error) {
 		if made = ro.nextStep() == next; !made {
 			return kv.MemberChange{}, errOvertaken
 		}
@@ -110,13 +112,13 @@ func (s *Server) makeStep(epoch uint64, next step) {
 	})
 	switch {
 	case err == nil:
-		s.Log.Info([...]string{
+		p.Log.Info([...]string{
 			promoteReplica: "the member has caught up and is now a voter",
 			markVoter:      "the member list now shows the member as a voter",
 			dropRecord:     "removed the member from the member list, because it is not in the group",
 		}[next.kind], "member", fmt.Sprintf("%x", next.member))
-	case made && s.life.Err() == nil:
-		s.Log.Warn("could not yet apply the member list to the group: retrying",
+	case made && p.life.Err() == nil:
+		p.Log.Warn("could not yet apply the member list to the group: retrying",
 			"member", fmt.Sprintf("%x", next.member), "error", err, "pause", promotionInterval)
 	}
 }

@@ -13,28 +13,25 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"althing/server/kv"
 	"althing/server/kv/auth"
 )
 
-// leaseService is the service etcdserverpb.Lease. That a lease is granted or revoked
-// goes through the log; how long it has left only the leader knows.
+// leaseService implements etcdserverpb.Lease. Grants and revocations go through the log, but the deadlines are kept in
+// memory: see Trust.
 type leaseService struct {
 	pb.UnimplementedLeaseServer
-	*Server
+	*backend
 }
 
 // minTTL is the shortest time to live, in seconds: a lease must outlive the
 // election of a new leader.
-func (s *Server) minTTL() int64 {
+func (s *leaseService) minTTL() int64 {
 	return int64(math.Ceil((3 * s.Election / 2).Seconds()))
 }
 
-// LeaseGrant implements pb.LeaseServer. It raises a TTL that is too short; the
-// response tells.
+// LeaseGrant implements pb.LeaseServer. It raises a TTL that is too short, as the response shows.
 func (s *leaseService) LeaseGrant(
 	ctx context.Context, r *pb.LeaseGrantRequest,
 ) (*pb.LeaseGrantResponse, error) {
@@ -43,7 +40,7 @@ func (s *leaseService) LeaseGrant(
 	}
 	c := &kv.LeaseGrant{ID: r.GetID(), TTL: max(r.GetTTL(), s.minTTL())}
 	if signed(ctx) {
-		c.TTL = r.GetTTL() // that is what the client has signed
+		c.TTL = r.GetTTL() // The client has signed this TTL.
 	}
 	for {
 		if r.GetID() == 0 {
@@ -70,11 +67,10 @@ func (s *leaseService) LeaseRevoke(
 	return &pb.LeaseRevokeResponse{Header: s.header(result.Revision)}, nil
 }
 
-// LeaseKeepAlive implements pb.LeaseServer: one response for each request, with
-// a TTL of 0 for a lease that there is not, or not any more.
+// LeaseKeepAlive implements pb.LeaseServer. It sends one response for each request, with a TTL of 0 if the lease does
+// not exist.
 func (s *leaseService) LeaseKeepAlive(to pb.Lease_LeaseKeepAliveServer) error {
-	// Recv knows nothing of the loss of a leader: it waits on its own goroutine,
-	// which ends when the stream has.
+	// Recv does not return when the leader is lost, so it waits on its own goroutine, which ends with the stream.
 	done := make(chan error, 1)
 	go func() {
 		for {
@@ -103,10 +99,9 @@ func (s *leaseService) LeaseKeepAlive(to pb.Lease_LeaseKeepAliveServer) error {
 }
 
 func (s *leaseService) keepAlive(to pb.Lease_LeaseKeepAliveServer, id int64) error {
-	// The revision is that before the renewal: what a client sees at a later
-	// one, it may take to have happened after.
+	// The header has the revision before the renewal, so that a client may assume that any later one came after it.
 	response := &pb.LeaseKeepAliveResponse{Header: s.headerNow(), ID: id}
-	ttl, err := s.renewAtLeader(to.Context(), id)
+	ttl, err := s.trust.RenewLease(to.Context(), id)
 	switch {
 	case errors.Is(err, kv.ErrLeaseNotFound) || errors.Is(err, rpctypes.ErrGRPCLeaseNotFound):
 		ttl = 0
@@ -117,113 +112,11 @@ func (s *leaseService) keepAlive(to pb.Lease_LeaseKeepAliveServer, id int64) err
 	return to.Send(response)
 }
 
-// renewAtLeader has the leader renew a lease, and returns its time in seconds.
-func (s *Server) renewAtLeader(ctx context.Context, id int64) (ttl int64, err error) {
-	if s.Byzantine { // then all members count the time
-		result, err := s.propose(ctx, &kv.LeaseRenew{ID: id})
-		if err != nil {
-			return 0, err
-		}
-		if r, ok := result.Reply.(*kv.LeaseReply); ok {
-			ttl = r.TTL
-		}
-		s.Metrics.Clients.Renewed.Inc()
-		return ttl, nil
-	}
-	return atLeader(ctx, s,
-		func(ctx context.Context, epoch uint64) (int64, error) { return s.renew(ctx, epoch, id) },
-		func(ctx context.Context, c grpc.ClientConnInterface) (int64, error) {
-			ttl, err := renewRemotely(ctx, c, id)
-			if err == nil && ttl > 0 || err != nil && !errors.Is(err, rpctypes.ErrGRPCLeaseNotFound) {
-				return ttl, err
-			}
-			if late := s.barrier(ctx); late != nil { // until the keys are gone here too
-				return 0, late
-			}
-			return 0, err
-		})
-}
-
-// renew gives a lease its full time from now, and returns it in seconds.
-func (s *Server) renew(ctx context.Context, epoch uint64, id int64) (ttl int64, err error) {
-	if err := s.syncLease(ctx, id); err != nil {
-		return 0, err
-	}
-	ttl, clear, err := s.Store.Lessor().KeepAlive(id)
-	if errors.Is(err, kv.ErrLeaseExpired) {
-		// The client is told when the keys are gone, and not before.
-		if waited := s.Store.Lessor().AwaitEnd(ctx, id); waited != nil {
-			return 0, clientError(ctx, waited)
-		}
-	}
-	if err != nil && !errors.Is(err, kv.ErrLeaseNotFound) {
-		return 0, err
-	}
-	if clear != nil {
-		if _, err := s.propose(ctx, clear); err != nil {
-			return 0, err
-		}
-	}
-	// A successor elected before the renewal knows nothing of it, and may let
-	// the lease run out: only one elected after gives it its full time again.
-	// And a lease that has run out here may live on there.
-	if confirmed := s.confirm(ctx, epoch); confirmed != nil {
-		return 0, confirmed
-	}
-	if err == nil {
-		s.Metrics.Clients.Renewed.Inc()
-	}
-	return ttl, err
-}
-
-// syncLease sees to it that a lease granted a moment ago, through another
-// member, is known here before one says that there is none.
-func (s *Server) syncLease(ctx context.Context, id int64) error {
-	if _, ok := s.Store.Lease(id); ok {
-		return nil
-	}
-	return s.barrier(ctx)
-}
-
-func renewRemotely(ctx context.Context, c grpc.ClientConnInterface, id int64) (ttl int64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
-	defer cancel()
-	if l, ok := c.(*peerConn); ok {
-		r := new(pb.LeaseKeepAliveResponse)
-		err := l.Invoke(ctx, pb.Lease_LeaseKeepAlive_FullMethodName, &pb.LeaseKeepAliveRequest{ID: id}, r)
-		return r.GetTTL(), asRetryable(err)
-	}
-	call, err := pb.NewLeaseClient(c).LeaseKeepAlive(ctx)
-	if err != nil {
-		return 0, asRetryable(err)
-	}
-	if err := call.Send(&pb.LeaseKeepAliveRequest{ID: id}); err != nil && !errors.Is(err, io.EOF) {
-		return 0, asRetryable(err)
-	}
-	r, err := call.Recv() // and this tells why, if Send found the stream ended
-	return r.GetTTL(), asRetryable(err)
-}
-
-// forwardTimeout bounds one try of a call that is passed on and does no harm if it is
-// done twice: its answer may be lost with a connection.
-const forwardTimeout = 3 * time.Second
-
-// asRetryable turns the loss of a connection, or of an answer, into an error after which
-// atLeader tries again: to do it twice does no harm.
-func asRetryable(err error) error {
-	switch status.Code(err) {
-	case codes.Unavailable, codes.DeadlineExceeded:
-		return rpctypes.ErrGRPCNoLeader
-	}
-	return err
-}
-
-// LeaseTimeToLive implements pb.LeaseServer: a TTL of -1 for a lease that there
-// is not.
+// LeaseTimeToLive implements pb.LeaseServer. The TTL is -1 if the lease does not exist.
 func (s *leaseService) LeaseTimeToLive(
 	ctx context.Context, r *pb.LeaseTimeToLiveRequest,
 ) (*pb.LeaseTimeToLiveResponse, error) {
-	response, err := atLeader(ctx, s.Server,
+	response, err := atLeader(ctx, s.trust,
 		func(ctx context.Context, epoch uint64) (*pb.LeaseTimeToLiveResponse, error) {
 			return s.timeToLive(ctx, epoch, r)
 		},
@@ -232,12 +125,12 @@ func (s *leaseService) LeaseTimeToLive(
 			defer cancel()
 			response, err := pb.NewLeaseClient(c).LeaseTimeToLive(ctx, r)
 			if err == nil && response.GetTTL() < 0 {
-				err = s.barrier(ctx) // until the keys are gone here too
+				err = s.barrier(ctx) // The lease has ended: wait until its keys are gone here too.
 			}
 			return response, asRetryable(err)
 		})
 	if err == nil {
-		err = s.permitKeys(ctx, response.GetKeys())
+		err = s.authz.permitKeys(ctx, response.GetKeys())
 	}
 	if err != nil {
 		return nil, err
@@ -246,7 +139,7 @@ func (s *leaseService) LeaseTimeToLive(
 	return response, nil
 }
 
-func (s *Server) timeToLive(
+func (s *leaseService) timeToLive(
 	ctx context.Context, epoch uint64, r *pb.LeaseTimeToLiveRequest,
 ) (*pb.LeaseTimeToLiveResponse, error) {
 	if err := s.syncLease(ctx, r.GetID()); err != nil {
@@ -256,21 +149,21 @@ func (s *Server) timeToLive(
 	left, err := s.Store.Lessor().TimeToLive(r.GetID())
 	if err == nil {
 		if l, ok := s.Store.Lease(r.GetID()); ok {
-			// Less than 0 would say that the lease is gone, and its keys are not.
+			// A negative TTL would say that the lease is gone while its keys still exist.
 			response.TTL, response.GrantedTTL = int64(max(left, 0)/time.Second), l.TTL
 			if r.GetKeys() {
-				response.Keys, err = s.leaseKeys(ctx, r.GetID())
+				response.Keys, err = s.keys.LeaseKeys(ctx, r.GetID())
 			}
 		}
 	}
 	if err != nil && !errors.Is(err, kv.ErrLeaseNotFound) {
 		return nil, err
 	}
-	return response, s.confirm(ctx, epoch)
+	return response, s.trust.ConfirmEpoch(ctx, epoch)
 }
 
-// LeaseLeases implements pb.LeaseServer: what this member knows, with those
-// first that run out first if it leads.
+// LeaseLeases implements pb.LeaseServer. It lists the leases that this member knows, in order of expiry if it keeps the
+// deadlines.
 func (s *leaseService) LeaseLeases(
 	ctx context.Context, _ *pb.LeaseLeasesRequest,
 ) (*pb.LeaseLeasesResponse, error) {
@@ -278,7 +171,7 @@ func (s *leaseService) LeaseLeases(
 	all := s.Store.Leases()
 	if who, named := identityOf(ctx); named {
 		for _, l := range all {
-			if err := s.permitLease(ctx, who, auth.Read, l.ID); err != nil {
+			if err := s.authz.permitLease(ctx, who, auth.Read, l.ID); err != nil {
 				return nil, clientError(ctx, err)
 			}
 		}

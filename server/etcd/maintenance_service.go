@@ -16,10 +16,11 @@ import (
 	"althing/server/kv"
 )
 
-// maintenanceService is the service etcdserverpb.Maintenance.
+// maintenanceService implements etcdserverpb.Maintenance.
 type maintenanceService struct {
 	pb.UnimplementedMaintenanceServer
-	*Server
+	*backend
+	backups *backupWriter
 }
 
 func (s *maintenanceService) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmResponse, error) {
@@ -43,7 +44,7 @@ func (s *maintenanceService) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb
 		return nil, clientError(ctx, err)
 	}
 	if set.Raise { // With a forged token, one Byzantine member could have f+1 members stop all writes.
-		if _, err := s.rootLogin(ctx); err != nil {
+		if err := s.trust.VerifyRoot(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -60,12 +61,12 @@ func (s *maintenanceService) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb
 
 func (s *maintenanceService) Status(context.Context, *pb.StatusRequest) (*pb.StatusResponse, error) {
 	st, _ := s.Group.Status()
-	total, inUse := s.Size()
+	total, inUse := sizeOf(s.keys)
 	response := &pb.StatusResponse{
 		Header:           s.headerNow(),
 		Version:          s.Version,
 		DbSize:           total,
-		DbSizeInUse:      max(inUse, 1), // as JSON, 0 would be missing, and etcd's is never 0
+		DbSizeInUse:      max(inUse, 1), // JSON would omit 0, which etcd never reports.
 		DbSizeQuota:      s.QuotaBytes,
 		RaftIndex:        st.Commit,
 		RaftTerm:         st.Epoch,
@@ -94,41 +95,22 @@ func majorMinor(version string) string {
 	return strings.Join(parts[:min(2, len(parts))], ".")
 }
 
-// isVoter reports whether this member takes part in decisions. A voter that was
-// added does so once it has caught up: see step.
-func (s *Server) isVoter() bool {
-	g := s.Store.State().Group
-	return g.Votes(s.Self)
-}
-
-// isLearner reports whether this member refuses what etcd's learners refuse. One
-// that was added as a voter does not, also before it votes: the others answer
-// for it.
-func (s *Server) isLearner() bool {
-	if s.isVoter() {
-		return false // as nearly always
-	}
-	members := s.Store.Members()
-	i := slices.IndexFunc(members, func(m kv.Member) bool { return m.ID == s.Member })
-	return i < 0 || members[i].Learner // without a record, it waits for its state
-}
-
-// Defragment implements pb.MaintenanceServer: the space that compactions gave up is free when it
-// returns. Reads and writes go on meanwhile.
+// Defragment implements pb.MaintenanceServer. When it returns, the space of compacted versions is free. Reads and
+// writes continue meanwhile.
 func (s *maintenanceService) Defragment(
 	ctx context.Context, _ *pb.DefragmentRequest,
 ) (*pb.DefragmentResponse, error) {
 	s.Metrics.Clients.Defrags.Inc()
 	defer s.Metrics.Clients.Defrags.Dec()
-	if err := s.reclaim(ctx); err != nil {
+	if err := s.keys.EachStore(func(store *kv.Store) error { return store.Reclaim(ctx) }); err != nil {
 		return nil, clientError(ctx, err)
 	}
-	return &pb.DefragmentResponse{}, nil // without a header, as in etcd
+	return &pb.DefragmentResponse{}, nil // As in etcd, there is no header.
 }
 
-// Hash implements pb.MaintenanceServer: HashKV of the present.
+// Hash implements pb.MaintenanceServer. It is HashKV at the current revision.
 func (s *maintenanceService) Hash(ctx context.Context, _ *pb.HashRequest) (*pb.HashResponse, error) {
-	h, err := s.hash(0)
+	h, err := s.keys.Hash(0)
 	if err != nil {
 		return nil, clientError(ctx, err)
 	}
@@ -138,27 +120,20 @@ func (s *maintenanceService) Hash(ctx context.Context, _ *pb.HashRequest) (*pb.H
 func (s *maintenanceService) HashKV(
 	ctx context.Context, r *pb.HashKVRequest,
 ) (*pb.HashKVResponse, error) {
-	h, err := s.hash(r.GetRevision())
+	h, err := s.keys.Hash(r.GetRevision())
 	if err != nil {
 		return nil, clientError(ctx, err)
 	}
 	return &pb.HashKVResponse{
 		Header: s.headerNow(), Hash: visibleHash(h.Sum), HashRevision: h.Revision,
-		CompactRevision: cmp.Or(h.Compacted, -1), // -1 before the first compaction, as in etcd
+		CompactRevision: cmp.Or(h.Compacted, -1), // As in etcd, it is -1 before the first compaction.
 	}, nil
 }
 
-func (s *Server) hash(revision int64) (kv.Hash, error) {
-	if s.Store.Sharded() {
-		return kv.Hash{}, errNoHash
-	}
-	return s.Store.HashKV(revision)
-}
-
-// visibleHash returns the hash that clients see. A store without keys has 0, which JSON leaves out.
+// visibleHash returns the hash that clients see. An empty store has the hash 0, which JSON would omit.
 func visibleHash(sum uint32) uint32 { return max(sum, 1) }
 
-// MoveLeader implements pb.MaintenanceServer: it returns once the other leads.
+// MoveLeader implements pb.MaintenanceServer. It returns once the target leads.
 func (s *maintenanceService) MoveLeader(
 	ctx context.Context, r *pb.MoveLeaderRequest,
 ) (*pb.MoveLeaderResponse, error) {
@@ -176,7 +151,7 @@ func (s *maintenanceService) MoveLeader(
 	if target == s.Self {
 		return &pb.MoveLeaderResponse{Header: s.headerNow()}, nil
 	}
-	s.BeforeHandOver(ctx)
+	s.trust.CheckpointLeases(ctx)
 	bounded, cancel := s.withTimeout(ctx)
 	defer cancel()
 	cmd := binary.AppendUvarint(nil, uint64(target))
@@ -199,7 +174,7 @@ func (s *maintenanceService) MoveLeader(
 // Downgrade implements pb.MaintenanceServer. No earlier version of etcd reads the data of this
 // server, so none is a valid target; "althing migrate" copies them to a cluster of etcd.
 func (s *maintenanceService) Downgrade(_ context.Context, r *pb.DowngradeRequest) (*pb.DowngradeResponse, error) {
-	if r.GetAction() == pb.DowngradeRequest_CANCEL { // nothing is under way, which etcd takes for a success, too
+	if r.GetAction() == pb.DowngradeRequest_CANCEL { // No downgrade is in progress, which etcd also treats as success.
 		return &pb.DowngradeResponse{Header: s.headerNow(), Version: majorMinor(s.Version)}, nil
 	}
 	if !versionNumber.MatchString(r.GetVersion()) {

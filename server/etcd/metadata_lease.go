@@ -11,64 +11,64 @@ import (
 	"althing/process"
 )
 
-// In a divided cluster, requests for keys do not pass the log that has users, alarms and the last compaction. A member
-// takes these from its own store, and trusts that for a while after each barrier. Whoever changes one of them answers
-// only when every member has the change, or trusts its store no longer.
-
-// trust says until when this member may rely on its store.
-type trust struct {
+// A metadataLease lets a member of a sharded cluster rely on its own copy of the users, the alarms and the compaction
+// revision. Requests for keys bypass the log that has those, so each barrier grants a lease on them instead. Whoever
+// changes one acknowledges the change only when every member has applied it, or that member's lease has expired.
+type metadataLease struct {
+	*replica
 	origin time.Time
-	until  atomic.Int64 // since origin
+	until  atomic.Int64 // the expiry, as a duration since origin
 }
 
-func (t *trust) holds(now time.Time) bool { return now.Sub(t.origin) < time.Duration(t.until.Load()) }
+func newMetadataLease(r *replica) *metadataLease {
+	return &metadataLease{replica: r, origin: time.Now()}
+}
 
-// trustTime is how long a barrier is trusted: an election in the home group stops no request. All members must have
-// the same election timeout.
-func (s *Server) trustTime() time.Duration { return 2 * s.Election }
+// duration is long enough that an election in the meta group stops no request. All members must have the same
+// election timeout.
+func (l *metadataLease) duration() time.Duration { return 2 * l.Election }
 
-// trusted returns when this member's store lacks no change whose client was answered.
-func (s *Server) trusted(ctx context.Context) error {
-	if !s.Store.Sharded() || s.trust.holds(time.Now()) {
+func (l *metadataLease) valid(now time.Time) bool {
+	return now.Sub(l.origin) < time.Duration(l.until.Load())
+}
+
+// wait returns once this member's store has every change that was acknowledged to a client.
+func (l *metadataLease) wait(ctx context.Context) error {
+	if l.valid(time.Now()) {
 		return nil
 	}
-	return s.renewTrust(ctx)
+	return l.renew(ctx)
 }
 
-func (s *Server) renewTrust(ctx context.Context) error {
-	until := time.Since(s.trust.origin) + s.trustTime()
-	err := s.barrier(ctx)
+func (l *metadataLease) renew(ctx context.Context) error {
+	until := time.Since(l.origin) + l.duration()
+	err := l.barrier(ctx)
 	if err == nil {
-		s.trust.until.Store(int64(until)) // a slower call may store an earlier time, which is safe
+		l.until.Store(int64(until)) // A slower call may store an earlier time, which is safe.
 	}
 	return err
 }
 
-// keepTrust waits until the store is divided, and then renews the trust before it ends.
-func (s *Server) keepTrust() {
-	for s.Ranges != nil && !s.Store.Sharded() && pause(s.life, promotionInterval) {
-	}
-	if s.Store.Sharded() {
-		close(s.divided)
-	}
-	for s.Store.Sharded() && s.life.Err() == nil {
-		_ = s.renewTrust(s.life) // without it, requests wait for barriers of their own
-		pause(s.life, s.trustTime()/8)
+// run renews the lease before it expires, until the server closes.
+func (l *metadataLease) run() {
+	for l.life.Err() == nil {
+		_ = l.renew(l.life) // If it fails, requests wait for barriers of their own.
+		pause(l.life, l.duration()/8)
 	}
 }
 
-// announce waits until no member relies on a state before the present one.
-func (s *Server) announce(ctx context.Context) error {
-	// A tenth more, for clocks that run at different rates.
-	distrusted, cancel := context.WithTimeout(ctx, s.trustTime()*11/10)
+// propagate waits until no member relies on metadata older than this member's.
+func (l *metadataLease) propagate(ctx context.Context) error {
+	// The extra tenth allows for clock drift.
+	expired, cancel := context.WithTimeout(ctx, l.duration()*11/10)
 	defer cancel()
 	var asked sync.WaitGroup
-	for _, m := range s.Store.Members() {
-		if to := process.ID(m.Replica); to != s.Self {
+	for _, m := range l.Store.Members() {
+		if to := process.ID(m.Replica); to != l.Self {
 			asked.Go(func() {
 				barrier := &pb.MemberListRequest{Linearizable: true}
-				if _, err := pb.NewClusterClient(&peerConn{s.Group, to}).MemberList(distrusted, barrier); err != nil {
-					<-distrusted.Done()
+				if _, err := pb.NewClusterClient(&peerConn{l.Group, to}).MemberList(expired, barrier); err != nil {
+					<-expired.Done()
 				}
 			})
 		}

@@ -40,3 +40,7 @@ func hash(password string, cost int) ([]byte, error) {
 	}
 	return h, err
 }
+
+func hasPassword(u *auth.User, password string) bool {
+	return u != nil && !u.NoPassword && bcrypt.CompareHashAndPassword(u.Hash, []byte(password)) == nil
+}

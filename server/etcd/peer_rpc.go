@@ -19,19 +19,18 @@ import (
 	"althing/server/node"
 )
 
-// A peerConn calls another member by the connections that members have: client
-// addresses need not be reachable for members, nor their certificates be for clients.
-// It has no streams; the method LeaseKeepAlive takes one request for one response.
+// A peerConn is a gRPC connection to another member over the peer transport. Members may be unable to reach each
+// other's client addresses, or lack client certificates. It has no streams, so LeaseKeepAlive is a unary call here.
 type peerConn struct {
 	group *node.Group
 	to    process.ID
 }
 
-// errUnanswered is what a linkConn returns if the connection ended before the answer.
+// errUnanswered is what a peerConn returns if the connection ended before the answer.
 var errUnanswered = status.Error(codes.Unavailable, node.ErrUnanswered.Error())
 
-// Invoke implements grpc.ClientConnInterface. It returns an error that wraps
-// node.ErrEarlier if the member cannot be called so.
+// Invoke implements grpc.ClientConnInterface. It returns an error that wraps node.ErrEarlier if the member's release
+// does not answer such calls.
 func (l *peerConn) Invoke(ctx context.Context, method string, args, reply any, _ ...grpc.CallOption) error {
 	request, ok := args.(proto.Message)
 	response, ok2 := reply.(proto.Message)
@@ -45,7 +44,7 @@ func (l *peerConn) Invoke(ctx context.Context, method string, args, reply any, _
 	b, err := l.group.Ask(ctx, l.to, q)
 	switch {
 	case errors.Is(err, node.ErrNotAsked):
-		return rpctypes.ErrGRPCNoLeader // nothing was done
+		return rpctypes.ErrGRPCNoLeader // The call had no effect.
 	case errors.Is(err, node.ErrUnanswered):
 		return errUnanswered
 	case errors.Is(err, node.ErrEarlier):
@@ -69,10 +68,25 @@ func (*peerConn) NewStream(
 	return nil, status.Errorf(codes.Unimplemented, "%s is a stream", method)
 }
 
-// answer does a call that another member passes on by a linkConn.
-func (s *Server) answer(ctx context.Context, _ process.ID, question []byte) []byte {
+// A peerServer answers the calls that other members make through a peerConn.
+type peerServer struct {
+	trust       Trust
+	leases      *leaseService
+	cluster     *clusterService
+	maintenance *maintenanceService
+}
+
+func newPeerServer(b *backend, m *membership, backups *backupWriter) *peerServer {
+	return &peerServer{
+		trust: b.trust, leases: &leaseService{backend: b}, cluster: &clusterService{backend: b, membership: m},
+		maintenance: &maintenanceService{backend: b, backups: backups},
+	}
+}
+
+// answer returns a gRPC status code, followed by the response or the error message.
+func (p *peerServer) answer(ctx context.Context, _ process.ID, question []byte) []byte {
 	ctx = metadata.NewIncomingContext(ctx, metadata.Pairs(forwarded, "true"))
-	reply, err := s.call(ctx, question)
+	reply, err := p.call(ctx, question)
 	var b []byte
 	if err == nil {
 		b, err = proto.MarshalOptions{}.MarshalAppend(binary.AppendUvarint(nil, uint64(codes.OK)), reply)
@@ -84,36 +98,31 @@ func (s *Server) answer(ctx context.Context, _ process.ID, question []byte) []by
 	return b
 }
 
-// call does the call that a question is about.
-func (s *Server) call(ctx context.Context, question []byte) (proto.Message, error) {
+// call decodes a call, which is the name of a method followed by its request, and serves it if the Trust agrees.
+func (p *peerServer) call(ctx context.Context, question []byte) (proto.Message, error) {
 	d := wire.Decoder{B: question}
 	method := string(d.Bytes())
 	if d.Bad {
 		return nil, errInvalidRequest
 	}
-	if s.Byzantine && method == attestMethod {
-		var login pb.AuthenticateRequest
-		if err := proto.Unmarshal(d.B, &login); err != nil {
-			return nil, err
-		}
-		return new(pb.AuthenticateResponse), s.attestPassword(ctx, &login)
-	}
-	if s.Byzantine && method != pb.Maintenance_HashKV_FullMethodName { // this member would sign for what a liar asks
-		return nil, status.Errorf(codes.PermissionDenied, "members that may lie do not forward %s", method)
-	}
+	return p.trust.ServePeer(ctx, method, d.B, p.dispatch)
+}
+
+// dispatch runs the handler of a method. The member that forwards a call has authorized it.
+func (p *peerServer) dispatch(ctx context.Context, method string, request []byte) (proto.Message, error) {
 	decode := func(m any) error {
-		p, ok := m.(proto.Message)
+		message, ok := m.(proto.Message)
 		if !ok {
 			return fmt.Errorf("%T is no message", m)
 		}
-		return proto.Unmarshal(d.B, p)
+		return proto.Unmarshal(request, message)
 	}
 	if method == pb.Lease_LeaseKeepAlive_FullMethodName {
 		var r pb.LeaseKeepAliveRequest
 		if err := decode(&r); err != nil {
 			return nil, err
 		}
-		ttl, err := s.renewAtLeader(ctx, r.GetID())
+		ttl, err := p.trust.RenewLease(ctx, r.GetID())
 		return &pb.LeaseKeepAliveResponse{ID: r.GetID(), TTL: ttl}, err
 	}
 	if method == pb.Maintenance_HashKV_FullMethodName {
@@ -121,14 +130,14 @@ func (s *Server) call(ctx context.Context, question []byte) (proto.Message, erro
 		if err := decode(&r); err != nil {
 			return nil, err
 		}
-		return (&maintenanceService{Server: s}).HashKV(ctx, &r)
+		return p.maintenance.HashKV(ctx, &r)
 	}
 	for _, of := range []struct {
 		desc    *grpc.ServiceDesc
 		service any
 	}{
-		{&pb.Lease_ServiceDesc, &leaseService{Server: s}},
-		{&pb.Cluster_ServiceDesc, &clusterService{Server: s}},
+		{&pb.Lease_ServiceDesc, p.leases},
+		{&pb.Cluster_ServiceDesc, p.cluster},
 	} {
 		for _, m := range of.desc.Methods {
 			if method != "/"+of.desc.ServiceName+"/"+m.MethodName {
@@ -138,8 +147,8 @@ func (s *Server) call(ctx context.Context, question []byte) (proto.Message, erro
 			if err != nil {
 				return nil, err
 			}
-			if p, ok := reply.(proto.Message); ok {
-				return p, nil
+			if response, ok := reply.(proto.Message); ok {
+				return response, nil
 			}
 		}
 	}

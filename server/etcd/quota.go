@@ -11,101 +11,112 @@ import (
 	"althing/server/kv"
 )
 
-// alarmTimeout is how long raising or clearing the alarm of the quota may take.
+// alarmTimeout is how long raising or clearing the quota alarm may take.
 const alarmTimeout = time.Second
 
-// A quota is what a server knows of the alarm that it raised itself.
+// A quota enforces Limits.QuotaBytes, and raises and clears this member's NOSPACE alarm.
 type quota struct {
+	*replica
+	keys    Keyspace
+	propose proposeFunc
+
 	mu       sync.Mutex
-	raisedAt int64 // bytes in use then, at most QuotaBytes; 0: the server raised none
+	raisedAt int64 // bytes in use when this server raised the alarm, at most QuotaBytes; 0 if it raised none
 }
 
-// exceeds reports whether so many more bytes are beyond the quota. What a compaction gave up
-// does not count: the answer waits until that is removed.
-func (s *Server) exceeds(ctx context.Context, bytes int64) (bool, error) {
-	if s.inUse()+bytes <= s.QuotaBytes {
+// fits reports whether so many more bytes are within the quota now.
+func (q *quota) fits(bytes int64) bool { return q.keys.InUse()+bytes <= q.QuotaBytes }
+
+// exceeds reports whether so many more bytes exceed the quota. Compacted versions do not count, so it waits until they
+// are removed.
+func (q *quota) exceeds(ctx context.Context, bytes int64) (bool, error) {
+	if q.fits(bytes) {
 		return false, nil
 	}
-	_, compacted := s.Store.Revisions()
-	if err := s.waitSwept(ctx, compacted); err != nil {
+	_, compacted := q.Store.Revisions()
+	if err := q.keys.WaitCompacted(ctx, compacted); err != nil {
 		return false, err
 	}
-	return s.inUse()+bytes > s.QuotaBytes, nil
+	return !q.fits(bytes), nil
 }
 
-// enforce refuses a request of so many bytes if they are beyond the quota, and raises the
-// alarm. Each member decides this before a proposal, so that what is in the log does not depend
-// on what the sweepers have removed. Requests under way are not counted.
-func (s *Server) enforce(ctx context.Context, bytes int64) error {
-	if s.inUse()+bytes <= s.QuotaBytes { // nearly always
-		return nil
-	}
-	bounded, cancel := s.withTimeout(ctx)
+// enforce rejects a request of so many bytes if they exceed the quota, and raises the alarm. A member decides this
+// before it proposes, so that the log does not depend on the progress of garbage collection. Requests in flight are not
+// counted.
+func (q *quota) enforce(ctx context.Context, bytes int64) error {
+	bounded, cancel := q.withTimeout(ctx)
 	defer cancel()
-	over, err := s.exceeds(bounded, bytes)
+	over, err := q.exceeds(bounded, bytes)
 	if err != nil {
 		return clientError(ctx, err)
 	}
 	if !over {
 		return nil
 	}
-	if s.quota.mu.TryLock() { // otherwise somebody else is raising the alarm
-		defer s.quota.mu.Unlock()
-		if !s.alarmRaised() {
-			s.setAlarm(true)
+	if q.mu.TryLock() { // Otherwise another goroutine is raising the alarm.
+		defer q.mu.Unlock()
+		if !q.alarmRaised() {
+			q.setAlarm(true)
 		}
 	}
 	return rpctypes.ErrGRPCNoSpace
 }
 
-// reconcile raises the alarm if other members' requests went beyond the quota, and clears it
-// once a tenth of the quota is free again. It clears only what this server raised: an alarm that
-// somebody else raised, or that is older than this server, an operator clears.
-func (s *Server) reconcile() {
-	ctx, cancel := context.WithTimeout(s.life, alarmTimeout)
-	defer cancel()
-	over, err := s.exceeds(ctx, 0)
-	if err != nil {
-		return // it is looked at again
+// run keeps the alarm in line with the bytes in use, until the server closes.
+func (q *quota) run() {
+	q.reconcile()
+	for pause(q.life, upkeepInterval) {
+		q.reconcile()
 	}
-	s.quota.mu.Lock()
-	defer s.quota.mu.Unlock()
-	up := s.alarmRaised()
+}
+
+// reconcile raises the alarm if requests to other members have exceeded the quota, and clears it once a tenth of the
+// quota is free again. It clears only an alarm that this server raised; any other is left to the operator.
+func (q *quota) reconcile() {
+	ctx, cancel := context.WithTimeout(q.life, alarmTimeout)
+	defer cancel()
+	over, err := q.exceeds(ctx, 0)
+	if err != nil {
+		return // The next round tries again.
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	up := q.alarmRaised()
 	if !up {
-		s.quota.raisedAt = 0 // it was cleared by hand
+		q.raisedAt = 0 // An operator has cleared it.
 	}
 	switch {
 	case !up && over:
-		s.setAlarm(true)
-	case up && s.inUse() < s.quota.raisedAt-s.QuotaBytes/10:
-		s.setAlarm(false)
+		q.setAlarm(true)
+	case up && q.keys.InUse() < q.raisedAt-q.QuotaBytes/10:
+		q.setAlarm(false)
 	}
 }
 
 // alarmRaised reports whether the alarm of this member is raised.
-func (s *Server) alarmRaised() bool {
-	return slices.Contains(s.Store.Alarms(), kv.Alarm{Member: s.Member, Kind: kv.NoSpace})
+func (q *quota) alarmRaised() bool {
+	return slices.Contains(q.Store.Alarms(), kv.Alarm{Member: q.Member, Kind: kv.NoSpace})
 }
 
-// setAlarm raises or clears the alarm of this member, under the lock of the quota.
-func (s *Server) setAlarm(raise bool) {
-	ctx, cancel := context.WithTimeout(s.life, alarmTimeout)
+// setAlarm raises or clears this member's alarm. The caller holds mu.
+func (q *quota) setAlarm(raise bool) {
+	ctx, cancel := context.WithTimeout(q.life, alarmTimeout)
 	defer cancel()
-	inUse := s.inUse()
-	set := &kv.SetAlarm{Alarm: kv.Alarm{Member: s.Member, Kind: kv.NoSpace}, Raise: raise}
-	if _, err := s.propose(ctx, set); err != nil {
-		if s.life.Err() == nil {
-			s.Log.Warn("could not change the alarm NOSPACE", "raise", raise, "error", err)
+	inUse := q.keys.InUse()
+	set := &kv.SetAlarm{Alarm: kv.Alarm{Member: q.Member, Kind: kv.NoSpace}, Raise: raise}
+	if _, err := q.propose(ctx, set); err != nil {
+		if q.life.Err() == nil {
+			q.Log.Warn("could not change the alarm NOSPACE", "raise", raise, "error", err)
 		}
 		return
 	}
-	s.quota.raisedAt = 0
+	q.raisedAt = 0
 	if raise {
-		s.quota.raisedAt = min(inUse, s.QuotaBytes)
+		q.raisedAt = min(inUse, q.QuotaBytes)
 	}
 	text := "the store is within its quota again"
 	if raise {
 		text = "the quota of the store is reached, so puts are refused: delete keys, and compact"
 	}
-	s.Log.Warn(text, "in use", inUse, "quota", s.QuotaBytes)
+	q.Log.Warn(text, "in use", inUse, "quota", q.QuotaBytes)
 }

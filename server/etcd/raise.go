@@ -13,36 +13,26 @@ import (
 // that do not know the header, such as etcd, answer that the revision is in the future.
 const HeaderRaise = "althing-raise-revision"
 
-// versionRaise is the first level of members that know kv.Raise.
+// versionRaise is the first wire version that has kv.Raise.
 const versionRaise = 6
 
-// compactOrRaise does a client's compaction.
-func (s *Server) compactOrRaise(ctx context.Context, revision int64) (*kv.Result, error) {
-	compact := &kv.Compact{Revision: revision}
-	r, err := s.propose(ctx, compact)
+// compactOrRaise executes a client's compaction, and honours HeaderRaise.
+func (s *kvService) compactOrRaise(ctx context.Context, revision int64) (*kv.Result, error) {
+	r, err := s.propose(ctx, &kv.Compact{Revision: revision})
 	if !errors.Is(err, rpctypes.ErrGRPCFutureRev) || headerOf(ctx, HeaderRaise) == "" || signed(ctx) {
 		return r, err
 	}
-	raise := &kv.Raise{Revision: revision}
-	if err := kv.Validate(raise, 0); err != nil {
+	if err := kv.Validate(&kv.Raise{Revision: revision}, 0); err != nil {
 		return nil, clientError(ctx, err)
 	}
-	if err := s.requireVersionsKnown(); err != nil && !s.Store.Sharded() { // Ranges use only commands that release 0.2 knows.
+	if err := s.keys.CheckRaise(); err != nil {
 		return nil, err
 	}
 	if err := s.requireVersion(versionRaise, "how to raise the revision", ""); err != nil {
 		return nil, err
 	}
-	if err := s.awaitClusterVersion(ctx); err != nil {
+	if err := s.trust.AwaitClusterVersion(ctx); err != nil {
 		return nil, err
 	}
-	if !s.Store.Sharded() {
-		if r, err = s.propose(ctx, raise); !s.Store.Sharded() {
-			return r, err
-		}
-	}
-	if err := s.Ranges.Raise(ctx, revision); err != nil {
-		return nil, clientError(ctx, err)
-	}
-	return s.propose(ctx, compact)
+	return s.keys.Raise(ctx, revision)
 }

@@ -13,21 +13,21 @@ import (
 	"althing/server/kv"
 )
 
-// largeRangeBytes is from which size on the reply to a range is not made as a whole. Its
-// keys are read twice then: once for their size, which comes first in a message, and
-// once on their way to the client, who says how fast.
+// largeRangeBytes is the size from which a range response is not built in memory. Its keys are then read twice: once
+// for the size, which precedes a gRPC message, and once while they are sent, at the client's pace.
 const largeRangeBytes = 1 << 20
 
-// scanRange does a Range of many keys, and returns a *grpcserver.Encoded or a *longRange.
+// scanRange serves a Range of many keys. It returns a *grpcserver.Encoded, a *largeRange, or, if the keys cannot be
+// scanned, a *pb.RangeResponse.
 func (s *kvService) scanRange(ctx context.Context, r *pb.RangeRequest) (any, error) {
 	q := rangeOf(r)
 	if err := kv.Validate(q, 0); err != nil {
 		return nil, clientError(ctx, err)
 	}
-	if err := s.waitReadable(ctx, r.GetSerializable()); err != nil {
+	if err := s.keys.WaitReadable(ctx, r.GetSerializable()); err != nil {
 		return nil, err
 	}
-	scan, err := s.Store.Scan(q)
+	scan, err := s.keys.Scan(q)
 	if errors.Is(err, kv.ErrDivided) {
 		return s.read(ctx, q)
 	}
@@ -42,7 +42,7 @@ func (s *kvService) scanRange(ctx context.Context, r *pb.RangeRequest) (any, err
 	l := &largeRange{scan: scan}
 	count, err := scan.Measure(func(kv *kv.KeyValue) { l.size += int64(keyValueBytes(kv)) })
 	if err != nil {
-		_ = scan.Close() // the first error is the one to tell
+		_ = scan.Close() // The first error is the one to report.
 		return nil, clientError(ctx, err)
 	}
 	l.end = appendRangeEnd(s.appendHeader(nil, count.Revision), count.Count, count.More)
@@ -50,11 +50,10 @@ func (s *kvService) scanRange(ctx context.Context, r *pb.RangeRequest) (any, err
 	return l, nil
 }
 
-// replyPool are memory in which replies grow.
+// replyPool has the buffers in which responses are encoded.
 var replyPool = sync.Pool{New: func() any { return new(grpcserver.Encoded) }}
 
-// encodeSmall returns the reply and closes the scan if it fits into a message that is made
-// as a whole; nil if not.
+// encodeSmall returns the encoded response and closes the scan. It returns nil if the response is too large for that.
 func (s *kvService) encodeSmall(scan *kv.Scan) (*grpcserver.Encoded, error) {
 	draft := replyPool.Get().(*grpcserver.Encoded)
 	defer replyPool.Put(draft)
@@ -78,7 +77,7 @@ func (s *kvService) encodeSmall(scan *kv.Scan) (*grpcserver.Encoded, error) {
 type largeRange struct {
 	scan *kv.Scan
 	size int64
-	end  []byte // header, count and more: fields of a message may come in any order
+	end  []byte // the fields header, count and more; protobuf allows them to come last
 	buf  []byte
 }
 

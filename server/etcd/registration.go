@@ -14,37 +14,53 @@ const listingPoll = 10 * time.Millisecond
 
 var errUnlisted = errors.New("the member list does not show this member as started yet")
 
-// AwaitListed waits until this member has caught up and the member list has its name and client URLs. Tools find
-// members by those, so a member must not report that it is ready before. It returns false if ctx ends or the server
-// closes first.
-func (s *Server) AwaitListed(ctx context.Context) bool {
+// A registrar keeps this member's record in the member list up to date, and notices when it is removed.
+type registrar struct {
+	*replica
+	trust   Trust
+	propose proposeFunc
+	removed chan struct{} // see Server.Removed
+}
+
+func newRegistrar(r *replica, trust Trust, propose proposeFunc) *registrar {
+	return &registrar{replica: r, trust: trust, propose: propose, removed: make(chan struct{})}
+}
+
+func (r *registrar) run() {
+	r.publish()
+	for pause(r.life, upkeepInterval) {
+		r.publish()
+	}
+}
+
+// awaitListed implements Server.AwaitListed.
+func (r *registrar) awaitListed(ctx context.Context) bool {
 	select {
-	case <-s.CaughtUp(): // Until then, a later entry may replace the record.
-		return s.AwaitRecord(ctx)
+	case <-r.caughtUp: // Until then, a later entry may replace the record.
+		return r.awaitRecord(ctx)
 	case <-ctx.Done():
-	case <-s.life.Done():
+	case <-r.life.Done():
 	}
 	return false
 }
 
-// AwaitRecord waits until the local member list has this member's name and client URLs. Unlike AwaitListed, it needs
-// no quorum after a restart.
-func (s *Server) AwaitRecord(ctx context.Context) bool {
+// awaitRecord implements Server.AwaitRecord.
+func (r *registrar) awaitRecord(ctx context.Context) bool {
 	for {
-		if _, current := s.ownRecord(); current {
+		if _, current := r.ownRecord(); current {
 			return true
 		}
-		if s.life.Err() != nil || !pause(ctx, listingPoll) {
+		if r.life.Err() != nil || !pause(ctx, listingPoll) {
 			return false
 		}
 	}
 }
 
 // ownRecord reports whether the store has a record of this member, and whether its name and client URLs are current.
-func (s *Server) ownRecord() (exists, current bool) {
-	for _, m := range s.Store.Members() {
-		if m.ID == s.Member {
-			return true, m.Name == s.Name && slices.Equal(m.ClientURLs, s.ClientURLs)
+func (r *registrar) ownRecord() (exists, current bool) {
+	for _, m := range r.Store.Members() {
+		if m.ID == r.Member {
+			return true, m.Name == r.Name && slices.Equal(m.ClientURLs, r.ClientURLs)
 		}
 	}
 	return false, false
@@ -52,12 +68,28 @@ func (s *Server) ownRecord() (exists, current bool) {
 
 // publish brings the name and client URLs in this member's record up to date. It is called for as long as the member
 // runs, because a membership change replaces records and may undo a concurrent update.
-func (s *Server) publish() {
-	if exists, current := s.ownRecord(); !exists || current {
+func (r *registrar) publish() {
+	if exists, current := r.ownRecord(); !exists || current {
 		return
 	}
-	c := &kv.UpdateMember{ID: s.Member, Name: s.Name, ClientURLs: s.ClientURLs}
-	if _, err := s.propose(s.life, c); err != nil && s.life.Err() == nil {
-		s.Log.Warn("could not publish the name and client URLs of this member", "error", err)
+	c := &kv.UpdateMember{ID: r.Member, Name: r.Name, ClientURLs: r.ClientURLs}
+	if _, err := r.propose(r.life, c); err != nil && r.life.Err() == nil {
+		r.Log.Warn("could not publish the name and client URLs of this member", "error", err)
+	}
+}
+
+// watchRemoval closes removed once this member has left the member list and is no longer needed.
+func (r *registrar) watchRemoval() {
+	seen := false
+	for {
+		here := slices.ContainsFunc(r.Store.Members(), func(m kv.Member) bool { return m.ID == r.Member })
+		if seen && !here && r.trust.MayLeave() {
+			close(r.removed)
+			return
+		}
+		seen = seen || here
+		if !pause(r.life, upkeepInterval) {
+			return
+		}
 	}
 }

@@ -14,17 +14,11 @@ import (
 	"althing/server/etcd/backup"
 )
 
-// blobBytes is what one message of a snapshot carries: large enough that the cost of a message
-// does not count.
+// blobBytes is the payload of one snapshot message. It is large enough that the cost per message is negligible.
 const blobBytes = 256 << 10
 
-// errStale is the answer of a restarted member that has not heard from a leader yet: its disk
-// has the state of some time ago, and more writes may have been committed since.
-var errStale = status.Error(codes.FailedPrecondition, "etcdserver: this member was restarted and has found no "+
-	"leader yet, so its data may be out of date: ask another member")
-
-// Snapshot implements pb.MaintenanceServer: see package backup for the file that is sent. The
-// file is written to the member's own disk first, so that a slow client holds up nothing.
+// Snapshot implements pb.MaintenanceServer: see package backup for the format. The file is written to the member's own
+// disk first, so that a slow client blocks nothing.
 func (s *maintenanceService) Snapshot(_ *pb.SnapshotRequest, to pb.Maintenance_SnapshotServer) (err error) {
 	f, revision, err := s.snapshotFile(to.Context())
 	if err != nil {
@@ -46,7 +40,7 @@ func (s *maintenanceService) Snapshot(_ *pb.SnapshotRequest, to pb.Maintenance_S
 		}
 		left -= int64(len(blob))
 		if err := to.Send(&pb.SnapshotResponse{
-			Blob: blob, RemainingBytes: uint64(left), Version: s.Version, // no header, as in etcd
+			Blob: blob, RemainingBytes: uint64(left), Version: s.Version, // As in etcd, there is no header.
 		}); err != nil {
 			return err
 		}
@@ -54,21 +48,13 @@ func (s *maintenanceService) Snapshot(_ *pb.SnapshotRequest, to pb.Maintenance_S
 	return nil
 }
 
-// protocol returns the name of the protocol that the cluster serves, or "" if the options do not say it.
-func (s *Server) protocol() string {
-	if s.Mode == nil {
-		return ""
-	}
-	return s.Mode().Protocol
-}
-
-// snapshotFile writes a backup to a temporary file, which is the caller's to remove.
-func (s *Server) snapshotFile(ctx context.Context) (f *os.File, revision int64, err error) {
+// snapshotFile writes a backup to a temporary file, which the caller must remove.
+func (s *maintenanceService) snapshotFile(ctx context.Context) (f *os.File, revision int64, err error) {
 	f, err = os.CreateTemp(s.Scratch, "snapshot-*")
 	if err != nil {
 		return nil, 0, status.Errorf(codes.Internal, "etcdserver: create a file for the snapshot: %v", err)
 	}
-	revision, err = s.Backup(ctx, f.Name())
+	revision, err = s.backups.write(ctx, f.Name())
 	if err == nil {
 		return f, revision, nil
 	}
@@ -82,86 +68,50 @@ func (s *Server) snapshotFile(ctx context.Context) (f *os.File, revision int64, 
 	return nil, 0, clientError(ctx, err)
 }
 
-// Backup writes a backup of the store to a file, and returns its revision. One is written at a
-// time: that takes a part of the disk's speed, and of its room.
-func (s *Server) Backup(ctx context.Context, name string) (revision int64, err error) {
-	if err := s.checkNotStale(ctx); err != nil {
+// A backupWriter writes backups one at a time, because each takes disk bandwidth and space.
+type backupWriter struct {
+	*replica
+	keys Keyspace
+	busy chan struct{} // a semaphore of size 1
+}
+
+func newBackupWriter(r *replica, keys Keyspace) *backupWriter {
+	return &backupWriter{replica: r, keys: keys, busy: make(chan struct{}, 1)}
+}
+
+// write implements Server.Backup.
+func (w *backupWriter) write(ctx context.Context, name string) (revision int64, err error) {
+	if err := w.checkNotStale(ctx); err != nil {
 		return 0, err
 	}
 	select {
-	case s.backups <- struct{}{}:
-		defer func() { <-s.backups }()
+	case w.busy <- struct{}{}:
+		defer func() { <-w.busy }()
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	}
-	b, err := s.takeBackup(ctx)
+	b, err := w.keys.Backup(ctx)
 	if err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, b.Close()) }()
-	return b.Revision, backup.Write(ctx, name, s.protocol(), b)
+	return b.Revision, backup.Write(ctx, name, w.protocol(), b)
 }
 
-// checkNotStale returns an error if the store may lack what was acknowledged before this member was
-// started. Without a leader it is nil for one that has all that it ever had: that may be old, but was
-// all there was at some time, and backups are wanted most when there is no majority.
-func (s *Server) checkNotStale(ctx context.Context) error {
-	short, cancel := context.WithTimeout(ctx, 2*s.Election)
+// checkNotStale returns an error if the store may lack writes that were acknowledged before this member started. A
+// member without a leader passes if it has recovered its own state. That may be old, but it was complete at some time,
+// and backups are needed most when there is no quorum.
+func (w *backupWriter) checkNotStale(ctx context.Context) error {
+	short, cancel := context.WithTimeout(ctx, 2*w.Election)
 	defer cancel()
-	if s.barrier(short) == nil {
+	if w.barrier(short) == nil {
 		return nil
 	}
-	if s.recovered() {
+	if w.recovered() {
 		return nil
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	return errStale
-}
-
-// recovered reports whether the store shows no older state than this member has shown in any
-// of its lives.
-func (s *Server) recovered() bool {
-	if r := s.Group.Recalled(); r > 0 && s.Group.Applied() >= r {
-		return true
-	}
-	select {
-	case <-s.caughtUp:
-		return true
-	default:
-		return false
-	}
-}
-
-// waitRecovered returns once a read that does not ask the others may be answered here. That is
-// immediately, but for a member that started again and does not know yet what it had.
-func (s *Server) waitRecovered(ctx context.Context) error {
-	if s.recovered() {
-		return nil
-	}
-	bounded, cancel := s.withTimeout(ctx)
-	defer cancel()
-	for pause(bounded, forwardPause) {
-		if s.recovered() {
-			return nil
-		}
-	}
-	if ctx.Err() != nil {
-		return clientError(ctx, ctx.Err())
-	}
-	return errStale
-}
-
-// CaughtUp is closed once the store has all that was decided when this server began.
-func (s *Server) CaughtUp() <-chan struct{} { return s.caughtUp }
-
-// catchUp waits until the store has all that was decided when this server began.
-func (s *Server) catchUp() {
-	for s.barrier(s.life) != nil {
-		if !pause(s.life, upkeepInterval) {
-			return
-		}
-	}
-	close(s.caughtUp)
 }

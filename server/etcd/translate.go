@@ -10,11 +10,9 @@ import (
 	"althing/server/kv"
 )
 
-// Byte slices go from one form to the other without a copy: neither side
-// changes them.
+// The translations share byte slices instead of copying them, because neither side changes them.
 
-// enum keeps a number on the wire that is none of an enumeration from turning
-// into one that is.
+// enum narrows an enumeration's value so that an invalid one stays invalid.
 func enum(v int32) uint8 {
 	if v < 0 || v > math.MaxUint8 {
 		return math.MaxUint8
@@ -54,9 +52,8 @@ func deleteOf(r *pb.DeleteRangeRequest) *kv.DeleteRange {
 	return &kv.DeleteRange{Key: r.GetKey(), End: r.GetRangeEnd(), PrevKV: r.GetPrevKv()}
 }
 
-// txnOf returns kv.ErrKeyNotFound for an operation that is none, as clients
-// expect, and kv.ErrTooManyOps for transactions nested deeper than the store
-// decodes.
+// txnOf returns kv.ErrKeyNotFound for an empty operation, as clients expect, and kv.ErrTooManyOps for transactions that
+// are nested deeper than the store decodes.
 func txnOf(r *pb.TxnRequest, depth int) (*kv.Txn, error) {
 	if depth > kv.MaxDepth {
 		return nil, kv.ErrTooManyOps
@@ -96,8 +93,7 @@ func opsOf(from []*pb.RequestOp, depth int) (ops []kv.Op, err error) {
 	return ops, nil
 }
 
-// serializable reports whether all that a transaction does is to read ranges
-// that need not be the newest.
+// serializable reports whether a transaction has only serializable reads.
 func serializable(r *pb.TxnRequest) bool {
 	for _, ops := range [...][]*pb.RequestOp{r.GetSuccess(), r.GetFailure()} {
 		for _, o := range ops {
@@ -128,7 +124,7 @@ func pbKVs(from []kv.KeyValue) []*mvccpb.KeyValue {
 	if len(from) == 0 {
 		return nil
 	}
-	all := make([]mvccpb.KeyValue, len(from)) // one allocation for all
+	all := make([]mvccpb.KeyValue, len(from)) // One allocation serves all.
 	to := make([]*mvccpb.KeyValue, len(from))
 	for i := range from {
 		fillKV(&all[i], &from[i])
@@ -149,8 +145,7 @@ func pbTxn(h *pb.ResponseHeader, t *kv.TxnReply) *pb.TxnResponse {
 	return to
 }
 
-// pbReply translates a reply within a transaction: its header has the revision
-// and nothing else.
+// pbReply translates a reply within a transaction. Its header has only the revision.
 func pbReply(r kv.Reply) *pb.ResponseOp {
 	inner := func(revision int64) *pb.ResponseHeader { return &pb.ResponseHeader{Revision: revision} }
 	switch r := r.(type) {

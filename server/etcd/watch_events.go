@@ -11,7 +11,7 @@ import (
 	"althing/server/etcd/watchhub"
 )
 
-// send sends items, in order of revision, in responses of whole revisions.
+// send sends items in revision order. No revision is split between responses.
 func (t *watchStream) send(w *watch, items []*watchhub.Item) error {
 	defer t.Metrics.Clients.Sent(len(items), time.Now())
 	w.idle, w.sent = false, items[len(items)-1].Revision()
@@ -30,7 +30,7 @@ func (t *watchStream) send(w *watch, items []*watchhub.Item) error {
 	return nil
 }
 
-// event returns an item as a watch wants it.
+// event returns the event of an item, with the previous version if the watch asks for that.
 func (t *watchStream) event(w *watch, it *watchhub.Item) (*mvccpb.Event, error) {
 	if !w.Prev {
 		return it.Event, nil
@@ -51,7 +51,7 @@ func (t *watchStream) sendMessage(w *watch, items []*watchhub.Item) (err error) 
 	return t.sendFragments(w, &pb.WatchResponse{Header: header, WatchId: w.ID, Events: events})
 }
 
-// sendEncoded does as sendMessage does, with bytes of events that all watchers share.
+// sendEncoded is sendMessage with encoded events, which all watchers share.
 func (t *watchStream) sendEncoded(w *watch, items []*watchhub.Item) error {
 	r := &t.response
 	r.Reset()
@@ -70,8 +70,8 @@ func (t *watchStream) sendEncoded(w *watch, items []*watchhub.Item) error {
 	return t.to.SendMsg(r)
 }
 
-// batchLen returns how many items go into one response: as many whole revisions as
-// are no larger than a request may be, and one at least.
+// batchLen returns how many items go into one response: as many whole revisions as fit into RequestBytes, and at least
+// one.
 func (t *watchStream) batchLen(items []*watchhub.Item) int {
 	size, whole := 0, 0
 	for i, it := range items {
@@ -85,14 +85,13 @@ func (t *watchStream) batchLen(items []*watchhub.Item) int {
 	return len(items)
 }
 
-// sendFragments sends a response in pieces if it is too large and its client
-// can put them together.
+// sendFragments splits a response if it is too large and its client can reassemble it.
 func (t *watchStream) sendFragments(w *watch, r *pb.WatchResponse) error {
 	if !w.fragment || proto.Size(r) < t.RequestBytes {
 		return t.to.Send(r)
 	}
 	for rest := r.Events; len(rest) > 0; {
-		n, size := 0, watchhub.EventOverhead // and that is for the header
+		n, size := 0, watchhub.EventOverhead // The overhead stands for the header.
 		for n < len(rest) {
 			if size += proto.Size(rest[n]) + watchhub.EventOverhead; n > 0 && size >= t.RequestBytes {
 				break

@@ -13,12 +13,11 @@ import (
 
 	"althing/server/etcd/watchhub"
 	"althing/server/grpcserver"
-	"althing/server/kv"
 	"althing/server/kv/auth"
 )
 
 const (
-	// noWatcher is the watch ID of a response that is about all or none.
+	// noWatcher is the watch ID of a response that concerns all watches or none.
 	noWatcher = -1
 	// maxWatchers bounds the watchers of one stream.
 	maxWatchers = 1 << 16
@@ -26,7 +25,7 @@ const (
 	waitingRequests = 16
 )
 
-// Why a watcher was not made. Clients show the text.
+// These are the reasons for rejecting a watch. Clients show the text.
 const (
 	reasonDuplicate = "mvcc: duplicate watch ID provided on the WatchStream"
 	reasonEmpty     = "mvcc: watcher range is empty"
@@ -34,26 +33,26 @@ const (
 	reasonTooMany   = "mvcc: too many watchers on the WatchStream"
 )
 
-// watchService is the service etcdserverpb.Watch.
+// watchService implements etcdserverpb.Watch.
 type watchService struct {
 	pb.UnimplementedWatchServer
-	*Server
-	encodes bool // its streams take a grpcserver.Encoded
+	*backend
+	encodes bool // whether its streams accept a grpcserver.Encoded
 }
 
-// A watch is a watcher as its client wants to be told.
+// A watch is a watcher with the options of its client.
 type watch struct {
 	watchhub.Watcher
-	fragment bool  // large revisions in pieces
-	progress bool  // now and then how far it is
+	fragment bool  // large revisions may be sent in fragments
+	progress bool  // periodic progress notifications are wanted
 	idle     bool  // nothing was sent since the last progress interval
 	sent     int64 // revision of the last event sent
 
-	who      auth.Identity // whose it is, if anybody was asked
+	who      auth.Identity // the owner, if authentication was on
 	key, end []byte        // as in the request
 }
 
-// A eventReader gives a stream the events of its watches: a *watchhub.Reader, or *watchhub.Readers.
+// An eventReader delivers the events of a stream's watches. It is a *watchhub.Reader or a *watchhub.Readers.
 type eventReader interface {
 	Watch(w *watchhub.Watcher, next int64)
 	Forget(*watchhub.Watcher)
@@ -66,41 +65,35 @@ type eventReader interface {
 	Await(upTo int64)
 }
 
-// A watchStream is a client's connection with any number of watches on it. One
-// goroutine does all but read requests.
+// A watchStream is a client's stream with any number of watches. One goroutine receives requests, and another does
+// everything else.
 type watchStream struct {
-	*Server
-	to             pb.Watch_WatchServer
-	requests       chan *pb.WatchRequest // closed when the client is done
-	readErr        error                 // why; read after requests is closed
-	reader         eventReader
-	history        *kv.Store       // that has the events; nil: they are in ranges
-	moved          <-chan struct{} // closed when they are no longer where they were
+	*backend
+	to       pb.Watch_WatchServer
+	requests chan *pb.WatchRequest // closed when the client is done
+	readErr  error                 // why; valid once requests is closed
+	eventSource
 	watches        map[int64]*watch
 	nextID         int64
 	sent           int64       // highest revision of an event sent
-	progressWanted bool        // for progress, and not yet answered
-	progressFloor  int64       // the revision then: no answer says less
-	access         *auth.Table // by which all watches may be here
-	encodes        bool        // see watches
+	progressWanted bool        // a progress request is unanswered
+	progressFloor  int64       // the revision at that request; the answer must not be lower
+	access         *auth.Table // the permissions against which the watches were last checked
+	encodes        bool        // see watchService
 	response       grpcserver.Encoded
-	tick           <-chan time.Time // of progress notifications; nil while none is wanted
+	tick           <-chan time.Time // for progress notifications; nil until one is wanted
 }
 
 func (s *watchService) Watch(to pb.Watch_WatchServer) error {
 	t := &watchStream{
-		Server:   s.Server,
+		backend:  s.backend,
 		to:       to,
 		encodes:  s.encodes,
 		requests: make(chan *pb.WatchRequest, waitingRequests),
 		watches:  make(map[int64]*watch),
 		access:   s.Store.Access(),
 	}
-	if s.Store.Sharded() {
-		t.reader = s.hubs.NewReaders(s.WatchBytes)
-	} else {
-		t.reader, t.history, t.moved = s.hub.NewReader(s.WatchBytes), s.Store, s.divided
-	}
+	t.eventSource = s.keys.Events()
 	defer t.reader.Close()
 	m := s.Metrics.Clients
 	m.WatchStreams.Inc()
@@ -112,7 +105,7 @@ func (s *watchService) Watch(to pb.Watch_WatchServer) error {
 	return t.run()
 }
 
-// receive reads requests until the stream ends; then Recv fails.
+// receive reads requests until the stream ends.
 func (t *watchStream) receive() {
 	defer close(t.requests)
 	for {
@@ -157,7 +150,7 @@ func (t *watchStream) run() error {
 			case <-t.to.Context().Done():
 				return context.Cause(t.to.Context())
 			case <-t.moved:
-				return errSharded // clients go on where they were
+				return errSharded // Clients resume their watches on a new stream.
 			case <-t.life.Done():
 				continue
 			}
@@ -166,7 +159,7 @@ func (t *watchStream) run() error {
 			if !errors.Is(t.readErr, io.EOF) {
 				return t.readErr
 			}
-			t.requests = nil // the client has sent all its requests, and its watches go on
+			t.requests = nil // The client has closed its side, but its watches continue.
 			continue
 		}
 		if err := t.handle(r); err != nil {
@@ -176,8 +169,8 @@ func (t *watchStream) run() error {
 	return rpctypes.ErrGRPCStopped
 }
 
-// step sends what waits, tells the progress that was asked for, and catches up
-// a little. It reports whether there may be more to do.
+// step sends queued events, answers a progress request, and lets lagging watchers catch up a little. It reports whether
+// there may be more to do.
 func (t *watchStream) step() (worked bool, err error) {
 	given, upTo := t.reader.Take()
 	if err := t.sendAll(given); err != nil {
@@ -198,9 +191,8 @@ func (t *watchStream) step() (worked bool, err error) {
 	return more || len(given) > 0, t.sendAll(missed)
 }
 
-// sendProgress answers that all watches are at revision upTo, if they are and
-// it was asked for. It never speaks of less than what was sent: a client would
-// take up there again.
+// sendProgress answers a progress request once all watches have reached revision upTo. It never reports a revision
+// below one that was sent, because a client would resume from there.
 func (t *watchStream) sendProgress(upTo int64) error {
 	if !t.progressWanted {
 		return nil
@@ -213,7 +205,7 @@ func (t *watchStream) sendProgress(upTo int64) error {
 	if len(t.watches) > 0 && upTo >= t.sent {
 		return t.to.Send(&pb.WatchResponse{Header: t.header(upTo), WatchId: noWatcher})
 	}
-	for id, w := range t.watches { // they are in different ranges, and one may always be ahead
+	for id, w := range t.watches { // They are in different ranges, and one may always be ahead.
 		if err := t.to.Send(&pb.WatchResponse{Header: t.header(max(upTo, w.sent)), WatchId: id}); err != nil {
 			return err
 		}
@@ -230,13 +222,13 @@ func (t *watchStream) handle(r *pb.WatchRequest) error {
 		return t.cancel(r.CancelRequest.GetWatchId())
 	case *pb.WatchRequest_ProgressRequest:
 		t.progressWanted = true
-		t.progressFloor, _ = t.revisions()
+		t.progressFloor = t.keys.Revision()
 	}
 	return nil
 }
 
 func (t *watchStream) create(r *pb.WatchCreateRequest) error {
-	rev, err := t.present(t.to.Context())
+	rev, err := t.keys.WatchRevision(t.to.Context())
 	if err != nil {
 		return err
 	}
@@ -271,7 +263,9 @@ func (t *watchStream) create(r *pb.WatchCreateRequest) error {
 	case len(t.watches) == maxWatchers:
 		reason = reasonTooMany
 	default:
-		reason = t.refusal(w)
+		if w.who, err = t.authz.authorizeWatch(t.to.Context(), w.key, w.end); err != nil {
+			reason = err.Error()
+		}
 	}
 	created := &pb.WatchResponse{Header: t.header(rev), WatchId: w.ID, Created: true}
 	if reason != "" {
@@ -289,33 +283,11 @@ func (t *watchStream) create(r *pb.WatchCreateRequest) error {
 		d := t.ProgressInterval
 		t.tick = time.Tick(d + rand.N(d/10))
 	}
-	return t.to.Send(created) // events follow, for this goroutine sends them too
+	return t.to.Send(created) // No event can precede this, because the same goroutine sends them.
 }
 
-// refusal returns why a new watch is not allowed, "" if it is.
-func (t *watchStream) refusal(w *watch) string {
-	ctx, asked := t.to.Context(), false
-	for {
-		now := t.Store.Access()
-		if !now.On {
-			return ""
-		}
-		var err error
-		if w.who, err = t.identify(ctx, now); err == nil {
-			err = now.Permit(w.who, auth.Read, w.key, w.end)
-		}
-		switch {
-		case err == nil:
-			return ""
-		case asked || t.barrier(ctx) != nil || t.Store.Access() == now:
-			return clientError(ctx, err).Error()
-		}
-		asked = true // this member was the last to hear of a permission
-	}
-}
-
-// reauthorize ends the watches whose users may not read their keys any more. Events are sent after it, so
-// nobody sees what was written after a permission was taken away.
+// reauthorize cancels the watches whose users may no longer read their keys. It runs before events are sent, so nobody
+// sees what was written after a permission was revoked.
 func (t *watchStream) reauthorize() error {
 	now := t.Store.Access()
 	if now == t.access {
@@ -323,7 +295,7 @@ func (t *watchStream) reauthorize() error {
 	}
 	t.access = now
 	for id, w := range t.watches {
-		w.who.Revision = now.Revision // a new password ends no watch
+		w.who.Revision = now.Revision // A new password cancels no watch.
 		err := now.Permit(w.who, auth.Read, w.key, w.end)
 		if err == nil {
 			continue
@@ -344,7 +316,7 @@ func (t *watchStream) remove(w *watchhub.Watcher) {
 	t.Metrics.Clients.Watchers.Dec()
 }
 
-// cancel ends a watch at its client's wish.
+// cancel ends a watch at its client's request.
 func (t *watchStream) cancel(id int64) error {
 	w := t.watches[id]
 	if w == nil {
@@ -354,7 +326,7 @@ func (t *watchStream) cancel(id int64) error {
 	return t.to.Send(&pb.WatchResponse{Header: t.headerNow(), WatchId: id, Canceled: true})
 }
 
-// cancelCompacted ends a watch whose next revision is gone.
+// cancelCompacted ends a watch whose next revision was compacted.
 func (t *watchStream) cancelCompacted(w *watchhub.Watcher) error {
 	t.remove(w)
 	_, compacted := t.Store.Revisions()
@@ -363,8 +335,7 @@ func (t *watchStream) cancelCompacted(w *watchhub.Watcher) error {
 	})
 }
 
-// notifyIdle tells the watches that want it, and were sent nothing for an
-// interval, how far they are.
+// notifyIdle sends a progress notification to each watch that wants them and was idle for an interval.
 func (t *watchStream) notifyIdle() error {
 	defer t.Metrics.Clients.Told(time.Now())
 	given, upTo := t.reader.Take()
@@ -389,13 +360,13 @@ func (t *watchStream) sendAll(given []watchhub.Delivery) error {
 	if len(given) == 0 {
 		return nil
 	}
-	if err := cmp.Or(t.trusted(t.to.Context()), t.reauthorize()); err != nil {
+	if err := cmp.Or(t.keys.WaitMetadata(t.to.Context()), t.reauthorize()); err != nil {
 		return err
 	}
 	for _, g := range given {
 		w := t.watches[g.Watcher.ID]
 		if w == nil {
-			continue // it was ended just now
+			continue // It has just been canceled.
 		}
 		if err := t.send(w, g.Items); err != nil {
 			return err
