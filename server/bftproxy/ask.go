@@ -11,8 +11,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// A question goes to all members.
-type question[R proto.Message] struct {
+// A quorumCall goes to all members.
+type quorumCall[R proto.Message] struct {
 	method   string
 	request  proto.Message
 	new      func() R
@@ -23,8 +23,8 @@ type question[R proto.Message] struct {
 	answered func(i int, r R)        // is told of each response, before same; nil: nobody is
 }
 
-// fresh returns a new message: for question.new.
-func fresh[M any]() *M { return new(M) }
+// newMessage returns a new message: for question.new.
+func newMessage[M any]() *M { return new(M) }
 
 // An answer is what a member says: a message, or an error.
 type answer[R proto.Message] struct {
@@ -34,7 +34,7 @@ type answer[R proto.Message] struct {
 }
 
 // ask returns what enough members answer alike to the client of a call.
-func ask[R proto.Message](ctx context.Context, p *Proxy, q question[R]) (none R, err error) {
+func ask[R proto.Message](ctx context.Context, p *Proxy, q quorumCall[R]) (none R, err error) {
 	s, err := p.as(ctx)
 	if err != nil {
 		return none, err
@@ -42,7 +42,7 @@ func ask[R proto.Message](ctx context.Context, p *Proxy, q question[R]) (none R,
 	return askAs(ctx, s, q)
 }
 
-func askAs[R proto.Message](ctx context.Context, s *signer, q question[R]) (R, error) {
+func askAs[R proto.Message](ctx context.Context, s *signer, q quorumCall[R]) (R, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // whoever has not answered by then need not
 	answers := make(chan answer[R], len(s.members))

@@ -37,9 +37,9 @@ type batch struct {
 	why   *status.Status      // what one of them said; not nil: signed is an empty batch with the same number
 }
 
-// passedOver is how many later batches are settled before one counts as left out: more than are on their
+// maxReordering is how many later batches are settled before one counts as left out: more than are on their
 // way in another order.
-const passedOver = 16
+const maxReordering = 16
 
 // overdue reports whether another member is to submit a batch. One that has much to do does not: if all
 // submitted the same then, there would be yet more.
@@ -52,11 +52,11 @@ func (s *signer) overdue(b *batch, now time.Time) bool {
 	if s.last.After(still) {
 		still = s.last
 	}
-	return b.refused || now.Sub(still) > after || now.Sub(b.sent) > after && b.passed > passedOver
+	return b.refused || now.Sub(still) > after || now.Sub(b.sent) > after && b.passed > maxReordering
 }
 
-// again prepares another try to submit the batch.
-func (b *batch) again() { b.tries, b.sent, b.refused = b.tries+1, time.Time{}, false }
+// prepareRetry prepares another try to submit the batch.
+func (b *batch) prepareRetry() { b.tries, b.sent, b.refused = b.tries+1, time.Time{}, false }
 
 func (b *batch) finish(response []byte, err error) {
 	for _, c := range b.calls {
@@ -97,11 +97,11 @@ func (s *signer) submit(b *batch) {
 	b.to, b.sent, b.passed = s.prefer, time.Now(), 0
 	to := s.links[b.to]
 	s.mu.Unlock()
-	to.say(bftstream.Request{Signed: b.signed})
+	to.send(bftstream.Request{Signed: b.signed})
 }
 
-// hear takes in what a member says of a batch.
-func (s *signer) hear(from int, a *bftstream.Answer) {
+// onAnswer takes in what a member says of a batch.
+func (s *signer) onAnswer(from int, a *bftstream.Answer) {
 	s.mu.Lock()
 	b := s.pending[a.Number]
 	if b == nil {
@@ -153,7 +153,7 @@ func (s *signer) hear(from int, a *bftstream.Answer) {
 // retire takes a batch out of those in flight. s.mu is held.
 func (s *signer) retire(b *batch, now time.Time) {
 	delete(s.pending, b.number)
-	s.flying -= len(b.calls)
+	s.inFlight -= len(b.calls)
 	s.last = now
 	for _, o := range s.pending {
 		if o.sent.Before(b.sent) {
@@ -182,7 +182,7 @@ func (s *signer) refuse(b *batch, from int, a *bftstream.Answer) (void bool) {
 		return false
 	}
 	b.why = a.Why
-	b.again()
+	b.prepareRetry()
 	return true
 }
 
@@ -215,7 +215,7 @@ func (s *signer) settle(b *batch, results []byte) {
 
 // fetch gets long results from one of the members that have told their digest.
 func (s *signer) fetch(number uint64, a *bftstream.Answer, from []int) (results []byte, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), commandTimeout)
 	defer cancel()
 	for _, i := range from {
 		if results, err = s.links[i].fetch(ctx, number, int(a.Size)); err == nil {

@@ -42,8 +42,8 @@ func TestPace(t *testing.T) {
 		want            bool
 	}{
 		{1, 1, 0, true},
-		{fewFlying, fewFlying, 0, false},
-		{fewFlying, fewFlying, pace, true},
+		{minPacedInFlight, minPacedInFlight, 0, false},
+		{minPacedInFlight, minPacedInFlight, pace, true},
 		{together, together / 4, pace, false},
 		{together, together, 0, true},
 	} {

@@ -31,7 +31,7 @@ func (w *watchStream) follow(ctx context.Context, x *watch, q *pb.WatchCreateReq
 	defer cancel()
 	steps := make(chan step)
 	m := merger{need: w.faults + 1, ahead: make([]chan struct{}, len(w.members)), taken: make([]int, len(w.members)),
-		claims: make([]claim, len(w.members)), distinct: w.distinct}
+		claims: make([]progressClaim, len(w.members)), distinct: w.distinct}
 	for i := range w.members {
 		m.ahead[i] = make(chan struct{}, maxAhead)
 		r := &reader{from: i, next: q.GetStartRevision(), ctx: w.outgoing(ctx, i), to: steps, ahead: m.ahead[i],
@@ -70,7 +70,7 @@ func (w *watchStream) pass(x *watch, agreed []*step) bool {
 		}
 		w.mu.Lock()
 		x.reached = max(x.reached, s.revision)
-		w.stir()
+		w.signalProgress()
 		w.mu.Unlock()
 	}
 	return true
@@ -86,7 +86,7 @@ func (w *watchStream) listen(r *reader, q *pb.WatchCreateRequest) {
 			return
 		}
 		w.log.Debug("a watch of a member ended", "member", w.members[r.from].name, "error", err)
-		if !rest(r.ctx, try) {
+		if !backOff(r.ctx, try) {
 			return
 		}
 	}
@@ -153,7 +153,7 @@ func (r *reader) read(m *member, q *pb.WatchCreateRequest) error {
 		}
 		if len(w.GetEvents()) == 0 {
 			if r.asked.Add(-1) < 0 {
-				return errEndless
+				return errUnsolicited
 			}
 			if w.GetCreated() {
 				continue
@@ -210,7 +210,7 @@ type merger struct {
 	taken    []int             // of each member: all its steps
 	done     int               // steps agreed on
 	chain    [sha256.Size]byte // of the last of them
-	claims   []claim           // of each member: the last
+	claims   []progressClaim   // of each member: the last
 	open     []map[[sha256.Size]byte][]*step
 }
 
@@ -225,7 +225,7 @@ func (m *merger) enough(endpoints []int) bool {
 // add takes in the next step of a member, and returns those that are agreed on now.
 func (m *merger) add(s *step) (agreed []*step) {
 	if s.events == nil && s.end == nil {
-		m.claims[s.from] = claim{steps: m.taken[s.from], chain: s.chain, revision: s.revision}
+		m.claims[s.from] = progressClaim{steps: m.taken[s.from], chain: s.chain, revision: s.revision}
 		return nil
 	}
 	at := m.taken[s.from] - m.done

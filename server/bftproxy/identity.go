@@ -65,7 +65,7 @@ func (p *Proxy) learnsID(m *member) grpc.UnaryClientInterceptor {
 		invoke grpc.UnaryInvoker, options ...grpc.CallOption,
 	) error {
 		err := invoke(ctx, method, request, response, conn, options...)
-		if r, ok := response.(headed); ok && err == nil {
+		if r, ok := response.(hasHeader); ok && err == nil {
 			p.learnID(m, r.GetHeader())
 		}
 		return err

@@ -39,7 +39,7 @@ func TestMemberCountsOnce(t *testing.T) {
 	s := &signer{Proxy: p, pending: map[uint64]*batch{1: {number: 1, said: make([]*bftstream.Answer, 4)}}}
 	m := merger{need: 2, distinct: p.distinct, ahead: make([]chan struct{}, 4), taken: make([]int, 4)}
 	for i, want := range []bool{false, false, true} {
-		s.hear(i, &bftstream.Answer{Number: 1})
+		s.onAnswer(i, &bftstream.Answer{Number: 1})
 		m.ahead[i] = make(chan struct{}, 1)
 		m.ahead[i] <- struct{}{}
 		agreed := m.add(&step{from: i, end: &pb.WatchResponse{}})
@@ -54,8 +54,8 @@ func TestMemberCountsOnce(t *testing.T) {
 func TestReadWaitsForTheNextFence(t *testing.T) {
 	s := &signer{Proxy: &Proxy{together: 1, faults: 1, members: make([]*member, 1)}, pending: map[uint64]*batch{},
 		key: make([]byte, 64)}
-	s.gate.Wait, s.gate.Least, s.gate.Burst = maxWait, fewCalls, manyCalls
-	s.links = []*link{{signer: s, out: make(chan bftstream.Request, 2)}}
+	s.gate.Wait, s.gate.Least, s.gate.Burst = maxWait, minAdmitted, initialAdmitted
+	s.links = []*memberStream{{signer: s, out: make(chan bftstream.Request, 2)}}
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	_, _ = s.revision(ended) // It starts a fence, and does not wait for it.

@@ -22,28 +22,28 @@ type kvService struct {
 	*Proxy
 }
 
-// A headed is a response that begins with a header.
-type headed interface {
+// A hasHeader is a response that begins with a header.
+type hasHeader interface {
 	proto.Message
 	GetHeader() *pb.ResponseHeader
 }
 
 // sameHeader takes out what only one member says of itself.
-func sameHeader[R headed](r R) {
+func sameHeader[R hasHeader](r R) {
 	if h := r.GetHeader(); h != nil {
 		h.MemberId, h.RaftTerm = 0, 0
 	}
 }
 
 // at gives a response another revision. One without a header, as a liar may send, stays so.
-func at[R headed](r R, revision int64) {
+func at[R hasHeader](r R, revision int64) {
 	if h := r.GetHeader(); h != nil {
 		h.Revision = revision
 	}
 }
 
 // do signs a command for the client of a call, and has it done.
-func do[R headed](ctx context.Context, p *Proxy, method string, request proto.Message, response func() R) (R, error) {
+func do[R hasHeader](ctx context.Context, p *Proxy, method string, request proto.Message, response func() R) (R, error) {
 	s, err := p.as(ctx)
 	if err != nil {
 		return response(), err
@@ -51,7 +51,7 @@ func do[R headed](ctx context.Context, p *Proxy, method string, request proto.Me
 	return doAs(ctx, s, method, request, response)
 }
 
-func doAs[R headed](
+func doAs[R hasHeader](
 	ctx context.Context, s *signer, method string, request proto.Message, response func() R,
 ) (R, error) {
 	c, err := etcd.CommandOf(request)
@@ -59,14 +59,14 @@ func doAs[R headed](
 		return response(), err
 	}
 	size := proto.Size(request)
-	if size > maxStreamed || !s.listened() {
+	if size > maxStreamed || !s.quorumReady() {
 		return doAlone(ctx, s, method, request, c, response)
 	}
 	return sign(ctx, s, c, size, response)
 }
 
 // sign has a command done by the streams to the members.
-func sign[R headed](ctx context.Context, s *signer, c kv.Command, size int, response func() R) (R, error) {
+func sign[R hasHeader](ctx context.Context, s *signer, c kv.Command, size int, response func() R) (R, error) {
 	b, err := s.do(ctx, c, size)
 	if err != nil {
 		return response(), err
@@ -82,14 +82,14 @@ func sign[R headed](ctx context.Context, s *signer, c kv.Command, size int, resp
 }
 
 // doAlone has all members asked for a command, each by a call of its own.
-func doAlone[R headed](
+func doAlone[R hasHeader](
 	ctx context.Context, s *signer, method string, request proto.Message, c kv.Command, response func() R,
 ) (R, error) {
 	number, signature := s.pen.sign(kv.Encode(c))
 	preferred, began := s.alone.Load(), time.Now()
 	submits := int(preferred) % len(s.members)
 	for range s.links { // one that is not there would only be waited for
-		if !s.listened() || s.links[submits].ready.Load() {
+		if !s.quorumReady() || s.links[submits].ready.Load() {
 			break
 		}
 		submits = (submits + 1) % len(s.members)
@@ -99,7 +99,7 @@ func doAlone[R headed](
 			s.alone.CompareAndSwap(preferred, preferred+1)
 		}
 	}()
-	return askAs(ctx, s, question[R]{method: method, request: request, new: response, same: sameHeader[R],
+	return askAs(ctx, s, quorumCall[R]{method: method, request: request, new: response, same: sameHeader[R],
 		header: func(i int) metadata.MD {
 			md := metadata.Pairs(signing.HeaderClient, s.client, signing.HeaderNumber, strconv.FormatUint(number, 10),
 				signing.HeaderSignature, string(signature))
@@ -112,15 +112,15 @@ func doAlone[R headed](
 
 // Put implements pb.KVServer, like those below.
 func (s *kvService) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
-	return do(ctx, s.Proxy, pb.KV_Put_FullMethodName, r, fresh[pb.PutResponse])
+	return do(ctx, s.Proxy, pb.KV_Put_FullMethodName, r, newMessage[pb.PutResponse])
 }
 
 func (s *kvService) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
-	return do(ctx, s.Proxy, pb.KV_DeleteRange_FullMethodName, r, fresh[pb.DeleteRangeResponse])
+	return do(ctx, s.Proxy, pb.KV_DeleteRange_FullMethodName, r, newMessage[pb.DeleteRangeResponse])
 }
 
 func (s *kvService) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
-	return do(ctx, s.Proxy, pb.KV_Txn_FullMethodName, r, fresh[pb.TxnResponse])
+	return do(ctx, s.Proxy, pb.KV_Txn_FullMethodName, r, newMessage[pb.TxnResponse])
 }
 
 func (s *kvService) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.CompactionResponse, error) {
@@ -133,7 +133,7 @@ func (s *kvService) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.C
 		return nil, err
 	}
 	return doAlone(ctx, x, pb.KV_Compact_FullMethodName, r, c, // for members may wait until the space is free
-		fresh[pb.CompactionResponse])
+		newMessage[pb.CompactionResponse])
 }
 
 func (s *kvService) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
@@ -141,8 +141,8 @@ func (s *kvService) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRes
 	if err != nil {
 		return nil, err
 	}
-	if len(r.GetRangeEnd()) == 0 && r.GetRevision() <= 0 && x.listened() {
-		return doAs(ctx, x, pb.KV_Range_FullMethodName, r, fresh[pb.RangeResponse])
+	if len(r.GetRangeEnd()) == 0 && r.GetRevision() <= 0 && x.quorumReady() {
+		return doAs(ctx, x, pb.KV_Range_FullMethodName, r, newMessage[pb.RangeResponse])
 	}
 	for {
 		now, err := x.revision(ctx)
@@ -154,8 +154,8 @@ func (s *kvService) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRes
 		if r.GetRevision() <= 0 {
 			q.Revision = now
 		}
-		response, err := askAs(ctx, x, question[*pb.RangeResponse]{method: pb.KV_Range_FullMethodName, request: q,
-			new: fresh[pb.RangeResponse],
+		response, err := askAs(ctx, x, quorumCall[*pb.RangeResponse]{method: pb.KV_Range_FullMethodName, request: q,
+			new: newMessage[pb.RangeResponse],
 			same: func(r *pb.RangeResponse) {
 				sameHeader(r)
 				at(r, now) // members may have come further since
@@ -217,7 +217,7 @@ func (p *signer) fence() {
 		}
 		s.mu.Unlock()
 		ctx, cancel := context.WithTimeout(context.Background(), fenceTimeout)
-		r, err := doAs(ctx, p, pb.KV_Txn_FullMethodName, &pb.TxnRequest{}, fresh[pb.TxnResponse])
+		r, err := doAs(ctx, p, pb.KV_Txn_FullMethodName, &pb.TxnRequest{}, newMessage[pb.TxnResponse])
 		cancel()
 		f.revision, f.err = r.GetHeader().GetRevision(), err
 		close(f.done)

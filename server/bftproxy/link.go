@@ -14,8 +14,8 @@ import (
 	"althing/server/etcd/bftstream"
 )
 
-// A link is the stream of a signer to one member.
-type link struct {
+// A memberStream is the stream of a signer to one member.
+type memberStream struct {
 	*signer
 	from  int // which member it is
 	conn  *grpc.ClientConn
@@ -26,19 +26,19 @@ type link struct {
 }
 
 const (
-	// maxUnsaid bounds what waits for a member that takes nothing; the rest is lost, and said again to
+	// maxUnsent bounds what waits for a member that takes nothing; the rest is lost, and said again to
 	// another member.
-	maxUnsaid = 64
-	// slack is how many more answers a member may send than it was told of batches.
-	slack = 1024
-	// calm is how long a stream must have lasted to be opened again soon.
-	calm = 10 * time.Second
+	maxUnsent = 64
+	// answerSlack is how many more answers a member may send than it was told of batches.
+	answerSlack = 1024
+	// minStreamLifetime is how long a stream must have lasted to be opened again soon.
+	minStreamLifetime = 10 * time.Second
 )
 
-var errEndless = errors.New("the member says more than it was asked")
+var errUnsolicited = errors.New("the member says more than it was asked")
 
-// say sends a request, if the member takes any.
-func (l *link) say(r bftstream.Request) {
+// send sends a request, if the member takes any.
+func (l *memberStream) send(r bftstream.Request) {
 	select {
 	case l.out <- r:
 	default:
@@ -46,28 +46,28 @@ func (l *link) say(r bftstream.Request) {
 }
 
 // identity returns the metadata that open a stream.
-func (l *link) identity(ctx context.Context) context.Context {
+func (l *memberStream) identity(ctx context.Context) context.Context {
 	return metadata.NewOutgoingContext(ctx, metadata.Pairs(signing.HeaderClient, l.client,
 		signing.HeaderSignature, string(signing.Prove(l.key, l.cluster))))
 }
 
 // run keeps the stream open until ctx ends.
-func (l *link) run(ctx context.Context) {
+func (l *memberStream) run(ctx context.Context) {
 	for try := 2; ctx.Err() == nil; try++ {
 		began := time.Now()
-		err := l.talk(ctx)
+		err := l.serve(ctx)
 		l.ready.Store(false)
 		l.log.Debug("the stream to a member ended", "error", err)
-		if time.Since(began) > calm {
+		if time.Since(began) > minStreamLifetime {
 			try = 2
 		}
-		if !rest(ctx, try) {
+		if !backOff(ctx, try) {
 			return
 		}
 	}
 }
 
-func (l *link) talk(ctx context.Context) error {
+func (l *memberStream) serve(ctx context.Context) error {
 	if err := l.members[l.from].identify(ctx); err != nil {
 		return err
 	}
@@ -89,19 +89,19 @@ func (l *link) talk(ctx context.Context) error {
 			return err
 		}
 		switch {
-		case heard > l.taken.Load()-first+l.said.Load()+slack:
-			return errEndless
+		case heard > l.taken.Load()-first+l.said.Load()+answerSlack:
+			return errUnsolicited
 		case a.Number != 0:
-			l.hear(l.from, &a)
+			l.onAnswer(l.from, &a)
 		case !l.ready.Swap(true):
-			go l.speak(ctx, stream)
+			go l.sendLoop(ctx, stream)
 		}
 	}
 }
 
-// speak sends requests until the stream ends. It begins with questions for what the member may have said
+// sendLoop sends requests until the stream ends. It begins with questions for what the member may have said
 // before.
-func (l *link) speak(ctx context.Context, to grpc.ClientStream) {
+func (l *memberStream) sendLoop(ctx context.Context, to grpc.ClientStream) {
 	l.mu.Lock()
 	var missed []bftstream.Request
 	for number := range l.pending {
@@ -127,7 +127,7 @@ func (l *link) speak(ctx context.Context, to grpc.ClientStream) {
 }
 
 // fetch gets the results of a command, of that many bytes.
-func (l *link) fetch(ctx context.Context, number uint64, size int) ([]byte, error) {
+func (l *memberStream) fetch(ctx context.Context, number uint64, size int) ([]byte, error) {
 	ctx, cancel := context.WithCancel(l.identity(ctx))
 	defer cancel()
 	s, err := bftstream.OpenFetch(ctx, l.conn, number)
@@ -141,7 +141,7 @@ func (l *link) fetch(ctx context.Context, number uint64, size int) ([]byte, erro
 			return nil, err
 		}
 		if len(b) == 0 || len(results)+len(b) > size {
-			return nil, errEndless
+			return nil, errUnsolicited
 		}
 		results = append(results, b...)
 	}

@@ -168,11 +168,11 @@ func (s *clusterService) change(
 		if status.Code(refused) == codes.OutOfRange { // the number of a member that has left
 			continue
 		}
-		for look := 1; refused == nil || look <= looks; look++ {
+		for look := 1; refused == nil || look <= pollsAfterRefusal; look++ {
 			if now, err = s.agreed(ctx); err == nil && done(now) {
 				return now, nil
 			}
-			if !rest(ctx, look) {
+			if !backOff(ctx, look) {
 				return nil, rpctypes.ErrGRPCTimeout
 			}
 		}
@@ -182,9 +182,9 @@ func (s *clusterService) change(
 	}
 }
 
-// looks is how often the members are looked at after a refusal: one of them may have done what the others refuse
+// pollsAfterRefusal is how often the members are looked at after a refusal: one of them may have done what the others refuse
 // to do again.
-const looks = 4
+const pollsAfterRefusal = 4
 
 // order gives a signed change to all members, and returns why more than may lie refused it.
 func (s *clusterService) order(ctx context.Context, cmd []byte) error {

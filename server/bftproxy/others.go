@@ -36,8 +36,8 @@ func sameMembers(r *pb.MemberListResponse) {
 
 // MemberList implements pb.ClusterServer.
 func (s *clusterService) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.MemberListResponse, error) {
-	return ask(ctx, s.Proxy, question[*pb.MemberListResponse]{method: pb.Cluster_MemberList_FullMethodName, request: r,
-		new: fresh[pb.MemberListResponse], same: sameMembers})
+	return ask(ctx, s.Proxy, quorumCall[*pb.MemberListResponse]{method: pb.Cluster_MemberList_FullMethodName, request: r,
+		new: newMessage[pb.MemberListResponse], same: sameMembers})
 }
 
 type leaseService struct {
@@ -54,12 +54,12 @@ func (s *leaseService) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) 
 		}
 		r = &pb.LeaseGrantRequest{TTL: r.GetTTL(), ID: int64(binary.BigEndian.Uint64(b[:])&math.MaxInt64) | 1}
 	}
-	return do(ctx, s.Proxy, pb.Lease_LeaseGrant_FullMethodName, r, fresh[pb.LeaseGrantResponse])
+	return do(ctx, s.Proxy, pb.Lease_LeaseGrant_FullMethodName, r, newMessage[pb.LeaseGrantResponse])
 }
 
 // LeaseRevoke implements pb.LeaseServer.
 func (s *leaseService) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
-	return do(ctx, s.Proxy, pb.Lease_LeaseRevoke_FullMethodName, r, fresh[pb.LeaseRevokeResponse])
+	return do(ctx, s.Proxy, pb.Lease_LeaseRevoke_FullMethodName, r, newMessage[pb.LeaseRevokeResponse])
 }
 
 // LeaseTimeToLive implements pb.LeaseServer. Members count the seconds by themselves, so the time left
@@ -67,9 +67,9 @@ func (s *leaseService) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest
 func (s *leaseService) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest,
 ) (*pb.LeaseTimeToLiveResponse, error) {
 	var ttl int64
-	response, err := ask(ctx, s.Proxy, question[*pb.LeaseTimeToLiveResponse]{
+	response, err := ask(ctx, s.Proxy, quorumCall[*pb.LeaseTimeToLiveResponse]{
 		method: pb.Lease_LeaseTimeToLive_FullMethodName, request: r,
-		new: fresh[pb.LeaseTimeToLiveResponse],
+		new: newMessage[pb.LeaseTimeToLiveResponse],
 		same: func(r *pb.LeaseTimeToLiveResponse) {
 			sameHeader(r)
 			at(r, 0)
@@ -86,8 +86,8 @@ func (s *leaseService) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiv
 
 // LeaseLeases implements pb.LeaseServer.
 func (s *leaseService) LeaseLeases(ctx context.Context, r *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
-	return ask(ctx, s.Proxy, question[*pb.LeaseLeasesResponse]{method: pb.Lease_LeaseLeases_FullMethodName, request: r,
-		new: fresh[pb.LeaseLeasesResponse],
+	return ask(ctx, s.Proxy, quorumCall[*pb.LeaseLeasesResponse]{method: pb.Lease_LeaseLeases_FullMethodName, request: r,
+		new: newMessage[pb.LeaseLeasesResponse],
 		same: func(r *pb.LeaseLeasesResponse) {
 			sameHeader(r)
 			at(r, 0)
@@ -121,10 +121,10 @@ func (s *leaseService) renew(ctx context.Context, r *pb.LeaseKeepAliveRequest) (
 	if err != nil {
 		return nil, err
 	}
-	if !x.listened() {
+	if !x.quorumReady() {
 		return x.renewAlone(ctx, r)
 	}
-	response, err := doAs(ctx, x, pb.Lease_LeaseKeepAlive_FullMethodName, r, fresh[pb.LeaseKeepAliveResponse])
+	response, err := doAs(ctx, x, pb.Lease_LeaseKeepAlive_FullMethodName, r, newMessage[pb.LeaseKeepAliveResponse])
 	if errors.Is(err, rpctypes.ErrGRPCLeaseNotFound) {
 		return &pb.LeaseKeepAliveResponse{Header: &pb.ResponseHeader{ClusterId: s.cluster}, ID: r.GetID()}, nil
 	}
@@ -180,8 +180,8 @@ func (*maintenanceService) Snapshot(*pb.SnapshotRequest, pb.Maintenance_Snapshot
 	return errOneMember
 }
 
-// rest waits before another try. It returns false if ctx ends first.
-func rest(ctx context.Context, try int) bool {
+// backOff waits before another try. It returns false if ctx ends first.
+func backOff(ctx context.Context, try int) bool {
 	t := time.NewTimer(retry.Consensus.Delay(try, mathrand.Float64()))
 	defer t.Stop()
 	select {

@@ -7,46 +7,46 @@ import (
 	"althing/internal/signing"
 )
 
-// A pen signs commands for calls that each go to all members: those of a release that knows no
+// A batchSigner signs commands for calls that each go to all members: those of a release that knows no
 // batches, and requests that are no part of one. It signs all that wait at one time together.
-type pen struct {
+type batchSigner struct {
 	*signer
 
 	mu      sync.Mutex
-	waiting []*unsigned
+	waiting []*signRequest
 	busy    bool
 }
 
-// unsigned is a command that waits for its signature.
-type unsigned struct {
+// signRequest is a command that waits for its signature.
+type signRequest struct {
 	cmd       []byte
 	number    uint64
 	signature []byte
 	done      chan struct{}
 }
 
-func (p *pen) sign(cmd []byte) (number uint64, signature []byte) {
-	u := &unsigned{cmd: cmd, done: make(chan struct{})}
+func (p *batchSigner) sign(cmd []byte) (number uint64, signature []byte) {
+	u := &signRequest{cmd: cmd, done: make(chan struct{})}
 	p.mu.Lock()
 	p.waiting = append(p.waiting, u)
 	if !p.busy {
 		p.busy = true
-		go p.write()
+		go p.run()
 	}
 	p.mu.Unlock()
 	<-u.done
 	return u.number, u.signature
 }
 
-// gathering is how long commands are gathered for one signature while there are many: each member
+// gatherDelay is how long commands are gathered for one signature while there are many: each member
 // verifies it, which takes longer than all else that it does for a command.
-const gathering = time.Millisecond
+const gatherDelay = time.Millisecond
 
-// write signs until nothing waits.
-func (p *pen) write() {
+// run signs until nothing waits.
+func (p *batchSigner) run() {
 	for many := false; ; {
 		if many {
-			time.Sleep(gathering)
+			time.Sleep(gatherDelay)
 		}
 		p.mu.Lock()
 		batch := p.waiting[:min(len(p.waiting), signing.MaxTogether)]

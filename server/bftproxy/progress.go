@@ -10,9 +10,9 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// A claim is what a member says of its progress: after so many steps, which end in that chain, it has nothing
+// A progressClaim is what a member says of its progress: after so many steps, which end in that chain, it has nothing
 // more up to the revision.
-type claim struct {
+type progressClaim struct {
 	steps    int
 	chain    [sha256.Size]byte
 	revision int64
@@ -52,7 +52,7 @@ func (w *watchStream) passed(x *watch, revision int64) error {
 	x.reached = max(x.reached, revision)
 	due := x.due
 	x.due, revision = false, x.reached
-	w.stir()
+	w.signalProgress()
 	w.mu.Unlock()
 	if !due {
 		return nil
@@ -73,12 +73,12 @@ func (w *watchStream) reportIdle() {
 	}
 }
 
-// askAgain is how long members have to say that they have come to a revision, before they are asked again.
-const askAgain = 100 * time.Millisecond
+// progressRetry is how long members have to say that they have come to a revision, before they are asked again.
+const progressRetry = 100 * time.Millisecond
 
-// tellProgress answers a client that asked how far its watches are: at least at the revision of now, and not
+// sendProgress answers a client that asked how far its watches are: at least at the revision of now, and not
 // before any event that it was sent.
-func (w *watchStream) tellProgress() {
+func (w *watchStream) sendProgress() {
 	now, err := w.revision(w.ctx)
 	if err != nil {
 		w.end(err)
@@ -89,7 +89,7 @@ func (w *watchStream) tellProgress() {
 		if err != nil || moved == nil {
 			return
 		}
-		again := time.NewTimer(askAgain)
+		again := time.NewTimer(progressRetry)
 		select {
 		case <-moved:
 		case <-again.C:

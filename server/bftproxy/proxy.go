@@ -74,16 +74,16 @@ type Options struct {
 
 // A Proxy answers clients. It implements the services of etcd but for Maintenance.
 type Proxy struct {
-	members  []*member
-	faults   int    // members that may lie
-	cluster  uint64 // what each signature contains
-	log      *slog.Logger
-	progress time.Duration
-	together int
-	secure   bool // it has TLS, and so may have a certificate
-	gate     admission.Gate
-	nobody   *signer // for clients that do not say who they are
-	sessions sessions
+	members   []*member
+	faults    int    // members that may lie
+	cluster   uint64 // what each signature contains
+	log       *slog.Logger
+	progress  time.Duration
+	together  int
+	secure    bool // it has TLS, and so may have a certificate
+	gate      admission.Gate
+	anonymous *signer // for clients that do not say who they are
+	sessions  sessions
 
 	operator ed25519.PrivateKey
 
@@ -111,7 +111,7 @@ func New(ctx context.Context, o Options) (*Proxy, error) {
 	p := &Proxy{log: o.Log, operator: o.Operator, progress: cmp.Or(o.Progress, defaultProgress), secure: o.TLS != nil}
 	p.together = min(cmp.Or(max(o.Together, 0), kv.MaxBatch), kv.MaxBatch)
 	p.life, p.end = context.WithCancel(context.Background())
-	p.gate.Wait, p.gate.Least, p.gate.Burst = maxWait, fewCalls, manyCalls
+	p.gate.Wait, p.gate.Least, p.gate.Burst = maxWait, minAdmitted, initialAdmitted
 	p.faults = quorum.MostFaults(len(o.Endpoints), quorum.Byzantine)
 	if p.log == nil {
 		p.log = slog.New(slog.DiscardHandler)
@@ -124,7 +124,7 @@ func New(ctx context.Context, o Options) (*Proxy, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.nobody, err = p.newSigner(); err != nil {
+	if p.anonymous, err = p.newSigner(); err != nil {
 		return nil, err
 	}
 	secure := insecure.NewCredentials()
@@ -144,7 +144,7 @@ func New(ctx context.Context, o Options) (*Proxy, error) {
 	if err := p.join(ctx); err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
-	p.nobody.start()
+	p.anonymous.start()
 	return p, nil
 }
 
@@ -152,8 +152,8 @@ func New(ctx context.Context, o Options) (*Proxy, error) {
 func (p *Proxy) join(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	r, err := ask(ctx, p, question[*pb.MemberListResponse]{method: pb.Cluster_MemberList_FullMethodName,
-		request: &pb.MemberListRequest{}, new: fresh[pb.MemberListResponse], same: sameMembers, wait: true})
+	r, err := ask(ctx, p, quorumCall[*pb.MemberListResponse]{method: pb.Cluster_MemberList_FullMethodName,
+		request: &pb.MemberListRequest{}, new: newMessage[pb.MemberListResponse], same: sameMembers, wait: true})
 	if errors.Is(err, rpctypes.ErrGRPCUserEmpty) || errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) {
 		// With authentication, only users may list the members, and the proxy is none.
 		var s *pb.AuthStatusResponse

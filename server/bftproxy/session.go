@@ -54,7 +54,7 @@ func (p *Proxy) as(ctx context.Context) (*signer, error) {
 		tokens = metadata.ValueFromIncomingContext(ctx, rpctypes.TokenFieldNameSwagger)
 	}
 	if len(tokens) == 0 {
-		return p.nobody, nil
+		return p.anonymous, nil
 	}
 	now := time.Now().UnixNano()
 	p.sessions.mu.Lock()
@@ -138,9 +138,9 @@ func (a *authService) Authenticate(ctx context.Context, r *pb.AuthenticateReques
 	}
 	var mu sync.Mutex
 	tokens := make([]string, len(a.members))
-	response, err := askAs(ctx, a.nobody, question[*pb.AuthenticateResponse]{
+	response, err := askAs(ctx, a.anonymous, quorumCall[*pb.AuthenticateResponse]{
 		method: pb.Auth_Authenticate_FullMethodName, request: r, need: len(a.members) - a.faults,
-		new: fresh[pb.AuthenticateResponse],
+		new: newMessage[pb.AuthenticateResponse],
 		answered: func(i int, r *pb.AuthenticateResponse) {
 			mu.Lock()
 			defer mu.Unlock()
@@ -171,8 +171,8 @@ func (a *authService) credentials(
 ) (*pb.AuthenticateRequest, metadata.MD, error) {
 	md := metadata.Pairs(signing.HeaderClient, s.client, signing.HeaderSignature, string(signing.Prove(s.key, a.cluster)))
 	blank := &pb.AuthenticateRequest{Name: r.GetName(), Password: rand.Text()} // Release 0.2 finds it wrong.
-	salt, err := askAs(ctx, a.nobody, question[*pb.AuthenticateResponse]{
-		method: pb.Auth_Authenticate_FullMethodName, request: blank, new: fresh[pb.AuthenticateResponse],
+	salt, err := askAs(ctx, a.anonymous, quorumCall[*pb.AuthenticateResponse]{
+		method: pb.Auth_Authenticate_FullMethodName, request: blank, new: newMessage[pb.AuthenticateResponse],
 		same: func(r *pb.AuthenticateResponse) {
 			sameHeader(r)
 			at(r, 0)
@@ -197,7 +197,7 @@ var errNotListening = status.Error(codes.Unavailable, "too few members take sign
 	"upgrade them first, or try again later")
 
 // change has a change of users and roles done. The proxy hashes passwords: no member sees one.
-func change[R headed](ctx context.Context, a *authService, r proto.Message, response func() R) (none R, err error) {
+func change[R hasHeader](ctx context.Context, a *authService, r proto.Message, response func() R) (none R, err error) {
 	s, err := a.as(ctx)
 	if err != nil {
 		return none, err
@@ -227,7 +227,7 @@ func (s *signer) await(ctx context.Context) bool {
 	defer cancel()
 	look := time.NewTicker(openLook)
 	defer look.Stop()
-	for !s.listened() {
+	for !s.quorumReady() {
 		select {
 		case <-look.C:
 		case <-ctx.Done():

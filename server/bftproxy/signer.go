@@ -24,22 +24,22 @@ type signer struct {
 	client string        // its public key
 	number atomic.Uint64 // of the last command
 	taken  atomic.Uint64 // how many numbers were used
-	links  []*link
+	links  []*memberStream
 	end    context.CancelFunc // closes the links
 
-	pen    pen
+	pen    batchSigner
 	alone  atomic.Uint32 // which member is asked to submit commands that each go to all
 	fences fences
 	session
 
-	mu      sync.Mutex
-	waiting []*call
-	bytes   int               // of waiting
-	pending map[uint64]*batch // by number: signed, and not settled
-	flying  int               // commands in pending
-	last    time.Time         // when the last batch was settled
-	lastCut time.Time         // when the last batch was made
-	prefer  int               // the member that is asked to submit
+	mu       sync.Mutex
+	waiting  []*call
+	bytes    int               // of waiting
+	pending  map[uint64]*batch // by number: signed, and not settled
+	inFlight int               // commands in pending
+	last     time.Time         // when the last batch was settled
+	lastCut  time.Time         // when the last batch was made
+	prefer   int               // the member that is asked to submit
 }
 
 const (
@@ -49,12 +49,12 @@ const (
 	// pace is the least time between two batches in flight that are not full. Members with few processors take twice as
 	// long for each of two batches, so a second one pays only where most of the time is spent on the way.
 	pace = 25 * time.Millisecond
-	// fewFlying are so few commands in flight that the next one is not paced: a handful of clients would take turns.
-	fewFlying = 4
+	// minPacedInFlight are so few commands in flight that the next one is not paced: a handful of clients would take turns.
+	minPacedInFlight = 4
 	// maxFull bounds them if the next one is full: that gains nothing by waiting.
 	maxFull = 32
-	// maxFlying bounds the commands in those.
-	maxFlying = 2048
+	// maxInFlight bounds the commands in those.
+	maxInFlight = 2048
 	// maxBatchBytes bounds the commands of a batch. Members take messages of 512 KiB in any case.
 	maxBatchBytes = 384 << 10
 	// maxStreamed bounds a command in a batch. A larger one goes to the members by calls of its own: one that is too
@@ -63,16 +63,16 @@ const (
 
 	// maxWait is how long a command may take under full load: more are refused. Clients wait not much longer.
 	maxWait = 3 * time.Second
-	// fewCalls are so few commands that they are taken on however slow the members are.
-	fewCalls = 256
-	// manyCalls are taken on before it is known how fast the members are.
-	manyCalls = 4096
+	// minAdmitted are so few commands that they are taken on however slow the members are.
+	minAdmitted = 256
+	// initialAdmitted are taken on before it is known how fast the members are.
+	initialAdmitted = 4096
 	// maxWaitingBytes keeps the memory of the proxy.
 	maxWaitingBytes = 256 << 20
-	// patience is how long a command is tried.
-	patience = 7 * time.Second
-	// sweepEvery is how often it is looked who has waited too long.
-	sweepEvery = 100 * time.Millisecond
+	// commandTimeout is how long a command is tried.
+	commandTimeout = 7 * time.Second
+	// sweepInterval is how often it is looked who has waited too long.
+	sweepInterval = 100 * time.Millisecond
 )
 
 // newSigner returns a signer with a new key. What it has signed it can tell, and nobody else needs to.
@@ -106,8 +106,8 @@ func (s *signer) start() {
 	var life context.Context
 	life, s.end = context.WithCancel(s.life)
 	for i, m := range s.members {
-		s.links = append(s.links, &link{signer: s, from: i, conn: m.conn, log: s.log.With("member", m.name),
-			out: make(chan bftstream.Request, maxUnsaid)})
+		s.links = append(s.links, &memberStream{signer: s, from: i, conn: m.conn, log: s.log.With("member", m.name),
+			out: make(chan bftstream.Request, maxUnsent)})
 	}
 	for _, l := range s.links {
 		s.work.Go(func() { l.run(life) })
@@ -154,8 +154,8 @@ func (s *signer) do(ctx context.Context, cmd kv.Command, size int) ([]byte, erro
 // next makes a batch of what waits, unless it would be much smaller than those in flight, or would follow them too
 // soon: then it waits for more commands, for the end of another batch, or for sweep. s.mu is held.
 func (s *signer) next(now time.Time) *batch {
-	if len(s.pending) > 0 && len(s.waiting) < s.together && (len(s.waiting) < s.flying/(2*len(s.pending)) ||
-		s.flying >= fewFlying && now.Sub(s.lastCut) < pace) {
+	if len(s.pending) > 0 && len(s.waiting) < s.together && (len(s.waiting) < s.inFlight/(2*len(s.pending)) ||
+		s.inFlight >= minPacedInFlight && now.Sub(s.lastCut) < pace) {
 		return nil
 	}
 	return s.cut(now)
@@ -163,7 +163,7 @@ func (s *signer) next(now time.Time) *batch {
 
 // cut makes a batch of what waits, if there is room for one in flight; nil if not. s.mu is held.
 func (s *signer) cut(now time.Time) *batch {
-	full := len(s.waiting) >= s.together && len(s.pending) < maxFull && s.flying < maxFlying
+	full := len(s.waiting) >= s.together && len(s.pending) < maxFull && s.inFlight < maxInFlight
 	if len(s.waiting) == 0 || len(s.pending) >= maxPending && !full {
 		return nil
 	}
@@ -185,7 +185,7 @@ func (s *signer) cut(now time.Time) *batch {
 		s.bytes -= c.size
 	}
 	s.pending[b.number] = b
-	s.flying, s.lastCut = s.flying+n, now
+	s.inFlight, s.lastCut = s.inFlight+n, now
 	return b
 }
 
@@ -204,14 +204,14 @@ func (c *call) over(now time.Time) bool {
 	case c.settled:
 	case err != nil:
 		c.finish(nil, status.FromContextError(err).Err())
-	case now.Sub(c.began) > patience:
+	case now.Sub(c.began) > commandTimeout:
 		c.finish(nil, rpctypes.ErrGRPCTimeout)
 	}
 	return c.settled
 }
 
-// listened reports whether enough members listen for commands to be done this way.
-func (s *signer) listened() bool {
+// quorumReady reports whether enough members listen for commands to be done this way.
+func (s *signer) quorumReady() bool {
 	n := 0
 	for _, l := range s.links {
 		if l.ready.Load() {
@@ -223,7 +223,7 @@ func (s *signer) listened() bool {
 
 // run looks after what waits until ctx ends.
 func (s *signer) run(ctx context.Context) {
-	tick := time.NewTicker(sweepEvery)
+	tick := time.NewTicker(sweepInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -266,7 +266,7 @@ func (s *signer) sweep(now time.Time) (again []*batch) {
 			if b.busy != nil && b.tries == len(s.links) {
 				s.log.Warn("no member has submitted a request", "last refusal", b.busy.Message())
 			}
-			b.again()
+			b.prepareRetry()
 			s.prefer = (b.to + 1) % len(s.links)
 			again = append(again, b)
 		}

@@ -183,7 +183,7 @@ func (p *peer) Fetch(number uint64, s grpc.ServerStream) error {
 func open(t *testing.T, liars int, lie func(*peer, bftstream.Request) (bool, error)) (*Proxy, *group) {
 	t.Helper()
 	p, g := openOf(t, 4, liars, lie)
-	for !p.nobody.listened() { // the test's own time limit bounds it
+	for !p.anonymous.quorumReady() { // the test's own time limit bounds it
 		runtime.Gosched()
 	}
 	return p, g
@@ -272,7 +272,7 @@ func TestLiarsOverStreams(t *testing.T) {
 		},
 		"noise": func(p *peer, r bftstream.Request) (bool, error) { p.out <- []byte("noise"); return true, nil },
 		"has no end": func(p *peer, r bftstream.Request) (bool, error) {
-			for range 4 * slack {
+			for range 4 * answerSlack {
 				p.say(bftstream.Told(number(r), forged()))
 			}
 			return true, nil

@@ -112,7 +112,7 @@ func (w *watchStream) take(r *pb.WatchRequest) error {
 		defer w.mu.Unlock()
 		if !w.asked && len(w.watches) > 0 { // or there is nobody to tell
 			w.asked = true
-			w.work.Go(w.tellProgress)
+			w.work.Go(w.sendProgress)
 		}
 	}
 	return nil
@@ -124,12 +124,12 @@ func (w *watchStream) forget(id int64) *watch {
 	defer w.mu.Unlock()
 	x := w.watches[id]
 	delete(w.watches, id)
-	w.stir()
+	w.signalProgress()
 	return x
 }
 
-// stir wakes whoever waits for watches to come further. w.mu is held.
-func (w *watchStream) stir() {
+// signalProgress wakes whoever waits for watches to come further. w.mu is held.
+func (w *watchStream) signalProgress() {
 	close(w.moved)
 	w.moved = make(chan struct{})
 }

@@ -26,7 +26,7 @@ func TestMerge(t *testing.T) {
 	truth := func(r int64) string { return string(rune('a' + r%26)) }
 	for seed := range uint64(200) {
 		rng := rand.New(rand.NewPCG(seed, 1))
-		m := merger{need: 2, ahead: make([]chan struct{}, 4), taken: make([]int, 4), claims: make([]claim, 4)}
+		m := merger{need: 2, ahead: make([]chan struct{}, 4), taken: make([]int, 4), claims: make([]progressClaim, 4)}
 		said := make([][]*step, 4)
 		for from := range said {
 			var rs []int64
@@ -72,7 +72,7 @@ func TestMerge(t *testing.T) {
 
 // How far a watch is counts when more members than may lie say so, of the same events.
 func TestReached(t *testing.T) {
-	m := merger{need: 2, ahead: make([]chan struct{}, 4), taken: make([]int, 4), claims: make([]claim, 4)}
+	m := merger{need: 2, ahead: make([]chan struct{}, 4), taken: make([]int, 4), claims: make([]progressClaim, 4)}
 	steps := make([][]*step, 4)
 	for from := range steps {
 		m.ahead[from] = make(chan struct{}, maxAhead)

@@ -55,10 +55,10 @@ type conn struct {
 	framer   *http2.Framer
 	decoder  *hpack.Decoder
 	base     context.Context // of all calls; says who the peer is
-	opening  opening         // being read
+	opening  requestHeaders  // being read
 	known    []*route        // openings seen, the latest used first
 	inWindow int             // that the client has left on the connection
-	credit   credit
+	credit   floodBudget
 	pings    pings
 
 	mu       sync.Mutex
@@ -71,7 +71,7 @@ type conn struct {
 	lastID   uint32 // highest of a stream
 	drained  bool   // no stream is taken on any more
 	outbound
-	alive
+	liveness
 }
 
 // violation is a client's offence against the protocol, which ends the

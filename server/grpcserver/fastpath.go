@@ -10,21 +10,21 @@ import (
 // message, and is valid until the call is ended.
 type FastPath func(c Call, request []byte) (taken bool)
 
-// maxShortcutBytes bounds the requests that are offered: other calls of the connection wait meanwhile.
-const maxShortcutBytes = 8 << 10
+// maxFastPathBytes bounds the requests that are offered: other calls of the connection wait meanwhile.
+const maxFastPathBytes = 8 << 10
 
 // A Call is one that a Shortcut has taken. Any goroutine ends it with one call of Answer, Fail or Continue,
 // none of which waits. After that the Call belongs to another request.
 type Call struct{ t *stream }
 
-// takeShortcut reports whether the shortcut of its route has taken a call.
-func (t *stream) takeShortcut() bool {
+// tryFastPath reports whether the shortcut of its route has taken a call.
+func (t *stream) tryFastPath() bool {
 	size, known := t.awaited()
-	if t.route.shortcut == nil || !known || size > maxShortcutBytes || len(t.in) != prefixBytes+size ||
+	if t.route.fastPath == nil || !known || size > maxFastPathBytes || len(t.in) != prefixBytes+size ||
 		t.in[0] != plainMessage {
 		return false // the handler says what is wrong with it
 	}
-	return t.route.shortcut(Call{t}, t.in[prefixBytes:])
+	return t.route.fastPath(Call{t}, t.in[prefixBytes:])
 }
 
 // Context returns the context that a handler would get.

@@ -90,10 +90,10 @@ const (
 	bothBytes = headBytes + 32 + len("grpc-status") + len("0")
 )
 
-// A table is what the client remembers of our header fields: nothing, the
+// A hpackState is what the client remembers of our header fields: nothing, the
 // content type, or after it the status OK as well. All else is sent in full, so
 // that their places never change and a reply that goes well is three bytes.
-type table struct {
+type hpackState struct {
 	max      uint32 // bytes that the client keeps
 	update   bool   // max is less than the client was told
 	head, ok bool   // in the table
@@ -101,7 +101,7 @@ type table struct {
 
 // limit takes a client's SETTINGS_HEADER_TABLE_SIZE. More than there is is not
 // made use of. Less is told at the next block: RFC 7541 §4.2.
-func (t *table) limit(max uint32) {
+func (t *hpackState) limit(max uint32) {
 	if max < t.max {
 		t.max, t.update = max, true
 		t.head, t.ok = false, false // and that clears the client's
@@ -109,7 +109,7 @@ func (t *table) limit(max uint32) {
 }
 
 // appendUpdate begins a block.
-func (t *table) appendUpdate(b []byte) []byte {
+func (t *hpackState) appendUpdate(b []byte) []byte {
 	if !t.update {
 		return b
 	}
@@ -122,7 +122,7 @@ func (t *table) appendUpdate(b []byte) []byte {
 }
 
 // appendHead is the block that opens a plain reply.
-func (t *table) appendHead(b []byte) []byte {
+func (t *hpackState) appendHead(b []byte) []byte {
 	b = append(t.appendUpdate(b), 0x80|staticStatus)
 	switch {
 	case t.head && t.ok:
@@ -137,7 +137,7 @@ func (t *table) appendHead(b []byte) []byte {
 }
 
 // appendOK is the block that ends a reply that went well.
-func (t *table) appendOK(b []byte) []byte {
+func (t *hpackState) appendOK(b []byte) []byte {
 	b = t.appendUpdate(b)
 	switch {
 	case t.ok:
@@ -150,7 +150,7 @@ func (t *table) appendOK(b []byte) []byte {
 }
 
 // appendOpening opens any reply.
-func (t *table) appendOpening(b []byte, httpStatus int, contentType string) []byte {
+func (t *hpackState) appendOpening(b []byte, httpStatus int, contentType string) []byte {
 	b = t.appendUpdate(b)
 	if httpStatus == 200 {
 		b = append(b, 0x80|staticStatus)

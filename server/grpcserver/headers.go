@@ -35,9 +35,9 @@ const (
 	binarySuffix = "-bin"
 )
 
-// An opening is the header fields of a call as they are decoded. All of it
+// An requestHeaders is the header fields of a call as they are decoded. All of it
 // belongs to the reader.
-type opening struct {
+type requestHeaders struct {
 	block   []byte              // of all frames
 	fields  []hpack.HeaderField // but the timeout and the length
 	bytes   int                 // of fields
@@ -47,7 +47,7 @@ type opening struct {
 	lengths []string // of the request's data, as it says
 }
 
-func (o *opening) reset() {
+func (o *requestHeaders) reset() {
 	if o.block = o.block[:0]; cap(o.block) > maxKnownBytes {
 		o.block = nil
 	}
@@ -58,7 +58,7 @@ func (o *opening) reset() {
 
 // add takes a decoded field. The timeout and the length stand apart, for they are others with
 // each call.
-func (o *opening) add(f hpack.HeaderField) {
+func (o *requestHeaders) add(f hpack.HeaderField) {
 	if o.bytes += int(f.Size()); o.bytes > maxHeaderBytes {
 		o.large = true
 		return
@@ -74,7 +74,7 @@ func (o *opening) add(f hpack.HeaderField) {
 }
 
 // length returns how much data the request says that it has; -1: it does not say. RFC 9110 §8.6.
-func (o *opening) length() (n int64, valid bool) {
+func (o *requestHeaders) length() (n int64, valid bool) {
 	if len(o.lengths) == 0 {
 		return -1, true
 	}
@@ -90,7 +90,7 @@ type route struct {
 	path        string
 	method      *method         // nil: the call is refused
 	began       func()          // is told of each call; nil: nobody is
-	shortcut    FastPath        // nil: none
+	fastPath    FastPath        // nil: none
 	ctx         context.Context // with the peer and the metadata
 	contentType string          // of the reply
 	plain       bool            // it is plainContentType, and messages are not compressed
@@ -250,7 +250,7 @@ func (c *conn) began(t *stream, ended bool) {
 }
 
 // routeOf returns what an opening says.
-func (c *conn) routeOf(o *opening) *route {
+func (c *conn) routeOf(o *requestHeaders) *route {
 	same := func(r *route) bool { return slices.Equal(r.fields, o.fields) }
 	if i := slices.IndexFunc(c.known, same); i >= 0 && !o.large {
 		r := c.known[i]
@@ -265,7 +265,7 @@ func (c *conn) routeOf(o *opening) *route {
 	}
 	if c.s.o.FastPath != nil && r.method != nil && r.plain {
 		md, _ := metadata.FromIncomingContext(r.ctx)
-		r.shortcut = c.s.o.FastPath(r.path, md)
+		r.fastPath = c.s.o.FastPath(r.path, md)
 	}
 	if o.bytes <= maxKnownBytes && r.malformed == 0 {
 		r.fields = slices.Clone(o.fields)
@@ -280,7 +280,7 @@ func (c *conn) routeOf(o *opening) *route {
 
 // routeFor finds out what an opening says. RFC 9113 §8; gRPC over HTTP/2,
 // "Requests"; where these leave it open, what grpc-go says.
-func (s *Server) routeFor(base context.Context, o *opening) *route {
+func (s *Server) routeFor(base context.Context, o *requestHeaders) *route {
 	r := &route{ctx: base, httpStatus: http.StatusOK, contentType: plainContentType, plain: true}
 	if o.large {
 		r.malformed = http2.ErrCodeFrameSize

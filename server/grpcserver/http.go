@@ -38,8 +38,8 @@ func IsGRPC(r *http.Request) bool {
 	return r.ProtoMajor == 2 && isGRPC(r.Header.Get("Content-Type"))
 }
 
-// An offering is a connection during its TLS handshake.
-type offering struct {
+// An handshakeConn is a connection during its TLS handshake.
+type handshakeConn struct {
 	net.Conn
 	http1 bool // the client would take HTTP/1.1, too
 }
@@ -48,7 +48,7 @@ type offering struct {
 // does, unless that is nil.
 func noteOffer(next func(*tls.ClientHelloInfo) (*tls.Config, error)) func(*tls.ClientHelloInfo) (*tls.Config, error) {
 	return func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		if o, ok := hello.Conn.(*offering); ok {
+		if o, ok := hello.Conn.(*handshakeConn); ok {
 			o.http1 = slices.Contains(hello.SupportedProtos, "http/1.1")
 		}
 		if next == nil {
@@ -61,7 +61,7 @@ func noteOffer(next func(*tls.ClientHelloInfo) (*tls.Config, error)) func(*tls.C
 // handshake does the server's part of TLS. It returns errHandedOver if the connection goes to the
 // server of HTTP.
 func (s *Server) handshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	o := &offering{Conn: raw}
+	o := &handshakeConn{Conn: raw}
 	c := tls.Server(o, s.tls)
 	if err := c.Handshake(); err != nil { // bounded by the deadline of raw
 		return nil, nil, err
@@ -86,16 +86,16 @@ func (s *Server) sniff(nc net.Conn, r *bufio.Reader) error {
 	if err != nil || s.http == nil || strings.HasPrefix(http2.ClientPreface, string(b)) {
 		return err
 	}
-	return s.handOver(&buffered{nc, r})
+	return s.handOver(&bufferedConn{nc, r})
 }
 
-// buffered is a connection of which some bytes were read.
-type buffered struct {
+// bufferedConn is a connection of which some bytes were read.
+type bufferedConn struct {
 	net.Conn
 	r *bufio.Reader
 }
 
-func (b *buffered) Read(p []byte) (int, error) { return b.r.Read(p) }
+func (b *bufferedConn) Read(p []byte) (int, error) { return b.r.Read(p) }
 
 // handOver gives a connection to the server of HTTP, which closes it.
 func (s *Server) handOver(nc net.Conn) error {

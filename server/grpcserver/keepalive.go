@@ -30,8 +30,8 @@ const (
 // drainPing asks whether the client has heard that we end.
 var drainPing = [8]byte{'g', 'o', 'i', 'n', 'g'}
 
-// credit is what frames that ask for nothing are paid from.
-type credit struct {
+// floodBudget is what frames that ask for nothing are paid from.
+type floodBudget struct {
 	spent int
 	since time.Time
 }
@@ -87,8 +87,8 @@ func (c *conn) onPing(f *http2.PingFrame) error {
 	return nil
 }
 
-// alive tells whether the client is.
-type alive struct {
+// liveness tells whether the client is.
+type liveness struct {
 	heard  atomic.Uint64 // frames that came
 	writes atomic.Uint64 // begun and ended: odd while the flusher writes
 	tick   *time.Timer

@@ -41,7 +41,7 @@ func (t *stream) sendLong(l Long) (compressed []byte, err error) {
 // sendPieces sends a message of that size piece by piece.
 func (t *stream) sendPieces(l Long, size int64) error {
 	t.room = make(chan struct{}, 1)
-	w := &pieces{t: t, left: size}
+	w := &chunkWriter{t: t, left: size}
 	w.buf = binary.BigEndian.AppendUint32(append(make([]byte, 0, pieceBytes), 0), uint32(size))
 	_, err := l.WriteTo(w)
 	if err == nil {
@@ -58,14 +58,14 @@ func (t *stream) sendPieces(l Long, size int64) error {
 	return err
 }
 
-// pieces gathers what is written until there is enough to send.
-type pieces struct {
+// chunkWriter gathers what is written until there is enough to send.
+type chunkWriter struct {
 	t    *stream
 	buf  []byte
 	left int64 // of the message
 }
 
-func (w *pieces) Write(b []byte) (n int, err error) {
+func (w *chunkWriter) Write(b []byte) (n int, err error) {
 	if w.left -= int64(len(b)); w.left < 0 {
 		return 0, fmt.Errorf("a reply is longer than it said")
 	}
@@ -82,7 +82,7 @@ func (w *pieces) Write(b []byte) (n int, err error) {
 	return n, nil
 }
 
-func (w *pieces) flush() error {
+func (w *chunkWriter) flush() error {
 	err := w.t.sendBytes(w.buf)
 	w.buf = w.buf[:0]
 	return err

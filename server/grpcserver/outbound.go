@@ -33,7 +33,7 @@ type outbound struct {
 	queue   []*stream // with a message that waits, and a window to send it in
 	said    bool      // something of a call was sent since the last ping
 
-	table     table
+	table     hpackState
 	listBytes uint32 // of a list of header fields that the client takes
 }
 

@@ -6,22 +6,22 @@ import (
 )
 
 // Plain returns a listener whose connections have no TLS, for a server that has it at others.
-func Plain(l net.Listener) net.Listener { return &listener{l, without} }
+func Plain(l net.Listener) net.Listener { return &listener{l, tlsNever} }
 
 // Mixed returns a listener whose connections have TLS or not, as each client chooses.
-func Mixed(l net.Listener) net.Listener { return &listener{l, perhaps} }
+func Mixed(l net.Listener) net.Listener { return &listener{l, tlsOptional} }
 
-// A choice says whether the connections of a listener have TLS, if the server has it.
-type choice int
+// A tlsPolicy says whether the connections of a listener have TLS, if the server has it.
+type tlsPolicy int
 
 const (
-	without choice = iota
-	perhaps
+	tlsNever tlsPolicy = iota
+	tlsOptional
 )
 
 type listener struct {
 	net.Listener
-	choice choice
+	choice tlsPolicy
 }
 
 func (l *listener) Accept() (net.Conn, error) {
@@ -29,17 +29,17 @@ func (l *listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &chosenConn{Conn: c, choice: l.choice}, nil
+	return &policyConn{Conn: c, choice: l.choice}, nil
 }
 
-// A chosenConn is a connection of a listener with a choice.
-type chosenConn struct {
+// A policyConn is a connection of a listener with a choice.
+type policyConn struct {
 	net.Conn
-	choice choice
+	choice tlsPolicy
 	first  []byte // read to find out, and not yet by others
 }
 
-func (c *chosenConn) Read(p []byte) (int, error) {
+func (c *policyConn) Read(p []byte) (int, error) {
 	if len(c.first) > 0 {
 		n := copy(p, c.first)
 		c.first = c.first[n:]
@@ -57,8 +57,8 @@ func beginsTLS(nc net.Conn) (bool, error) {
 	switch c := nc.(type) {
 	case *memoryConn:
 		return false, nil
-	case *chosenConn:
-		if c.choice == without {
+	case *policyConn:
+		if c.choice == tlsNever {
 			return false, nil
 		}
 		c.first = make([]byte, 1)

@@ -259,7 +259,7 @@ type workers struct {
 // dispatch has a call done whose request is whole.
 func (s *Server) dispatch(t *stream) {
 	s.handlers.Add(1)
-	if !t.takeShortcut() {
+	if !t.tryFastPath() {
 		s.assign(t)
 	}
 }

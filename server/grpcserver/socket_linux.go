@@ -12,7 +12,7 @@ import (
 // silent amid a call is noticed only when the kernel gives up, after a quarter
 // of an hour.
 func boundUnacknowledged(nc net.Conn, d time.Duration) {
-	if p, ok := nc.(*chosenConn); ok {
+	if p, ok := nc.(*policyConn); ok {
 		nc = p.Conn
 	}
 	tcp, ok := nc.(*net.TCPConn)
