@@ -18,31 +18,31 @@ import (
 	"althing/server/kv"
 )
 
-// A batch is commands that were signed together. All but number, calls and signed is guarded by the
-// signer's mutex.
+// A batch is a list of commands that were signed together. The signer's mutex guards all fields except number, calls
+// and signed.
 type batch struct {
 	number uint64
 	calls  []*call
 	signed []byte // the kv.Signed that members submit; written by submit and void alone
 
 	to      int       // the member that was asked to submit it
-	sent    time.Time // when; zero: somebody is about to ask
+	sent    time.Time // when; zero while a submission is being prepared
 	tries   int
-	passed  int  // batches that were sent later, and are settled
+	passed  int  // later batches that have settled
 	refused bool // by the member that was asked
 
-	said  []*bftstream.Answer // by each member: the results
-	never map[int]bool        // members that say that they will never submit it
+	said  []*bftstream.Answer // each member's results
+	never map[int]bool        // members that will never submit it
 	busy  *status.Status      // why the last member that was asked did not submit it, for the log
-	why   *status.Status      // what one of them said; not nil: signed is an empty batch with the same number
+	why   *status.Status      // the reason of one of them; if it is set, signed is an empty batch with the same number
 }
 
-// maxReordering is how many later batches are settled before one counts as left out: more than are on their
-// way in another order.
+// maxReordering is how many later batches may settle before one counts as censored. It is more than can overtake a
+// batch in flight.
 const maxReordering = 16
 
-// overdue reports whether another member is to submit a batch. One that has much to do does not: if all
-// submitted the same then, there would be yet more.
+// overdue reports whether another member should submit a batch. A member that is merely busy is not replaced, because
+// duplicates would add to the load.
 func (s *signer) overdue(b *batch, now time.Time) bool {
 	if b.sent.IsZero() {
 		return false
@@ -55,7 +55,7 @@ func (s *signer) overdue(b *batch, now time.Time) bool {
 	return b.refused || now.Sub(still) > after || now.Sub(b.sent) > after && b.passed > maxReordering
 }
 
-// prepareRetry prepares another try to submit the batch.
+// prepareRetry prepares another attempt to submit the batch.
 func (b *batch) prepareRetry() { b.tries, b.sent, b.refused = b.tries+1, time.Time{}, false }
 
 func (b *batch) finish(response []byte, err error) {
@@ -71,7 +71,7 @@ func (s *signer) sign(number uint64, c kv.Command) []byte {
 		Signature: signing.SignCommands(s.key, s.cluster, number, [][]byte{cmd})[0]})
 }
 
-// submit asks a member to submit a batch; nil is none.
+// submit asks a member to submit a batch. It does nothing if the batch is nil.
 func (s *signer) submit(b *batch) {
 	if b == nil {
 		return
@@ -100,13 +100,13 @@ func (s *signer) submit(b *batch) {
 	to.send(bftstream.Request{Signed: b.signed})
 }
 
-// onAnswer takes in what a member says of a batch.
+// onAnswer handles a member's answer about a batch.
 func (s *signer) onAnswer(from int, a *bftstream.Answer) {
 	s.mu.Lock()
 	b := s.pending[a.Number]
 	if b == nil {
 		s.mu.Unlock()
-		return // enough others were faster
+		return // Enough other members were faster.
 	}
 	if a.Why != nil {
 		void := s.refuse(b, from, a)
@@ -162,9 +162,9 @@ func (s *signer) retire(b *batch, now time.Time) {
 	}
 }
 
-// refuse notes that a member has not submitted a batch. If an honest one says that it never will, the result
-// is true: then the number of the batch is used up by an empty one, so that no member can submit the batch
-// after clients were told that it was refused. s.mu is held.
+// refuse records that a member has not submitted a batch. If an honest member says that it never will, the refusal is
+// final. An empty batch then uses up the number, so that no member can submit the batch after clients were told that it
+// was refused. s.mu is held.
 func (s *signer) refuse(b *batch, from int, a *bftstream.Answer) (void bool) {
 	if b.sent.IsZero() {
 		return false
@@ -186,7 +186,7 @@ func (s *signer) refuse(b *batch, from int, a *bftstream.Answer) (void bool) {
 	return true
 }
 
-// settle tells the clients of a batch its results, as enough members tell them.
+// settle gives the clients of a batch the results that enough members agree on.
 func (s *signer) settle(b *batch, results []byte) {
 	all, err := bftstream.ParseResults(results)
 	s.mu.Lock()
@@ -198,7 +198,7 @@ func (s *signer) settle(b *batch, results []byte) {
 		for i, c := range b.calls {
 			c.finish(all[i].Response, all[i].Err)
 		}
-	case len(all) == 0 && b.why != nil && len(b.calls) > 1: // one of them may be the cause
+	case len(all) == 0 && b.why != nil && len(b.calls) > 1: // One of them may be the cause.
 		for _, c := range b.calls {
 			c.alone = true
 			s.bytes += c.size
@@ -208,12 +208,12 @@ func (s *signer) settle(b *batch, results []byte) {
 		go s.submit(next)
 	case len(all) == 0 && b.why != nil:
 		b.finish(nil, b.why.Err())
-	default: // it was done, and nobody remembers the results
+	default: // It was executed, but the results are lost.
 		b.finish(nil, rpctypes.ErrGRPCTimeout)
 	}
 }
 
-// fetch gets long results from one of the members that have told their digest.
+// fetch gets large results from one of the members that have sent their digest.
 func (s *signer) fetch(number uint64, a *bftstream.Answer, from []int) (results []byte, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), commandTimeout)
 	defer cancel()

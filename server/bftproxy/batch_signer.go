@@ -7,8 +7,8 @@ import (
 	"althing/internal/signing"
 )
 
-// A batchSigner signs commands for calls that each go to all members: those of a release that knows no
-// batches, and requests that are no part of one. It signs all that wait at one time together.
+// A batchSigner signs the commands that go to all members in separate calls, because the members' release has no
+// batches or the request fits into none. One signature covers all commands that wait at the same time.
 type batchSigner struct {
 	*signer
 
@@ -17,7 +17,7 @@ type batchSigner struct {
 	busy    bool
 }
 
-// signRequest is a command that waits for its signature.
+// A signRequest is a command that waits for its signature.
 type signRequest struct {
 	cmd       []byte
 	number    uint64
@@ -38,11 +38,11 @@ func (p *batchSigner) sign(cmd []byte) (number uint64, signature []byte) {
 	return u.number, u.signature
 }
 
-// gatherDelay is how long commands are gathered for one signature while there are many: each member
-// verifies it, which takes longer than all else that it does for a command.
+// gatherDelay is how long commands are gathered for one signature under load. Verifying a signature takes a member
+// longer than all else that it does for a command.
 const gatherDelay = time.Millisecond
 
-// run signs until nothing waits.
+// run signs until no command waits.
 func (p *batchSigner) run() {
 	for many := false; ; {
 		if many {

@@ -22,28 +22,30 @@ type kvService struct {
 	*Proxy
 }
 
-// A hasHeader is a response that begins with a header.
+// A hasHeader is a response with a header.
 type hasHeader interface {
 	proto.Message
 	GetHeader() *pb.ResponseHeader
 }
 
-// sameHeader takes out what only one member says of itself.
+// sameHeader removes the member-specific fields from a header.
 func sameHeader[R hasHeader](r R) {
 	if h := r.GetHeader(); h != nil {
 		h.MemberId, h.RaftTerm = 0, 0
 	}
 }
 
-// at gives a response another revision. One without a header, as a liar may send, stays so.
+// at sets the revision of a response. A Byzantine member may send one without a header, which stays as it is.
 func at[R hasHeader](r R, revision int64) {
 	if h := r.GetHeader(); h != nil {
 		h.Revision = revision
 	}
 }
 
-// do signs a command for the client of a call, and has it done.
-func do[R hasHeader](ctx context.Context, p *Proxy, method string, request proto.Message, response func() R) (R, error) {
+// do signs a command on behalf of the client, and commits it.
+func do[R hasHeader](
+	ctx context.Context, p *Proxy, method string, request proto.Message, response func() R,
+) (R, error) {
 	s, err := p.as(ctx)
 	if err != nil {
 		return response(), err
@@ -65,7 +67,7 @@ func doAs[R hasHeader](
 	return sign(ctx, s, c, size, response)
 }
 
-// sign has a command done by the streams to the members.
+// sign commits a command through the streams to the members.
 func sign[R hasHeader](ctx context.Context, s *signer, c kv.Command, size int, response func() R) (R, error) {
 	b, err := s.do(ctx, c, size)
 	if err != nil {
@@ -81,21 +83,21 @@ func sign[R hasHeader](ctx context.Context, s *signer, c kv.Command, size int, r
 	return r, nil
 }
 
-// doAlone has all members asked for a command, each by a call of its own.
+// doAlone commits a command with a separate call to each member.
 func doAlone[R hasHeader](
 	ctx context.Context, s *signer, method string, request proto.Message, c kv.Command, response func() R,
 ) (R, error) {
 	number, signature := s.pen.sign(kv.Encode(c))
 	preferred, began := s.alone.Load(), time.Now()
 	submits := int(preferred) % len(s.members)
-	for range s.links { // one that is not there would only be waited for
+	for range s.links { // An unreachable member would only cause a delay.
 		if !s.quorumReady() || s.links[submits].ready.Load() {
 			break
 		}
 		submits = (submits + 1) % len(s.members)
 	}
 	defer func() {
-		if time.Since(began) > etcd.SubmitAfter { // somebody else had to
+		if time.Since(began) > etcd.SubmitAfter { // Another member had to submit it.
 			s.alone.CompareAndSwap(preferred, preferred+1)
 		}
 	}()
@@ -132,7 +134,7 @@ func (s *kvService) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.C
 	if err != nil {
 		return nil, err
 	}
-	return doAlone(ctx, x, pb.KV_Compact_FullMethodName, r, c, // for members may wait until the space is free
+	return doAlone(ctx, x, pb.KV_Compact_FullMethodName, r, c, // Members may wait until the space is free.
 		newMessage[pb.CompactionResponse])
 }
 
@@ -158,22 +160,22 @@ func (s *kvService) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRes
 			new: newMessage[pb.RangeResponse],
 			same: func(r *pb.RangeResponse) {
 				sameHeader(r)
-				at(r, now) // members may have come further since
+				at(r, now) // Members may have advanced since.
 			},
 			header: func(int) metadata.MD { return metadata.Pairs(signing.HeaderRevision, strconv.FormatInt(now, 10)) },
 		})
 		if r.GetRevision() <= 0 && errors.Is(err, rpctypes.ErrGRPCCompacted) {
-			continue // by somebody else since
+			continue // Another client has compacted since.
 		}
 		return response, err
 	}
 }
 
-// fences are the empty commands that tell reads the revision of now.
+// fences schedules the empty commands from which reads learn the current revision.
 type fences struct {
 	mu   sync.Mutex
-	next *fence // not begun yet
-	busy bool   // one is under way
+	next *fence // not started yet
+	busy bool   // a fence is in flight
 }
 
 // A fence serves all reads that wait when it begins.
@@ -183,7 +185,7 @@ type fence struct {
 	err      error
 }
 
-// revision returns one that contains all that was done before the call.
+// revision returns a revision that includes all writes that completed before the call.
 func (p *signer) revision(ctx context.Context) (int64, error) {
 	s := &p.fences
 	s.mu.Lock()
@@ -204,7 +206,7 @@ func (p *signer) revision(ctx context.Context) (int64, error) {
 	}
 }
 
-// fence makes fences until nobody waits.
+// fence commits fences until no read waits.
 func (p *signer) fence() {
 	s := &p.fences
 	for {

@@ -14,10 +14,10 @@ import (
 	"althing/server/etcd/bftstream"
 )
 
-// A memberStream is the stream of a signer to one member.
+// A memberStream is the stream from a signer to one member.
 type memberStream struct {
 	*signer
-	from  int // which member it is
+	from  int // the member's index
 	conn  *grpc.ClientConn
 	log   *slog.Logger
 	out   chan bftstream.Request
@@ -26,18 +26,18 @@ type memberStream struct {
 }
 
 const (
-	// maxUnsent bounds what waits for a member that takes nothing; the rest is lost, and said again to
+	// maxUnsent bounds the queue for a member that does not read. Further requests are dropped, and later sent to
 	// another member.
 	maxUnsent = 64
-	// answerSlack is how many more answers a member may send than it was told of batches.
+	// answerSlack is by how many a member's answers may exceed the batches that it was told of.
 	answerSlack = 1024
-	// minStreamLifetime is how long a stream must have lasted to be opened again soon.
+	// minStreamLifetime is how long a stream must have lasted to be reopened promptly.
 	minStreamLifetime = 10 * time.Second
 )
 
 var errUnsolicited = errors.New("the member says more than it was asked")
 
-// send sends a request, if the member takes any.
+// send queues a request, if the member accepts any.
 func (l *memberStream) send(r bftstream.Request) {
 	select {
 	case l.out <- r:
@@ -99,8 +99,8 @@ func (l *memberStream) serve(ctx context.Context) error {
 	}
 }
 
-// sendLoop sends requests until the stream ends. It begins with questions for what the member may have said
-// before.
+// sendLoop sends requests until the stream ends. It first asks for the results that may have been lost with an earlier
+// stream.
 func (l *memberStream) sendLoop(ctx context.Context, to grpc.ClientStream) {
 	l.mu.Lock()
 	var missed []bftstream.Request
@@ -110,7 +110,7 @@ func (l *memberStream) sendLoop(ctx context.Context, to grpc.ClientStream) {
 	l.mu.Unlock()
 	for _, r := range missed {
 		if bftstream.Send(to, r.Append(nil)) != nil {
-			return // Receive says why
+			return // Receive returns the reason.
 		}
 	}
 	for {
@@ -126,7 +126,7 @@ func (l *memberStream) sendLoop(ctx context.Context, to grpc.ClientStream) {
 	}
 }
 
-// fetch gets the results of a command, of that many bytes.
+// fetch gets the results of a command, which have the given size.
 func (l *memberStream) fetch(ctx context.Context, number uint64, size int) ([]byte, error) {
 	ctx, cancel := context.WithCancel(l.identity(ctx))
 	defer cancel()

@@ -21,7 +21,7 @@ import (
 	"althing/server/kv"
 )
 
-// changeTimeout bounds how long a change of the members takes: its group may first have to replace its leader.
+// changeTimeout bounds a membership change, for which the group may first have to replace its leader.
 const changeTimeout = 20 * time.Second
 
 var (
@@ -29,8 +29,8 @@ var (
 		"proxy with --operator-key")
 	errNoKey = status.Error(codes.InvalidArgument, "put the new member's public key before its address, as in "+
 		"http://KEY@HOST:2380: althing keys new creates a key and prints that")
-	errLearners = status.Error(codes.Unimplemented, "where members may lie there are no learners: add the member "+
-		"without --learner")
+	errLearners = status.Error(codes.Unimplemented, "a Byzantine fault-tolerant cluster has no learners: add the "+
+		"member without --learner")
 )
 
 // replicaOf returns the number of a member's replica, which is part of its ID.
@@ -143,8 +143,8 @@ func (*clusterService) MemberPromote(context.Context, *pb.MemberPromoteRequest) 
 	return nil, errLearners
 }
 
-// change has a plan carried out, made of what f+1 members know, and returns the members after it. All members
-// are asked, for one may lie; the change is done when f+1 say so.
+// change plans a membership change against the list that f+1 members agree on, and returns the new list. It sends the
+// change to all members, because any one may be Byzantine. The change is complete when f+1 say so.
 func (s *clusterService) change(
 	ctx context.Context, plan func(now []*pb.Member) ([]process.ID, kv.MemberChange, error),
 	done func(now []*pb.Member) bool,
@@ -165,7 +165,7 @@ func (s *clusterService) change(
 		}
 		cmd := kv.SignMembers(s.operator, s.cluster, process.Group{Voters: next, Outgoing: voters(now)}, c)
 		refused := s.order(ctx, cmd)
-		if status.Code(refused) == codes.OutOfRange { // the number of a member that has left
+		if status.Code(refused) == codes.OutOfRange { // That ID belonged to a member that has left.
 			continue
 		}
 		for look := 1; refused == nil || look <= pollsAfterRefusal; look++ {
@@ -176,17 +176,17 @@ func (s *clusterService) change(
 				return nil, rpctypes.ErrGRPCTimeout
 			}
 		}
-		if !errors.Is(refused, rpctypes.ErrGRPCUnhealthy) { // else another change came first
+		if !errors.Is(refused, rpctypes.ErrGRPCUnhealthy) { // Otherwise another change came first.
 			return nil, refused
 		}
 	}
 }
 
-// pollsAfterRefusal is how often the members are looked at after a refusal: one of them may have done what the others refuse
-// to do again.
+// pollsAfterRefusal is how often the member list is checked after a refusal. One member may have made the change that
+// the others refuse to repeat.
 const pollsAfterRefusal = 4
 
-// order gives a signed change to all members, and returns why more than may lie refused it.
+// order sends a signed change to all members, and returns the error with which f+1 of them refused it.
 func (s *clusterService) order(ctx context.Context, cmd []byte) error {
 	x, err := s.as(ctx)
 	if err != nil {
@@ -195,7 +195,7 @@ func (s *clusterService) order(ctx context.Context, cmd []byte) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	answers := make(chan error, len(s.members))
-	none := new(pb.MemberAddRequest) // what counts is signed
+	none := new(pb.MemberAddRequest) // Only the signed header counts.
 	for i, m := range s.members {
 		go func() {
 			call := metadata.AppendToOutgoingContext(x.outgoing(ctx, i), signing.HeaderChange, string(cmd))
@@ -207,7 +207,7 @@ func (s *clusterService) order(ctx context.Context, cmd []byte) error {
 	for range s.members {
 		err := <-answers
 		if err == nil {
-			return nil // whether it is true, the member list tells
+			return nil // The member list shows whether that is true.
 		}
 		if votes[err.Error()]++; votes[err.Error()] > s.faults {
 			return err
@@ -216,7 +216,7 @@ func (s *clusterService) order(ctx context.Context, cmd []byte) error {
 	return status.Errorf(codes.Unavailable, "of %d members, no %d answer alike", len(s.members), s.faults+1)
 }
 
-// keyOf returns the public key that stands in a member's peer URLs; "": there is none.
+// keyOf returns the public key in a member's peer URLs, or "" if there is none.
 func keyOf(urls []string) string {
 	for _, raw := range urls {
 		var k signing.Public

@@ -1,37 +1,3 @@
-// Package bftproxy serves the etcd API on behalf of clients that trust no single member of a cluster. It
-// asks all members, and passes on only what f+1 of them answer alike: at least one of these is honest.
-//
-// A member counts once, however many endpoints reach it: see Proxy.distinct.
-//
-// # Writes
-//
-// The proxy signs all commands that wait at one time together, so no member can change them, and members do
-// them once, however many are asked. One member is asked to submit them, and another one if nothing comes
-// of it for a while. Each member tells the results over a stream of its own, from the entry that it
-// applies: see package batches. Members of an earlier release have no such stream. Then each command goes
-// to all members, as a call that the client might make itself.
-//
-// What cannot be done soon is refused immediately: see signer.
-//
-// # Reads
-//
-// Equal answers may still be old. So the read of a single key is a command like any other. Before larger
-// ones, an empty command goes through the log, for all reads that wait at that time, and they read at its
-// revision.
-//
-// # Watches
-//
-// Each member's events are taken in by revision. A revision is passed on when f+1 members agree on it,
-// and on all before it.
-//
-// # Users
-//
-// Each user has a key of his own here: see session.
-//
-// # What only one member knows
-//
-// Status, snapshots, alarms and the like are the word of one member, which nobody can confirm. They are
-// refused, with the advice to ask a member.
 package bftproxy
 
 import (
@@ -59,30 +25,30 @@ import (
 	"althing/server/kv"
 )
 
-// Options are what a proxy talks to.
+// Options configures a Proxy.
 type Options struct {
 	Endpoints []string    // one address of each member, HOST:PORT
-	TLS       *tls.Config // nil: in the clear
-	// Operator signs for changes of the members; nil: they are refused.
+	TLS       *tls.Config // nil means plain text
+	// Operator signs membership changes. If it is nil, they are refused.
 	Operator ed25519.PrivateKey
 	Log      *slog.Logger
-	// Progress is how often idle watches that want it tell their clients how far they are. 0: 10 min.
+	// Progress is the interval of progress notifications to idle watches. The default is 10 min.
 	Progress time.Duration
-	// Together bounds the commands that one signature is for. 0: kv.MaxBatch, which is the most.
+	// Together bounds the commands that share one signature. The default is the maximum, kv.MaxBatch.
 	Together int
 }
 
-// A Proxy answers clients. It implements the services of etcd but for Maintenance.
+// A Proxy implements the services of etcd, except for Maintenance.
 type Proxy struct {
 	members   []*member
-	faults    int    // members that may lie
-	cluster   uint64 // what each signature contains
+	faults    int    // f, the number of Byzantine members that is tolerated
+	cluster   uint64 // the cluster ID, which each signature covers
 	log       *slog.Logger
 	progress  time.Duration
 	together  int
 	secure    bool // it has TLS, and so may have a certificate
 	gate      admission.Gate
-	anonymous *signer // for clients that do not say who they are
+	anonymous *signer // for clients that have not signed in
 	sessions  sessions
 
 	operator ed25519.PrivateKey
@@ -92,7 +58,7 @@ type Proxy struct {
 	work sync.WaitGroup
 }
 
-// A member is one of those that are asked.
+// A member is an endpoint of the cluster.
 type member struct {
 	name string
 	conn *grpc.ClientConn
@@ -105,8 +71,8 @@ const defaultProgress = 10 * time.Minute
 // startTimeout bounds how long a new proxy waits until enough members answer.
 const startTimeout = 30 * time.Second
 
-// New returns a proxy once enough members agree on which cluster they are. Its key lives as long as
-// it does: what it has signed it can tell, and nobody else needs to.
+// New returns a proxy once enough members agree on the cluster ID. Its signing key is ephemeral: the proxy itself
+// collects the results of what it signs, and nobody else needs them.
 func New(ctx context.Context, o Options) (*Proxy, error) {
 	p := &Proxy{log: o.Log, operator: o.Operator, progress: cmp.Or(o.Progress, defaultProgress), secure: o.TLS != nil}
 	p.together = min(cmp.Or(max(o.Together, 0), kv.MaxBatch), kv.MaxBatch)
@@ -117,8 +83,8 @@ func New(ctx context.Context, o Options) (*Proxy, error) {
 		p.log = slog.New(slog.DiscardHandler)
 	}
 	if p.faults == 0 {
-		return nil, fmt.Errorf("of %d members, none may lie: name one address of each member of a cluster of four "+
-			"or more", len(o.Endpoints))
+		return nil, fmt.Errorf("%d members tolerate no Byzantine member: name one address of each member of a "+
+			"cluster of four or more", len(o.Endpoints))
 	}
 	err := checkEndpoints(ctx, &o)
 	if err != nil {
@@ -148,7 +114,7 @@ func New(ctx context.Context, o Options) (*Proxy, error) {
 	return p, nil
 }
 
-// join learns the number of the cluster, which each signature contains.
+// join learns the cluster ID, which each signature covers.
 func (p *Proxy) join(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()

@@ -11,29 +11,29 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// A quorumCall goes to all members.
+// A quorumCall is a call that goes to all members, and succeeds when enough of them answer alike.
 type quorumCall[R proto.Message] struct {
 	method   string
 	request  proto.Message
 	new      func() R
-	same     func(R)                 // takes out of an answer what only one member says
-	header   func(i int) metadata.MD // for the i-th member; nil: none
-	wait     bool                    // for connections that are not there yet
-	need     int                     // equal answers; 0: f+1
-	answered func(i int, r R)        // is told of each response, before same; nil: nobody is
+	same     func(R)                 // removes the member-specific fields from a response
+	header   func(i int) metadata.MD // metadata for the i-th member; may be nil
+	wait     bool                    // wait for connections that are not ready
+	need     int                     // equal answers needed; 0 means f+1
+	answered func(i int, r R)        // called with each response before same; may be nil
 }
 
-// newMessage returns a new message: for question.new.
+// newMessage returns an empty message, for quorumCall.new.
 func newMessage[M any]() *M { return new(M) }
 
-// An answer is what a member says: a message, or an error.
+// An answer is a member's response or error.
 type answer[R proto.Message] struct {
 	from     int
 	response R
 	err      error
 }
 
-// ask returns what enough members answer alike to the client of a call.
+// ask makes a call on behalf of the client, and returns the answer that enough members agree on.
 func ask[R proto.Message](ctx context.Context, p *Proxy, q quorumCall[R]) (none R, err error) {
 	s, err := p.as(ctx)
 	if err != nil {
@@ -44,7 +44,7 @@ func ask[R proto.Message](ctx context.Context, p *Proxy, q quorumCall[R]) (none 
 
 func askAs[R proto.Message](ctx context.Context, s *signer, q quorumCall[R]) (R, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // whoever has not answered by then need not
+	defer cancel() // Answers that come later are not needed.
 	answers := make(chan answer[R], len(s.members))
 	for i, m := range s.members {
 		go func() {

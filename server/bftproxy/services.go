@@ -20,7 +20,7 @@ import (
 	"althing/retry"
 )
 
-// fenceTimeout bounds the wait for the revision of now: two elections, and a slow disk.
+// fenceTimeout bounds the wait for the current revision. It allows for two elections and a slow disk.
 const fenceTimeout = 10 * time.Second
 
 type clusterService struct {
@@ -28,7 +28,7 @@ type clusterService struct {
 	*Proxy
 }
 
-// sameMembers also takes out the revision, for the list is no part of what has one.
+// sameMembers also removes the revision, because the member list does not depend on it.
 func sameMembers(r *pb.MemberListResponse) {
 	sameHeader(r)
 	at(r, 0)
@@ -36,8 +36,8 @@ func sameMembers(r *pb.MemberListResponse) {
 
 // MemberList implements pb.ClusterServer.
 func (s *clusterService) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.MemberListResponse, error) {
-	return ask(ctx, s.Proxy, quorumCall[*pb.MemberListResponse]{method: pb.Cluster_MemberList_FullMethodName, request: r,
-		new: newMessage[pb.MemberListResponse], same: sameMembers})
+	return ask(ctx, s.Proxy, quorumCall[*pb.MemberListResponse]{method: pb.Cluster_MemberList_FullMethodName,
+		request: r, new: newMessage[pb.MemberListResponse], same: sameMembers})
 }
 
 type leaseService struct {
@@ -62,8 +62,8 @@ func (s *leaseService) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest
 	return do(ctx, s.Proxy, pb.Lease_LeaseRevoke_FullMethodName, r, newMessage[pb.LeaseRevokeResponse])
 }
 
-// LeaseTimeToLive implements pb.LeaseServer. Members count the seconds by themselves, so the time left
-// is the shortest that f+1 members leave: a single liar cannot make it longer.
+// LeaseTimeToLive implements pb.LeaseServer. Each member has its own clock, so the TTL is the shortest among f+1
+// members. A single Byzantine member cannot make it longer.
 func (s *leaseService) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest,
 ) (*pb.LeaseTimeToLiveResponse, error) {
 	var ttl int64
@@ -86,8 +86,8 @@ func (s *leaseService) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiv
 
 // LeaseLeases implements pb.LeaseServer.
 func (s *leaseService) LeaseLeases(ctx context.Context, r *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
-	return ask(ctx, s.Proxy, quorumCall[*pb.LeaseLeasesResponse]{method: pb.Lease_LeaseLeases_FullMethodName, request: r,
-		new: newMessage[pb.LeaseLeasesResponse],
+	return ask(ctx, s.Proxy, quorumCall[*pb.LeaseLeasesResponse]{method: pb.Lease_LeaseLeases_FullMethodName,
+		request: r, new: newMessage[pb.LeaseLeasesResponse],
 		same: func(r *pb.LeaseLeasesResponse) {
 			sameHeader(r)
 			at(r, 0)
@@ -115,7 +115,7 @@ func (s *leaseService) LeaseKeepAlive(to pb.Lease_LeaseKeepAliveServer) error {
 	}
 }
 
-// renew has a lease renewed. One that there is not, or not any more, has no time left.
+// renew renews a lease. The TTL is 0 if the lease does not exist.
 func (s *leaseService) renew(ctx context.Context, r *pb.LeaseKeepAliveRequest) (*pb.LeaseKeepAliveResponse, error) {
 	x, err := s.as(ctx)
 	if err != nil {
@@ -131,7 +131,7 @@ func (s *leaseService) renew(ctx context.Context, r *pb.LeaseKeepAliveRequest) (
 	return response, err
 }
 
-// renewAlone has f+1 members renew a lease, each by itself.
+// renewAlone renews a lease with separate calls to f+1 members.
 func (s *signer) renewAlone(
 	ctx context.Context, r *pb.LeaseKeepAliveRequest,
 ) (*pb.LeaseKeepAliveResponse, error) {
@@ -144,7 +144,7 @@ func (s *signer) renewAlone(
 			var stream pb.Lease_LeaseKeepAliveClient
 			if stream, a.err = pb.NewLeaseClient(m.conn).LeaseKeepAlive(s.outgoing(ctx, i)); a.err == nil {
 				if a.err = stream.Send(r); a.err == nil || errors.Is(a.err, io.EOF) {
-					a.response, a.err = stream.Recv() // it says why, if Send found the stream ended
+					a.response, a.err = stream.Recv() // If Send found the stream closed, this returns the reason.
 				}
 			}
 			answers <- a
@@ -180,7 +180,7 @@ func (*maintenanceService) Snapshot(*pb.SnapshotRequest, pb.Maintenance_Snapshot
 	return errOneMember
 }
 
-// backOff waits before another try. It returns false if ctx ends first.
+// backOff waits before another attempt. It returns false if ctx ends first.
 func backOff(ctx context.Context, try int) bool {
 	t := time.NewTimer(retry.Consensus.Delay(try, mathrand.Float64()))
 	defer t.Stop()

@@ -23,17 +23,17 @@ import (
 	"althing/server/kv"
 )
 
-// A session is what a signer knows of its user. All members are shown a proof of the password, and each that
-// finds it right tells the others that the signer's key is the user's: see kv.AuthAttestation. So what the user does is allowed
-// or refused by all alike.
+// A session is what a signer knows of its user. Each member that verifies the proof of the password attests to the
+// others that the signer's key is the user's: see kv.AuthAttestation. So all members authorize the user's commands
+// alike.
 type session struct {
 	user   string
-	token  string                   // that the user's clients have from the proxy
-	tokens atomic.Pointer[[]string] // that the proxy has from each member, for what is not signed
-	used   atomic.Int64             // when, in ns since 1970
+	token  string                   // issued by the proxy to the user's clients
+	tokens atomic.Pointer[[]string] // issued by each member to the proxy, for unsigned calls
+	used   atomic.Int64             // time of the last use, in Unix nanoseconds
 }
 
-// sessions are those of all users who have shown their passwords.
+// sessions has the sessions of all users who have signed in.
 type sessions struct {
 	mu      sync.Mutex
 	byUser  map[string]*signer
@@ -41,9 +41,9 @@ type sessions struct {
 }
 
 const (
-	// maxSessions bounds the users: each has streams of his own to the members.
+	// maxSessions bounds the users, because each has its own streams to the members.
 	maxSessions = 256
-	// idleTime is how long a token holds when it is not used: twice as long as etcd's.
+	// idleTime is how long an unused token stays valid, which is twice as long as in etcd.
 	idleTime = 10 * time.Minute
 )
 
@@ -79,7 +79,7 @@ func (s *signer) outgoing(ctx context.Context, member int) context.Context {
 	return ctx
 }
 
-// open makes a signer the one of its user.
+// open registers a signer for its user.
 func (x *sessions) open(s *signer) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -90,7 +90,7 @@ func (x *sessions) open(s *signer) {
 	if x.byUser == nil {
 		x.byUser, x.byToken = make(map[string]*signer), make(map[string]*signer)
 	}
-	x.close(x.byUser[s.user]) // of a client that came at the same time
+	x.close(x.byUser[s.user]) // Another client may have signed in concurrently.
 	if len(x.byUser) >= maxSessions {
 		oldest := s
 		for _, o := range x.byUser {
@@ -119,8 +119,8 @@ type authService struct {
 	*Proxy
 }
 
-// Authenticate implements pb.AuthServer. So many members must find the password right that enough of them are
-// honest, and have told the others.
+// Authenticate implements pb.AuthServer. So many members must accept the password that enough of them are honest and
+// have attested the key.
 func (a *authService) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
 	a.sessions.mu.Lock()
 	s := a.sessions.byUser[r.GetName()]
@@ -169,7 +169,8 @@ func (a *authService) Authenticate(ctx context.Context, r *pb.AuthenticateReques
 func (a *authService) credentials(
 	ctx context.Context, s *signer, r *pb.AuthenticateRequest,
 ) (*pb.AuthenticateRequest, metadata.MD, error) {
-	md := metadata.Pairs(signing.HeaderClient, s.client, signing.HeaderSignature, string(signing.Prove(s.key, a.cluster)))
+	md := metadata.Pairs(signing.HeaderClient, s.client,
+		signing.HeaderSignature, string(signing.Prove(s.key, a.cluster)))
 	blank := &pb.AuthenticateRequest{Name: r.GetName(), Password: rand.Text()} // Release 0.2 finds it wrong.
 	salt, err := askAs(ctx, a.anonymous, quorumCall[*pb.AuthenticateResponse]{
 		method: pb.Auth_Authenticate_FullMethodName, request: blank, new: newMessage[pb.AuthenticateResponse],
@@ -192,11 +193,11 @@ func (a *authService) credentials(
 	return blank, md, nil
 }
 
-// errNotListening is told while members of an earlier release are in the cluster, or too few are up.
+// errNotListening is returned while members of an earlier release are in the cluster, or too few are up.
 var errNotListening = status.Error(codes.Unavailable, "too few members take signed changes of users and roles: "+
 	"upgrade them first, or try again later")
 
-// change has a change of users and roles done. The proxy hashes passwords: no member sees one.
+// change commits a change of users and roles. The proxy hashes passwords, so no member sees one.
 func change[R hasHeader](ctx context.Context, a *authService, r proto.Message, response func() R) (none R, err error) {
 	s, err := a.as(ctx)
 	if err != nil {

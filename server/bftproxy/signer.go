@@ -16,8 +16,8 @@ import (
 	"althing/server/kv"
 )
 
-// A signer signs commands with one key and has them done, all that wait at one time together: as a
-// kv.Batch, over the streams to the members (see package batches).
+// A signer signs commands with one key and commits them. All that wait at the same time form one kv.Batch, which goes
+// over the streams to the members: see package bftstream.
 type signer struct {
 	*Proxy
 	key    ed25519.PrivateKey
@@ -25,7 +25,7 @@ type signer struct {
 	number atomic.Uint64 // of the last command
 	taken  atomic.Uint64 // how many numbers were used
 	links  []*memberStream
-	end    context.CancelFunc // closes the links
+	end    context.CancelFunc // closes the streams
 
 	pen    batchSigner
 	alone  atomic.Uint32 // which member is asked to submit commands that each go to all
@@ -47,13 +47,14 @@ const (
 	// costs does not depend on its size.
 	maxPending = 4
 	// pace is the least time between two batches in flight that are not full. Members with few processors take twice as
-	// long for each of two batches, so a second one pays only where most of the time is spent on the way.
+	// long for each of two batches, so a second one pays only where network latency dominates.
 	pace = 25 * time.Millisecond
-	// minPacedInFlight are so few commands in flight that the next one is not paced: a handful of clients would take turns.
+	// minPacedInFlight is the number of commands in flight up to which the next one is not paced, because a handful of
+	// clients would otherwise take turns.
 	minPacedInFlight = 4
-	// maxFull bounds them if the next one is full: that gains nothing by waiting.
+	// maxFull bounds the batches in flight if the next one is full, and so gains nothing by waiting.
 	maxFull = 32
-	// maxInFlight bounds the commands in those.
+	// maxInFlight bounds the commands in flight.
 	maxInFlight = 2048
 	// maxBatchBytes bounds the commands of a batch. Members take messages of 512 KiB in any case.
 	maxBatchBytes = 384 << 10
@@ -61,21 +62,21 @@ const (
 	// large for them would end the stream.
 	maxStreamed = 128 << 10
 
-	// maxWait is how long a command may take under full load: more are refused. Clients wait not much longer.
+	// maxWait is how long a command may take under full load. Admission control rejects what would take longer.
 	maxWait = 3 * time.Second
-	// minAdmitted are so few commands that they are taken on however slow the members are.
+	// minAdmitted commands are admitted however slow the members are.
 	minAdmitted = 256
-	// initialAdmitted are taken on before it is known how fast the members are.
+	// initialAdmitted commands are admitted before the members' speed is known.
 	initialAdmitted = 4096
-	// maxWaitingBytes keeps the memory of the proxy.
+	// maxWaitingBytes bounds the memory of the commands that wait.
 	maxWaitingBytes = 256 << 20
-	// commandTimeout is how long a command is tried.
+	// commandTimeout is how long a command is retried.
 	commandTimeout = 7 * time.Second
-	// sweepInterval is how often it is looked who has waited too long.
+	// sweepInterval is how often timeouts are checked.
 	sweepInterval = 100 * time.Millisecond
 )
 
-// newSigner returns a signer with a new key. What it has signed it can tell, and nobody else needs to.
+// newSigner returns a signer with a new, ephemeral key.
 func (p *Proxy) newSigner() (*signer, error) {
 	s := &signer{Proxy: p, pending: make(map[uint64]*batch)}
 	var err error
@@ -83,7 +84,7 @@ func (p *Proxy) newSigner() (*signer, error) {
 		return nil, err
 	}
 	s.client = signing.Of(s.key).String()
-	s.number.Store(uint64(time.Now().UnixNano())) // members forget clients, but for how far they had counted
+	s.number.Store(uint64(time.Now().UnixNano())) // Members forget a client, but not its numbers.
 	s.pen.signer = s
 	return s, nil
 }
@@ -123,13 +124,13 @@ type call struct {
 	alone bool
 	began time.Time
 
-	done     chan struct{} // holds one: the rest is set
+	done     chan struct{} // has capacity 1; signals that the result is set
 	settled  bool          // by finish, under the signer's mutex
 	response []byte
 	err      error
 }
 
-// do has a command done, and returns the response as enough members tell it.
+// do commits a command, and returns the response that enough members agree on.
 func (s *signer) do(ctx context.Context, cmd kv.Command, size int) ([]byte, error) {
 	c := &call{ctx: ctx, cmd: cmd, size: size, began: time.Now(), done: make(chan struct{}, 1)}
 	c.alone = !kv.Batchable(cmd)
@@ -147,7 +148,7 @@ func (s *signer) do(ctx context.Context, cmd kv.Command, size int) ([]byte, erro
 	b := s.next(c.began)
 	s.mu.Unlock()
 	s.submit(b)
-	<-c.done // sweep minds ctx
+	<-c.done // If ctx ends, sweep finishes the call.
 	return c.response, c.err
 }
 
@@ -210,7 +211,7 @@ func (c *call) over(now time.Time) bool {
 	return c.settled
 }
 
-// quorumReady reports whether enough members listen for commands to be done this way.
+// quorumReady reports whether enough members have open streams for batches.
 func (s *signer) quorumReady() bool {
 	n := 0
 	for _, l := range s.links {
@@ -221,7 +222,7 @@ func (s *signer) quorumReady() bool {
 	return n >= len(s.members)-s.faults
 }
 
-// run looks after what waits until ctx ends.
+// run handles timeouts and retries until ctx ends.
 func (s *signer) run(ctx context.Context) {
 	tick := time.NewTicker(sweepInterval)
 	defer tick.Stop()

@@ -7,8 +7,10 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// queryAuth asks the members what they know of users and roles.
-func queryAuth[R hasHeader](ctx context.Context, p *Proxy, method string, r proto.Message, response func() R) (R, error) {
+// queryAuth asks the members about users and roles.
+func queryAuth[R hasHeader](
+	ctx context.Context, p *Proxy, method string, r proto.Message, response func() R,
+) (R, error) {
 	return ask(ctx, p, quorumCall[R]{method: method, request: r, new: response, same: func(r R) {
 		sameHeader(r)
 		at(r, 0)
@@ -16,7 +18,8 @@ func queryAuth[R hasHeader](ctx context.Context, p *Proxy, method string, r prot
 }
 
 func askStatus(ctx context.Context, p *Proxy) (*pb.AuthStatusResponse, error) {
-	return queryAuth(ctx, p, pb.Auth_AuthStatus_FullMethodName, &pb.AuthStatusRequest{}, newMessage[pb.AuthStatusResponse])
+	return queryAuth(ctx, p, pb.Auth_AuthStatus_FullMethodName, &pb.AuthStatusRequest{},
+		newMessage[pb.AuthStatusResponse])
 }
 
 // AuthStatus implements pb.AuthServer, like those below.

@@ -17,12 +17,12 @@ type watchService struct {
 	*Proxy
 }
 
-// A watchStream is that of one client, with any number of watches.
+// A watchStream is one client's stream, with any number of watches.
 type watchStream struct {
 	*signer
 	to      pb.Watch_WatchServer
 	ctx     context.Context
-	end     context.CancelCauseFunc // with what the client is told
+	end     context.CancelCauseFunc // ends the stream with an error for the client
 	sending sync.Mutex              // one message at a time
 	work    sync.WaitGroup
 
@@ -30,20 +30,20 @@ type watchStream struct {
 	last    int64 // the highest watch ID given
 	watches map[int64]*watch
 	sent    int64         // highest revision of an event that was sent, or is about to be
-	asked   bool          // for progress, and not yet answered
-	moved   chan struct{} // closed when a watch has come further
+	asked   bool          // a progress request is unanswered
+	moved   chan struct{} // closed when a watch has advanced
 }
 
-// A watch is one of a client. What changes is guarded by the mutex of its stream.
+// A watch is one watch of a client. The mutex of its stream guards the fields that change.
 type watch struct {
 	id     int64
 	stop   context.CancelFunc
-	asks   []chan struct{} // to have a member say how far it is
-	report bool            // the client wants to know now and then how far it is
+	asks   []chan struct{} // each requests a progress notification from one member
+	report bool            // periodic progress notifications are wanted
 
 	reached int64 // all events up to this revision were sent
 	idle    bool  // no event was sent since the last report
-	due     bool  // a report
+	due     bool  // a notification is due
 }
 
 // noWatch is the ID of a response that is about all watches, or none.
@@ -62,7 +62,7 @@ func (s *watchService) Watch(to pb.Watch_WatchServer) error {
 	defer end(nil)
 	requests := make(chan *pb.WatchRequest)
 	go w.receive(requests)
-	tick := time.NewTicker(s.progress + rand.N(s.progress/10+1)) // or all streams would tick together
+	tick := time.NewTicker(s.progress + rand.N(s.progress/10+1)) // The jitter keeps streams from ticking together.
 	defer tick.Stop()
 	for {
 		select {
@@ -78,7 +78,7 @@ func (s *watchService) Watch(to pb.Watch_WatchServer) error {
 	}
 }
 
-// receive reads requests until the stream ends. The watches of a client that has no more go on.
+// receive reads requests until the stream ends. Watches continue after the client has closed its side.
 func (w *watchStream) receive(to chan<- *pb.WatchRequest) {
 	for {
 		r, err := w.to.Recv()
@@ -128,7 +128,7 @@ func (w *watchStream) forget(id int64) *watch {
 	return x
 }
 
-// signalProgress wakes whoever waits for watches to come further. w.mu is held.
+// signalProgress wakes those who wait for watches to advance. w.mu is held.
 func (w *watchStream) signalProgress() {
 	close(w.moved)
 	w.moved = make(chan struct{})
@@ -153,7 +153,7 @@ func (w *watchStream) write(r *pb.WatchResponse) error {
 	return err
 }
 
-// create begins a watch. All members begin it at one revision.
+// create starts a watch, at the same revision on all members.
 func (w *watchStream) create(r *pb.WatchCreateRequest) error {
 	now, err := w.revision(w.ctx)
 	if err != nil {

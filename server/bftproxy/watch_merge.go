@@ -11,9 +11,9 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// A step is what a member says happened next: the events of one revision, or the end of the watch. Its
-// chain is a digest of all steps so far, so members that agree on it agree on all before it, too. One that has
-// neither says that nothing happened up to its revision, and does not count.
+// A step is the next thing that a member reports for a watch: the events of one revision, or the end of the watch. Its
+// chain is a digest of all steps so far, so members that agree on it also agree on all earlier ones. A step with
+// neither is a progress notification, and is not counted.
 type step struct {
 	from     int
 	chain    [sha256.Size]byte
@@ -76,7 +76,7 @@ func (w *watchStream) pass(x *watch, agreed []*step) bool {
 	return true
 }
 
-// listen reads the steps of one member, and begins anew where it was when the connection is lost.
+// listen reads the steps of one member, and resumes the watch when the connection is lost.
 func (w *watchStream) listen(r *reader, q *pb.WatchCreateRequest) {
 	for try := 2; r.ctx.Err() == nil; try++ {
 		q := proto.CloneOf(q)
@@ -106,7 +106,7 @@ type reader struct {
 
 var errEnded = errors.New("the watch has ended")
 
-// askProgress passes on questions until the stream ends.
+// askProgress forwards progress requests until the stream ends.
 func (r *reader) askProgress(ctx context.Context, to pb.Watch_WatchClient) {
 	for {
 		select {
@@ -114,7 +114,7 @@ func (r *reader) askProgress(ctx context.Context, to pb.Watch_WatchClient) {
 			r.asked.Add(1)
 			q := &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}
 			if to.Send(&pb.WatchRequest{RequestUnion: q}) != nil {
-				return // Recv says why
+				return // Recv returns the reason.
 			}
 		case <-ctx.Done():
 			return
@@ -202,7 +202,7 @@ func (r *reader) pass(s step) error {
 	}
 }
 
-// A merger finds out which steps members agree on.
+// A merger finds the steps that f+1 members agree on.
 type merger struct {
 	need     int
 	distinct func([]int) []int // see Proxy.distinct; nil: all endpoints are
@@ -230,7 +230,7 @@ func (m *merger) add(s *step) (agreed []*step) {
 	}
 	at := m.taken[s.from] - m.done
 	m.taken[s.from]++
-	if at < 0 { // the others were faster
+	if at < 0 { // The others were faster.
 		<-m.ahead[s.from]
 		return nil
 	}
@@ -245,7 +245,7 @@ func (m *merger) add(s *step) (agreed []*step) {
 	if !m.enough(from) {
 		return nil
 	}
-	// Whoever agrees on a step has agreed on all before it: they are there.
+	// A member that agrees on a step has agreed on all earlier ones, so they are all present.
 	for i := range at + 1 {
 		for _, same := range m.open[i] {
 			for _, o := range same {

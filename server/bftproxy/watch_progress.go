@@ -10,16 +10,16 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// A progressClaim is what a member says of its progress: after so many steps, which end in that chain, it has nothing
-// more up to the revision.
+// A progressClaim is a member's claim that after so many steps, which end in that chain, it has no more events up to
+// the revision.
 type progressClaim struct {
 	steps    int
 	chain    [sha256.Size]byte
 	revision int64
 }
 
-// reached returns up to which revision there is nothing but the steps agreed on: more members than may lie say
-// so. It is 0 if that is not known.
+// reached returns the revision up to which f+1 members claim that there are only the agreed steps, or 0 if there is
+// none.
 func (m *merger) reached() int64 {
 	var told []int
 	for i, c := range m.claims {
@@ -36,12 +36,12 @@ func (m *merger) reached() int64 {
 	return 0
 }
 
-// ask has all members say how far they are.
+// ask requests a progress notification from all members.
 func (x *watch) ask() {
 	for _, c := range x.asks {
 		select {
 		case c <- struct{}{}:
-		default: // it was asked already
+		default: // A request is already pending.
 		}
 	}
 }
@@ -60,7 +60,7 @@ func (w *watchStream) passed(x *watch, revision int64) error {
 	return w.send(&pb.WatchResponse{Header: &pb.ResponseHeader{Revision: revision}, WatchId: x.id})
 }
 
-// reportIdle has the watches that want it, and were sent nothing since the last time, tell how far they are.
+// reportIdle sends a progress notification to each watch that wants them and was idle since the last call.
 func (w *watchStream) reportIdle() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -73,11 +73,11 @@ func (w *watchStream) reportIdle() {
 	}
 }
 
-// progressRetry is how long members have to say that they have come to a revision, before they are asked again.
+// progressRetry is how long members have to report that they have reached a revision, before they are asked again.
 const progressRetry = 100 * time.Millisecond
 
-// sendProgress answers a client that asked how far its watches are: at least at the revision of now, and not
-// before any event that it was sent.
+// sendProgress answers a client's progress request. The revision is at least the current one, and at least that of
+// every event that was sent.
 func (w *watchStream) sendProgress() {
 	now, err := w.revision(w.ctx)
 	if err != nil {
@@ -102,10 +102,10 @@ func (w *watchStream) sendProgress() {
 	}
 }
 
-// tryProgress answers if all watches have come to a revision, and to all events sent. If not, it has members
-// asked, and returns what to wait for.
+// tryProgress answers if all watches have reached a revision, and that of every event that was sent. Otherwise it asks
+// the members, and returns what to wait for.
 func (w *watchStream) tryProgress(least int64) (moved <-chan struct{}, err error) {
-	w.sending.Lock() // no event overtakes the answer
+	w.sending.Lock() // No event may overtake the answer.
 	defer w.sending.Unlock()
 	w.mu.Lock()
 	least = max(least, w.sent)

@@ -31,7 +31,7 @@ func TestMerge(t *testing.T) {
 		for from := range said {
 			var rs []int64
 			for r := int64(1); r <= revisions; r++ {
-				if from > 0 || rng.IntN(10) > 0 { // the liar leaves some out
+				if from > 0 || rng.IntN(10) > 0 { // The Byzantine member omits some.
 					rs = append(rs, r)
 				}
 			}
@@ -70,7 +70,7 @@ func TestMerge(t *testing.T) {
 	}
 }
 
-// How far a watch is counts when more members than may lie say so, of the same events.
+// The progress of a watch counts when f+1 members report it for the same events.
 func TestReached(t *testing.T) {
 	m := merger{need: 2, ahead: make([]chan struct{}, 4), taken: make([]int, 4), claims: make([]progressClaim, 4)}
 	steps := make([][]*step, 4)

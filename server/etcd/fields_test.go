@@ -82,7 +82,7 @@ func FuzzPlainRequests(f *testing.F) {
 	})
 }
 
-// What the official client sends for a put and a get takes the shortcut.
+// What the official client sends for a put and a get takes the fast path.
 func TestUsualRequestsArePlain(t *testing.T) {
 	if _, ok := plainPut(marshal(t, &pb.PutRequest{Key: []byte("k"), Value: []byte("v"), Lease: 7})); !ok {
 		t.Error("a put with a lease is not plain")

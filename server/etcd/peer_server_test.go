@@ -10,7 +10,7 @@ import (
 	"althing/internal/wire"
 )
 
-// TestNoCallsForLiars: a member that may lie cannot have another one end or renew a lease in that one's name.
+// TestNoCallsForLiars: a Byzantine member cannot have another one end or renew a lease in that one's name.
 func TestNoCallsForLiars(t *testing.T) {
 	s := &peerServer{trust: newTrust(newReplica(t.Context(), &Options{Byzantine: true}), nil)}
 	for _, method := range []string{pb.Lease_LeaseRevoke_FullMethodName, pb.Lease_LeaseKeepAlive_FullMethodName,

@@ -1,8 +1,8 @@
-// Package gateway answers etcd's API as JSON over HTTP: POST /v3/kv/put and so on, with keys and values
-// in base64. Answers of several parts, like those of a watch, come as one JSON object a line. Over a
-// WebSocket, each message is such an object.
+// Package gateway serves etcd's API as JSON over HTTP (gRPC-Gateway): POST /v3/kv/put and so on, with keys and values
+// in base64. Streamed responses, like those of a watch, have one JSON object per line. Over a WebSocket, each message
+// is such an object.
 //
-// Each request becomes a call of gRPC, so that both ways have the same checks and the same results.
+// Each request becomes a gRPC call, so that both protocols have the same checks and the same results.
 package gateway
 
 import (

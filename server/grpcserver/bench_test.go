@@ -46,7 +46,7 @@ func BenchmarkUnary(b *testing.B) {
 			defer h.Close()
 			benchmarkUnary(b, l.Addr().String(), callers)
 		})
-		b.Run(fmt.Sprintf("front/%d", callers), func(b *testing.B) {
+		b.Run(fmt.Sprintf("grpcserver/%d", callers), func(b *testing.B) {
 			benchmarkUnary(b, serve(b, grpcserver.Options{}).address, callers)
 		})
 	}

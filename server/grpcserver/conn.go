@@ -56,7 +56,7 @@ type conn struct {
 	decoder  *hpack.Decoder
 	base     context.Context // of all calls; says who the peer is
 	opening  requestHeaders  // being read
-	known    []*route        // openings seen, the latest used first
+	known    []*route        // header blocks seen, the latest used first
 	inWindow int             // that the client has left on the connection
 	credit   floodBudget
 	pings    pings

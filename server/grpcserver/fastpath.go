@@ -13,11 +13,11 @@ type FastPath func(c Call, request []byte) (taken bool)
 // maxFastPathBytes bounds the requests that are offered: other calls of the connection wait meanwhile.
 const maxFastPathBytes = 8 << 10
 
-// A Call is one that a Shortcut has taken. Any goroutine ends it with one call of Answer, Fail or Continue,
+// A Call is one that a FastPath has taken. Any goroutine ends it with one call of Answer, Fail or Continue,
 // none of which waits. After that the Call belongs to another request.
 type Call struct{ t *stream }
 
-// tryFastPath reports whether the shortcut of its route has taken a call.
+// tryFastPath reports whether the fast path of its route has taken a call.
 func (t *stream) tryFastPath() bool {
 	size, known := t.awaited()
 	if t.route.fastPath == nil || !known || size > maxFastPathBytes || len(t.in) != prefixBytes+size ||

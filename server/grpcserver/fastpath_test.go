@@ -58,7 +58,7 @@ func TestShortcut(t *testing.T) {
 	}
 }
 
-// A call that a shortcut has taken is waited for like a handler, and its context ends when the client goes.
+// A call that a fast path has taken is waited for like a handler, and its context ends when the client goes.
 func TestShortcutOutlivesItsCaller(t *testing.T) {
 	taken := make(chan grpcserver.Call, 1)
 	s := serve(t, withShortcut(func(c grpcserver.Call, _ string) bool { taken <- c; return true }))

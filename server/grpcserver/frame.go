@@ -90,7 +90,7 @@ const (
 	bothBytes = headBytes + 32 + len("grpc-status") + len("0")
 )
 
-// A hpackState is what the client remembers of our header fields: nothing, the
+// An hpackState is what the client remembers of our header fields: nothing, the
 // content type, or after it the status OK as well. All else is sent in full, so
 // that their places never change and a reply that goes well is three bytes.
 type hpackState struct {

@@ -25,7 +25,7 @@ const (
 	// maxHeaderBytes bounds the header fields of a call, as RFC 9113 §10.5.1
 	// counts them: far more than tokens and traces need.
 	maxHeaderBytes = 64 << 10
-	// maxKnown is how many openings a connection remembers: of methods, mostly.
+	// maxKnown is how many header blocks a connection remembers: of methods, mostly.
 	maxKnown = 16
 	// maxKnownBytes is the largest that is remembered.
 	maxKnownBytes = 4 << 10
@@ -35,7 +35,7 @@ const (
 	binarySuffix = "-bin"
 )
 
-// An requestHeaders is the header fields of a call as they are decoded. All of it
+// requestHeaders has the header fields of a call as they are decoded. All of it
 // belongs to the reader.
 type requestHeaders struct {
 	block   []byte              // of all frames
@@ -83,7 +83,7 @@ func (o *requestHeaders) length() (n int64, valid bool) {
 	return int64(v), err == nil && same
 }
 
-// A route is what an opening says, its timeout aside: which method, with what
+// A route is what a header block says, its timeout aside: which method, with what
 // metadata. It is shared by all calls that open so.
 type route struct {
 	fields      []hpack.HeaderField
@@ -175,7 +175,7 @@ func (c *conn) readOpening(f *http2.HeadersFrame) error {
 	return nil
 }
 
-// open begins a call. The opening has been read.
+// open begins a call. The header block has been read.
 func (c *conn) open(id uint32, ended bool) error {
 	o := &c.opening
 	r := c.routeOf(o)
@@ -249,7 +249,7 @@ func (c *conn) began(t *stream, ended bool) {
 	}
 }
 
-// routeOf returns what an opening says.
+// routeOf returns what a header block says.
 func (c *conn) routeOf(o *requestHeaders) *route {
 	same := func(r *route) bool { return slices.Equal(r.fields, o.fields) }
 	if i := slices.IndexFunc(c.known, same); i >= 0 && !o.large {
@@ -278,7 +278,7 @@ func (c *conn) routeOf(o *requestHeaders) *route {
 	return r
 }
 
-// routeFor finds out what an opening says. RFC 9113 §8; gRPC over HTTP/2,
+// routeFor finds out what a header block says. RFC 9113 §8; gRPC over HTTP/2,
 // "Requests"; where these leave it open, what grpc-go says.
 func (s *Server) routeFor(base context.Context, o *requestHeaders) *route {
 	r := &route{ctx: base, httpStatus: http.StatusOK, contentType: plainContentType, plain: true}

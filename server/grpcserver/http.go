@@ -38,13 +38,13 @@ func IsGRPC(r *http.Request) bool {
 	return r.ProtoMajor == 2 && isGRPC(r.Header.Get("Content-Type"))
 }
 
-// An handshakeConn is a connection during its TLS handshake.
+// A handshakeConn is a connection during its TLS handshake.
 type handshakeConn struct {
 	net.Conn
 	http1 bool // the client would take HTTP/1.1, too
 }
 
-// noteOffer returns a tls.Config.GetConfigForClient that fills in an offering, and then does what next
+// noteOffer returns a tls.Config.GetConfigForClient that fills in a handshakeConn, and then does what next
 // does, unless that is nil.
 func noteOffer(next func(*tls.ClientHelloInfo) (*tls.Config, error)) func(*tls.ClientHelloInfo) (*tls.Config, error) {
 	return func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
@@ -89,7 +89,7 @@ func (s *Server) sniff(nc net.Conn, r *bufio.Reader) error {
 	return s.handOver(&bufferedConn{nc, r})
 }
 
-// bufferedConn is a connection of which some bytes were read.
+// A bufferedConn is a connection from which some bytes were read ahead.
 type bufferedConn struct {
 	net.Conn
 	r *bufio.Reader

@@ -30,7 +30,7 @@ const (
 // drainPing asks whether the client has heard that we end.
 var drainPing = [8]byte{'g', 'o', 'i', 'n', 'g'}
 
-// floodBudget is what frames that ask for nothing are paid from.
+// A floodBudget limits the rate of frames that request no work, such as resets and settings.
 type floodBudget struct {
 	spent int
 	since time.Time
@@ -87,7 +87,7 @@ func (c *conn) onPing(f *http2.PingFrame) error {
 	return nil
 }
 
-// liveness tells whether the client is.
+// liveness tracks whether the client is alive.
 type liveness struct {
 	heard  atomic.Uint64 // frames that came
 	writes atomic.Uint64 // begun and ended: odd while the flusher writes

@@ -32,7 +32,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	return &policyConn{Conn: c, choice: l.choice}, nil
 }
 
-// A policyConn is a connection of a listener with a choice.
+// A policyConn is a connection of a listener with a tlsPolicy.
 type policyConn struct {
 	net.Conn
 	choice tlsPolicy

@@ -58,7 +58,7 @@ func (t *stream) sendPieces(l Long, size int64) error {
 	return err
 }
 
-// chunkWriter gathers what is written until there is enough to send.
+// A chunkWriter buffers what is written until there is enough to send.
 type chunkWriter struct {
 	t    *stream
 	buf  []byte

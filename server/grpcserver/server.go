@@ -154,10 +154,10 @@ func (s *Server) RegisterService(d *grpc.ServiceDesc, service any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, ok := s.services[d.ServiceName]; ok || len(s.listeners) > 0 {
-		panic(fmt.Sprintf("front: service %s registered twice, or too late", d.ServiceName))
+		panic(fmt.Sprintf("grpcserver: service %s registered twice, or too late", d.ServiceName))
 	}
 	if t := reflect.TypeOf(d.HandlerType).Elem(); !reflect.TypeOf(service).Implements(t) {
-		panic(fmt.Sprintf("front: %T is no %v", service, t))
+		panic(fmt.Sprintf("grpcserver: %T does not implement %v", service, t))
 	}
 	info := grpc.ServiceInfo{Metadata: d.Metadata}
 	add := func(name string, m method, client, server bool) {

@@ -9,7 +9,7 @@ import (
 	"althing/server/kv"
 )
 
-// Ranges are the event logs of a cluster whose keys are divided.
+// Ranges are the event logs of a sharded cluster.
 type Ranges interface {
 	// Hull returns the keys of all ranges that have keys of a span.
 	Hull(kv.Span) kv.Span
