@@ -186,3 +186,12 @@ func parseServe(t *testing.T, program string, args ...string) (*serve.Command, e
 	c.Serve.SetOrigin(line.Origin(context))
 	return &c.Serve, nil
 }
+
+func TestByzantineIsAnAliasOfLiars(t *testing.T) {
+	for _, line := range []string{"sim pbft --byzantine=-1", "sim oracle --byzantine=-1",
+		"oracle up --byzantine=-1 --data=" + t.TempDir()} {
+		if code, _, err := command(strings.Fields(line)...); code != exitUsage || !strings.Contains(err, "--liars=-1") {
+			t.Errorf("%s: exit %d: %s", line, code, err)
+		}
+	}
+}

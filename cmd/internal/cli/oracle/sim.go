@@ -25,7 +25,7 @@ type Sim struct {
 	Seeds        int           `default:"1" placeholder:"N"`
 	Part         campaign.Part `placeholder:"I/N"`
 	Nodes        int           `placeholder:"N"`
-	Liars        *int          `placeholder:"N"`
+	Liars        *int          `aliases:"byzantine" placeholder:"N"`
 	Sources      int           `placeholder:"N"`
 	LyingSources *int          `placeholder:"N"`
 	Rounds       int           `default:"21" placeholder:"N"`

@@ -24,7 +24,7 @@ import (
 type upCommand struct {
 	Nodes *int `placeholder:"N"`
 	Port  *int `placeholder:"PORT"`
-	Liars int  `placeholder:"N"`
+	Liars int  `aliases:"byzantine" placeholder:"N"`
 
 	Data string `default:"oracle-data" placeholder:"DIR"`
 }

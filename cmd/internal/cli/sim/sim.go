@@ -35,7 +35,7 @@ type Command struct {
 	Quorums   flagutil.Quorums  `placeholder:"Q1,Q2"`
 	Faults    string            `default:"all" placeholder:"LIST"`
 	Duration  time.Duration     `default:"10s"`
-	Liars     int               `placeholder:"N"`
+	Liars     int               `aliases:"byzantine" placeholder:"N"`
 	TwinsOnly bool
 	Clients   flagutil.Positive `placeholder:"N" help:"Number of clients (default: drawn from the seed)."`
 	Rate      int               `placeholder:"N"`
@@ -95,12 +95,8 @@ func (s *Command) Run(to *terminal.Output) error {
 	if err != nil {
 		return err
 	}
-	if most := quorum.MostFaults(o.Nodes, quorum.Byzantine); o.Nodes > 0 && o.Liars > most {
-		fmt.Fprintf(to.Err, "Warning: simulating %d Byzantine replicas, because %d need --nodes %d.\n", most, o.Liars,
-			3*o.Liars+1)
-	} else if o.Nodes == 0 && o.Liars > 1 {
-		fmt.Fprintf(to.Err, "Warning: each seed draws a group, which may tolerate fewer than %d Byzantine replicas. "+
-			"Add --nodes %d.\n", o.Liars, 3*o.Liars+1)
+	if warning := tooManyByzantine(o.Liars, o.Nodes); warning != "" {
+		fmt.Fprintln(to.Err, "Warning:", warning)
 	}
 	if s.TwinsOnly && s.Liars == 0 {
 		fmt.Fprintln(to.Err, "Warning: --twins-only has no effect without --liars.")
@@ -109,6 +105,27 @@ func (s *Command) Run(to *terminal.Output) error {
 		return s.one(p, o, to)
 	}
 	return s.swarm(p, o, to)
+}
+
+// tooManyByzantine returns a warning if a run may have fewer Byzantine replicas than requested, and otherwise "".
+// nodes is 0 if each seed draws the size of the group.
+func tooManyByzantine(requested, nodes int) string {
+	tolerated := quorum.MostFaults(nodes, quorum.Byzantine)
+	limit := quorum.MostFaults(sim.MaxNodes, quorum.Byzantine)
+	const drawn = "each seed draws a group, which may tolerate fewer than %d Byzantine replicas. "
+	switch {
+	case nodes > 0 && requested <= tolerated, nodes == 0 && requested <= 1:
+		return ""
+	case nodes > 0 && requested > limit:
+		return fmt.Sprintf("simulating %d Byzantine replicas. The most is %d, with --nodes %d.", tolerated, limit,
+			3*limit+1)
+	case nodes > 0:
+		return fmt.Sprintf("simulating %d Byzantine replicas, because %d need --nodes %d.", tolerated, requested,
+			3*requested+1)
+	case requested > limit:
+		return fmt.Sprintf(drawn+"The most is %d, with --nodes %d.", requested, limit, 3*limit+1)
+	}
+	return fmt.Sprintf(drawn+"Add --nodes %d.", requested, 3*requested+1)
 }
 
 func (s *Command) options() (p process.Protocol, o sim.Options, err error) {

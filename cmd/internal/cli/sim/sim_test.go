@@ -72,3 +72,18 @@ func TestSimBroken(t *testing.T) {
 		}
 	}
 }
+
+// The warning never advises a group that the simulator refuses.
+func TestTooManyByzantine(t *testing.T) {
+	for _, c := range []struct {
+		requested, nodes int
+		want             string
+	}{
+		{1, 0, ""}, {2, 7, ""}, {2, 4, "2 need --nodes 7."}, {4, 0, "Add --nodes 13."},
+		{5, 15, "The most is 4, with --nodes 13."}, {99, 0, "The most is 4, with --nodes 13."},
+	} {
+		if got := tooManyByzantine(c.requested, c.nodes); !strings.HasSuffix(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%d of %d: %q, want %q", c.requested, c.nodes, got, c.want)
+		}
+	}
+}
