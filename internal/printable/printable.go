@@ -6,7 +6,7 @@ import (
 	"unicode"
 )
 
-// String returns what a member says without what could control a terminal: it may lie.
+// String removes control characters, so that text from a Byzantine member cannot control a terminal.
 func String(s string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {

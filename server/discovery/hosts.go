@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// lookUpTimeout bounds how long a start waits for the addresses of its own names.
+// lookUpTimeout bounds the DNS queries of SameHosts, which delay the start of a member.
 const lookUpTimeout = 10 * time.Second
 
-// SameHosts reports whether two lists of URLs lead to the same addresses: one may have names.
+// SameHosts reports whether two lists of URLs resolve to the same addresses.
 func SameHosts(a, b []string) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), lookUpTimeout)
 	defer cancel()

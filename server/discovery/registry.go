@@ -59,7 +59,7 @@ func (r Registry) Register(ctx context.Context, name string, peerURLs []string) 
 	return awaitFounders(ctx, client, prefix+"/members/", size)
 }
 
-// registrySize returns how many members found the cluster.
+// registrySize reads the number of founding members.
 func registrySize(ctx context.Context, client *clientv3.Client, key string) (int, error) {
 	r, err := client.Get(ctx, key)
 	if err != nil {

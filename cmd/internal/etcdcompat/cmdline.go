@@ -16,11 +16,11 @@ import (
 	"althing/internal/terminal"
 )
 
-// ProgramName is the name under which the program is "althing serve", with the defaults of etcd.
+// ProgramName is the name under which the program acts as "althing serve", with etcd's defaults.
 const ProgramName = "etcd"
 
-// etcdDefaults are the defaults of etcd that a member has under its name, so that a command line
-// for etcd means the same. They may differ from one member of a cluster to the next.
+// etcdDefaults replace our defaults under ProgramName, so that a command line for etcd means the same. The members of a
+// cluster need not agree on them.
 var etcdDefaults = map[string]string{"cors": "*", "election-timeout": "1000", "listen-metrics-urls": "",
 	"log-format": "json", "peer-skip-client-san-verification": "false", "strict-reconfig-check": "true",
 	"warning-unary-request-duration": "300ms"}
@@ -58,7 +58,7 @@ func (l *CommandLine) Rewrite(args []string) ([]string, error) {
 	return append([]string{"serve"}, args...), nil
 }
 
-// serveArguments returns the command line as package kong reads it.
+// serveArguments rewrites the arguments that follow "serve".
 func (l *CommandLine) serveArguments(args []string) ([]string, error) {
 	if l.asEtcd && len(args) > 0 && slices.Contains([]string{"gateway", "grpc-proxy"}, args[0]) {
 		return nil, terminal.Usage(fmt.Errorf("etcd %s is not part of Althing: connect clients to the members, "+
@@ -71,7 +71,7 @@ func (l *CommandLine) serveArguments(args []string) ([]string, error) {
 	return args, l.checkEtcdVariables()
 }
 
-// keepLast leaves out the flags that are given again later on, as etcd does. Here, lists would grow.
+// keepLast keeps only the last occurrence of each flag, as etcd does. Kong would append to a list instead.
 func keepLast(args []string) (kept []string) {
 	later := make(map[string]bool)
 	for _, a := range slices.Backward(args) {
@@ -85,22 +85,22 @@ func keepLast(args []string) (kept []string) {
 	return kept
 }
 
-// normalize writes flags as --name=value that are written in another way that package flag reads: with one
-// dash, or with the value after a space, whatever it begins with.
-func (l *CommandLine) normalize(args []string) (spelled []string) {
+// normalize rewrites as --name=value the other forms that Go's flag package accepts: a single dash, and a value in the
+// next argument, even if it starts with a dash.
+func (l *CommandLine) normalize(args []string) (normalized []string) {
 	for i := 0; i < len(args); i++ {
 		arg := args[i]
 		name, value, has := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(arg, "-"), "-"), "=")
 		f := l.find(name)
 		if arg == "--" || !strings.HasPrefix(arg, "-") || f == nil {
-			spelled = append(spelled, arg) // an error, most often
+			normalized = append(normalized, arg) // The parser reports it if it is wrong.
 			continue
 		}
 		switch {
 		case !has && f.IsBool():
 			value = "true"
 		case !has && i+1 == len(args):
-			return append(spelled, "--"+f.Name)
+			return append(normalized, "--"+f.Name)
 		case !has:
 			i++
 			value = args[i]
@@ -108,12 +108,12 @@ func (l *CommandLine) normalize(args []string) (spelled []string) {
 		if b, err := strconv.ParseBool(value); err == nil && f.IsBool() {
 			value = strconv.FormatBool(b)
 		}
-		spelled = append(spelled, "--"+f.Name+"="+value)
+		normalized = append(normalized, "--"+f.Name+"="+value)
 	}
-	return spelled
+	return normalized
 }
 
-// find returns a flag, also by the name that it had as an experimental one.
+// find returns a flag by its name, with or without the prefix "experimental-".
 func (l *CommandLine) find(name string) *kong.Flag {
 	for _, wanted := range []string{name, strings.TrimPrefix(name, "experimental-")} {
 		i := slices.IndexFunc(l.flags, func(f *kong.Flag) bool { return f.Name == wanted && wanted != "help" })
@@ -124,7 +124,7 @@ func (l *CommandLine) find(name string) *kong.Flag {
 	return nil
 }
 
-// onlyConfigFile leaves out all but the configuration file, if there is one, as etcd does.
+// onlyConfigFile drops all other flags and environment variables if there is a configuration file, as etcd does.
 func (l *CommandLine) onlyConfigFile(args []string) []string {
 	const flag = "--config-file="
 	file := cmp.Or(os.Getenv("ALTHING_CONFIG_FILE"), os.Getenv("ETCD_CONFIG_FILE"))

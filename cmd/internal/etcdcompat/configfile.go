@@ -18,15 +18,14 @@ import (
 	"althing/internal/textfile"
 )
 
-// MaxConfigBytes bounds a configuration file: every flag, many times over.
+// MaxConfigBytes bounds a configuration file. It is many times what all flags together need.
 const MaxConfigBytes = 1 << 20
 
-// A ConfigFile is a flag whose value names a file with values for the other
-// flags of its command, under their names. What the command line or the
-// environment say comes first.
+// A ConfigFile is a flag that names a YAML file with values for the other flags of its command. The command line and
+// the environment take precedence over the file.
 type ConfigFile string
 
-// BeforeResolve reads the file, when the command line has been read.
+// BeforeResolve reads the file. Kong calls it after it has parsed the command line.
 func (ConfigFile) BeforeResolve(context *kong.Context, trace *kong.Path) error {
 	name, ok := context.FlagValue(trace.Flag).(ConfigFile)
 	// The variable may be set while another command runs, as in a container.
@@ -52,6 +51,7 @@ func (ConfigFile) BeforeResolve(context *kong.Context, trace *kong.Path) error {
 	return nil
 }
 
+// ReadConfig reads a configuration file, and returns its values by the name of the flag.
 func ReadConfig(name string, flags []*kong.Flag) (map[string]string, error) {
 	b, err := textfile.ReadFile(name, MaxConfigBytes)
 	if err != nil {
@@ -71,7 +71,7 @@ type setting struct {
 	text ast.Node
 }
 
-// sections are the mappings that a configuration file of etcd has, with the names of their flags.
+// sections maps the keys of the nested mappings in etcd's configuration file to the names of flags.
 var sections = map[string]map[string]string{
 	"client-transport-security": {
 		"cert-file": "cert-file", "key-file": "key-file", "trusted-ca-file": "trusted-ca-file",
@@ -101,9 +101,8 @@ var sections = map[string]map[string]string{
 	"discovery-config/client/auth": {"username": "discovery-user", "password": "discovery-password"},
 }
 
-// ParseConfig reads the values of flags: one mapping whose keys are names of flags, and whose values are
-// what one would write on the command line, or lists of it. A key without a value is not set. The
-// sections of etcd's files are mappings within it.
+// ParseConfig parses a YAML mapping from flag names to values, or to lists of values, as they would be written on the
+// command line. A key without a value is not set. The sections of etcd's file are nested mappings.
 func ParseConfig(b []byte, flags []*kong.Flag) (map[string]string, error) {
 	file, err := parser.ParseBytes(b, 0)
 	if err != nil {
@@ -206,13 +205,14 @@ func isDuration(f *kong.Flag) bool {
 	return t == reflect.TypeFor[time.Duration]()
 }
 
-// errorAt is an error with its line and column.
+// errorAt returns an error with the line and column of a node.
 func errorAt(n ast.Node, format string, args ...any) error {
 	p := n.GetToken().Position
 	return fmt.Errorf("%d:%d: %s", p.Line, p.Column, fmt.Sprintf(format, args...))
 }
 
-// ConfigFlag returns a flag, also by the name that it had as an experimental one.
+// ConfigFlag returns the flag that a key of a configuration file sets, or nil. The key may have the prefix
+// "experimental-".
 func ConfigFlag(flags []*kong.Flag, name string) *kong.Flag {
 	name = strings.TrimPrefix(name, "experimental-")
 	for _, f := range flags {

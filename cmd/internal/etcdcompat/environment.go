@@ -12,12 +12,11 @@ import (
 	"althing/internal/nearest"
 )
 
-// serviceLinkVariable are the variables that Kubernetes sets in each container for a service called
-// althing.
+// serviceLinkVariable matches the variables that Kubernetes sets in each container for a service named althing.
 var serviceLinkVariable = regexp.MustCompile(`^ALTHING_.*?(SERVICE_(HOST|PORT).*|PORT(_[0-9]+_(TCP|UDP).*)?)$`)
 
-// checkAlthingVariables warnings on variables that begin with ALTHING_ and belong to no flag: somebody
-// means a setting that does not apply.
+// checkAlthingVariables warns about ALTHING_ variables that belong to no flag, because the setting that the user
+// intended does not apply.
 func (l *CommandLine) checkAlthingVariables() {
 	var known, unknown []string
 	err := kong.Visit(l.model, func(node kong.Visitable, next kong.Next) error {
@@ -27,12 +26,13 @@ func (l *CommandLine) checkAlthingVariables() {
 		return next(nil)
 	})
 	if err != nil {
-		return // the model is as it was built
+		return // The visitor above returns no error.
 	}
 	known = slices.DeleteFunc(known, func(name string) bool { return !strings.HasPrefix(name, "ALTHING_") })
 	for _, entry := range os.Environ() {
 		name, _, _ := strings.Cut(entry, "=")
-		if strings.HasPrefix(name, "ALTHING_") && !slices.Contains(known, name) && !serviceLinkVariable.MatchString(name) {
+		if strings.HasPrefix(name, "ALTHING_") && !slices.Contains(known, name) &&
+			!serviceLinkVariable.MatchString(name) {
 			unknown = append(unknown, name+nearest.Question(name, known))
 		}
 	}
@@ -42,8 +42,7 @@ func (l *CommandLine) checkAlthingVariables() {
 	}
 }
 
-// variableNames returns the environment variables of a flag. Those of etcd are for its flags, and
-// for ours, too.
+// variableNames returns the environment variables of a flag. The ETCD_ forms also work for flags that etcd lacks.
 func variableNames(f *kong.Flag) []string {
 	if f.Name == "help" || f.Name == "version" {
 		return nil
@@ -52,7 +51,8 @@ func variableNames(f *kong.Flag) []string {
 	return []string{"ALTHING_" + name, "ETCD_" + name, "ETCD_EXPERIMENTAL_" + name}
 }
 
-// Install gives each flag of serve its variables.
+// Install gives each flag of serve its environment variables, hides the ignored flags, and applies etcd's defaults
+// under ProgramName. It is a kong.PostBuild hook.
 func (l *CommandLine) Install(k *kong.Kong) error {
 	l.model = k.Model
 	for _, n := range k.Model.Children {
@@ -72,7 +72,7 @@ func (l *CommandLine) Install(k *kong.Kong) error {
 	return nil
 }
 
-// FormatHelp leaves out the second variable of each flag, whose name follows from the first.
+// FormatHelp formats the help of a flag with only its first environment variable, from which the others follow.
 func FormatHelp(v *kong.Value) string {
 	text := kong.DefaultHelpValueFormatter(v)
 	if i := strings.Index(text, ", $ETCD_"); i >= 0 {
@@ -81,8 +81,8 @@ func FormatHelp(v *kong.Value) string {
 	return text
 }
 
-// checkEtcdVariables unsets the variables of etcd that are empty, which etcd takes for not set, and warnings on those
-// that belong to no flag.
+// checkEtcdVariables unsets empty ETCD_ variables, which etcd treats as unset, and warns about those that belong to no
+// flag.
 func (l *CommandLine) checkEtcdVariables() error {
 	known := make(map[string]bool)
 	for _, f := range l.flags {

@@ -7,9 +7,9 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// IgnoredFlags are flags of etcd, some of them of earlier releases, that tune or describe parts that a
-// member of Althing does not have. They are accepted, and the log names those that are set. Each is a
-// pointer, which no other flag is: nil says that it is not set.
+// IgnoredFlags are flags of current and earlier etcd releases that tune components that Althing does not have. They are
+// accepted, and the log names those that are set. Each is a pointer, unlike all other flags of serve, and nil if it is
+// not set.
 type IgnoredFlags struct {
 	BackendBatchInterval       *time.Duration
 	BackendBatchLimit          *int
@@ -57,7 +57,7 @@ type IgnoredFlags struct {
 	DistributedTracingServiceName  *string
 }
 
-// isIgnored reports whether a flag is one of tuningFlags.
+// isIgnored reports whether a flag is one of IgnoredFlags.
 func isIgnored(f *kong.Flag) bool { return f.Target.Kind() == reflect.Pointer }
 
 // hideIgnored hides the flags that have no effect, and says so in their help.

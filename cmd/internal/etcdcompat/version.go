@@ -10,7 +10,7 @@ import (
 	"althing/server/etcd"
 )
 
-// PrintVersion prints the version that clients are told, in etcd's form, and that of the program.
+// PrintVersion prints the etcd API version that clients see, in etcd's format, and the version of Althing.
 func PrintVersion(to *terminal.Output) error {
 	version, revision := buildinfo.Read()
 	_, err := fmt.Fprintf(to.Out, "etcd Version: %s\nGit SHA: %s\nGo Version: %s\nGo OS/Arch: %s/%s\nAlthing "+

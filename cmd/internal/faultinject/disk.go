@@ -7,7 +7,7 @@ import (
 	"althing/server/node/wal"
 )
 
-// slowSyncDelay is how much longer each flush takes on a slow disk: as on a full one, or one that dies.
+// slowSyncDelay is added to each sync, as on a disk that is full or failing.
 const slowSyncDelay = 300 * time.Millisecond
 
 // A SlowDisk delays every sync of a member's write-ahead log while it is on. The zero value is off.
@@ -22,7 +22,7 @@ func (d *SlowDisk) Slow() bool { return d.slow.Load() }
 // Wrap returns a file system whose syncs the disk can delay.
 func (d *SlowDisk) Wrap(fs wal.FS) wal.FS { return slowFS{fs, &d.slow} }
 
-// A slowFS is the directory of a log whose disk can be slow.
+// A slowFS wraps each of its files in a slowFile.
 type slowFS struct {
 	wal.FS
 	slow *atomic.Bool
@@ -46,7 +46,7 @@ type slowFile struct {
 	slow *atomic.Bool
 }
 
-// Datasync flushes what was written, and takes its time on a slow disk.
+// Datasync syncs the file, after a delay if the disk is slow.
 func (f slowFile) Datasync() error {
 	if f.slow.Load() {
 		time.Sleep(slowSyncDelay)

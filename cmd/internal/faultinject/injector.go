@@ -59,7 +59,7 @@ func (in *Injector) HealthyAddress() string {
 	return in.members[0].Address
 }
 
-// Condition says what is broken.
+// Condition returns the faults of all members, and the state of the load.
 func (in *Injector) Condition() dashboard.Condition {
 	c := dashboard.Condition{Members: make(map[string]dashboard.Broken), Load: in.load.condition()}
 	for _, m := range in.members {
@@ -68,7 +68,8 @@ func (in *Injector) Condition() dashboard.Condition {
 	return c
 }
 
-// Do breaks or heals. The load begins with the first member that is broken, so that there is something to see.
+// Do performs an action on a member or on the whole cluster. The first fault also starts the load, so that its effect
+// is visible. Do ignores the context: an action must finish even if the browser disconnects.
 func (in *Injector) Do(_ context.Context, name, action string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), actionTimeout)
 	defer cancel()
@@ -94,7 +95,7 @@ func (in *Injector) Do(_ context.Context, name, action string) error {
 	return in.members[i].Do(ctx, action)
 }
 
-// Unsupported returns an error for an action that a member does not have.
+// Unsupported returns the error for an action that a member does not accept in its current state.
 func Unsupported(name, action string) error {
 	return fmt.Errorf("%s cannot do %q now", name, action)
 }

@@ -17,24 +17,22 @@ import (
 )
 
 const (
-	// loadInterval lies between two writes of the small load.
-	loadInterval = 100 * time.Millisecond
-	// writeTimeout is when a write has failed, and tryPatience when the next member is asked.
-	writeTimeout   = time.Second
-	attemptTimeout = 300 * time.Millisecond
-	loadSeconds    = 60 // that are shown
+	loadInterval   = 100 * time.Millisecond // between two writes
+	writeTimeout   = time.Second            // after which a write counts as failed
+	attemptTimeout = 300 * time.Millisecond // after which a write is retried at the next member
+	loadSeconds    = 60                     // of history that the dashboard shows
 	loadKey        = "althing-up/load"
 )
 
-// A loadGenerator writes a counter all the time, and asks the next member when one does not answer.
+// A loadGenerator writes a counter at a fixed rate, and fails over to the next member when one does not answer.
 type loadGenerator struct {
 	members []string // addresses
 	client  *http.Client
 
 	mu    sync.Mutex
-	end   context.CancelFunc // nil: it does not run
+	end   context.CancelFunc // nil while stopped
 	first int                // the member that answered last
-	began time.Time          // of the last second
+	began time.Time          // start of the last tick
 	ticks []dashboard.Tick
 	err   error
 }
@@ -70,7 +68,7 @@ func (l *loadGenerator) run(ctx context.Context) {
 	for n := 0; ; n++ {
 		select {
 		case <-tick.C:
-			go l.write(ctx, n) // it ends within loadPatience
+			go l.write(ctx, n) // It returns within writeTimeout.
 		case <-ctx.Done():
 			return
 		}
@@ -108,7 +106,7 @@ func (l *loadGenerator) write(ctx context.Context, n int) {
 	l.first = first
 }
 
-// put writes the counter at one member. A try that fails may have had its effect, which the next one has again.
+// put writes the counter at one member. The write is idempotent, so it can be retried when its outcome is unknown.
 func (l *loadGenerator) put(ctx context.Context, member, value string) error {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
@@ -123,7 +121,7 @@ func (l *loadGenerator) put(ctx context.Context, member, value string) error {
 	case ctx.Err() != nil:
 		return errors.New("no member answered in time")
 	case err != nil:
-		pause := time.NewTimer(loadInterval) // a member that is gone refuses quickly
+		pause := time.NewTimer(loadInterval) // A stopped member refuses at once: do not spin.
 		defer pause.Stop()
 		select {
 		case <-pause.C:
@@ -132,7 +130,7 @@ func (l *loadGenerator) put(ctx context.Context, member, value string) error {
 		return errors.Unwrap(err) // without the URL
 	}
 	defer answer.Body.Close()
-	text, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<10)) // a part of it says enough
+	text, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<10)) // The start of an error is enough.
 	if answer.StatusCode != http.StatusOK {
 		return errors.New(strings.TrimSpace(string(text)))
 	}

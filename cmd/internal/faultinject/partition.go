@@ -7,81 +7,82 @@ import (
 	"sync"
 )
 
-// A Partitioner is between a member and the others, and can cut it off from them.
+// A Partitioner tracks the peer connections of one member, so that it can partition the member from the others.
 type Partitioner struct {
-	mu    sync.Mutex
-	cut   bool
-	conns map[net.Conn]bool
+	mu          sync.Mutex
+	partitioned bool
+	conns       map[net.Conn]bool
 }
 
+// NewPartitioner returns a Partitioner whose member is connected.
 func NewPartitioner() *Partitioner { return &Partitioner{conns: make(map[net.Conn]bool)} }
 
-var errPartitioned = errors.New("cut off from the page")
+var errPartitioned = errors.New("partitioned by fault injection")
 
-// set cuts the member off, or connects it again.
-func (v *Partitioner) Set(cut bool) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if v.cut = cut; cut {
-		for c := range v.conns {
+// Set starts or ends the partition. Starting it closes all connections.
+func (p *Partitioner) Set(partitioned bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.partitioned = partitioned; partitioned {
+		for c := range p.conns {
 			c.Close()
 		}
-		clear(v.conns)
+		clear(p.conns)
 	}
 }
 
-// pass lets a new connection through, or closes it.
-func (v *Partitioner) admit(c net.Conn) (net.Conn, error) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if v.cut {
+// admit tracks a new connection, or closes it during a partition.
+func (p *Partitioner) admit(c net.Conn) (net.Conn, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.partitioned {
 		c.Close()
 		return nil, errPartitioned
 	}
-	v.conns[c] = true
-	return &trackedConn{c, v}, nil
+	p.conns[c] = true
+	return &trackedConn{c, p}, nil
 }
 
-// dial is a transport.Dial.
-func (v *Partitioner) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+// Dial is the member's transport.Dial.
+func (p *Partitioner) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	c, err := new(net.Dialer).DialContext(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}
-	return v.admit(c)
+	return p.admit(c)
 }
 
-// listen returns l with the valve in front.
-func (v *Partitioner) WrapListener(l net.Listener) net.Listener { return &partitionedListener{l, v} }
+// WrapListener returns a listener that drops connections during a partition.
+func (p *Partitioner) WrapListener(l net.Listener) net.Listener { return &partitionedListener{l, p} }
 
 type partitionedListener struct {
 	net.Listener
-	v *Partitioner
+	p *Partitioner
 }
 
-// Accept returns the next connection that comes through.
-func (g *partitionedListener) Accept() (net.Conn, error) {
+// Accept returns the next connection that is admitted.
+func (l *partitionedListener) Accept() (net.Conn, error) {
 	for {
-		c, err := g.Listener.Accept()
+		c, err := l.Listener.Accept()
 		if err != nil {
 			return nil, err
 		}
-		if c, err := g.v.admit(c); err == nil {
+		if c, err := l.p.admit(c); err == nil {
 			return c, nil
 		}
 	}
 }
 
-// trackedConn is a connection through a valve.
+// A trackedConn is a connection that a partition closes.
 type trackedConn struct {
 	net.Conn
-	v *Partitioner
+	p *Partitioner
 }
 
-// Close has the valve forget the connection.
-func (p *trackedConn) Close() error {
-	p.v.mu.Lock()
-	delete(p.v.conns, p.Conn)
-	p.v.mu.Unlock()
-	return p.Conn.Close()
+// Close closes the connection and stops tracking it.
+func (c *trackedConn) Close() error {
+	c.p.mu.Lock()
+	delete(c.p.conns, c.Conn)
+	c.p.mu.Unlock()
+	return c.Conn.Close()
 }

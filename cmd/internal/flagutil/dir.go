@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// EnsureDir makes sure that a directory is there and can be written to.
+// EnsureDir creates the directory that a flag names if it is missing, and checks that it is writable.
 func EnsureDir(flag, dir string) error {
 	err := os.MkdirAll(dir, 0o700)
 	if err == nil {

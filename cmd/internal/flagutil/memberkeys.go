@@ -7,16 +7,16 @@ import (
 	"althing/internal/signing"
 )
 
-// MemberKeys are public keys by the names of their members.
+// MemberKeys is a flag with public keys by member name.
 type MemberKeys map[string]signing.Public
 
 // UnmarshalText reads NAME=KEY,NAME=KEY. Each member has one key, and each key one member.
 func (m *MemberKeys) UnmarshalText(b []byte) error {
 	all, owners := make(MemberKeys), make(map[signing.Public]string)
-	for word := range strings.SplitSeq(string(b), ",") {
-		name, text, ok := strings.Cut(strings.TrimSpace(word), "=")
+	for entry := range strings.SplitSeq(string(b), ",") {
+		name, text, ok := strings.Cut(strings.TrimSpace(entry), "=")
 		if !ok || name == "" {
-			return fmt.Errorf("expected NAME=KEY, with commas between them, and not %q", word)
+			return fmt.Errorf("expected NAME=KEY, with commas between them, and not %q", entry)
 		}
 		var k signing.Public
 		if err := k.UnmarshalText([]byte(text)); err != nil {

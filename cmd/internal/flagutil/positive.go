@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// A Positive is a number whose flag may be left out: 0 is then the default, and not a number that one can ask for.
+// A Positive is an integer flag whose zero value means that it was not given. An explicit 0 is an error.
 type Positive int
 
 // UnmarshalText reads the value of a flag.

@@ -14,9 +14,8 @@ import (
 	"althing/internal/units"
 )
 
-// shares are flags whose value is a part of a whole, so that 1% is 0.01; rates are those
-// whose value is so many a second, so that 5k is 5000; sizes are those in bytes, so that
-// 2GB is 2000000000.
+// The flags that take a unit, by name. For shares 1% is 0.01, for rates 5k is 5000 per second, and for sizes 2GB is
+// 2000000000 bytes.
 var (
 	shares = []string{"attacker", "chance", "down", "drift", "eclipsed", "gamma", "loss", "reads", "region-down",
 		"risk"}
@@ -25,15 +24,15 @@ var (
 		"value-size"}
 )
 
-// Quantities lets flags have values as people write them: 30 ms, 1%, 5k, JSON, "VA, OR".
+// Quantities is a parser option that accepts values as people write them: 30 ms, 1%, 5k, JSON, "VA, OR".
 func Quantities() kong.Option {
-	usual := kong.NewRegistry().RegisterDefaults()
+	fallback := kong.NewRegistry().RegisterDefaults()
 	return kong.OptionFunc(func(k *kong.Kong) error {
 		return errors.Join(
 			kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(duration)).Apply(k),
-			kong.KindMapper(reflect.Int, size(trimmed(usual.ForType(reflect.TypeFor[int]())))).Apply(k),
-			kong.KindMapper(reflect.Int64, size(trimmed(usual.ForType(reflect.TypeFor[int64]())))).Apply(k),
-			kong.KindMapper(reflect.Float64, quantity(trimmed(usual.ForType(reflect.TypeFor[float64]())))).Apply(k),
+			kong.KindMapper(reflect.Int, size(trimmed(fallback.ForType(reflect.TypeFor[int]())))).Apply(k),
+			kong.KindMapper(reflect.Int64, size(trimmed(fallback.ForType(reflect.TypeFor[int64]())))).Apply(k),
+			kong.KindMapper(reflect.Float64, quantity(trimmed(fallback.ForType(reflect.TypeFor[float64]())))).Apply(k),
 			kong.KindMapper(reflect.String, kong.MapperFunc(oneOf)).Apply(k),
 		)
 	})
@@ -53,7 +52,7 @@ func duration(c *kong.DecodeContext, target reflect.Value) error {
 }
 
 // trimmed reads a number with spaces around it, as in a list after a comma.
-func trimmed(usual kong.Mapper) kong.MapperFunc {
+func trimmed(fallback kong.Mapper) kong.MapperFunc {
 	return func(c *kong.DecodeContext, target reflect.Value) error {
 		if t := c.Scan.Peek(); t.IsValue() {
 			if text, ok := t.Value.(string); ok {
@@ -61,16 +60,16 @@ func trimmed(usual kong.Mapper) kong.MapperFunc {
 				c.Scan.PushTyped(strings.TrimSpace(text), t.Type)
 			}
 		}
-		return usual.Decode(c, target)
+		return fallback.Decode(c, target)
 	}
 }
 
 // size reads a whole number, and a size with its unit.
-func size(usual kong.Mapper) kong.MapperFunc {
+func size(fallback kong.Mapper) kong.MapperFunc {
 	return func(c *kong.DecodeContext, target reflect.Value) error {
 		text, ok := c.Scan.Peek().Value.(string)
 		if !ok || c.Value == nil || !slices.Contains(sizes, c.Value.Name) || strings.Trim(text, " +-0123456789") == "" {
-			return usual.Decode(c, target)
+			return fallback.Decode(c, target)
 		}
 		c.Scan.Pop()
 		bytes, err := units.Bytes(text)
@@ -83,17 +82,17 @@ func size(usual kong.Mapper) kong.MapperFunc {
 }
 
 // quantity reads a number, and a share or a rate with its unit.
-func quantity(usual kong.Mapper) kong.MapperFunc {
+func quantity(fallback kong.Mapper) kong.MapperFunc {
 	return func(c *kong.DecodeContext, target reflect.Value) error {
 		text, ok := c.Scan.Peek().Value.(string)
 		read := units.Share
 		switch {
 		case !ok || c.Value == nil || strings.Trim(text, " +-.0123456789eE") == "":
-			return usual.Decode(c, target)
+			return fallback.Decode(c, target)
 		case slices.Contains(rates, c.Value.Name):
 			read = units.Rate
 		case !slices.Contains(shares, c.Value.Name):
-			return usual.Decode(c, target)
+			return fallback.Decode(c, target)
 		}
 		c.Scan.Pop()
 		x, err := read(text)
@@ -102,7 +101,7 @@ func quantity(usual kong.Mapper) kong.MapperFunc {
 	}
 }
 
-// oneOf reads a text; where it must be one of several words, in any case.
+// oneOf reads a string. The value of an enum is matched without regard to case.
 func oneOf(c *kong.DecodeContext, target reflect.Value) error {
 	var text string
 	if err := c.Scan.PopValueInto("string", &text); err != nil {

@@ -8,11 +8,10 @@ import (
 	"althing/process"
 )
 
-// Quorums are the sizes of the quorums of a protocol's two phases, and, if there is
-// a third number, the voters of the group that they are for.
+// Quorums are the quorum sizes of the two phases of Flexible Paxos. An optional third number is the number of voters.
 type Quorums []int
 
-// String returns the numbers as a flag has them.
+// String returns the numbers in the syntax of the flag.
 func (q Quorums) String() string {
 	var words []string
 	for _, n := range q {

@@ -2,7 +2,7 @@ package flagutil
 
 import "strings"
 
-// ShellQuote returns a word as a shell reads it back.
+// ShellQuote quotes an argument for a POSIX shell, if it needs that.
 func ShellQuote(word string) string {
 	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:=,@+%"
 	if word != "" && strings.Trim(word, plain) == "" {

@@ -15,8 +15,8 @@ import (
 
 const exampleURL = "http://10.0.0.1:2379"
 
-// ParseURLs reads a list of URLs of host and port with http or https, or of a file with unix or, with
-// TLS, unixs.
+// ParseURLs validates the URLs of a flag. Each is http or https with a host and a port, or unix or unixs (TLS) with the
+// path of a socket.
 func ParseURLs(flag string, list []string) ([]*url.URL, error) {
 	var urls []*url.URL
 	for _, raw := range list {
@@ -49,11 +49,10 @@ func ParseURLs(flag string, list []string) ([]*url.URL, error) {
 	return urls, nil
 }
 
-// clientURLFlags are the flags whose URLs may have http and https at one address: a member tells the
-// connections apart.
+// clientURLFlags may list both http and https for one address, because a member detects TLS on each connection.
 var clientURLFlags = []string{"listen-client-urls", "advertise-client-urls"}
 
-// peerURLFlags are the flags whose URLs may have a member's public key before the host: see package proxy.
+// peerURLFlags may have a member's public key before the host: see package bftproxy.
 var peerURLFlags = []string{"initial-cluster", "initial-advertise-peer-urls", "listen-peer-urls", "peer-urls"}
 
 func isKey(u *url.Userinfo) bool {
@@ -61,6 +60,7 @@ func isKey(u *url.Userinfo) bool {
 	return u != nil && k.UnmarshalText([]byte(u.String())) == nil
 }
 
+// URLStrings formats each URL.
 func URLStrings(urls []*url.URL) []string {
 	s := make([]string, len(urls))
 	for i, u := range urls {
@@ -69,8 +69,8 @@ func URLStrings(urls []*url.URL) []string {
 	return s
 }
 
-// IsUnix reports whether a URL names the file of a socket.
+// IsUnix reports whether a URL names a Unix socket.
 func IsUnix(u *url.URL) bool { return u.Scheme == "unix" || u.Scheme == "unixs" }
 
-// IsSecure reports whether a URL is for TLS.
+// IsSecure reports whether a URL uses TLS.
 func IsSecure(u *url.URL) bool { return u.Scheme == "https" || u.Scheme == "unixs" }

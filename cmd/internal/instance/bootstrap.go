@@ -19,7 +19,7 @@ type Bootstrap struct {
 	Join           []string // --join
 }
 
-// named checks the name.
+// CheckName validates the name of the member.
 func (b Bootstrap) CheckName() error {
 	if b.Name == "" || strings.ContainsAny(b.Name, "=,/\\ ") {
 		return terminal.Wrong("name", b.Name, "expected a name without spaces, commas, slashes or =")
@@ -27,7 +27,8 @@ func (b Bootstrap) CheckName() error {
 	return nil
 }
 
-// founders reads the founding members, or the members to join.
+// Configure sets the founding members, or the members to join. c.PeerURLs must be set, and must resolve to the member's
+// entry in InitialCluster; it is replaced by that entry.
 func (b Bootstrap) Configure(c *member.Config) error {
 	if b.Existing || len(b.Join) > 0 {
 		// A member that has data needs no --join, so its absence is no error here.
@@ -57,7 +58,7 @@ func (b Bootstrap) Configure(c *member.Config) error {
 	}
 	slices.Sort(mine)
 	if !slices.Equal(mine, slices.Sorted(slices.Values(c.PeerURLs))) && discovery.SameHosts(mine, c.PeerURLs) {
-		c.PeerURLs = mine // as the others know them
+		c.PeerURLs = mine // The other members know it by this spelling.
 	}
 	if !slices.Equal(mine, slices.Sorted(slices.Values(c.PeerURLs))) {
 		return terminal.Wrong("initial-cluster", all,
@@ -67,13 +68,12 @@ func (b Bootstrap) Configure(c *member.Config) error {
 	return nil
 }
 
-// initialCluster reads the peer URLs of members, by name.
+// Members parses InitialCluster into peer URLs by member name.
 func (b Bootstrap) Members() (map[string][]string, error) {
 	members := make(map[string][]string)
 	for _, entry := range b.InitialCluster {
 		name, raw, ok := strings.Cut(strings.TrimSpace(entry), "=")
-		// Of an existing cluster, etcdctl prints members without a name that have
-		// been added and not yet started.
+		// For an existing cluster, etcdctl prints no name for a member that was added but has not started.
 		if !ok || name == "" && !b.Existing {
 			return nil, terminal.Wrong("initial-cluster", strings.Join(b.InitialCluster, ","),
 				"expected NAME=URL, not %q", entry)

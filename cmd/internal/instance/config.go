@@ -35,8 +35,8 @@ type Config struct {
 	CertYears uint // validity of self-signed certificates
 }
 
-// A LogFile is a file that the log goes to, and the flag that names it.
+// A LogFile is a destination of the log, with the flag that names it.
 type LogFile struct{ Flag, Name string }
 
-// SigningKeyFile is the private key of a member, in its directory.
+// SigningKeyFile holds a member's private key, in its data directory.
 const SigningKeyFile = "signing.key"

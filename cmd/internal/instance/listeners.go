@@ -15,21 +15,21 @@ import (
 	"althing/server/member"
 )
 
-// optionalListeners says what is missing where a member does not listen because the default address is in use.
+// optionalListeners says, by flag, what a member lacks if it skips a listener whose default address is in use.
 var optionalListeners = map[string]string{
 	"listen-metrics-urls": "metrics are only at the client URLs",
 	"listen-redis-urls":   "clients of Redis cannot use this member",
 }
 
-// byDefault reports whether nobody has chosen the URLs of a flag, and the member can do without them.
-func (p *Config) byDefault(flag string) bool {
-	return flag == "listen-metrics-urls" && p.DefaultMetrics || flag == "listen-redis-urls" && p.DefaultRedis
+// byDefault reports whether a flag has its default URLs, and the member can run without them.
+func (c *Config) byDefault(flag string) bool {
+	return flag == "listen-metrics-urls" && c.DefaultMetrics || flag == "listen-redis-urls" && c.DefaultRedis
 }
 
 // limitConnections keeps the connections of a flag's listener from exhausting the file descriptors.
 func limitConnections(flag string, l net.Listener, log *slog.Logger) net.Listener {
 	switch flag {
-	case "listen-peer-urls": // Package link limits these, and they must get through when clients are refused.
+	case "listen-peer-urls": // Package transport limits these, and they must get through when clients are refused.
 		return l
 	case "listen-metrics-urls":
 		return fdlimit.Monitors(l, log)
@@ -38,7 +38,7 @@ func limitConnections(flag string, l net.Listener, log *slog.Logger) net.Listene
 }
 
 // listen opens all listeners of the member; after an error none stays open.
-func (p *Config) listen(c *member.Config, log *slog.Logger) (err error) {
+func (c *Config) listen(mc *member.Config, log *slog.Logger) (err error) {
 	var open, peers []net.Listener
 	defer func() {
 		for _, l := range open {
@@ -60,22 +60,22 @@ func (p *Config) listen(c *member.Config, log *slog.Logger) (err error) {
 		urls []*url.URL
 		add  func(net.Listener, *url.URL)
 	}{
-		{"listen-peer-urls", p.PeerURLs, func(l net.Listener, _ *url.URL) { peers = append(peers, l) }},
-		{"listen-client-urls", distinctAddresses(p.ClientURLs), func(l net.Listener, u *url.URL) {
+		{"listen-peer-urls", c.PeerURLs, func(l net.Listener, _ *url.URL) { peers = append(peers, l) }},
+		{"listen-client-urls", distinctAddresses(c.ClientURLs), func(l net.Listener, u *url.URL) {
 			switch {
-			case isMixed(p.ClientURLs, u):
+			case isMixed(c.ClientURLs, u):
 				l = grpcserver.Mixed(l)
 			case !flagutil.IsSecure(u):
 				l = grpcserver.Plain(l)
 			}
-			c.Clients = append(c.Clients, l)
+			mc.Clients = append(mc.Clients, l)
 		}},
-		{"listen-client-http-urls", p.HTTPURLs, http(&c.Web)}, {"listen-metrics-urls", p.MetricsURLs, http(&c.HTTP)},
-		{"listen-redis-urls", p.RedisURLs, http(&c.Redis)},
+		{"listen-client-http-urls", c.HTTPURLs, http(&mc.Web)}, {"listen-metrics-urls", c.MetricsURLs, http(&mc.HTTP)},
+		{"listen-redis-urls", c.RedisURLs, http(&mc.Redis)},
 	} {
 		for _, u := range of.urls {
-			l, err := p.Socket.Listen(of.flag, u)
-			if errors.Is(err, syscall.EADDRINUSE) && p.byDefault(of.flag) {
+			l, err := c.Socket.Listen(of.flag, u)
+			if errors.Is(err, syscall.EADDRINUSE) && c.byDefault(of.flag) {
 				log.Warn("another program is listening at the default address: choose another one with --"+of.flag,
 					"address", u.Host, "missing", optionalListeners[of.flag])
 				continue
@@ -87,13 +87,13 @@ func (p *Config) listen(c *member.Config, log *slog.Logger) (err error) {
 			of.add(limitConnections(of.flag, l, log), u)
 		}
 	}
-	if c.Peer = listen.Merge(peers); p.WrapPeerListener != nil {
-		c.Peer = p.WrapPeerListener(c.Peer)
+	if mc.Peer = listen.Merge(peers); c.WrapPeerListener != nil {
+		mc.Peer = c.WrapPeerListener(mc.Peer)
 	}
 	return nil
 }
 
-// isMixed reports whether the clients that connect to the address of u have TLS or not, as they like.
+// isMixed reports whether the address of u is listed both with and without TLS.
 func isMixed(urls []*url.URL, u *url.URL) bool {
 	return u.Port() != "0" && !flagutil.IsUnix(u) &&
 		slices.ContainsFunc(urls, func(v *url.URL) bool { return v.Host == u.Host && v.Scheme != u.Scheme })

@@ -21,7 +21,7 @@ import (
 	"althing/server/telemetry"
 )
 
-// A Member member, with the files of its journal, which have to be closed after it.
+// A Member is a running member with its logger and log files.
 type Member struct {
 	*member.Member
 	Log     *slog.Logger
@@ -40,47 +40,48 @@ func (f closers) Close() error {
 	return errors.Join(errs...)
 }
 
-// Start makes the directory, listens and starts the member.
-func (p *Config) Start(ctx context.Context, outlets ...telemetry.Outlet) (_ *Member, err error) {
-	if err := flagutil.EnsureDir("data-dir", p.Dir); err != nil {
+// Start creates the data directory, opens the log files and the listeners, and starts the member. The log also goes to
+// the outlets. A Config can be started again after its member has been closed.
+func (c *Config) Start(ctx context.Context, outlets ...telemetry.Outlet) (_ *Member, err error) {
+	if err := flagutil.EnsureDir("data-dir", c.Dir); err != nil {
 		return nil, err
 	}
-	r := new(Member)
+	m := new(Member)
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, r.journal.Close())
+			err = errors.Join(err, m.journal.Close())
 		}
 	}()
-	for _, log := range p.LogFiles {
+	for _, log := range c.LogFiles {
 		f, err := log.open()
 		if err != nil {
 			return nil, err
 		}
-		r.journal = append(r.journal, f)
-		outlets = append(outlets, telemetry.Outlet{To: f, Format: p.LogFormat, Level: p.LogLevel})
+		m.journal = append(m.journal, f)
+		outlets = append(outlets, telemetry.Outlet{To: f, Format: c.LogFormat, Level: c.LogLevel})
 	}
-	c := p.Member
-	c.Dir = p.Dir
-	if c.Version == "" {
-		c.Version, _ = buildinfo.Read()
+	mc := c.Member
+	mc.Dir = c.Dir
+	if mc.Version == "" {
+		mc.Version, _ = buildinfo.Read()
 	}
-	c.Journal = telemetry.NewJournal(c.Name, outlets...)
-	r.Log = c.Journal.Log()
-	for _, text := range p.Warnings {
-		r.Log.Warn(text)
+	mc.Journal = telemetry.NewJournal(mc.Name, outlets...)
+	m.Log = mc.Journal.Log()
+	for _, text := range c.Warnings {
+		m.Log.Warn(text)
 	}
-	if err = p.selfSign(&c); err != nil {
+	if err = c.selfSign(&mc); err != nil {
 		return nil, err
 	}
-	if err = p.listen(&c, r.Log); err != nil {
+	if err = c.listen(&mc, m.Log); err != nil {
 		return nil, err
 	}
-	r.Member, err = member.Start(ctx, c)
-	return r, err
+	m.Member, err = member.Start(ctx, mc)
+	return m, err
 }
 
-// open opens the file, and makes its directory if that is missing. A file that is there may be in a directory
-// that this user cannot write to.
+// open opens the file, and creates its directory only if that fails: an existing file may be in a directory that this
+// user cannot write to.
 func (l *LogFile) open() (*telemetry.File, error) {
 	if f, err := telemetry.OpenFile(l.Name); err == nil {
 		return f, nil
@@ -96,12 +97,12 @@ func (l *LogFile) open() (*telemetry.File, error) {
 }
 
 // selfSign makes the certificates of --auto-tls and --peer-auto-tls, unless the directory has them.
-func (p *Config) selfSign(c *member.Config) error {
+func (c *Config) selfSign(mc *member.Config) error {
 	for _, side := range []struct {
 		name string
 		urls []*url.URL
 		tls  *member.TLS
-	}{{"client", slices.Concat(p.ClientURLs, p.HTTPURLs), &c.ClientTLS}, {"peer", p.PeerURLs, &c.PeerTLS}} {
+	}{{"client", slices.Concat(c.ClientURLs, c.HTTPURLs), &mc.ClientTLS}, {"peer", c.PeerURLs, &mc.PeerTLS}} {
 		if !side.tls.SelfSigned {
 			continue
 		}
@@ -109,7 +110,7 @@ func (p *Config) selfSign(c *member.Config) error {
 		for _, u := range side.urls {
 			hosts = append(hosts, u.Host)
 		}
-		info, err := transport.SelfCert(zap.NewNop(), filepath.Join(c.Dir, "fixtures", side.name), hosts, p.CertYears)
+		info, err := transport.SelfCert(zap.NewNop(), filepath.Join(mc.Dir, "fixtures", side.name), hosts, c.CertYears)
 		if err != nil {
 			return fmt.Errorf("make a certificate for %s: %w", strings.Join(hosts, ", "), err)
 		}
@@ -123,13 +124,13 @@ func (p *Config) selfSign(c *member.Config) error {
 const closeTimeout = 10 * time.Second
 
 // Close closes the member, and gives up after closeTimeout.
-func (r *Member) Close() error {
+func (m *Member) Close() error {
 	closed := make(chan error, 1)
-	go func() { closed <- r.Member.Close() }()
+	go func() { closed <- m.Member.Close() }()
 	select {
 	case err := <-closed:
 		return err
-	case <-r.Broken():
+	case <-m.Broken():
 		return nil // Err says why
 	case <-time.After(closeTimeout):
 		return fmt.Errorf("the member did not close within %v; acknowledged writes are safe in its log", closeTimeout)
@@ -137,4 +138,4 @@ func (r *Member) Close() error {
 }
 
 // CloseLogs closes the log files. It is separate from Close, so that the caller can log after the member has stopped.
-func (r *Member) CloseLogs() error { return r.journal.Close() }
+func (m *Member) CloseLogs() error { return m.journal.Close() }

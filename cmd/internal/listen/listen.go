@@ -14,7 +14,7 @@ import (
 	"althing/cmd/internal/flagutil"
 )
 
-// A Options says how to listen.
+// Options are the socket options SO_REUSEPORT and SO_REUSEADDR.
 type Options struct{ ReusePort, ReuseAddress bool }
 
 // control sets the options of a socket before it is bound.
@@ -23,7 +23,7 @@ func (o Options) control(_, _ string, c syscall.RawConn) (err error) {
 	return errors.Join(failed, err)
 }
 
-// listen opens a listener, and says in plain words why it cannot.
+// Listen opens the TCP or Unix socket of a URL. Its errors name the flag that the URL came from.
 func (o Options) Listen(flag string, u *url.URL) (net.Listener, error) {
 	if flagutil.IsUnix(u) {
 		return listenFile(flag, u.Host+u.Path)
@@ -49,7 +49,7 @@ func (o Options) Listen(flag string, u *url.URL) (net.Listener, error) {
 	return nil, fmt.Errorf("--%s: listen at %s: %w", flag, address, err)
 }
 
-// listenFile listens at the file of a socket, also if a program that was killed has left it there.
+// listenFile listens on a Unix socket. It replaces a stale socket file that a killed program left behind.
 func listenFile(flag, file string) (net.Listener, error) {
 	l, err := net.Listen("unix", file)
 	if errors.Is(err, syscall.EADDRINUSE) {

@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// Merge returns a listener with the connections of several ones.
+// Merge returns one listener that accepts the connections of all the given ones.
 func Merge(all []net.Listener) net.Listener {
 	if len(all) == 1 {
 		return all[0]
@@ -30,7 +30,7 @@ type accepted struct {
 	err  error
 }
 
-// accept hands over the connections of one listener until that is closed.
+// accept forwards the connections of one listener until it is closed.
 func (s *multiListener) accept(l net.Listener) {
 	for {
 		c, err := l.Accept()

@@ -4,7 +4,7 @@ package listen
 
 import "errors"
 
-// setReuse refuses what this system has no options for.
+// setReuse fails if an option is set, because this system has neither.
 func (o Options) setReuse(int) error {
 	if o.ReusePort || o.ReuseAddress {
 		return errors.New("--socket-reuse-port and --socket-reuse-address do not work on this system: leave them out")

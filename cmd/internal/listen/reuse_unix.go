@@ -4,7 +4,7 @@ package listen
 
 import "golang.org/x/sys/unix"
 
-// setReuse has a socket share its port or its address.
+// setReuse sets the options on a socket.
 func (o Options) setReuse(fd int) (err error) {
 	if o.ReusePort {
 		err = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEPORT, 1)

@@ -7,14 +7,14 @@ import (
 	"os"
 	"sync"
 	"syscall"
-	"time"
 
 	"althing/cmd/internal/faultinject"
 	"althing/internal/supervise"
 	"althing/server/dashboard"
 )
 
-// RunProcesses runs each member as a child, and starts it again if it dies.
+// RunProcesses runs each member as a child process, and restarts one that dies, until ctx ends. flags has the flags of
+// serve for each member of the layout, in its order.
 func (c *Cluster) RunProcesses(ctx context.Context, flags [][]string) error {
 	self, err := os.Executable()
 	if err != nil {
@@ -26,8 +26,9 @@ func (c *Cluster) RunProcesses(ctx context.Context, flags [][]string) error {
 	var group sync.WaitGroup
 	targets := make([]faultinject.Target, len(c.Members))
 	for i := range c.Members {
-		m := &childMember{ctx: ctx, fail: cancel, work: &group, child: &supervise.Child{Name: c.Members[i].Name, Path: self,
-			Lines: lines, Args: append([]string{"serve"}, flags[i]...)}}
+		child := &supervise.Child{Name: c.Members[i].Name, Path: self, Lines: lines,
+			Args: append([]string{"serve"}, flags[i]...)}
+		m := &childMember{ctx: ctx, fail: cancel, work: &group, child: child}
 		targets[i] = m
 		m.start()
 	}
@@ -54,105 +55,102 @@ func (c *Cluster) RunProcesses(ctx context.Context, flags [][]string) error {
 	return nil
 }
 
-// awaitStarted returns true once all children have begun.
+// awaitStarted waits until all members are ready. It returns false if ctx ends first.
 func (c *Cluster) awaitStarted(ctx context.Context) bool {
 	for _, m := range c.Members {
-		for checkReady(ctx, m.Metrics) != nil {
-			select {
-			case <-time.After(100 * time.Millisecond):
-			case <-ctx.Done():
-				return false
-			}
+		if awaitReady(ctx, m.Metrics) != nil {
+			return false
 		}
 	}
 	return true
 }
 
-// An childMember is a member that is a process of its own.
+// A childMember runs as a supervised child process, which can be stopped or paused.
 type childMember struct {
 	child *supervise.Child
-	ctx   context.Context // ends with the program
-	fail  func(error)
-	work  *sync.WaitGroup
+	ctx   context.Context // ends with the cluster
+	fail  func(error)     // stops the cluster
+	work  *sync.WaitGroup // counts the running supervisors
 
-	busy   sync.Mutex         // one action at a time
-	mu     sync.Mutex         // of what follows
-	end    context.CancelFunc // of the child; nil: it is stopped
-	done   chan struct{}      // closed when it has ended
+	busy sync.Mutex // serializes actions
+
+	mu     sync.Mutex         // guards the fields below
+	end    context.CancelFunc // stops the child; nil while stopped
+	done   chan struct{}      // closed when the child has exited
 	paused bool
 }
 
 // start starts the process, unless it runs.
-func (o *childMember) start() {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.end != nil || o.ctx.Err() != nil {
+func (m *childMember) start() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.end != nil || m.ctx.Err() != nil {
 		return
 	}
-	ctx, end := context.WithCancel(o.ctx)
+	ctx, end := context.WithCancel(m.ctx)
 	done := make(chan struct{})
-	o.end, o.done, o.paused = end, done, false
-	o.work.Go(func() {
+	m.end, m.done, m.paused = end, done, false
+	m.work.Go(func() {
 		defer close(done)
-		if err := o.child.Run(ctx); err != nil {
-			o.fail(err)
+		if err := m.child.Run(ctx); err != nil {
+			m.fail(err)
 		}
 	})
 }
 
-func (o *childMember) Condition() dashboard.Broken {
-	o.mu.Lock()
-	defer o.mu.Unlock()
+func (m *childMember) Condition() dashboard.Broken {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	switch {
-	case o.end == nil:
+	case m.end == nil:
 		return dashboard.Broken{State: "stopped", Actions: []string{"start"}}
-	case o.paused:
+	case m.paused:
 		return dashboard.Broken{State: "paused", Actions: []string{"stop", "resume"}}
 	}
 	return dashboard.Broken{Actions: []string{"stop", "pause"}}
 }
 
-func (o *childMember) Do(_ context.Context, action string) error {
-	o.busy.Lock()
-	defer o.busy.Unlock()
-	o.mu.Lock()
-	end, done := o.end, o.done
-	o.mu.Unlock()
+func (m *childMember) Do(_ context.Context, action string) error {
+	m.busy.Lock()
+	defer m.busy.Unlock()
+	m.mu.Lock()
+	end, done := m.end, m.done
+	m.mu.Unlock()
 	switch {
 	case action == "start":
-		o.start()
+		m.start()
 	case end == nil:
-		return faultinject.Unsupported(o.child.Name, action)
+		return faultinject.Unsupported(m.child.Name, action)
 	case action == "stop":
 		end()
 		<-done
-		o.setState(nil, false)
+		m.setState(nil, false)
 	case action == "pause":
-		if err := o.child.Signal(syscall.SIGSTOP); err != nil {
+		if err := m.child.Signal(syscall.SIGSTOP); err != nil {
 			return err
 		}
-		o.setState(end, true)
+		m.setState(end, true)
 	case action == "resume":
-		if err := o.child.Signal(syscall.SIGCONT); err != nil {
+		if err := m.child.Signal(syscall.SIGCONT); err != nil {
 			return err
 		}
-		o.setState(end, false)
+		m.setState(end, false)
 	default:
-		return faultinject.Unsupported(o.child.Name, action)
+		return faultinject.Unsupported(m.child.Name, action)
 	}
 	return nil
 }
 
-func (o *childMember) setState(end context.CancelFunc, paused bool) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.end, o.paused = end, paused
+func (m *childMember) setState(end context.CancelFunc, paused bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.end, m.paused = end, paused
 }
 
-func (o *childMember) Heal(ctx context.Context) error {
-	if o.Condition().State == "paused" {
-		return o.Do(ctx, "resume")
+func (m *childMember) Heal(ctx context.Context) error {
+	if m.Condition().State == "paused" {
+		return m.Do(ctx, "resume")
 	}
-	o.start()
+	m.start()
 	return nil
 }

@@ -27,7 +27,7 @@ type Cluster struct {
 	Started func(dashboardURL string)
 }
 
-// markFounded remembers that all members have been started.
+// markFounded records that all members have been started. From then on, a missing data directory means lost data.
 func (c *Cluster) markFounded() error {
 	if c.Founded {
 		return nil
@@ -38,22 +38,15 @@ func (c *Cluster) markFounded() error {
 
 // reportReady prints when all members are ready, or which one is not.
 func (c *Cluster) reportReady(ctx context.Context) {
-	limit := readyTimeout + 4*time.Duration(c.Confirmations)*c.BlockTime // it answers when a request was confirmed
+	// With proof of work, a member is ready only after a request has been confirmed.
+	limit := readyTimeout + 4*time.Duration(c.Confirmations)*c.BlockTime
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	began := time.Now()
 	errs := make([]error, len(c.Members))
 	var group sync.WaitGroup
 	for i, m := range c.Members {
-		group.Go(func() {
-			for errs[i] = checkReady(ctx, m.Metrics); errs[i] != nil && ctx.Err() == nil; errs[i] = checkReady(ctx, m.Metrics) {
-				select {
-				case <-time.After(100 * time.Millisecond):
-				case <-ctx.Done():
-					return
-				}
-			}
-		})
+		group.Go(func() { errs[i] = awaitReady(ctx, m.Metrics) })
 	}
 	group.Wait()
 	for i, err := range errs {
@@ -65,6 +58,21 @@ func (c *Cluster) reportReady(ctx context.Context) {
 		}
 	}
 	fmt.Fprintf(c.Out, "Ready after %v.\n", time.Since(began).Round(10*time.Millisecond))
+}
+
+// awaitReady polls a member until it is ready. If ctx ends first, it returns the member's last error.
+func awaitReady(ctx context.Context, address string) error {
+	for {
+		err := checkReady(ctx, address)
+		if err == nil || ctx.Err() != nil {
+			return err
+		}
+		select {
+		case <-time.After(100 * time.Millisecond):
+		case <-ctx.Done():
+			return err
+		}
+	}
 }
 
 func checkReady(ctx context.Context, address string) error {

@@ -18,10 +18,10 @@ import (
 	"althing/server/dashboard"
 )
 
-// dashboardTimeout is when a member counts as gone for the page.
+// dashboardTimeout is how long the dashboard waits for a member before it shows it as down.
 const dashboardTimeout = time.Second
 
-// serveDashboard serves the page of the cluster, with buttons that break it, until ctx ends. It returns the address.
+// serveDashboard serves the dashboard, with its fault injection controls, until ctx ends. It returns the URL.
 func (c *Cluster) serveDashboard(ctx context.Context, targets []faultinject.Target) (string, error) {
 	var places []dashboard.Place
 	var members []faultinject.Member
@@ -34,7 +34,7 @@ func (c *Cluster) serveDashboard(ctx context.Context, targets []faultinject.Targ
 	if err != nil {
 		return "", err
 	}
-	host, _, _ := net.SplitHostPort(c.Members[0].Client) // it was checked
+	host, _, _ := net.SplitHostPort(c.Members[0].Client) // listenForDashboard has parsed it.
 	names := func() []string { return []string{host} }
 	p := dashboard.New(dashboard.Options{Places: func() []dashboard.Place { return places },
 		Client: &http.Client{Timeout: dashboardTimeout}, Names: names, Control: injector,
@@ -47,7 +47,7 @@ func (c *Cluster) serveDashboard(ctx context.Context, targets []faultinject.Targ
 	}}))
 	mux.Handle("GET /{$}", http.RedirectHandler(dashboard.Path, http.StatusFound))
 	s := &http.Server{Handler: mux, ReadHeaderTimeout: dashboardTimeout}
-	go func() { _ = s.Serve(fdlimit.Clients(l, slog.Default())) }() // it ends with the program
+	go func() { _ = s.Serve(fdlimit.Clients(l, slog.Default())) }() // Serve returns when ctx ends.
 	context.AfterFunc(ctx, func() {
 		injector.Close()
 		p.Close()
@@ -56,19 +56,19 @@ func (c *Cluster) serveDashboard(ctx context.Context, targets []faultinject.Targ
 	return "http://" + l.Addr().String() + dashboard.Path, nil
 }
 
-// listenForDashboard listens at the last port before those of the second member, or at any if that is in use.
+// listenForDashboard listens on the port just below the second member's, or on any free port if that one is in use.
 func listenForDashboard(client string) (net.Listener, error) {
 	host, text, err := net.SplitHostPort(client)
 	if err != nil {
 		return nil, err
 	}
-	port, _ := strconv.Atoi(text) // it is that of a listener
+	port, _ := strconv.Atoi(text) // The layout has it from a listener.
 	if l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port+PortStep-1))); err == nil {
 		return l, nil
 	}
 	l, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
 	if err != nil {
-		return nil, fmt.Errorf("listen for the page: %w", err)
+		return nil, fmt.Errorf("listen for the dashboard: %w", err)
 	}
 	return l, nil
 }

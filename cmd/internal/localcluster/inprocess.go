@@ -14,27 +14,28 @@ import (
 	"althing/server/telemetry"
 )
 
-// An inProcessMember is a member that runs in this process.
+// An inProcessMember runs in this process, so faults can be injected into its network and its disk.
 type inProcessMember struct {
 	config  *instance.Config
 	outlet  telemetry.Outlet
 	network *faultinject.Partitioner
 	disk    faultinject.SlowDisk
-	failed  chan<- *instance.Member // gets one that cannot go on
+	failed  chan<- *instance.Member // receives the member if it fails
 
-	busy        sync.Mutex       // one action at a time
-	closed      bool             // it starts no more; of busy
-	mu          sync.Mutex       // of what follows
-	m           *instance.Member // nil: it is stopped
-	gone        chan struct{}
+	busy   sync.Mutex // serializes start and stop, and guards closed
+	closed bool       // the member must not start again
+
+	mu          sync.Mutex       // guards the fields below
+	m           *instance.Member // nil while stopped
+	gone        chan struct{}    // closed when m is stopped
 	partitioned bool
 }
 
-func newInProcessMember(p *instance.Config, outlet telemetry.Outlet, failed chan<- *instance.Member) *inProcessMember {
-	i := &inProcessMember{config: p, outlet: outlet, network: faultinject.NewPartitioner(), failed: failed}
-	p.WrapPeerListener = i.network.WrapListener
-	p.Member.Dial = i.network.Dial
-	p.Member.Disk = i.disk.Wrap
+func newInProcessMember(c *instance.Config, outlet telemetry.Outlet, failed chan<- *instance.Member) *inProcessMember {
+	i := &inProcessMember{config: c, outlet: outlet, network: faultinject.NewPartitioner(), failed: failed}
+	c.WrapPeerListener = i.network.WrapListener
+	c.Member.Dial = i.network.Dial
+	c.Member.Disk = i.disk.Wrap
 	return i
 }
 
@@ -79,7 +80,7 @@ func (i *inProcessMember) stop() error {
 	return err
 }
 
-// end stops the member for good.
+// close stops the member, and prevents further starts.
 func (i *inProcessMember) close() error {
 	i.busy.Lock()
 	i.closed = true
@@ -141,8 +142,8 @@ func (c *Cluster) RunInProcess(ctx context.Context, configs []*instance.Config) 
 	outlet := telemetry.Outlet{To: c.Log, Format: telemetry.Text, Level: level}
 	failed := make(chan *instance.Member, len(configs))
 	members, targets := make([]*inProcessMember, len(configs)), make([]faultinject.Target, len(configs))
-	for i, p := range configs {
-		members[i] = newInProcessMember(p, outlet, failed)
+	for i, config := range configs {
+		members[i] = newInProcessMember(config, outlet, failed)
 		targets[i] = members[i]
 	}
 	each := func(f func(i int) error) error {

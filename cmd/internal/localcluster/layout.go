@@ -34,28 +34,28 @@ const (
 	maxPortTries = 100
 )
 
-// A Layout is the description that up keeps in the cluster's directory.
+// A Layout describes the members of a local cluster. It is stored as JSON in the cluster's directory.
 type Layout struct {
 	Format  int      `json:"format"`
 	Token   string   `json:"token"`
 	Founded bool     `json:"founded"` // all members have been started
 	Members []Member `json:"members"`
-	// Protocol is what they speak; "" is raft.
+	// Protocol is "" for raft.
 	Protocol string           `json:"protocol,omitempty"`
 	Quorums  flagutil.Quorums `json:"quorums,omitempty"`
-	// BlockTime and Confirmations are those of serve, where members seal blocks.
+	// BlockTime and Confirmations are the flags of serve, for proof of work.
 	BlockTime     time.Duration `json:"blockTime,omitempty"` // in nanoseconds
 	Confirmations int           `json:"confirmations,omitempty"`
-	// Keys are the public keys of the members, where they sign: NAME=KEY.
+	// Keys are the public keys of the members as NAME=KEY, for Byzantine protocols.
 	Keys []string `json:"keys,omitempty"`
-	// Operator is the public key of the one in operatorFile, who may change the members.
+	// Operator is the public key that belongs to OperatorKeyFile.
 	Operator string `json:"operator,omitempty"`
 }
 
-// A Member has the addresses of a member on this machine.
+// A Member has the name and the addresses of one member, each as host:port.
 type Member struct {
 	Name    string `json:"name"`
-	Client  string `json:"client"` // host:port, like the others
+	Client  string `json:"client"`
 	Peer    string `json:"peer"`
 	Metrics string `json:"metrics"`
 	Redis   string `json:"redis,omitempty"` // if the protocol has that API
@@ -83,6 +83,7 @@ func LoadLayout(dir string) (*Layout, error) {
 	return c, nil
 }
 
+// Save writes the layout to a directory, atomically.
 func (c *Layout) Save(dir string) error {
 	b, err := json.MarshalIndent(c, "", "  ")
 	if err != nil {
@@ -91,11 +92,13 @@ func (c *Layout) Save(dir string) error {
 	return member.WriteFile(filepath.Join(dir, LayoutFile), append(b, '\n'))
 }
 
+// ProtocolName returns the name of the cluster's protocol.
 func (c *Layout) ProtocolName() string { return cmp.Or(c.Protocol, raft.Protocol.Name) }
 
-// place finds free ports for so many members.
+// AssignPorts adds nodes members, each with count consecutive free ports. The first member starts at port, and the
+// others at multiples of PortStep above it, skipping those in use. With port 0, any free ports are taken.
 func (c *Layout) AssignPorts(host string, port, nodes, count int) error {
-	var held []net.Listener // until all are found, so that none is found twice
+	var held []net.Listener // They stay open until the end, so that no port is assigned twice.
 	defer func() {
 		for _, l := range held {
 			l.Close()
@@ -122,7 +125,7 @@ func (c *Layout) AssignPorts(host string, port, nodes, count int) error {
 	return nil
 }
 
-// makeKeys gives each member a key to sign with.
+// CreateKeys creates the signing keys of the members and of an operator, and records their public keys.
 func (c *Layout) CreateKeys(dir string) error {
 	for _, m := range c.Members {
 		own := filepath.Join(dir, m.Name)
@@ -140,7 +143,7 @@ func (c *Layout) CreateKeys(dir string) error {
 	return err
 }
 
-// listenOnPorts listens on a port and those after it, count in all; on any if it is 0.
+// listenOnPorts listens on count consecutive ports, or on any free ones if port is 0.
 func listenOnPorts(host string, port, count int) (ls []net.Listener, err error) {
 	for i := range count {
 		p := port

@@ -2,7 +2,7 @@
 // systems (github.com/jepsen-io/maelstrom), run what this house runs: it speaks
 // the protocol of that workbench, in which a node is a program that reads
 // messages on standard input and writes messages on standard output, one JSON
-// object a line, and in which the workbench is network, client and judge.
+// object a line, and in which the workbench is network, client and checker.
 //
 // With its launcher and this program in one place, a test is
 //
@@ -13,7 +13,7 @@
 //
 //	node      one running program; init tells it its name and those of all
 //	client    whoever sends a request with a msg_id, and awaits an answer to it
-//	workload  which requests there are, and what their answers promise
+//	workload  which requests there are, and what their answers guarantee
 //	error     an answer with a code; a definite one says that nothing was done
 //	          and never will be, an indefinite one that nobody knows
 //

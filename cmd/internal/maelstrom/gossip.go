@@ -13,7 +13,7 @@ import (
 const (
 	// gossipEvery is how often a peer is told what it has not acknowledged.
 	gossipEvery = 100 * time.Millisecond
-	// gossipKept is how many changes are kept for peers that are cut off; one
+	// gossipKept is how many changes are kept for peers that are partitioned; one
 	// further behind is sent the whole state.
 	gossipKept = 4096
 )

@@ -20,7 +20,7 @@ type message struct {
 	bad error // a field is of the wrong type: JSON, but not what we speak
 }
 
-// A body is what a message bears: of all types together, since few fields of
+// A body is the payload of a message: of all types together, since few fields of
 // one name differ. Values of clients stay JSON.
 type body struct {
 	Type      string   `json:"type"`

@@ -16,7 +16,7 @@ import (
 var Workloads = []string{"lin-kv", "kafka", "txn-list-append", "txn-rw-register", "broadcast", "g-set", "g-counter",
 	"pn-counter", "echo", "unique-ids"}
 
-// Ordered reports whether a workload runs a protocol that promises a total order.
+// Ordered reports whether a workload runs a protocol that guarantees a total order.
 func Ordered(workload string) bool {
 	return slices.Contains([]string{"lin-kv", "kafka", "txn-list-append", "txn-rw-register"}, workload)
 }
@@ -29,7 +29,7 @@ type Options struct {
 	Workload string // one of Workloads
 
 	// Protocol is what broadcast and the Ordered workloads run; for the latter it
-	// must promise a total order. Others need none.
+	// must guarantee a total order. Others need none.
 	Protocol process.Protocol
 	// Config is what its process is told; Self is filled in.
 	Config process.Config

@@ -29,7 +29,7 @@ type Subject struct {
 	Words    string   `json:"words"`    // what its terms mean
 	Messages string   `json:"messages"` // who sends which, and when
 	Steps    []string `json:"steps"`
-	Liars    bool     `json:"liars"` // it survives replicas that lie
+	Liars    bool     `json:"liars"` // it tolerates Byzantine replicas
 	Store    bool     `json:"store"` // each replica answers by itself
 }
 

@@ -1,4 +1,5 @@
-// Package playground lets people play with a protocol: whoever asks says what was done so far, and gets what came of it.
+// Package playground lets people step through a protocol. A request lists the actions so far, and the response
+// describes the state that they lead to.
 //
 // The server remembers nothing. A page sends all actions since the start, which are played anew on a World. So to go
 // back is to send fewer of them, and a link can hold a whole play. What the page shows comes from the contract of

@@ -38,7 +38,7 @@ var (
 	Sim     = Set{protocol.All, none}
 	Explore = Set{protocol.Steppable, none}
 	FLP     = Set{protocol.All, func(f process.Facts) string {
-		return unless(f.Order.One(), "it promises no order of all requests: FLP says nothing about it")
+		return unless(f.Order.One(), "it guarantees no order of all requests: FLP says nothing about it")
 	}}
 	Compare = Set{protocol.All, func(f process.Facts) string {
 		return unless(f.Serves() || f.Stores, "it serves no key-value workload")

@@ -14,14 +14,14 @@ import (
 	"althing/server/member"
 )
 
-// protocolTimeout bounds the question for the protocol of the source.
+// protocolTimeout bounds the request for the source's protocol.
 const protocolTimeout = 3 * time.Second
 
 // MigrateCommand copies a running cluster to another one.
 type MigrateCommand struct {
 	From []string `required:"" placeholder:"URL"`
 	To   []string `default:"http://localhost:2379" placeholder:"URL"`
-	Once bool     `help:"End as soon as everything is copied. No client may write to the old cluster meanwhile."`
+	Once bool     `help:"Exit as soon as everything is copied. No client may write to the old cluster meanwhile."`
 
 	FromUser     string `env:"ALTHING_FROM_USER" placeholder:"NAME:PASSWORD"`
 	FromPassword string `env:"ALTHING_FROM_PASSWORD" placeholder:"PASSWORD" help:"Password of --from-user."`
@@ -72,7 +72,7 @@ func (m *MigrateCommand) Run(to *terminal.Output) (err error) {
 	defer func() { err = errors.Join(err, os.RemoveAll(scratch)) }()
 	signalled, stop := terminal.Interrupted()
 	defer stop()
-	o := migrate.Options{From: from, To: into, Scratch: scratch, Switch: signalled.Done(), Told: m.tell(to),
+	o := migrate.Options{From: from, To: into, Scratch: scratch, Switch: signalled.Done(), Told: m.progress(to),
 		Protocol: m.protocol(source)}
 	if m.Once {
 		now := make(chan struct{})
@@ -128,7 +128,7 @@ func (m *MigrateCommand) report(to *terminal.Output, r *migrate.Result) (err err
 	return err
 }
 
-// protocol returns the protocol of the cluster to copy, or "" if no member says it, as with etcd.
+// protocol returns the protocol of the source, or "" if no member reports one, as with etcd.
 func (m *MigrateCommand) protocol(f *connect.Flags) string {
 	client, err := f.HTTP(protocolTimeout)
 	if err != nil {
@@ -146,8 +146,8 @@ func (m *MigrateCommand) protocol(f *connect.Flags) string {
 	return ""
 }
 
-// tell returns what prints the progress, once a second at most.
-func (m *MigrateCommand) tell(to *terminal.Output) func(migrate.Progress) {
+// progress returns a function that prints the progress, at most once per second.
+func (m *MigrateCommand) progress(to *terminal.Output) func(migrate.Progress) {
 	var last time.Time
 	var following bool
 	return func(p migrate.Progress) {

@@ -17,8 +17,8 @@ import (
 	"althing/server/member"
 )
 
-// RestoreCommand makes the directory of a founder from a backup. Its flags are those of
-// `etcdutl snapshot restore`.
+// RestoreCommand is "althing restore", which creates the data directory of a founding member from a backup. Its flags
+// are those of "etcdutl snapshot restore".
 type RestoreCommand struct {
 	File string `arg:""`
 
@@ -135,7 +135,7 @@ func afterRestore(c *member.Restoration, done *member.Restored) string {
 	return text + "Then start althing serve with the same --name, --data-dir and --initial-cluster.\n"
 }
 
-// restoration checks the flags.
+// restoration validates the flags.
 func (r *RestoreCommand) restoration() (*member.Restoration, error) {
 	if r.MarkCompacted && r.BumpRevision != nil && *r.BumpRevision == 0 && r.MinRevision == 0 {
 		return nil, terminal.Wrong("mark-compacted", true, "expected with --bump-revision above 0")

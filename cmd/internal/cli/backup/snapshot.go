@@ -11,6 +11,7 @@ import (
 	"althing/server/kv"
 )
 
+// SnapshotCommands are the subcommands of "althing snapshot".
 type SnapshotCommands struct {
 	Status snapshotStatus `cmd:"" help:"Print the contents of a backup."`
 }
@@ -29,8 +30,7 @@ func (snapshotStatus) FlagHelp() map[string]string {
 	}
 }
 
-// A Summary is the summary of a backup. The first five fields are those of
-// `etcdutl snapshot status -w json`.
+// A Summary describes a backup. The first five fields are those of "etcdutl snapshot status -w json".
 type Summary struct {
 	Hash      uint32   `json:"hash"`
 	Revision  int64    `json:"revision"`
@@ -46,7 +46,7 @@ type Summary struct {
 	Warning   string   `json:"warning,omitempty"`
 }
 
-// Run prints it.
+// Run prints the summary.
 func (s *snapshotStatus) Run(to *terminal.Output) error {
 	c, err := s.read()
 	if err != nil {

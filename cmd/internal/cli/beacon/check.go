@@ -159,7 +159,7 @@ func (c *Check) chain(described []beacon.Chain) (_ *beacon.Chain, builtIn bool, 
 	return &described[0], builtIn, nil
 }
 
-// verify judges the rounds on all processors. It returns an error if one cannot be judged.
+// verify checks the rounds on all processors. It returns an error if one cannot be checked.
 func verify(chain *beacon.Chain, rounds []beacon.Round) ([]round, error) {
 	found, errs := make([]round, len(rounds)), make([]error, len(rounds))
 	var wg sync.WaitGroup

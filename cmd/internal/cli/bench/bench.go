@@ -12,6 +12,7 @@ import (
 	"althing/internal/terminal"
 )
 
+// Command is "althing bench".
 type Command struct {
 	Workload  string   `arg:"" enum:"put,get,get-serializable,mixed,watch,txn,range,lease"`
 	Endpoints []string `default:"127.0.0.1:2379" help:"Client addresses of the servers."`
@@ -44,8 +45,7 @@ func (Command) FlagHelp() map[string]string {
 	}
 }
 
-// Run asks for work and prints how it went. A request that failed makes a bad
-// answer.
+// Run generates the load and prints the results. It returns an error if any request failed.
 func (b *Command) Run(to *terminal.Output) error {
 	for _, v := range []struct {
 		flag  string
@@ -88,7 +88,7 @@ func (b *Command) Run(to *terminal.Output) error {
 	}
 	ctx, stop := terminal.Interrupted()
 	defer stop()
-	// It shares the machine with what it measures, and keeps little in memory.
+	// The generator may share its CPUs with the servers, and its heap is small, so collect less often.
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
 	r, err := load.Run(ctx, o, progress)
 	if progress != nil {

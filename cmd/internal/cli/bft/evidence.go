@@ -14,6 +14,7 @@ import (
 	"althing/server/evidence"
 )
 
+// EvidenceCommand is "althing evidence".
 type EvidenceCommand struct {
 	Paths      []string            `arg:"" name:"path" placeholder:"PATH"`
 	MemberKeys flagutil.MemberKeys `placeholder:"NAME=KEY,..."`
@@ -23,17 +24,16 @@ type EvidenceCommand struct {
 // FlagHelp implements terminal.FlagHelper.
 func (EvidenceCommand) FlagHelp() map[string]string {
 	return map[string]string{
-		"path": "A file with a proof, or the data directory of a member or of althing up.",
-		"member-keys": "Public keys that you know to be those of the members: NAME=KEY, with commas between them, " +
-			"as for serve.",
-		"output": "text or json.",
+		"path":        "An evidence file, or the data directory of a member or of althing up.",
+		"member-keys": "Trusted public keys of the members: NAME=KEY,NAME=KEY, as for serve.",
+		"output":      "text or json.",
 	}
 }
 
-// Help says what a proof is worth.
+// Help explains what evidence proves.
 func (EvidenceCommand) Help() string {
-	return `In a cluster whose members may lie, a member that finds two signed statements of another that contradict
-each other keeps them as a file. This command checks such files. It needs no running member, and believes none:
+	return `In a Byzantine cluster, a member that finds two contradictory statements signed by another member keeps
+them in a file, as evidence of equivocation. This command verifies such files offline, trusting no member:
 
   althing evidence n1
   althing evidence --member-keys n1=KEY,n2=KEY,n3=KEY,n4=KEY replica-2.json
@@ -44,12 +44,12 @@ members.
 It exits with 0 if all proofs hold, or there are none, 1 if one does not hold, and 2 if a file cannot be understood.`
 }
 
-// A Verdict is what is said of one file.
+// A Verdict is the result for one file, as printed with --output=json.
 type Verdict struct {
 	File  string          `json:"file"`
 	Holds bool            `json:"holds"`
 	Liar  string          `json:"liar,omitempty"`
-	Key   *signing.Public `json:"key,omitempty"` // of the liar
+	Key   *signing.Public `json:"key,omitempty"` // of the Byzantine member
 	Lie   string          `json:"lie,omitempty"`
 	Error string          `json:"error,omitempty"` // why it does not hold, or cannot be understood
 
@@ -60,7 +60,7 @@ type Verdict struct {
 	FoundAt  time.Time `json:"foundAt,omitzero"`
 }
 
-// Run checks each file, and ends with the worst verdict.
+// Run verifies each file, and exits with the worst verdict.
 func (c *EvidenceCommand) Run(to *terminal.Output) error {
 	all, worst := []Verdict{}, error(nil)
 	for _, path := range c.Paths {
@@ -69,7 +69,7 @@ func (c *EvidenceCommand) Run(to *terminal.Output) error {
 			return terminal.Ending(err, terminal.ExitUsage)
 		}
 		if len(files) == 0 && c.Output == "text" {
-			fmt.Fprintf(to.Out, "%s: no proof that a member lied\n", path)
+			fmt.Fprintf(to.Out, "%s: no equivocation evidence\n", path)
 		}
 		for _, name := range files {
 			v, err := c.check(name)
@@ -80,7 +80,7 @@ func (c *EvidenceCommand) Run(to *terminal.Output) error {
 				worst = errors.New("a proof does not hold")
 			}
 			if all = append(all, v); c.Output == "text" {
-				c.tell(to, &v)
+				c.print(to, &v)
 			}
 		}
 	}
@@ -90,8 +90,8 @@ func (c *EvidenceCommand) Run(to *terminal.Output) error {
 	return worst
 }
 
-// findEvidence returns the files with proofs at a path: a file, the data directory of a member, the evidence in it, or
-// the data directory of althing up.
+// findEvidence returns the evidence files at a path: a file, a member's data directory, the evidence directory in it,
+// or the data directory of althing up.
 func findEvidence(path string) (files []string, err error) {
 	info, err := os.Stat(path)
 	if path == "-" || err == nil && !info.IsDir() {
@@ -126,7 +126,7 @@ func findEvidence(path string) (files []string, err error) {
 		}
 	}
 	if members == 0 {
-		return nil, fmt.Errorf("%s has no data of a member: name a file with a proof, or a member's data directory",
+		return nil, fmt.Errorf("%s has no data of a member: name an evidence file, or a member's data directory",
 			path)
 	}
 	return files, nil
@@ -144,7 +144,7 @@ func (c *EvidenceCommand) check(name string) (Verdict, error) {
 	f, err := evidence.Read(name)
 	if err == nil {
 		v.Protocol, v.Cluster, v.Group, v.FoundBy, v.FoundAt = f.Protocol, f.Cluster, f.Group, f.FoundBy, f.FoundAt
-		err = c.judge(f, &v)
+		err = c.verify(f, &v)
 	}
 	if err != nil {
 		v.Error = err.Error()
@@ -153,8 +153,8 @@ func (c *EvidenceCommand) check(name string) (Verdict, error) {
 	return v, err
 }
 
-// judge checks what a file proves, and whether the liar's key is the one that the user knows.
-func (c *EvidenceCommand) judge(f *evidence.File, v *Verdict) error {
+// verify checks what a file proves, and that the accused key is the one in --member-keys.
+func (c *EvidenceCommand) verify(f *evidence.File, v *Verdict) error {
 	p, ok := protocol.Find(f.Protocol)
 	if !ok {
 		return fmt.Errorf("this release has no protocol %q", f.Protocol)
@@ -170,8 +170,8 @@ func (c *EvidenceCommand) judge(f *evidence.File, v *Verdict) error {
 	return nil
 }
 
-// tell prints the verdict on a file.
-func (c *EvidenceCommand) tell(to *terminal.Output, v *Verdict) {
+// print prints the verdict on a file.
+func (c *EvidenceCommand) print(to *terminal.Output, v *Verdict) {
 	if !v.Holds {
 		fmt.Fprintf(to.Out, "%s: %s\n", v.File, v.Error)
 		return

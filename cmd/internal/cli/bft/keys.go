@@ -11,6 +11,7 @@ import (
 	"althing/internal/terminal"
 )
 
+// KeysCommands are the subcommands of "althing keys".
 type KeysCommands struct {
 	New  newKeyCommand  `cmd:"" help:"Create a member's private key, and print its public key."`
 	Show showKeyCommand `cmd:"" help:"Print the public key of a private key."`
@@ -20,7 +21,7 @@ type newKeyCommand struct {
 	File string `arg:"" help:"File to write the private key to; it must not exist."`
 }
 
-// Run creates a key. A key that exists stays.
+// Run creates a key. It never overwrites one.
 func (c *newKeyCommand) Run(to *terminal.Output) error {
 	if err := os.MkdirAll(filepath.Dir(c.File), 0o700); err != nil {
 		return err

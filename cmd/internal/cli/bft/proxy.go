@@ -18,6 +18,7 @@ import (
 	"althing/server/telemetry"
 )
 
+// ProxyCommand is "althing proxy".
 type ProxyCommand struct {
 	Endpoints []string `required:"" placeholder:"HOST:PORT"`
 	Listen    string   `default:"127.0.0.1:2379" placeholder:"HOST:PORT"`
@@ -33,10 +34,10 @@ type ProxyCommand struct {
 func (ProxyCommand) FlagHelp() map[string]string {
 	return map[string]string{
 		"endpoints": "One client address of each member of the cluster.",
-		"listen": "Address to serve clients at. They trust the proxy, and it signs for them: keep it on their own " +
+		"listen": "Address to serve clients at. They trust the proxy, and it signs for them, so run it on their " +
 			"machine.",
-		"operator-key": "File with the private key of an operator: the proxy then takes etcdctl member add, remove " +
-			"and update. The members know its public key by their --operator-keys.",
+		"operator-key": "File with an operator's private key, which enables etcdctl member add, remove and update. " +
+			"The members must list its public key in --operator-keys.",
 		"log-level":                      "Lowest level to log: debug, info, warn or error.",
 		"watch-progress-notify-interval": "Time between two progress notifications to a watcher without events.",
 	}
@@ -115,6 +116,6 @@ const (
 	maxRequestBytes = 64 << 20
 	// listTimeout bounds the linearizable read of the member list, which never ends without a quorum.
 	listTimeout = 15 * time.Second
-	// pingMin is how often a client may ask whether the proxy lives, as it may ask a member.
+	// pingMin is the shortest interval between a client's keepalive pings, as at a member.
 	pingMin = 5 * time.Second
 )

@@ -15,8 +15,8 @@ import (
 type corruptionCommand struct {
 	Stakes   []money `default:"100k,100k,100k,100k" help:"Stake of each operator, separated by commas."`
 	Weights  []int   `placeholder:"N" help:"Weight of each operator in the median (default: equal)."`
-	Slashed  percent `default:"100%" help:"Part of its stake that a liar expects to lose."`
-	Income   money   `default:"0" help:"Future income that each liar loses."`
+	Slashed  percent `default:"100%" help:"Share of its stake that a corrupt operator expects to lose."`
+	Income   money   `default:"0" help:"Future income that each corrupt operator loses."`
 	Failures *int    `short:"f" placeholder:"N"`
 	Sources  []money `placeholder:"AMOUNT" help:"Cost of falsifying each source, separated by commas."`
 	Profit   *money  `placeholder:"AMOUNT" help:"What the attacker gains if it succeeds."`
@@ -26,7 +26,7 @@ type corruptionCommand struct {
 // FlagHelp implements terminal.FlagHelper.
 func (corruptionCommand) FlagHelp() map[string]string {
 	return map[string]string{
-		"failures": "Number of liars that the protocol tolerates (default: the most that are possible).",
+		"failures": "Number of Byzantine operators that the protocol tolerates (default: the most that are possible).",
 	}
 }
 
@@ -39,7 +39,8 @@ func (corruptionCommand) Help() string {
   althing calc corruption --stakes 900k,500k,500k,400k --weights 4,3,3,2 -o json
 
 An operator's price is what it loses by lying: the slashed part of its stake, and its future income. The
-guarantees of a protocol for f liars end with f+1. A median of all reports moves with half of the weight.` +
+guarantees of a protocol for f Byzantine operators end with f+1. A median of all reports moves with half of
+the weight.` +
 		aboutProfit
 }
 
@@ -67,7 +68,7 @@ func (c *corruptionCommand) check() error {
 	case len(c.Weights) > 0 && (len(c.Weights) != n || slices.Min(c.Weights) < 1):
 		return terminal.Wrong("weights", c.Weights, "expected %d weights above 0, one for each of --stakes", n)
 	case c.Failures != nil && (*c.Failures < 0 || *c.Failures > (n-1)/3):
-		return terminal.Wrong("failures", *c.Failures, "expected from 0 to %d: f liars need 3f+1 operators", (n-1)/3)
+		return terminal.Wrong("failures", *c.Failures, "expected from 0 to %d: f faults need 3f+1 operators", (n-1)/3)
 	}
 	return c.Slashed.within("slashed", 0, 1)
 }

@@ -17,11 +17,12 @@ import (
 	"althing/internal/textfile"
 )
 
+// Command is "althing check history".
 type Command struct {
 	Files []string `arg:"" name:"file" placeholder:"FILE"`
 
 	Model       string        `default:"register" placeholder:"MODEL"`
-	Consistency string        `default:"linearizable" placeholder:"PROMISE"`
+	Consistency string        `default:"linearizable" placeholder:"GUARANTEE"`
 	Format      string        `default:"auto" placeholder:"FORMAT"`
 	Timeout     time.Duration `default:"1m"`
 	Order       string        `placeholder:"FILE"`
@@ -35,7 +36,7 @@ func (Command) FlagHelp() map[string]string {
 		"file": "Recorded histories, each checked separately; - is standard input.",
 		"model": "Type of the objects: register, cas, kv, queue, set, lock; or of the transactions: list-append, " +
 			"rw-register.",
-		"consistency": "The promise to check: linearizable; for a register or kv also sequential, causal, " +
+		"consistency": "Consistency model to check: linearizable; for a register or kv also sequential, causal, " +
 			"causal-convergence, causal-memory, pram, read-your-writes, monotonic-reads, monotonic-writes, " +
 			"writes-follow-reads or convergence; for transactions read-committed, monotonic-atomic-view, " +
 			"read-atomic, causal, repeatable-read, snapshot-isolation, serializable or strict-serializable.",
@@ -49,7 +50,7 @@ func (Command) FlagHelp() map[string]string {
 	}
 }
 
-// SampleHistory is in the help of the command. It breaks linearizability: 1 was overwritten before it was read.
+// SampleHistory is the example in the help. It violates linearizability: 1 was overwritten before it was read.
 const SampleHistory = `{"process": 0, "type": "invoke", "f": "write", "key": "x", "value": 1}
 {"process": 0, "type": "ok",     "f": "write", "key": "x", "value": 1}
 {"process": 0, "type": "invoke", "f": "write", "key": "x", "value": 2}
@@ -58,7 +59,7 @@ const SampleHistory = `{"process": 0, "type": "invoke", "f": "write", "key": "x"
 {"process": 1, "type": "ok",     "f": "read",  "key": "x", "value": 1}
 `
 
-// Help has a history.
+// Help describes the format of a history.
 func (Command) Help() string {
 	return `A history has a line for each call of a client, and one for its outcome: ok; fail, if it did not take place;
 or info, if nobody knows. Times are optional ("time", in nanoseconds). Here a read returns an old value:
@@ -74,11 +75,11 @@ A transaction is a list of actions, in JSON or as in Jepsen's EDN:
 
   althing check --model list-append --consistency serializable history.edn
 
-It exits with 0 if the promise holds, 1 if it is violated, 2 if the history cannot be read, and 3 if there is no
+It exits with 0 if the guarantee holds, 1 if it is violated, 2 if the history cannot be read, and 3 if there is no
 verdict, for example because the search did not finish.`
 }
 
-// Run judges each file, and ends with the worst verdict.
+// Run checks each file, and exits with the worst verdict.
 func (c *Command) Run(to *terminal.Output) error {
 	if err := c.validate(); err != nil {
 		return err
@@ -99,8 +100,8 @@ func (c *Command) Run(to *terminal.Output) error {
 		if len(v.Reasons) > 0 && len(clients) > 0 {
 			v.Reasons = append(v.Reasons, legend(clients))
 		}
-		c.tell(to, file, &v, took)
-		if err := c.keep(file, &v, clients); err != nil {
+		c.print(to, file, &v, took)
+		if err := c.writeFiles(file, &v, clients); err != nil {
 			return err
 		}
 		if v.Verdict == history.Illegal || worst == history.OK {
@@ -111,22 +112,22 @@ func (c *Command) Run(to *terminal.Output) error {
 	case history.OK:
 		return nil
 	case history.Illegal:
-		return errors.New("the history breaks the promise")
+		return errors.New("the history violates the guarantee")
 	}
 	return terminal.Ending(errors.New("no verdict: "+why), terminal.ExitUnknown)
 }
 
 func (c *Command) validate() error {
-	promises, formats := judge.Promises(c.Model), []string{}
+	guarantees, formats := judge.Promises(c.Model), []string{}
 	for _, f := range format.Formats {
 		formats = append(formats, string(f))
 	}
 	switch {
-	case promises == nil:
+	case guarantees == nil:
 		return terminal.Wrong("model", c.Model, "expected one of %s", strings.Join(judge.Models(), ", "))
-	case !slices.Contains(promises, c.Consistency):
+	case !slices.Contains(guarantees, c.Consistency):
 		return terminal.Wrong("consistency", c.Consistency, "expected one of these for model %s: %s", c.Model,
-			strings.Join(promises, ", "))
+			strings.Join(guarantees, ", "))
 	case !slices.Contains(formats, c.Format):
 		return terminal.Wrong("format", c.Format, "expected one of %s", strings.Join(formats, ", "))
 	case c.Timeout <= 0:
@@ -141,7 +142,7 @@ func (c *Command) validate() error {
 	return nil
 }
 
-// read hands on the events of a file; - is standard input. It returns the names of the clients, if they have any.
+// read passes the events of a file to add; - is standard input. It returns the names of the clients, if they have any.
 func (c *Command) read(file string, add func(*history.Event) error) (clients []string, err error) {
 	var from io.Reader = os.Stdin
 	if file != "-" {
@@ -153,14 +154,14 @@ func (c *Command) read(file string, add func(*history.Event) error) (clients []s
 		from = f
 	}
 	w := eventCounter{add: add, open: map[int]bool{}}
-	if err := format.Read(textfile.NewLenient(from), format.Format(c.Format), w.take); err != nil {
+	if err := format.Read(textfile.NewLenient(from), format.Format(c.Format), w.record); err != nil {
 		return nil, err
 	}
-	return w.names, w.verdict()
+	return w.names, w.validate()
 }
 
-// tell prints a verdict, and why.
-func (c *Command) tell(to *terminal.Output, file string, v *judge.Verdict, took time.Duration) {
+// print prints a verdict and its reasons.
+func (c *Command) print(to *terminal.Output, file string, v *judge.Verdict, took time.Duration) {
 	word := map[history.Verdict]string{history.OK: "holds", history.Illegal: "VIOLATED",
 		history.Unknown: "unknown"}[v.Verdict]
 	fmt.Fprintf(to.Out, "%s: %s: %s (%s, %v)\n", file, c.Consistency, word, v.How, took.Round(time.Millisecond))
@@ -180,8 +181,8 @@ func (c *Command) tell(to *terminal.Output, file string, v *judge.Verdict, took 
 	}
 }
 
-// keep writes the order, the certificate and the page to the files that the flags name.
-func (c *Command) keep(file string, v *judge.Verdict, clients []string) error {
+// writeFiles writes the order, the certificate and the page to the files that the flags name.
+func (c *Command) writeFiles(file string, v *judge.Verdict, clients []string) error {
 	if c.Order != "" && v.Order != nil {
 		if err := os.WriteFile(c.Order, []byte(strings.Join(v.Order(), "\n")+"\n"), 0o644); err != nil {
 			return terminal.Wrong("order", c.Order, "%v", err)

@@ -8,19 +8,20 @@ import (
 	"althing/history"
 )
 
-// A eventCounter counts the events of a history, for there is no verdict about what was not understood.
+// An eventCounter counts the kinds of events in a history, so that no verdict is given on input that was not
+// understood.
 type eventCounter struct {
 	add     func(*history.Event) error
 	open    map[int]bool // processes that wait for an answer
 	clients int          // events of clients
 	others  int          // events of faults
-	missed  int          // events that say nothing, as the call is missing
-	first   string       // of these
+	missed  int          // outcomes without an invocation
+	first   string       // describes the first of those
 	names   []string     // of the processes, if they have any
 }
 
-// take hands on an event.
-func (w *eventCounter) take(e *history.Event) error {
+// record counts an event and passes it on.
+func (w *eventCounter) record(e *history.Event) error {
 	if e.Name != "" && e.Process == len(w.names) {
 		w.names = append(w.names, e.Name)
 	}
@@ -38,8 +39,8 @@ func (w *eventCounter) take(e *history.Event) error {
 	return w.add(e)
 }
 
-// verdict returns an error if the history cannot be judged by what was read.
-func (w *eventCounter) verdict() error {
+// validate returns an error if the events that were read cannot support a verdict.
+func (w *eventCounter) validate() error {
 	switch {
 	case w.missed > 0:
 		return fmt.Errorf("%s; %d events were passed over for this reason: add the calls, or remove these events",
@@ -52,7 +53,7 @@ func (w *eventCounter) verdict() error {
 	return nil
 }
 
-// legend tells which client has which name.
+// legend maps the numbers of the clients to their names.
 func legend(names []string) string {
 	all := make([]string, len(names))
 	for i, n := range names {

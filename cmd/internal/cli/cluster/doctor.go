@@ -18,6 +18,7 @@ import (
 	"althing/server/doctor"
 )
 
+// DoctorCommand is "althing doctor".
 type DoctorCommand struct {
 	Endpoints []string      `default:"http://localhost:2379" placeholder:"URL"`
 	Timeout   time.Duration `default:"5s" help:"Time limit for the answer of a member."`
@@ -34,7 +35,7 @@ func (DoctorCommand) FlagHelp() map[string]string {
 
 // Help shows what is printed.
 func (DoctorCommand) Help() string {
-	return `It asks all members, also those that are not named, and judges what they say: the size of the group, members
+	return `It asks all members, including unlisted ones, and checks what they report: the size of the group, members
 that do not answer or do not reach each other, leaders that change and why, clocks, disks, space, certificates,
 versions, backups and locks.
 
@@ -122,7 +123,7 @@ func (c *DoctorCommand) urls() (all []string, err error) {
 	return all, err
 }
 
-// tolerated returns how many of n members may fail; 0 if the protocol is not known here.
+// tolerated returns how many of n members may fail, or 0 for an unknown protocol.
 func tolerated(name string, n int) int {
 	p, ok := protocol.Find(name)
 	if !ok {
@@ -136,8 +137,8 @@ func printFindings(to io.Writer, all []doctor.Finding) (err error) {
 		_, err = fmt.Fprintln(to, "Nothing is wrong.")
 	}
 	for _, f := range all {
-		if _, err = fmt.Fprintf(to, "\n%-9s %s\n          %s\n", strings.ToUpper(string(f.Severity)), printable.String(f.Text),
-			printable.String(f.Fix)); err != nil {
+		if _, err = fmt.Fprintf(to, "\n%-9s %s\n          %s\n", strings.ToUpper(string(f.Severity)),
+			printable.String(f.Text), printable.String(f.Fix)); err != nil {
 			return err
 		}
 	}

@@ -13,7 +13,8 @@ func TestTolerated(t *testing.T) {
 			t.Errorf("%s: of 5 members, %d may fail", p, f)
 		}
 	}
-	if tolerated("raft", 5) != 2 || tolerated("pbft", 5) != 1 || tolerated("dynamo", 3) != 2 || tolerated("none", 3) != 0 {
+	if tolerated("raft", 5) != 2 || tolerated("pbft", 5) != 1 || tolerated("dynamo", 3) != 2 ||
+		tolerated("none", 3) != 0 {
 		t.Error("raft, pbft, dynamo or an unknown protocol has another number")
 	}
 }

@@ -8,6 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
+// MemberCommands are the subcommands of "althing member".
 type MemberCommands struct {
 	Replace replaceCommand `cmd:"" help:"Replace a lost member with a new one."`
 	Remove  removeCommand  `cmd:"" help:"Remove a member, once the others have its data."`

@@ -16,7 +16,7 @@ import (
 // A removeCommand removes a member, and waits until its data are at the others where that is needed.
 type removeCommand struct {
 	Member  string        `arg:"" help:"The member: its name, or its ID as etcdctl prints it."`
-	Timeout time.Duration `default:"1h" help:"Time limit for handing over its data, where members have no common log."`
+	Timeout time.Duration `default:"1h" help:"Time limit, including the handoff of its data in a leaderless store."`
 
 	memberFlags
 }

@@ -122,7 +122,7 @@ func hasKey(peerURL string) bool {
 	return err == nil && u.User != nil
 }
 
-// find returns the member that is to be replaced. One that is in the list no more has only a name.
+// find returns the member to replace. If it was already removed, the result has only a name.
 func (r *replaceCommand) find(members []*pb.Member) (old *pb.Member, err error) {
 	old, err = memberNamed(r.Member, members)
 	switch {
@@ -167,8 +167,7 @@ func (r *replaceCommand) start(old, added *pb.Member, members []*pb.Member) []st
 	return command
 }
 
-// withPeerHost returns client URLs with the host of a peer URL, for a member whose
-// machine is another one.
+// withPeerHost returns client URLs with the host of a peer URL, for a replacement on another machine.
 func withPeerHost(clients []string, peer string) (all []string) {
 	p, err := url.Parse(peer)
 	if err != nil {

@@ -23,10 +23,11 @@ import (
 	"althing/server/member"
 )
 
+// RingCommand is "althing ring".
 type RingCommand struct {
 	URL     string        `arg:"" placeholder:"URL" default:"http://localhost:2379"`
-	Without []string      `placeholder:"NAME" help:"Show also what moves if these members are removed."`
-	With    int           `placeholder:"N" help:"Show also what moves if so many members are added."`
+	Without []string      `placeholder:"NAME" help:"Also show what would move if these members were removed."`
+	With    int           `placeholder:"N" help:"Also show what would move if this many members were added."`
 	Wait    bool          `help:"Wait until all members have joined the ring and have their data."`
 	Timeout time.Duration `default:"5s" help:"Time limit for the answer of the member."`
 	Output  string        `short:"o" enum:"text,json" default:"text" help:"text or json."`
@@ -43,8 +44,9 @@ func (RingCommand) FlagHelp() map[string]string {
 
 // Help shows what is printed.
 func (RingCommand) Help() string {
-	return `With --protocol=dynamo the data are in partitions on a ring of members. PARTS are those that a member
-holds, LEAVING those that it hands over to others, and HINTS keys that it keeps for members that are down:
+	return `With --protocol=dynamo the data are in partitions on a ring of members. PARTS are the replicas that a
+member holds, LEAVING those that it hands off, and HINTS the keys that it keeps for hinted handoff to members that
+are down:
 
   $ althing ring http://10.0.0.1:2379 --without=n2
   MEMBER  PARTS  LEAVING  HINTS
@@ -61,7 +63,7 @@ holds, LEAVING those that it hands over to others, and HINTS keys that it keeps 
 Nothing is changed by this command. Add and remove members with etcdctl, or with althing member.`
 }
 
-// Run prints who holds the data.
+// Run prints which members hold the partitions.
 func (c *RingCommand) Run(to *terminal.Output) error {
 	if c.Timeout <= 0 {
 		return terminal.Wrong("timeout", c.Timeout, "expected more than 0")
@@ -109,7 +111,8 @@ func (c *RingCommand) Run(to *terminal.Output) error {
 	return c.print(to.Out, r)
 }
 
-// pendingRebalance returns why rebalancing is not complete, or "". A member of release 0.2 does not say, so its counts decide.
+// pendingRebalance returns why rebalancing is not complete, or "". A member of release 0.2 does not report that, so its
+// counts decide.
 func pendingRebalance(r *member.Ring) string {
 	parts := 0
 	for i := range r.Members {

@@ -17,6 +17,7 @@ import (
 	"althing/server/member"
 )
 
+// WhyCommand is "althing why".
 type WhyCommand struct {
 	URLs    []string      `arg:"" name:"url" placeholder:"URL" default:"http://localhost:2379"`
 	Cluster bool          `help:"Ask all members that the given ones know."`
@@ -51,7 +52,7 @@ type respondent struct {
 	URL   string `json:"url"`
 	Error string `json:"error,omitempty"`
 	*member.Waiting
-	name string // as others call it, if it does not answer
+	name string // as other members report it
 }
 
 // Run asks all members at the same time, and prints their answers in order.
@@ -75,7 +76,7 @@ func (c *WhyCommand) Run(to *terminal.Output) error {
 		more := unaskedMembers(all)
 		askAll(ctx, client, more)
 		all = append(all, more...)
-		slices.SortStableFunc(all, func(a, b *respondent) int { return strings.Compare(a.called(), b.called()) })
+		slices.SortStableFunc(all, func(a, b *respondent) int { return strings.Compare(a.label(), b.label()) })
 	}
 	if c.Output == "json" {
 		err = to.JSON(all)
@@ -88,7 +89,7 @@ func (c *WhyCommand) Run(to *terminal.Output) error {
 	return err
 }
 
-// members returns those that the command line names, by URL or address.
+// members returns the members that the command line names, by URL or address.
 func (c *WhyCommand) members() (all []*respondent, err error) {
 	var list []string
 	for _, u := range strings.Split(strings.Join(c.URLs, ","), ",") {
@@ -100,18 +101,18 @@ func (c *WhyCommand) members() (all []*respondent, err error) {
 	urls, err := flagutil.ParseURLs("url", list)
 	for _, u := range urls {
 		if flagutil.IsUnix(u) {
-			return nil, terminal.Wrong("url", u, "expected http:// or https://: a socket in a file serves only gRPC")
+			return nil, terminal.Wrong("url", u, "expected http:// or https://: a Unix socket serves only gRPC")
 		}
 		all = append(all, &respondent{URL: u.String()})
 	}
 	return all, err
 }
 
-// unaskedMembers returns the members that those who answered know, and that were not asked.
+// unaskedMembers returns the members that appear in the answers, but were not asked.
 func unaskedMembers(all []*respondent) (more []*respondent) {
 	known := make(map[string]bool)
 	for _, a := range all {
-		known[a.called()] = true
+		known[a.label()] = true
 		for _, c := range a.contacts() {
 			if slices.Contains(c.ClientURLs, a.URL) {
 				known[c.Member] = true
@@ -136,8 +137,8 @@ func (a *respondent) contacts() []member.Contact {
 	return a.Members
 }
 
-// called returns the name of the member, or its URL if nobody has told the name.
-func (a *respondent) called() string {
+// label returns the name of the member, or its URL if the name is not known.
+func (a *respondent) label() string {
 	if a.Waiting != nil {
 		return a.Member
 	}
@@ -168,7 +169,7 @@ func (a *respondent) ask(ctx context.Context, client *http.Client) (err error) {
 
 // printAnswers prints a line for each member.
 func printAnswers(to *terminal.Output, all []*respondent) {
-	var first *respondent // of those that have applied most
+	var first *respondent // the member that has applied the most
 	for _, a := range all {
 		if a.Waiting != nil && (first == nil || a.Applied > first.Applied) {
 			first = a
@@ -176,7 +177,7 @@ func printAnswers(to *terminal.Output, all []*respondent) {
 	}
 	for _, a := range all {
 		if a.Waiting == nil {
-			fmt.Fprintf(to.Out, "%s: no answer: %s\n", a.called(), a.Error)
+			fmt.Fprintf(to.Out, "%s: no answer: %s\n", a.label(), a.Error)
 			continue
 		}
 		behind := ""

@@ -21,8 +21,8 @@ import (
 	"althing/sim"
 )
 
-// errBroken says that a promise was broken; the details have been printed.
-var errBroken = errors.New("a promise was broken")
+// errViolation says that a guarantee was violated; the details have been printed.
+var errViolation = errors.New("a guarantee was violated")
 
 // A Command compares protocols under one scenario after another.
 type Command struct {
@@ -56,8 +56,8 @@ func (Command) FlagHelp() map[string]string {
 		"rate":      "Operations per second of virtual time, of all clients together.",
 		"regions": "Regions of the replicas, in order: VA, CA, OR, IR, …; with more replicas than regions, the list " +
 			"starts again.",
-		"ways": "Places of the replicas, as one-way delays: a row for each place, with the delay to every place, " +
-			"such as 1ms,30ms/30ms,1ms.",
+		"ways": "Sites of the replicas, as a matrix of one-way delays: a row for each site, with the delay to every " +
+			"site, such as 1ms,30ms/30ms,1ms.",
 		"election": "Shortest election timeout; the longest is twice that (default: from the round trip).",
 		"retry":    "Time after which a client asks another replica (default: 5/4 of the longest election timeout).",
 		"quorums": "Quorum sizes of multipaxos: for elections, then for commands (default: majorities). Of dynamo: " +
@@ -262,7 +262,7 @@ func (c *Command) Run(to *terminal.Output) error {
 		return err
 	}
 	if broken {
-		return errBroken
+		return errViolation
 	}
 	return nil
 }

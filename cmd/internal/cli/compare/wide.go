@@ -33,8 +33,8 @@ func (Wide) FlagHelp() map[string]string {
 		"wide": "Compare decisions among up to 256 replicas (nakamoto: 4096) all over the world, without faults, " +
 			"and what attackers of each size can do. Of the flags above, only --protocols, --nodes, --regions, " +
 			"--flush and --seed change the result then.",
-		"attacker": "With --wide: share of the power of an attacker against whom decisions of nakamoto are to be " +
-			"safe (default 0.1).",
+		"attacker": "With --wide: share of the hash power of an attacker against whom decisions of nakamoto are to " +
+			"be safe (default 0.1).",
 		"risk":     "With --wide: chance that such an attacker undoes one (default 0.001).",
 		"interval": "With --wide: mean time from block to block (default 10m).",
 	}

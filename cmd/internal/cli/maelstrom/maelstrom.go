@@ -13,6 +13,7 @@ import (
 	"althing/process"
 )
 
+// Command is "althing maelstrom".
 type Command struct {
 	Workload string `default:"lin-kv" placeholder:"NAME"`
 	Protocol string `placeholder:"NAME"`
@@ -32,7 +33,7 @@ func (Command) FlagHelp() map[string]string {
 	}
 }
 
-// Run is a node until standard input ends.
+// Run runs a node until standard input ends.
 func (m *Command) Run(to *terminal.Output) error {
 	o, err := m.Options()
 	if err != nil {

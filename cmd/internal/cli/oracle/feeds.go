@@ -18,7 +18,7 @@ type feedState struct {
 	Trouble string `json:"trouble,omitempty"`
 }
 
-// feedStates judges the feeds of the reader's configuration, which may list none, and those of the operators. What
+// feedStates checks the feeds of the reader's configuration, which may list none, and those of the operators. What
 // operators say is not signed, so f of them cannot make a feed of a healthy network look dead, or invent one.
 func feedStates(c *feeds.Config, statuses []client.Answer[client.Status], latest map[string]*oracle.Document,
 	now time.Time) []feedState {

@@ -17,7 +17,7 @@ import (
 type getCommand struct {
 	Feed string `arg:"" optional:"" help:"Name of a feed (default: all)."`
 	readerFlags
-	History int `placeholder:"N" help:"Print so many reports of the feed, the newest first."`
+	History int `placeholder:"N" help:"Print this many reports of the feed, the newest first."`
 	ageFlag
 	outputFlag
 }

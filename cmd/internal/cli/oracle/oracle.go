@@ -1,4 +1,4 @@
-// Package oracle has the commands of althing oracle, and althing sim oracle.
+// Package oracle implements "althing oracle" and "althing sim oracle".
 package oracle
 
 import (
@@ -23,7 +23,7 @@ type Commands struct {
 	Serve  serveCommand  `cmd:"" help:"Run one operator of a network."`
 	Test   testCommand   `cmd:"" help:"Fetch the sources once, and show how the value of each feed comes about."`
 	Get    getCommand    `cmd:"" help:"Print the latest values, or the history of a feed, after checking the signatures."`
-	Verify verifyCommand `cmd:"" help:"Check a report, or the proof of a lie, offline."`
+	Verify verifyCommand `cmd:"" help:"Verify a report, or equivocation evidence, offline."`
 	Status statusCommand `cmd:"" help:"Show which operators take part, which feeds are dead, and who deviated."`
 	Store  storeCommand  `cmd:"" help:"Keep feeds with their signatures in a cluster with the etcd API."`
 }

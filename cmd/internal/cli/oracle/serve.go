@@ -34,7 +34,7 @@ type serveCommand struct {
 	HistorySize int64  `default:"256MiB" placeholder:"BYTES" help:"Size of the earlier reports that are kept."`
 	LogLevel    string `enum:"debug,info,warn,error" default:"info" help:"debug, info, warn or error."`
 	LogFormat   string `enum:"text,json" default:"text" help:"text or json."`
-	Lie         bool   `help:"Lie in every way, to rehearse how the other operators and their alerts react."`
+	Lie         bool   `help:"Act as a Byzantine operator, to rehearse how the others and their alerts react."`
 }
 
 // FlagHelp implements terminal.FlagHelper.

@@ -35,15 +35,17 @@ type Sim struct {
 // FlagHelp implements terminal.FlagHelper.
 func (Sim) FlagHelp() map[string]string {
 	return map[string]string{
-		"seed":          "First seed.",
-		"seeds":         "Number of seeds.",
-		"part":          "Do only the I-th of N parts; althing parts join adds up their output.",
-		"nodes":         "Number of operators (default: from 4 to 7, by the seed).",
-		"liars":         "Operators that lie (default: the most below a third). With more, reports go wrong.",
-		"sources":       "Number of sources of each feed (default: from 3 to 7, by the seed).",
-		"lying-sources": "Sources that lie or fail (default: the most below a half). With more, reports go wrong.",
-		"rounds":        "Rounds with crashes and a bad network; some without them follow.",
-		"trace":         "Write the run to this file, for althing view.",
+		"seed":  "First seed.",
+		"seeds": "Number of seeds.",
+		"part":  "Run only the I-th of N parts; althing parts join adds up their output.",
+		"nodes": "Number of operators (default: from 4 to 7, by the seed).",
+		"liars": "Number of Byzantine operators (default: the most below a third). With more, reports can be wrong. " +
+			"Alias: --byzantine.",
+		"sources": "Number of sources of each feed (default: from 3 to 7, by the seed).",
+		"lying-sources": "Number of sources that report false values or fail (default: the most below a half). With " +
+			"more, reports can be wrong.",
+		"rounds": "Rounds with crashes and a bad network; some without them follow.",
+		"trace":  "Write the run to this file, for althing view.",
 	}
 }
 
@@ -77,7 +79,7 @@ func (s *Sim) options(i int) oraclesim.Options {
 		LyingSources: s.LyingSources, Rounds: s.Rounds}
 }
 
-// Run simulates until the first seed that breaks a promise.
+// Run simulates until the first seed that violates a guarantee.
 func (s *Sim) Run(to *terminal.Output) error {
 	if err := s.check(); err != nil {
 		return err
@@ -111,7 +113,7 @@ func (s *Sim) Run(to *terminal.Output) error {
 		sum.LyingSources, sum.Sources)
 	fmt.Fprintf(to.Out, "  reports        %d in %d rounds, with %d values\n", sum.Reports, sum.Rounds, sum.Values)
 	fmt.Fprintf(to.Out, "  faults         %s\n  noticed        %s\n", counts(sum.Faults), counts(sum.Deviations))
-	fmt.Fprintf(to.Out, "  proofs         that %d of %d liars signed two reports for a round\n", sum.Accused, sum.Liars)
+	fmt.Fprintf(to.Out, "  proofs         that %d of %d Byzantine operators equivocated\n", sum.Accused, sum.Liars)
 	s.result(seeds, &sum, &last).Print(to.Out)
 	if last.Violation == nil {
 		fmt.Fprintln(to.Out, "Each value lies within what honest sources said in its round.")
@@ -123,7 +125,7 @@ func (s *Sim) Run(to *terminal.Output) error {
 		fmt.Fprintf(to.Out, "  note:   %d operators tolerate %d Byzantine ones, and this run has %d\n", last.Operators,
 			most, last.Liars)
 	}
-	return errors.New("a promise was broken")
+	return errors.New("a guarantee was violated")
 }
 
 // line returns the command that runs one seed with these options.

@@ -23,8 +23,8 @@ type storeCommand struct {
 	Feeds []string `arg:"" optional:"" help:"Names of feeds (default: all)."`
 	readerFlags
 	Endpoints []string `default:"127.0.0.1:2379" placeholder:"HOST:PORT"`
-	Prefix    string   `default:"oracle/" help:"Beginning of each key; the name of the feed follows it."`
-	Once      bool     `help:"Copy the latest reports, and end."`
+	Prefix    string   `default:"oracle/" help:"Prefix of each key; the name of the feed follows it."`
+	Once      bool     `help:"Copy the latest reports, and exit."`
 
 	connect.Flags
 }

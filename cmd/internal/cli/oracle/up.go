@@ -34,7 +34,7 @@ func (upCommand) FlagHelp() map[string]string {
 	return map[string]string{
 		"nodes": "Number of operators, at the first start (default 4).",
 		"port":  "Port of the example's sources, at the first start; two for each operator follow it (default 2600).",
-		"liars": "Number of operators that lie, to see how the others deal with them.",
+		"liars": "Number of Byzantine operators, to see how the others handle them. Alias: --byzantine.",
 		"data":  "Directory for the configuration, the keys and the reports.",
 	}
 }
@@ -111,7 +111,7 @@ func (u *upCommand) configure(file string) (c *feeds.Config, port int, err error
 	case u.Port != nil && *u.Port != port:
 		err = terminal.Wrong("port", *u.Port, fixed, u.Data, port)
 	case u.Liars < 0 || u.Liars > c.Network.Faults():
-		err = terminal.Wrong("liars", u.Liars, "%d operators survive from 0 to %d; althing sim oracle --liars shows "+
+		err = terminal.Wrong("liars", u.Liars, "%d operators tolerate from 0 to %d; althing sim oracle --liars shows "+
 			"what more can do", c.Network.Size(), c.Network.Faults())
 	}
 	return c, port, err
@@ -184,7 +184,7 @@ The network runs. In another terminal, in this folder:
   althing oracle test %[3]s
   curl %[4]s/v1/feeds/%[1]s
 
-The example's sources make up their prices, and one of them lies. For feeds of your own, edit %[3]s
+The example's sources make up their prices, and one is Byzantine. For feeds of your own, edit %[3]s
 and start again. Stop it with Ctrl-C.
 `
 

@@ -1,4 +1,4 @@
-// Package parts has the commands for work that is divided by --part.
+// Package parts implements "althing parts", which distributes a run with --part across machines and joins the results.
 package parts
 
 import (

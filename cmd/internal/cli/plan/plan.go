@@ -26,7 +26,7 @@ import (
 // Command is "althing plan".
 type Command struct {
 	File string `arg:"" optional:"" name:"file"`
-	wishes
+	requirements
 	Schema  string `placeholder:"input|output"`
 	Explain bool
 	Prove   *bool    `negatable:""`
@@ -71,14 +71,14 @@ with sections. Flags override the file:
   regions: VA, OR, IR
   survive-region: yes
 
-  althing plan wish.yaml
-  althing plan -o json - < wish.yaml
+  althing plan needs.yaml
+  althing plan -o json - < needs.yaml
 
 To print the commands or manifests that start the recommended cluster, if "althing serve" supports
 its protocol:
 
-  althing plan wish.yaml --emit serve --hosts 10.0.0.1,10.0.0.2,10.0.0.3,10.0.0.4,10.0.0.5
-  althing plan wish.yaml --emit kubernetes --image registry.example/althing:1.2
+  althing plan needs.yaml --emit serve --hosts 10.0.0.1,10.0.0.2,10.0.0.3,10.0.0.4,10.0.0.5
+  althing plan needs.yaml --emit kubernetes --image registry.example/althing:1.2
 
 On a terminal, or with --prove, the simulator runs the recommended protocol and the runner-up through
 every fault scenario, and compares the results with the plan's claims.
@@ -172,7 +172,7 @@ func (c *Command) plan() (*plan.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	flags := c.wishes.flags()
+	flags := c.requirements.flags()
 	if c.File != "" && len(bytes.TrimSpace(text)) == 0 && len(flags) == 0 {
 		return nil, terminal.Usage(c.explain(fmt.Errorf("%s is empty", c.File)))
 	}

@@ -2,9 +2,9 @@ package plan
 
 import "althing/plan"
 
-// wishes are the requirements that flags set; nil for a flag that is not given. Quantities
+// requirements are set by flags, and nil for a flag that is not given. Quantities
 // are texts, which plan.ParseOver reads with their units.
-type wishes struct {
+type requirements struct {
 	Problem       *string
 	Nodes         *int     `short:"n" help:"Number of nodes, 1 to 1000."`
 	Tolerate      *int     `short:"f"`
@@ -30,7 +30,7 @@ type wishes struct {
 }
 
 // FlagHelp implements terminal.FlagHelper.
-func (wishes) FlagHelp() map[string]string {
+func (requirements) FlagHelp() map[string]string {
 	return map[string]string{
 		"problem":  "Problem to solve: " + names(plan.Problems) + ".",
 		"tolerate": "Number of nodes that may fail at the same time (default: the most that are possible).",
@@ -45,7 +45,7 @@ func (wishes) FlagHelp() map[string]string {
 }
 
 // flags returns the flags that are given, by the names that a file without sections has.
-func (w *wishes) flags() map[string]any {
+func (w *requirements) flags() map[string]any {
 	all := map[string]any{}
 	given(all, "problem", w.Problem)
 	given(all, "nodes", w.Nodes)

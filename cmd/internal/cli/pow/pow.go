@@ -1,4 +1,5 @@
-// Package pow has the commands about chains with proof of work.
+// Package pow implements the commands for proof-of-work chains: "check headers", "check timestamp", and the attack and
+// propagation simulations of "sim".
 package pow
 
 import (

@@ -26,15 +26,15 @@ type Race struct {
 // FlagHelp implements terminal.FlagHelper.
 func (Race) FlagHelp() map[string]string {
 	return map[string]string{
-		"attacker": "Share of the power of an attacker on a chain with proof of work, to run races without messages " +
-			"and compare them with the formulas; only with nakamoto.",
+		"attacker": "Attacker's share of the hash power on a proof-of-work chain, to run races without messages and " +
+			"compare them with the formulas; only with nakamoto.",
 		"strategy": "What the attacker does: private (a chain of its own, to reverse a payment), selfish (it " +
 			"withholds blocks, for a larger share), or eclipse (it cuts off the payee).",
 		"runs":   "Number of races (default 100000).",
 		"blocks": "Confirmations that the payee waits for (default 6).",
 		"gamma": "With selfish: the share of the other miners that continue the attacker's block, if there are two " +
 			"at the same time.",
-		"eclipsed": "With eclipse: the share of the power that is cut off together with the payee.",
+		"eclipsed": "With eclipse: the share of the hash power that is cut off together with the payee.",
 		"delay":    "With private: the time until a block has reached all honest miners.",
 		"interval": "Mean time from block to block (default 10m).",
 	}

@@ -1,5 +1,4 @@
-// Package ranges has the commands for clusters whose keys are divided into ranges: althing ranges, and althing sim
-// ranges.
+// Package ranges implements the commands for sharded clusters: "althing ranges" and "althing sim ranges".
 package ranges
 
 import (
@@ -27,8 +26,8 @@ type Commands struct {
 	clientFlags
 
 	List  listCommand  `cmd:"" default:"withargs" help:"Show the ranges, and where they are (the default command of ranges)."`
-	Set   setCommand   `cmd:"" help:"Divide a running cluster into ranges, or change its settings."`
-	Split splitCommand `cmd:"" help:"Have a range begin at a key."`
+	Set   setCommand   `cmd:"" help:"Shard a running cluster into ranges, or change its settings."`
+	Split splitCommand `cmd:"" help:"Split a range at a key."`
 	Pin   pinCommand   `cmd:"" help:"Give the keys of a prefix a range of their own."`
 	Unpin unpinCommand `cmd:"" help:"Let the range of a prefix be split again."`
 	Move  moveCommand  `cmd:"" help:"Put a range on some members, and keep it there."`
@@ -40,7 +39,7 @@ type Commands struct {
 type clientFlags struct {
 	Endpoints []string `default:"http://localhost:2379" placeholder:"URL" help:"Client URLs of members."`
 	connect.Flags
-	Wait    bool          `help:"Wait until no split or move is under way, and every range has its leader."`
+	Wait    bool          `help:"Wait until no split or move is in progress, and every range has a leader."`
 	Timeout time.Duration `default:"10m" help:"Time limit, with --wait."`
 	Output  string        `short:"o" enum:"text,json" default:"text" help:"text or json."`
 }
@@ -75,11 +74,11 @@ type setCommand struct {
 // FlagHelp implements terminal.FlagHelper.
 func (setCommand) FlagHelp() map[string]string {
 	return map[string]string{
-		"ranges":      "Split the largest range until there are so many. Ranges are never joined again.",
-		"copies":      "Replicas of each range (at first 3).",
-		"split-bytes": "Split a range that is larger, with its old versions (at first 512MiB).",
-		"split-rate":  "Split a range that has more requests a second for ten seconds (at first 2500).",
-		"order":       "Where revisions come from: sequencer or clock. Only when the cluster is divided.",
+		"ranges":      "Split the largest range until there are this many. Ranges are never merged.",
+		"copies":      "Replicas of each range (initially 3).",
+		"split-bytes": "Split a range that exceeds this size, including old versions (initially 512MiB).",
+		"split-rate":  "Split a range that exceeds this many requests per second for ten seconds (initially 2500).",
+		"order":       "Source of revisions: sequencer or clock. Only when the cluster is first sharded.",
 	}
 }
 
@@ -144,7 +143,7 @@ type moveCommand struct {
 func (moveCommand) FlagHelp() map[string]string {
 	return map[string]string{
 		"range":   "Number of the range, as althing ranges shows it.",
-		"members": "Names of its members; the first leads. Without any, the cluster places it by itself again.",
+		"members": "Names of its members; the first leads. Without any, placement is automatic again.",
 	}
 }
 

@@ -36,12 +36,12 @@ func (Sim) FlagHelp() map[string]string {
 	return map[string]string{
 		"faults":      "Faults, as for althing sim. With members, ranges are split and moved.",
 		"uncertainty": "Take revisions from clocks that claim to be within this of the true time.",
-		"clock-error": "How far clocks really are from the true time (default: --uncertainty). More breaks the order.",
-		"growth":      "Print how puts grow from 3 to 30 members, or to --nodes, whose processors take measured times.",
+		"clock-error": "Actual error of the clocks (default: --uncertainty). A larger one can violate the order.",
+		"growth":      "Print how put throughput scales from 3 to 30 members, or to --nodes, with measured CPU costs.",
 	}
 }
 
-// Run simulates until the first seed that breaks a promise, or prints a table.
+// Run simulates until the first seed that violates a guarantee, or prints a table.
 func (s *Sim) Run(to *terminal.Output) error {
 	faults, err := fault.Parse(s.Faults)
 	switch {
@@ -101,7 +101,7 @@ func (s *Sim) swarm(faults fault.Set, to *terminal.Output) error {
 		return last.err
 	case last.err != nil:
 		fmt.Fprintf(to.Out, "Seed %d, %d members, faults %v:\n%v\n", last.seed, last.Nodes, last.Faults, last.err)
-		return fmt.Errorf("a promise was broken: the same flags with --seed=%d --seeds=1 show it again", last.seed)
+		return fmt.Errorf("a guarantee was violated: the same flags with --seed=%d --seeds=1 show it again", last.seed)
 	}
 	fmt.Fprintf(to.Out, "Ranges: %d seeds in %v, no violation. Every history is strictly serializable.\n  %v\n", done,
 		time.Since(began).Round(10*time.Millisecond), &sum)

@@ -14,28 +14,31 @@ import (
 	"althing/server/member"
 )
 
-// plan checks the flags, and each against the others.
+// Config validates the flags, each against the others, and returns the member that they describe. The order of the
+// steps matters: later ones read what earlier ones have set.
 func (s *Command) Config() (*instance.Config, error) {
-	p := &instance.Config{Dir: s.DataDir, Warnings: s.origin.Warnings, DefaultMetrics: !s.origin.Set["listen-metrics-urls"]}
-	c := &p.Member
+	cfg := &instance.Config{Dir: s.DataDir, Warnings: s.origin.Warnings,
+		DefaultMetrics: !s.origin.Set["listen-metrics-urls"]}
+	c := &cfg.Member
 	c.Name, c.Token = s.Name, s.InitialClusterToken
 	if err := s.bootstrap().CheckName(); err != nil {
 		return nil, err
 	}
-	if p.Dir == "" {
-		if p.Dir = s.Name + ".althing"; s.origin.AsEtcd {
-			p.Dir = s.Name + ".etcd"
+	if cfg.Dir == "" {
+		if cfg.Dir = s.Name + ".althing"; s.origin.AsEtcd {
+			cfg.Dir = s.Name + ".etcd"
 		}
 	}
 	var err error
 	if c.Protocol, err = FindProtocol(s.Protocol); err != nil {
 		return nil, err
 	}
-	for _, check := range []func(*instance.Config) error{
-		s.logging, s.numbers, s.compaction, s.urls, s.tls, s.serving, s.users, s.discovery, s.foundersOrData,
-		s.signing, s.policies, s.sealing, s.ranges,
+	for _, configure := range []func(*instance.Config) error{
+		s.configureLogging, s.configureLimits, s.configureCompaction, s.configureURLs, s.configureTLS,
+		s.configureClientAPI, s.configureAuth, s.configureDiscovery, s.configureBootstrap, s.configureSigning,
+		s.configurePolicies, s.configureMining, s.configureSharding,
 	} {
-		if err := check(p); err != nil {
+		if err := configure(cfg); err != nil {
 			return nil, err
 		}
 	}
@@ -45,10 +48,10 @@ func (s *Command) Config() (*instance.Config, error) {
 			mode.Refusal(capability.ForceNewCluster, capability.Target{}))
 	}
 	c.Protocol, err = s.Quorums.Apply(c.Protocol, len(c.Founders))
-	return p, err
+	return cfg, err
 }
 
-// FindProtocol returns a protocol that can serve.
+// FindProtocol returns the protocol that --protocol names, if a server can run it.
 func FindProtocol(name string) (process.Protocol, error) {
 	p, err := usable.Serve.Find(name)
 	if err != nil {
@@ -57,13 +60,13 @@ func FindProtocol(name string) (process.Protocol, error) {
 	return p, nil
 }
 
-// minDataCache is room for the largest values that are read at one time.
+// minDataCache holds the largest values that are read at one time.
 const minDataCache = 4 << 20
 
 // maxQuota is more than any store holds.
 const maxQuota = 1 << 50
 
-func (s *Command) numbers(p *instance.Config) error {
+func (s *Command) configureLimits(cfg *instance.Config) error {
 	for _, n := range []struct {
 		flag           string
 		value, low, up int64
@@ -89,7 +92,7 @@ func (s *Command) numbers(p *instance.Config) error {
 	if s.BackupInterval < time.Second {
 		return terminal.Wrong("backup-interval", s.BackupInterval, "expected at least 1s, such as 30m")
 	}
-	c := &p.Member
+	c := &cfg.Member
 	c.Backups = member.Backups{Dir: s.BackupDir, Every: s.BackupInterval, Keep: s.BackupKeep}
 	c.Heartbeat = time.Duration(s.HeartbeatInterval) * time.Millisecond
 	c.Election = time.Duration(s.ElectionTimeout) * time.Millisecond
@@ -105,9 +108,9 @@ func (s *Command) numbers(p *instance.Config) error {
 	return nil
 }
 
-// compaction reads the settings of automatic compaction.
-func (s *Command) compaction(p *instance.Config) (err error) {
-	p.Member.Compaction, err = etcd.ParseCompaction(s.AutoCompactionMode, s.AutoCompactionRetention)
+// configureCompaction reads the settings of automatic compaction.
+func (s *Command) configureCompaction(cfg *instance.Config) (err error) {
+	cfg.Member.Compaction, err = etcd.ParseCompaction(s.AutoCompactionMode, s.AutoCompactionRetention)
 	switch {
 	case errors.Is(err, etcd.ErrCompactionMode):
 		return terminal.Wrong("auto-compaction-mode", s.AutoCompactionMode, "%v", err)
@@ -118,15 +121,15 @@ func (s *Command) compaction(p *instance.Config) (err error) {
 	return nil
 }
 
-// foundersOrData reads the founding members like founders. But etcd ignores these flags once it has data, so they may
-// have gone stale by then, and must not keep the member from starting.
-func (s *Command) foundersOrData(p *instance.Config) error {
-	err := s.bootstrap().Configure(&p.Member)
-	if err == nil || !member.HasData(p.Dir) {
+// configureBootstrap sets the founding members, or the members to join. Like etcd, it ignores invalid flags once the
+// member has data, because they may have gone stale by then.
+func (s *Command) configureBootstrap(cfg *instance.Config) error {
+	err := s.bootstrap().Configure(&cfg.Member)
+	if err == nil || !member.HasData(cfg.Dir) {
 		return err
 	}
-	p.Member.Founders = nil
-	p.Warnings = append(p.Warnings, "ignored because the data directory lists the members: "+err.Error())
+	cfg.Member.Founders = nil
+	cfg.Warnings = append(cfg.Warnings, "ignored because the data directory lists the members: "+err.Error())
 	return nil
 }
 

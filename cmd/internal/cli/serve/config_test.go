@@ -51,15 +51,15 @@ func TestConfig(t *testing.T) {
 func TestStaleInitialCluster(t *testing.T) {
 	s := Command{Name: "renamed", InitialCluster: []string{"a=http://old:2380"}, InitialClusterState: "new"}
 	p := &instance.Config{Dir: t.TempDir()}
-	if s.foundersOrData(p) == nil {
+	if s.configureBootstrap(p) == nil {
 		t.Error("accepted for an empty directory")
 	}
 	db := backup.Database(p.Dir)
 	if err := errors.Join(os.MkdirAll(filepath.Dir(db), 0o700), os.WriteFile(db, nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.foundersOrData(p); err != nil || strings.Contains(s.conversion(p), "--initial") {
-		t.Errorf("on a directory of etcd: %v; %s", err, s.conversion(p))
+	if err := s.configureBootstrap(p); err != nil || strings.Contains(s.conversionCommand(p), "--initial") {
+		t.Errorf("on a directory of etcd: %v; %s", err, s.conversionCommand(p))
 	}
 }
 

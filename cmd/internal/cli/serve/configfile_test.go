@@ -34,7 +34,8 @@ func TestConfigFile(t *testing.T) {
 		"itself":        {"config-file: x\n", `there is no flag "config-file"`},
 		"no YAML":       {"name: [a\n", "1:7"},
 	} {
-		if v, err := etcdcompat.ParseConfig([]byte(c.text), flags); err == nil || !strings.Contains(err.Error(), c.want) {
+		v, err := etcdcompat.ParseConfig([]byte(c.text), flags)
+		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, %v; want %q", name, v, err, c.want)
 		}
 	}

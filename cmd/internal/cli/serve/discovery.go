@@ -53,7 +53,7 @@ func (discoveryFlags) FlagHelp() map[string]string {
 			"find each other.",
 		"discovery-dial-timeout":             "Time limit for connecting to --discovery-endpoints.",
 		"discovery-request-timeout":          "Time limit for a request to --discovery-endpoints.",
-		"discovery-keepalive-time":           "Silence after which --discovery-endpoints are pinged.",
+		"discovery-keepalive-time":           "Idle time after which --discovery-endpoints are pinged.",
 		"discovery-keepalive-timeout":        "Time that --discovery-endpoints have to answer a ping.",
 		"discovery-insecure-transport":       "Connect to --discovery-endpoints without TLS.",
 		"discovery-insecure-skip-tls-verify": "Do not check the certificates of --discovery-endpoints.",
@@ -67,8 +67,8 @@ func (discoveryFlags) FlagHelp() map[string]string {
 	}
 }
 
-// discovery reads how the founding members are found.
-func (s *Command) discovery(p *instance.Config) error {
+// configureDiscovery chooses how the founding members are found.
+func (s *Command) configureDiscovery(cfg *instance.Config) error {
 	switch {
 	case s.DiscoveryProxy != "":
 		return terminal.Wrong("discovery-proxy", s.DiscoveryProxy, "works only with --discovery, which is gone: "+
@@ -84,15 +84,15 @@ func (s *Command) discovery(p *instance.Config) error {
 		return terminal.Wrong("discovery-srv", s.DiscoverySRV, "expected only one of --discovery-srv, "+
 			"--discovery-endpoints, --initial-cluster and --join")
 	case s.DiscoverySRV != "":
-		p.Member.Discover = s.lookUp
+		cfg.Member.Discover = s.lookUp
 	default:
-		p.Member.Token = s.DiscoveryToken
-		p.Member.Discover = s.register
+		cfg.Member.Token = s.DiscoveryToken
+		cfg.Member.Discover = s.register
 	}
 	return nil
 }
 
-// registryClient has the settings of the client of the other cluster.
+// registryClient returns the settings for connecting to the cluster that stores the registry.
 func (s *Command) registryClient() *clientv3.ConfigSpec {
 	user, password, _ := strings.Cut(s.DiscoveryUser, ":")
 	return &clientv3.ConfigSpec{

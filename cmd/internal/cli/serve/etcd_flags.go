@@ -12,7 +12,7 @@ import (
 	"althing/server/gateway"
 )
 
-// etcdFlags are flags of etcd that mean the same here, beside those in serveCommand.
+// etcdFlags are further flags of etcd that have the same meaning here.
 type etcdFlags struct {
 	Version bool
 
@@ -54,20 +54,20 @@ type etcdFlags struct {
 func (etcdFlags) FlagHelp() map[string]string {
 	return map[string]string{
 		"version": "Print the version of etcd's API that clients are told, and that of Althing.",
-		"wal-dir": "Directory for the log of a new member, on a disk of its own for example. It is in the folder " +
-			"althing there.",
+		"wal-dir": "Directory for a new member's write-ahead log (WAL), for example on a dedicated disk. The log is " +
+			"in its subdirectory althing.",
 		"listen-client-http-urls": "URLs that serve JSON and HTTP for clients. With them, --listen-client-urls " +
 			"serve only gRPC.",
-		"socket-reuse-port": "Listen at ports where other programs listen that allow it, too " +
-			"(SO_REUSEPORT).",
-		"socket-reuse-address":           "Listen at addresses that were in use a moment ago (SO_REUSEADDR).",
-		"max-concurrent-streams":         "Largest number of calls at one time on a client's connection.",
-		"grpc-keepalive-min-time":        "Clients that ping more often than this are sent away.",
-		"grpc-keepalive-interval":        "Silence of a client after which it is pinged; 0: never.",
+		"socket-reuse-port":              "Set SO_REUSEPORT, so that several programs can listen on the same port.",
+		"socket-reuse-address":           "Set SO_REUSEADDR, to listen on an address that was recently in use.",
+		"max-concurrent-streams":         "Largest number of concurrent gRPC streams on a client connection.",
+		"grpc-keepalive-min-time":        "Clients that ping more often than this are disconnected.",
+		"grpc-keepalive-interval":        "Idle time after which a client is pinged; 0: never.",
 		"grpc-keepalive-timeout":         "Time that a client has to answer a ping; 0: no limit.",
 		"watch-progress-notify-interval": "Time between two progress notifications to a watcher without events.",
-		"warning-unary-request-duration": "Log calls that take as long, one a second at most; 0: none.",
-		"max-learners":                   "Largest number of learners.",
+		"warning-unary-request-duration": "Log requests that take at least this long, at most one per second; 0: " +
+			"none.",
+		"max-learners": "Largest number of learners.",
 		"strict-reconfig-check": "Add and remove members only after the cluster has had a leader for 5 s, and while " +
 			"it would have a quorum if the next member never started (default in etcd: true).",
 		"feature-gates": "Experimental features of etcd. InitialCorruptCheck and CompactHashCheck have members " +
@@ -79,32 +79,31 @@ func (etcdFlags) FlagHelp() map[string]string {
 		"compact-hash-check-enabled": "As --corrupt-check-time=1h, or at --compact-hash-check-time if that is longer.",
 		"compact-hash-check-time":    "See --compact-hash-check-enabled.",
 		"enable-grpc-gateway":        "Serve etcd's API as JSON over HTTP.",
-		"cors": "Sites whose pages may send requests from a browser, such as https://example.com, or * for all " +
+		"cors": "Origins that may send cross-origin (CORS) requests, such as https://example.com, or * for all " +
 			"(default: none).",
-		"host-whitelist": "Names of this member in HTTP requests that are accepted without TLS, or * for all " +
-			"(default: all).",
-		"enable-v2":   "Not supported: only version 3 of etcd's API is served.",
-		"proxy":       "Only off: the proxy for version 2 of etcd's API is gone.",
-		"logger":      "zap, the only value that etcd takes.",
-		"log-outputs": "Where the log goes: stderr, stdout, or files, as JSON lines.",
+		"host-whitelist": "Host headers that are accepted in HTTP requests without TLS, or * for all (default: all).",
+		"enable-v2":      "Not supported: only version 3 of etcd's API is served.",
+		"proxy":          "Only off: the proxy for version 2 of etcd's API is gone.",
+		"logger":         "zap, the only value that etcd takes.",
+		"log-outputs":    "Log destinations: stderr, stdout, or files, which get JSON lines.",
 		"auth-token": "Tokens of users: simple, or jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=5m with the " +
 			"same keys on all members.",
 		"auth-token-ttl": "Seconds that a simple token is valid after its last use.",
-		"bcrypt-cost":    "Cost of the hashes of passwords, as bcrypt counts it.",
+		"bcrypt-cost":    "Cost factor of the bcrypt password hashes.",
 	}
 }
 
-// strictHealthyTime is how long etcd wants a cluster to be healthy before its members change.
+// strictHealthyTime is how long etcd requires a cluster to be healthy before a membership change.
 const strictHealthyTime = 5 * time.Second
 
-// serving reads how clients are served.
-func (s *Command) serving(p *instance.Config) error {
-	if err := s.gates(p); err != nil {
+// configureClientAPI sets the options of the gRPC server and of the JSON gateway.
+func (s *Command) configureClientAPI(cfg *instance.Config) error {
+	if err := s.configureFeatureGates(cfg); err != nil {
 		return err
 	}
-	if s.EnableV2 { // as samples of etcd 3.4 and 3.5 have it
-		p.Warnings = append(p.Warnings, "version 2 of etcd's API is not served, although --enable-v2 is set: clients "+
-			"need version 3")
+	if s.EnableV2 { // The sample configurations of etcd 3.4 and 3.5 set it.
+		cfg.Warnings = append(cfg.Warnings, "version 2 of etcd's API is not served, although --enable-v2 is set: "+
+			"clients need version 3")
 	}
 	switch {
 	case s.Proxy != "off":
@@ -119,10 +118,10 @@ func (s *Command) serving(p *instance.Config) error {
 		return terminal.Wrong("grpc-keepalive-min-time", s.GRPCKeepaliveMinTime, "expected no negative duration, and "+
 			"none for --grpc-keepalive-interval and --grpc-keepalive-timeout")
 	}
-	c := &p.Member
+	c := &cfg.Member
 	c.LogDir, c.NoJSON = s.WALDir, !s.EnableGRPCGateway
 	c.Access = gateway.Access{Origins: s.CORS, Hosts: s.HostWhitelist}
-	if s.origin.AsEtcd && len(s.CORS) == 0 { // --cors= allows all there
+	if s.origin.AsEtcd && len(s.CORS) == 0 { // In etcd, an empty --cors allows all origins.
 		c.Access.Origins = []string{"*"}
 	}
 	if err := c.Access.Check(); err != nil {
@@ -133,28 +132,28 @@ func (s *Command) serving(p *instance.Config) error {
 	if s.StrictReconfigCheck {
 		c.CalmBeforeChange = strictHealthyTime
 	}
-	c.PingMin = max(s.GRPCKeepaliveMinTime, 1) // 0: as often as they like
+	c.PingMin = max(s.GRPCKeepaliveMinTime, 1) // 0 means no limit.
 	c.PingInterval, c.PingTimeout = orNever(s.GRPCKeepaliveInterval), orNever(s.GRPCKeepaliveTimeout)
 	return nil
 }
 
-// orNever returns a duration in which nothing happens for 0, as these flags mean it.
+// orNever maps 0, which means never in these flags, to a very long duration.
 func orNever(d time.Duration) time.Duration {
 	if d == 0 {
-		return 20 * 24 * time.Hour // what the kernel takes, too
+		return 20 * 24 * time.Hour // The kernel still accepts this as a TCP timeout.
 	}
 	return d
 }
 
-// users reads how users are known.
-func (s *Command) users(p *instance.Config) (err error) {
+// configureAuth sets how tokens are issued and passwords are hashed.
+func (s *Command) configureAuth(cfg *instance.Config) (err error) {
 	if s.AuthTokenTTL < 1 || s.AuthTokenTTL > 1<<30 {
 		return terminal.Wrong("auth-token-ttl", s.AuthTokenTTL, "expected at least 1 second")
 	}
 	if s.BcryptCost < bcrypt.MinCost || s.BcryptCost > bcrypt.MaxCost {
 		return terminal.Wrong("bcrypt-cost", s.BcryptCost, "expected from %d to %d", bcrypt.MinCost, bcrypt.MaxCost)
 	}
-	c := &p.Member
+	c := &cfg.Member
 	c.PasswordCost = s.BcryptCost
 	if c.Tokens, err = token.Parse(s.AuthToken, time.Duration(s.AuthTokenTTL)*time.Second); err != nil {
 		return terminal.Wrong("auth-token", s.AuthToken, "%v", err)

@@ -11,22 +11,23 @@ import (
 )
 
 const (
-	// minCheckInterval is the shortest time between two comparisons of all data, which read all of them.
+	// minCheckInterval bounds how often corruption and disk checks run, because each reads all data.
 	minCheckInterval = time.Second
-	// minCompactHashInterval is that of CompactHashCheck. Etcd has its hashes from compactions, for nothing.
+	// minCompactHashInterval does so for CompactHashCheck. etcd gets these hashes from its compactions at no cost, so
+	// its default interval would be too short here.
 	minCompactHashInterval = time.Hour
 )
 
-// features are the experimental features that etcd can switch on or off.
+// features are the names of etcd's feature gates.
 var features = []string{"AllAlpha", "AllBeta", "CompactHashCheck", "FastLeaseKeepAlive", "InitialCorruptCheck",
 	"LeaseCheckpoint", "LeaseCheckpointPersist", "PriorityRequest", "SetMemberLocalAddr", "StopGRPCServiceOnDefrag",
 	"TxnModeWriteWithSharedBuffer"}
 
-// corruptionChecks are the features that have members compare their data. The others change nothing here.
+// corruptionChecks are the feature gates that have an effect here.
 var corruptionChecks = []string{"InitialCorruptCheck", "CompactHashCheck"}
 
-// gates reads the experimental features, and when members compare their data.
-func (s *Command) gates(p *instance.Config) error {
+// configureFeatureGates reads the feature gates, and schedules the corruption and disk checks.
+func (s *Command) configureFeatureGates(cfg *instance.Config) error {
 	var idle []string
 	all, on := false, make(map[string]bool)
 	for _, gate := range s.FeatureGates {
@@ -45,7 +46,7 @@ func (s *Command) gates(p *instance.Config) error {
 		}
 	}
 	if len(idle) > 0 {
-		p.Warnings = append(p.Warnings, "features of etcd that change nothing here: --feature-gates="+
+		cfg.Warnings = append(cfg.Warnings, "features of etcd that change nothing here: --feature-gates="+
 			strings.Join(idle, ","))
 	}
 	if d := s.CorruptCheckTime; d != 0 && d < minCheckInterval {
@@ -54,7 +55,7 @@ func (s *Command) gates(p *instance.Config) error {
 	if d := s.DiskCheckTime; d != 0 && d < minCheckInterval {
 		return terminal.Wrong("disk-check-time", d, "expected at least %v, or 0 for never", minCheckInterval)
 	}
-	c := &p.Member
+	c := &cfg.Member
 	c.CheckDiskEvery = s.DiskCheckTime
 	for _, name := range corruptionChecks {
 		if _, chosen := on[name]; !chosen {

@@ -11,29 +11,29 @@ import (
 	"althing/server/telemetry"
 )
 
-// levels are the levels of etcd's logs that ours have no name for.
+// levels maps the log levels that only etcd has to ours.
 var levels = map[string]string{"panic": "error", "dpanic": "error", "fatal": "error"}
 
-// logging reads where the log goes.
-func (s *Command) logging(p *instance.Config) (err error) {
-	if p.LogFormat = s.json(); s.origin.AsEtcd {
-		p.Member.Version = etcd.APIVersion // programs look for it in the metrics
+// configureLogging sets the log level, format and files.
+func (s *Command) configureLogging(cfg *instance.Config) (err error) {
+	if cfg.LogFormat = s.jsonFormat(); s.origin.AsEtcd {
+		cfg.Member.Version = etcd.APIVersion // programs look for it in the metrics
 	}
-	if p.LogLevel, err = telemetry.ParseLevel(cmp.Or(levels[s.LogLevel], s.LogLevel)); err != nil {
+	if cfg.LogLevel, err = telemetry.ParseLevel(cmp.Or(levels[s.LogLevel], s.LogLevel)); err != nil {
 		return terminal.Wrong("log-level", s.LogLevel, "expected debug, info, warn or error")
 	}
 	if s.LogFile != "" {
-		p.LogFiles = append(p.LogFiles, instance.LogFile{Flag: "log-file", Name: s.LogFile})
+		cfg.LogFiles = append(cfg.LogFiles, instance.LogFile{Flag: "log-file", Name: s.LogFile})
 	}
 	for _, name := range s.LogOutputs {
 		if !streams[name] {
-			p.LogFiles = append(p.LogFiles, instance.LogFile{Flag: "log-outputs", Name: name})
+			cfg.LogFiles = append(cfg.LogFiles, instance.LogFile{Flag: "log-outputs", Name: name})
 		}
 	}
 	return nil
 }
 
-// streams are the values of --log-outputs that are no files. A service manager reads standard error.
+// streams are the values of --log-outputs that are not files. A service manager reads standard error.
 var streams = map[string]bool{"default": true, "stderr": true, "systemd/journal": true, "stdout": true}
 
 // outlets returns the streams that the log goes to.
@@ -48,7 +48,7 @@ func (s *Command) outlets(to *terminal.Output, level slog.Level) (all []telemetr
 			continue
 		}
 		seen[w] = true
-		outlet := telemetry.Outlet{To: w, Format: s.json(), Level: level}
+		outlet := telemetry.Outlet{To: w, Format: s.jsonFormat(), Level: level}
 		if s.LogFormat == "text" || s.LogFormat == "console" || s.LogFormat == "auto" && terminal.Interactive(w) {
 			outlet.Format = telemetry.Text
 		}
@@ -57,8 +57,8 @@ func (s *Command) outlets(to *terminal.Output, level slog.Level) (all []telemetr
 	return all
 }
 
-// json returns the format of lines for programs: under the name of etcd it is that of etcd.
-func (s *Command) json() telemetry.Format {
+// jsonFormat returns the structured log format. Under the name etcd, it is etcd's.
+func (s *Command) jsonFormat() telemetry.Format {
 	if s.origin.AsEtcd {
 		return telemetry.Etcd
 	}

@@ -47,17 +47,17 @@ func newNotifier(ctx context.Context) *notifier {
 			case <-ctx.Done():
 				return
 			case <-tick.C:
-				_, _ = daemon.SdNotify(false, extendTimeout) // tell says so if nobody listens
+				_, _ = daemon.SdNotify(false, extendTimeout) // notify logs a failure once there is a logger.
 			}
 		}
 	}()
 	return n
 }
 
-// serves says that the member serves.
-func (n *notifier) serves(m *instance.Member) { n.started <- m }
+// memberStarted hands the notifier the member whose readiness it reports.
+func (n *notifier) memberStarted(m *instance.Member) { n.started <- m }
 
-// A startingMember member is what awaitReady needs of member.Member.
+// A startingMember is what awaitReady needs of member.Member.
 type startingMember interface {
 	Founds() bool
 	Reaches() (quorum, all bool)
@@ -67,14 +67,14 @@ type startingMember interface {
 // awaitReady waits until the member is listed as started, or cannot be until other members run. It calls extend at
 // each tick, and returns false if ctx ends.
 func (n *notifier) awaitReady(ctx context.Context, m startingMember, tick <-chan time.Time, extend func()) bool {
-	patience := time.After(founderQuorumTimeout)
+	quorumTimeout := time.After(founderQuorumTimeout)
 	for stalled := 0; stalled < maxStalledIntervals; {
 		select {
 		case <-n.listed:
 			return true
 		case <-ctx.Done():
 			return false
-		case <-patience:
+		case <-quorumTimeout:
 			if quorum, _ := m.Reaches(); m.Founds() && !quorum {
 				return true
 			}
@@ -91,7 +91,7 @@ func (n *notifier) awaitReady(ctx context.Context, m startingMember, tick <-chan
 	return true
 }
 
-// notify tells the manager, if there is one.
+// notify sends a state to the service manager, if there is one.
 func notify(log *slog.Logger, state string) {
 	if _, err := daemon.SdNotify(false, state); err != nil {
 		log.Warn("could not notify the service manager", "state", state, "error", err)

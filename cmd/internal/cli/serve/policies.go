@@ -17,11 +17,11 @@ import (
 	"althing/server/member"
 )
 
-// NewRules makes the rules of a member. Tests have a member that keeps to none.
+// NewRules derives a member's endorsement rules from the policies. Tests replace it to get a member that ignores them.
 var NewRules = pnyx.Policed
 
-// WithPolicies returns the protocol with the policies in a file; founders are the names of the members. A cluster
-// that has data passes warn, and is told what would keep a new one from starting.
+// WithPolicies returns the protocol with the endorsement policies in a file, if one is named. founders are the sorted
+// member names. A suspect policy is an error for a new cluster; a cluster that has data passes warn instead.
 func WithPolicies(p process.Protocol, file string, founders []string, warn func(string)) (process.Protocol, error) {
 	if file == "" {
 		return p, nil
@@ -53,17 +53,17 @@ func WithPolicies(p process.Protocol, file string, founders []string, warn func(
 	}
 	p = pnyx.Under(NewRules(rules))
 	sum := sha256.Sum256(text)
-	p.Variant = fmt.Sprintf("policies %x", sum[:4]) // members with other policies are not talked to
+	p.Variant = fmt.Sprintf("policies %x", sum[:4]) // Members with other policies are refused as peers.
 	return p, nil
 }
 
-// WithInitialData returns the protocol for a cluster that begins with the data of an export.
+// WithInitialData returns the protocol for a cluster that starts with the data of an export, if one is named.
 func WithInitialData(p process.Protocol, file string) (process.Protocol, error) {
 	if file == "" {
 		return p, nil
 	}
 	if p.Name != pnyx.Protocol.Name {
-		return p, terminal.Wrong("initial-data", file, "works only with --protocol=%s; other clusters begin with "+
+		return p, terminal.Wrong("initial-data", file, "works only with --protocol=%s; other clusters start from "+
 			"althing restore", pnyx.Protocol.Name)
 	}
 	text, err := textfile.ReadFile(file, api.MaxExportBytes)
@@ -80,15 +80,16 @@ func WithInitialData(p process.Protocol, file string) (process.Protocol, error) 
 	return p, nil
 }
 
-// policies gives the protocol the policies and the initial data that the command line names.
-func (s *Command) policies(p *instance.Config) (err error) {
+// configurePolicies gives the protocol the policies and the initial data that the command line names.
+func (s *Command) configurePolicies(cfg *instance.Config) (err error) {
 	var warn func(string)
-	if member.HasData(p.Dir) {
-		warn = func(remark string) { p.Warnings = append(p.Warnings, remark) }
+	if member.HasData(cfg.Dir) {
+		warn = func(remark string) { cfg.Warnings = append(cfg.Warnings, remark) }
 	}
-	p.Member.Protocol, err = WithPolicies(p.Member.Protocol, s.Policies, slices.Sorted(maps.Keys(p.Member.Founders)), warn)
+	founders := slices.Sorted(maps.Keys(cfg.Member.Founders))
+	cfg.Member.Protocol, err = WithPolicies(cfg.Member.Protocol, s.Policies, founders, warn)
 	if err == nil {
-		p.Member.Protocol, err = WithInitialData(p.Member.Protocol, s.InitialData)
+		cfg.Member.Protocol, err = WithInitialData(cfg.Member.Protocol, s.InitialData)
 	}
 	return err
 }

@@ -18,11 +18,11 @@ func TestSuspectPolicies(t *testing.T) {
 	noError(t, os.WriteFile(file, []byte(text), 0o600))
 	s, p := Command{}, &instance.Config{Dir: dir}
 	s.Policies, p.Member.Protocol = file, pnyx.Protocol
-	if err := s.policies(p); err == nil || !strings.Contains(err.Error(), "no-break space") {
+	if err := s.configurePolicies(p); err == nil || !strings.Contains(err.Error(), "no-break space") {
 		t.Errorf("a new cluster: %v", err)
 	}
 	noError(t, os.WriteFile(filepath.Join(dir, "member.json"), nil, 0o600))
-	if err := s.policies(p); err != nil || !strings.Contains(strings.Join(p.Warnings, ""), "no-break space") {
+	if err := s.configurePolicies(p); err != nil || !strings.Contains(strings.Join(p.Warnings, ""), "no-break space") {
 		t.Errorf("a cluster with data: %v, %q", err, p.Warnings)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"althing/server/member"
 )
 
-// powFlags are for protocols whose members seal blocks by work.
+// powFlags are for proof-of-work protocols.
 type powFlags struct {
 	BlockTime     time.Duration `default:"2s" placeholder:"TIME"`
 	Confirmations int           `default:"6" placeholder:"N"`
@@ -22,13 +22,13 @@ type powFlags struct {
 func (powFlags) FlagHelp() map[string]string {
 	return map[string]string{
 		"block-time": "Time between two blocks, with nakamoto. It never changes, and all members need the same.",
-		"confirmations": "Blocks that confirm a write before it is answered, with nakamoto; althing calc " +
+		"confirmations": "Blocks that confirm a write before it is acknowledged, with nakamoto; althing calc " +
 			"confirmations prints how sure each number is.",
-		"seal-cpu": "Part of one processor with which the member seals blocks, with nakamoto.",
+		"seal-cpu": "With nakamoto: the share of one processor that the member spends on mining.",
 	}
 }
 
-// RiskFlags choose the number of confirmations.
+// RiskFlags derive the number of confirmations from an accepted risk.
 type RiskFlags struct {
 	Risk     float64 `placeholder:"CHANCE"`
 	Attacker float64 `placeholder:"SHARE"`
@@ -37,14 +37,14 @@ type RiskFlags struct {
 // FlagHelp implements terminal.FlagHelper.
 func (RiskFlags) FlagHelp() map[string]string {
 	return map[string]string{
-		"risk": "With nakamoto, in place of --confirmations: the chance that --attacker undoes an answered write " +
-			"(default 0.001).",
-		"attacker": "With nakamoto, for --risk: an attacker's share of the power (default 0.1).",
+		"risk": "With nakamoto, in place of --confirmations: the chance that --attacker reverts an acknowledged " +
+			"write (default 0.001).",
+		"attacker": "With nakamoto, for --risk: an attacker's share of the hash power (default 0.1).",
 	}
 }
 
-// Choose sets the confirmations that the flags ask for, if there are any. given says that --confirmations is there,
-// and seals that the protocol has blocks.
+// Choose sets the confirmations if one of the flags is set. given reports that --confirmations is set too, and seals
+// that the protocol uses proof of work.
 func (r RiskFlags) Choose(confirmations *int, given, seals bool) error {
 	if r == (RiskFlags{}) {
 		return nil
@@ -70,27 +70,27 @@ func (r RiskFlags) Choose(confirmations *int, given, seals bool) error {
 }
 
 const (
-	// minBlockTime is the shortest time between blocks: their times are whole seconds.
+	// minBlockTime is the shortest time between blocks: their timestamps are whole seconds.
 	minBlockTime = time.Second
 	maxBlockTime = 24 * time.Hour
-	// maxConfirmations make a write wait for a month with blocks of Bitcoin's pace.
+	// maxConfirmations would make a write wait for a month at Bitcoin's block time.
 	maxConfirmations = 4096
-	// hashesPerSecond is what half of a processor tries. Where it is wrong, the first blocks come sooner or later
-	// than the others.
+	// hashesPerSecond estimates the hash rate of half a processor. An error only affects the first blocks, until the
+	// difficulty adjusts.
 	hashesPerSecond = 1 << 20
 )
 
-// sealing reads how blocks are sealed. The block time becomes a part of the protocol: members that differ in it would
-// refuse each other's blocks.
-func (s *Command) sealing(p *instance.Config) error {
-	c := &p.Member
+// configureMining sets the proof-of-work parameters. The block time becomes part of the protocol's variant, because
+// members that differ in it would refuse each other's blocks.
+func (s *Command) configureMining(cfg *instance.Config) error {
+	c := &cfg.Member
 	if err := s.RiskFlags.Choose(&s.Confirmations, s.origin.Set["confirmations"], c.Protocol.Facts.Seals); err != nil {
 		return err
 	}
 	if !c.Protocol.Facts.Seals {
 		for _, flag := range []string{"block-time", "confirmations", "seal-cpu"} {
 			if s.origin.Set[flag] {
-				return terminal.Wrong(flag, "", "only nakamoto seals blocks, and the protocol is %s", c.Protocol.Name)
+				return terminal.Wrong(flag, "", "only nakamoto mines blocks, and the protocol is %s", c.Protocol.Name)
 			}
 		}
 		return nil
@@ -103,11 +103,12 @@ func (s *Command) sealing(p *instance.Config) error {
 	}
 	c.Sealing = member.Sealing{Interval: s.BlockTime, Effort: uint64(s.BlockTime.Seconds() * hashesPerSecond),
 		Depth: s.Confirmations, Share: s.SealCPU}
-	c.Election = max(c.Election, time.Duration(s.Confirmations)*s.BlockTime) // calls wait for longer than that
+	c.Election = max(c.Election, time.Duration(s.Confirmations)*s.BlockTime) // Timeouts derive from it.
 	c.Protocol.Variant = "--block-time=" + s.BlockTime.String()
 	return nil
 }
 
+// CheckBlocks validates --block-time and --confirmations.
 func CheckBlocks(interval time.Duration, confirmations int) error {
 	if interval < minBlockTime || interval > maxBlockTime {
 		return terminal.Wrong("block-time", interval, "expected from %v to %v", minBlockTime, maxBlockTime)

@@ -18,8 +18,7 @@ import (
 	"althing/server/member"
 )
 
-// Command runs one member. Its flags have the names of etcd's where they
-// mean the same.
+// Command is "althing serve". A flag has etcd's name if it means the same as in etcd.
 type Command struct {
 	ConfigFile etcdcompat.ConfigFile `placeholder:"FILE"`
 
@@ -82,15 +81,14 @@ type Command struct {
 // FlagHelp implements terminal.FlagHelper.
 func (Command) FlagHelp() map[string]string {
 	return map[string]string{
-		"config-file": "YAML file with values for the other flags, under their names, or one of etcd. Flags and " +
-			"environment variables override it, unless the program is called etcd.",
+		"config-file": "YAML file with values for the other flags, by name; etcd's files work too. Flags and " +
+			"environment variables override it, unless the program is named etcd.",
 		"name":                  "Name of this member.",
 		"data-dir":              "Directory for this member's data (default NAME.althing).",
 		"listen-client-urls":    "URLs to listen on for clients.",
 		"advertise-client-urls": "URLs at which clients reach this member (default: --listen-client-urls).",
 		"listen-peer-urls":      "URLs to listen on for the other members.",
-		"listen-metrics-urls": "URLs that serve the page of the cluster, /metrics, /health, /readyz, /livez and " +
-			"/version.",
+		"listen-metrics-urls":   "URLs that serve the dashboard, /metrics, /health, /readyz, /livez and /version.",
 		"listen-redis-urls": "With --protocol=dynamo: URLs for clients of Redis, as redis:// or rediss://. The " +
 			"default has no TLS, so it stays closed with --trusted-ca-file.",
 		"initial-advertise-peer-urls": "URLs at which other members reach this one (default: --listen-peer-urls).",
@@ -101,7 +99,7 @@ func (Command) FlagHelp() map[string]string {
 		"initial-cluster-token": "Distinguishes clusters that are founded with the same members.",
 		"join":                  "Client URLs of running members of the cluster that this new member joins.",
 		"force-new-cluster": "Continue as the only member, with the data in --data-dir, when the other members are " +
-			"lost for good. Remove the flag afterwards.",
+			"permanently lost. Remove the flag afterwards.",
 		"heartbeat-interval": "Milliseconds between heartbeats (default 100).",
 		"election-timeout":   "Shortest time in milliseconds that a member waits for a leader (default 500).",
 		"lease-reads": "The leader answers reads under its lease, without asking the other members. The rates of " +
@@ -109,17 +107,17 @@ func (Command) FlagHelp() map[string]string {
 		"acks": "Number of backups that must store a write before it is acknowledged; for primarybackup-semisync.",
 		"quorums": "Quorum sizes of multipaxos: for elections, then for writes (default: majorities). They never " +
 			"change, and all members need the same. A member that joins adds the number of voters: Q1,Q2,N.",
-		"initial-data": "With --protocol=pnyx: a file of althing tx export that the cluster began with, the same " +
-			"for all members, for good.",
-		"policies": "With --protocol=pnyx: a file with policies, the same for all members, for good " +
-			"(docs/operating/consortium.md).",
+		"initial-data": "With --protocol=pnyx: the cluster's initial data, from althing tx export. All members need " +
+			"the same file, at every start.",
+		"policies": "With --protocol=pnyx: a file with the endorsement policies (docs/operating/consortium.md). All " +
+			"members need the same file, and it cannot change.",
 		"quota-backend-bytes": "Limit on the size of the stored keys and values in bytes; above it, puts fail.",
 		"max-request-bytes":   "Largest write request in bytes.",
 		"max-txn-ops":         "Largest number of operations in a transaction.",
 		"snapshot-count":      "Number of entries applied between two checkpoints.",
-		"data-cache-bytes": "With --protocol=dynamo: memory for data that were used lately, and as much again for " +
-			"parts of files.",
-		"protocol":             "Agreement protocol; all members need the same.",
+		"data-cache-bytes": "With --protocol=dynamo: size of the cache of recently used data. The block cache for " +
+			"files takes as much again.",
+		"protocol":             "Consensus protocol; all members need the same.",
 		"auto-compaction-mode": "Unit of --auto-compaction-retention: periodic (time) or revision.",
 		"auto-compaction-retention": "How much history the leader keeps: hours, a duration such as 30m, or a number " +
 			"of revisions; 0 keeps all.",
@@ -127,8 +125,8 @@ func (Command) FlagHelp() map[string]string {
 			"and multileader, backups contain none of the Riak and Redis data.",
 		"backup-interval": "Time between two backups.",
 		"backup-keep":     "Number of this member's backups to keep; 0 keeps all.",
-		"disk-check-time": "Time between two checks of the store's files for damage, which read all of them slowly; " +
-			"0: never.",
+		"disk-check-time": "Interval between scrubs, which slowly read all of the store's files to detect " +
+			"corruption; 0: never.",
 		"enable-pprof": "Serve profiles of this process at /debug/pprof/, on the metrics URLs.",
 		"log-level":    "Lowest level to log: debug, info, warn or error.",
 		"log-format": "Format of the log on standard error: json or text (console in etcd); auto: text on a " +
@@ -145,26 +143,26 @@ func (s *Command) Run(to *terminal.Output) error {
 	if s.Version {
 		return etcdcompat.PrintVersion(to)
 	}
-	p, err := s.Config()
+	cfg, err := s.Config()
 	if err != nil {
 		return err
 	}
 	ctx, stop := terminal.Interrupted()
 	defer stop()
 	manager := newNotifier(ctx)
-	m, err := p.Start(ctx, s.outlets(to, p.LogLevel)...)
+	m, err := cfg.Start(ctx, s.outlets(to, cfg.LogLevel)...)
 	if errors.Is(err, member.ErrEtcd) {
-		return terminal.Wrong("data-dir", p.Dir, "it contains data of etcd. Convert them, and start again:\n\n"+
-			"    %s\n\nThe data of etcd stay, so etcd can still go on with them.", s.conversion(p))
+		return terminal.Wrong("data-dir", cfg.Dir, "it contains data of etcd. Convert them, and start again:\n\n"+
+			"    %s\n\nThe data of etcd stay, so etcd can still go on with them.", s.conversionCommand(cfg))
 	}
 	if err != nil {
 		if ctx.Err() != nil {
-			return nil // asked to stop before it had begun
+			return nil // A signal arrived during the start.
 		}
 		return err
 	}
 	defer m.CloseLogs()
-	manager.serves(m)
+	manager.memberStarted(m)
 	go announceReady(ctx, m, manager.listed)
 	select {
 	case <-ctx.Done():
@@ -179,7 +177,7 @@ func (s *Command) Run(to *terminal.Output) error {
 	return err
 }
 
-// announceReady logs that the member is ready, with the words that programs look for in etcd's log, and closes listed.
+// announceReady logs that the member is ready, in the words that programs look for in etcd's log, and closes listed.
 func announceReady(ctx context.Context, m *instance.Member, listed chan<- struct{}) {
 	if m.AwaitListed(ctx) {
 		m.Log.Info("ready to serve client requests")
@@ -187,7 +185,7 @@ func announceReady(ctx context.Context, m *instance.Member, listed chan<- struct
 	}
 }
 
-// transferTimeout bounds how long a stop waits for another leader.
+// transferTimeout bounds the leadership transfer before a stop.
 const transferTimeout = 2 * time.Second
 
 func transferLeadership(m *member.Member, log *slog.Logger) {
@@ -198,7 +196,7 @@ func transferLeadership(m *member.Member, log *slog.Logger) {
 	}
 }
 
-// Parse reads the flags of serve as the command line does.
+// Parse parses flags of serve that another command has generated. It ignores the environment.
 func Parse(args []string) (*Command, error) {
 	s := new(Command)
 	parser, err := kong.New(s, kong.Name("serve"))

@@ -9,7 +9,7 @@ import (
 	"althing/server/ranges"
 )
 
-// rangeFlags are the flags of serve for a cluster whose keys are divided into ranges.
+// rangeFlags are for a sharded cluster.
 type rangeFlags struct {
 	Ranges           int           `placeholder:"N"`
 	RangeCopies      int           `default:"3" placeholder:"N"`
@@ -20,13 +20,14 @@ type rangeFlags struct {
 // FlagHelp implements terminal.FlagHelper.
 func (rangeFlags) FlagHelp() map[string]string {
 	return map[string]string{
-		"ranges": "Divide the keys into so many ranges, each a group of its own, as soon as all members are of this " +
-			"release (docs/operating/sharding.md). It cannot be undone, and is ignored once the cluster is divided.",
+		"ranges": "Shard the keys into this many ranges, each a Raft group, once all members run a version that " +
+			"supports it (docs/operating/sharding.md). This cannot be undone, and is ignored if the cluster is " +
+			"sharded.",
 		"range-copies": "With --ranges: replicas of each range.",
-		"range-order": "With --ranges: where revisions come from. sequencer is a small group; clock is for members " +
-			"far apart with good clocks.",
-		"clock-uncertainty": "With revisions from clocks: how far this member's is from the true time at most " +
-			"(default: what the kernel says).",
+		"range-order": "With --ranges: the source of revisions. sequencer is a small Raft group; clock is for " +
+			"distant members with synchronized clocks.",
+		"clock-uncertainty": "With --range-order=clock: the largest error of this member's clock (default: the " +
+			"kernel's estimate).",
 	}
 }
 
@@ -41,7 +42,7 @@ func CheckRanges(n int, protocol string) error {
 	return nil
 }
 
-func (s *Command) ranges(p *instance.Config) error {
+func (s *Command) configureSharding(cfg *instance.Config) error {
 	byClock := s.RangeOrder == "clock"
 	switch {
 	case s.ClockUncertainty < 0 || s.ClockUncertainty > time.Second:
@@ -51,9 +52,9 @@ func (s *Command) ranges(p *instance.Config) error {
 	case byClock && s.Ranges == 0:
 		return terminal.Wrong("range-order", s.RangeOrder, "needs --ranges")
 	}
-	if p.Member.Ranges.Uncertainty = s.ClockUncertainty; s.Ranges > 0 {
+	if cfg.Member.Ranges.Uncertainty = s.ClockUncertainty; s.Ranges > 0 {
 		settings := ranges.DefaultSettings(s.Ranges)
-		settings.Copies, settings.Clock, p.Member.Ranges.Shard = s.RangeCopies, byClock, &settings
+		settings.Copies, settings.Clock, cfg.Member.Ranges.Shard = s.RangeCopies, byClock, &settings
 	}
 	return CheckRanges(s.Ranges, s.Protocol)
 }

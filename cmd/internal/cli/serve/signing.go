@@ -12,7 +12,7 @@ import (
 	"althing/process"
 )
 
-// signingFlags are for protocols that survive members that lie.
+// signingFlags are for Byzantine fault-tolerant protocols.
 type signingFlags struct {
 	SigningKey   string              `placeholder:"FILE"`
 	MemberKeys   flagutil.MemberKeys `placeholder:"NAME=KEY,..."`
@@ -22,22 +22,22 @@ type signingFlags struct {
 // FlagHelp implements terminal.FlagHelper.
 func (signingFlags) FlagHelp() map[string]string {
 	return map[string]string{
-		"signing-key": "File with this member's private key, for protocols that survive members that lie (default: " +
+		"signing-key": "File with this member's private key, for Byzantine fault-tolerant (BFT) protocols (default: " +
 			"signing.key in the data directory); see althing keys.",
-		"member-keys": "Public keys of all founding members: NAME=KEY, with commas between them. A member that " +
-			"joins takes these or the current members' keys, and learns the rest if enough of them remain. Later " +
-			"starts know them.",
-		"operator-keys": "Public keys of those who may add and remove members, for protocols that survive members " +
-			"that lie, with commas between them; see althing proxy --operator-key.",
+		"member-keys": "Public keys of all founding members, as NAME=KEY,NAME=KEY. A joining member takes these or " +
+			"the current members' keys, and learns the rest if enough of them remain. Later starts do not need the " +
+			"flag.",
+		"operator-keys": "Public keys that may add and remove members of a Byzantine cluster, separated by commas; " +
+			"see althing proxy --operator-key.",
 	}
 }
 
-// signing reads the member's key, if the protocol needs one.
-func (s *Command) signing(p *instance.Config) error {
-	c := &p.Member
+// configureSigning reads the member's key, if the protocol needs one.
+func (s *Command) configureSigning(cfg *instance.Config) error {
+	c := &cfg.Member
 	if c.Protocol.Facts.Faults != process.Byzantine {
-		const why = "members of protocol %s do not sign: leave it out, or choose a protocol that survives members " +
-			"that lie, such as pbft"
+		const why = "members of protocol %s do not sign: leave it out, or choose a Byzantine fault-tolerant " +
+			"protocol, such as pbft"
 		switch {
 		case s.SigningKey != "":
 			return terminal.Wrong("signing-key", s.SigningKey, why, c.Protocol.Name)
@@ -50,7 +50,7 @@ func (s *Command) signing(p *instance.Config) error {
 	}
 	name := s.SigningKey
 	if name == "" {
-		name = filepath.Join(p.Dir, instance.SigningKeyFile)
+		name = filepath.Join(cfg.Dir, instance.SigningKeyFile)
 	}
 	k, err := signing.Load(name)
 	if errors.Is(err, fs.ErrNotExist) {

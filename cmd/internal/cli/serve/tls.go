@@ -14,7 +14,7 @@ import (
 	"althing/server/member"
 )
 
-// tlsFlags say who may connect, and with which certificates. Their names are etcd's.
+// tlsFlags configure TLS and client certificates. Their names are etcd's.
 type tlsFlags struct {
 	CertFile                  string `placeholder:"FILE"`
 	KeyFile                   string `placeholder:"FILE"`
@@ -52,29 +52,30 @@ func (tlsFlags) FlagHelp() map[string]string {
 		"key-file":         "Private key of --cert-file.",
 		"trusted-ca-file":  "CA that signs client certificates. With it, every client needs a certificate.",
 		"client-cert-auth": "Require client certificates; --trusted-ca-file alone does so too.",
-		"client-cert-file": "Certificate with which this member calls clients' URLs of others (default: --cert-file).",
-		"client-key-file":  "Private key of --client-cert-file.",
-		"client-crl-file": "List of revoked certificates of clients, PEM or DER. It is read again for each " +
+		"client-cert-file": "Certificate that this member presents at other members' client URLs (default: " +
+			"--cert-file).",
+		"client-key-file": "Private key of --client-cert-file.",
+		"client-crl-file": "Certificate revocation list (CRL) for clients, PEM or DER. It is read again for each " +
 			"connection.",
 		"client-cert-allowed-cn":       "Common names of the client certificates that are accepted (default: all).",
-		"client-cert-allowed-hostname": "Hosts for one of which a client's certificate must be (default: any).",
-		"auto-tls":                     "TLS for clients with a certificate that this member makes and signs itself.",
+		"client-cert-allowed-hostname": "Host names, one of which a client's certificate must match (default: any).",
+		"auto-tls":                     "TLS for clients, with a self-signed certificate.",
 		"peer-cert-file":               "TLS certificate that the other members see.",
 		"peer-key-file":                "Private key of --peer-cert-file.",
 		"peer-trusted-ca-file": "CA that signs members' certificates. With it, every member needs a " +
 			"certificate.",
 		"peer-client-cert-auth": "Require certificates of members; --peer-trusted-ca-file alone does so too.",
-		"peer-client-cert-file": "Certificate with which this member calls the others (default: " +
+		"peer-client-cert-file": "Certificate that this member presents when it connects to a peer (default: " +
 			"--peer-cert-file).",
 		"peer-client-key-file": "Private key of --peer-client-cert-file.",
-		"peer-crl-file": "List of revoked certificates of members, PEM or DER. It is read again for " +
-			"each connection.",
+		"peer-crl-file": "Certificate revocation list (CRL) for members, PEM or DER. It is read again for each " +
+			"connection.",
 		"peer-cert-allowed-cn":       "Common names of the members' certificates that are accepted (default: all).",
-		"peer-cert-allowed-hostname": "Hosts for one of which a member's certificate must be (default: any).",
-		"peer-auto-tls": "TLS between members with certificates that they make and sign themselves. It keeps others " +
-			"from listening, and lets any member in.",
-		"peer-skip-client-san-verification": "Take a member's certificate also from hosts and addresses other than " +
-			"those that it names (default: true; in etcd: false).",
+		"peer-cert-allowed-hostname": "Host names, one of which a member's certificate must match (default: any).",
+		"peer-auto-tls": "TLS between members, with self-signed certificates. It encrypts the traffic, but does not " +
+			"authenticate members.",
+		"peer-skip-client-san-verification": "Accept a member's certificate from an address that its subject " +
+			"alternative names (SANs) do not list (default: true; in etcd: false).",
 		"self-signed-cert-validity": "Years for which the certificates of --auto-tls and --peer-auto-tls are valid.",
 		"cipher-suites":             "Cipher suites for TLS 1.2, under Go's names (default: Go's choice).",
 		"tls-min-version":           "Lowest version of TLS: TLS1.2 or TLS1.3.",
@@ -82,7 +83,7 @@ func (tlsFlags) FlagHelp() map[string]string {
 	}
 }
 
-// A tlsSide is what one kind of callers connects to: clients, or other members.
+// A tlsSide is the TLS configuration toward either clients or peers, with the names of its flags.
 type tlsSide struct {
 	prefix  string // of its flags
 	crl     string // flag of its revocation list
@@ -92,8 +93,8 @@ type tlsSide struct {
 	tls     *member.TLS
 }
 
-// tls reads the settings of TLS for clients and for members.
-func (s *Command) tls(p *instance.Config) error {
+// configureTLS reads the settings of TLS for clients and for members.
+func (s *Command) configureTLS(cfg *instance.Config) error {
 	suites, err := cipherSuites(s.CipherSuites)
 	if err != nil {
 		return err
@@ -109,7 +110,7 @@ func (s *Command) tls(p *instance.Config) error {
 	case s.SelfSignedCertValidity < 1 || s.SelfSignedCertValidity > 100:
 		return terminal.Wrong("self-signed-cert-validity", s.SelfSignedCertValidity, "expected from 1 to 100 years")
 	}
-	c := &p.Member
+	c := &cfg.Member
 	c.ClientTLS = member.TLS{
 		Cert: s.CertFile, Key: s.KeyFile, CA: s.TrustedCAFile, ClientAuth: s.ClientCertAuth,
 		ClientCert: s.ClientCertFile, ClientKey: s.ClientKeyFile, Revoked: s.ClientCRLFile,
@@ -121,23 +122,23 @@ func (s *Command) tls(p *instance.Config) error {
 		Names: s.PeerCertAllowedCN, Hosts: s.PeerCertAllowedHostname, SelfSigned: s.PeerAutoTLS && s.PeerCertFile == "",
 		AtHome: !s.PeerSkipClientSANCheck,
 	}
-	p.CertYears = uint(s.SelfSignedCertValidity)
-	clients := slices.Concat(p.ClientURLs, p.HTTPURLs)
+	cfg.CertYears = uint(s.SelfSignedCertValidity)
+	clients := slices.Concat(cfg.ClientURLs, cfg.HTTPURLs)
 	for _, d := range []tlsSide{
 		{"", "client-crl-file", "client-cert-allowed-", "listen-client-urls", clients, &c.ClientTLS},
-		{"peer-", "peer-crl-file", "peer-cert-allowed-", "listen-peer-urls", p.PeerURLs, &c.PeerTLS},
+		{"peer-", "peer-crl-file", "peer-cert-allowed-", "listen-peer-urls", cfg.PeerURLs, &c.PeerTLS},
 	} {
 		d.tls.Ciphers, d.tls.Min, d.tls.Max = suites, low, high
 		if err := d.check(); err != nil {
 			return err
 		}
 		if open := slices.DeleteFunc(slices.Clone(d.urls), flagutil.IsSecure); len(open) > 0 && d.tls.On() {
-			p.Warnings = append(p.Warnings, "these URLs have no TLS, and clients need no certificate there: "+
+			cfg.Warnings = append(cfg.Warnings, "these URLs have no TLS, and clients need no certificate there: "+
 				strings.Join(flagutil.URLStrings(open), ", "))
 		}
 	}
-	secureRedis(p)
-	for _, u := range p.MetricsURLs {
+	secureRedis(cfg)
+	for _, u := range cfg.MetricsURLs {
 		if flagutil.IsSecure(u) && c.ClientTLS.Cert == "" && !c.ClientTLS.SelfSigned {
 			return terminal.Wrong("listen-metrics-urls", u, "client TLS key/cert (--cert-file, --key-file) "+
 				"must be provided for metrics secure url") // the words of etcd, which programs look for
@@ -148,22 +149,22 @@ func (s *Command) tls(p *instance.Config) error {
 
 // secureRedis keeps the default Redis URL, which has no TLS, from bypassing client certificates. Any other plain Redis
 // URL beside TLS gets a warning, as a plain client URL does.
-func secureRedis(p *instance.Config) {
+func secureRedis(cfg *instance.Config) {
 	const advice = "for Redis over TLS, set --listen-redis-urls=rediss://HOST:PORT"
 	var plain []string
-	for _, u := range p.RedisURLs {
+	for _, u := range cfg.RedisURLs {
 		if !flagutil.IsSecure(u) {
 			plain = append(plain, "redis://"+u.Host)
 		}
 	}
-	switch t := &p.Member.ClientTLS; {
+	switch t := &cfg.Member.ClientTLS; {
 	case len(plain) == 0 || !t.On():
-	case p.DefaultRedis && t.CA != "": // A trusted CA requires certificates even without --client-cert-auth.
-		p.RedisURLs = nil
-		p.Warnings = append(p.Warnings, "the default Redis port is closed, because it has no TLS and clients need a "+
-			"certificate: "+advice)
+	case cfg.DefaultRedis && t.CA != "": // A trusted CA requires certificates even without --client-cert-auth.
+		cfg.RedisURLs = nil
+		cfg.Warnings = append(cfg.Warnings, "the default Redis port is closed, because it has no TLS and clients "+
+			"need a certificate: "+advice)
 	default:
-		p.Warnings = append(p.Warnings, "these Redis URLs have no TLS, and clients need no certificate there: "+
+		cfg.Warnings = append(cfg.Warnings, "these Redis URLs have no TLS, and clients need no certificate there: "+
 			strings.Join(plain, ", ")+"; "+advice)
 	}
 }
@@ -196,8 +197,8 @@ func (d *tlsSide) check() error {
 	return d.schemes()
 }
 
-// schemes compares the URLs with the flags. Clients may have URLs without TLS beside others; members
-// all speak the same.
+// schemes compares the schemes of the URLs with the flags. Client URLs may mix TLS and plain text, but peer URLs must
+// not.
 func (d *tlsSide) schemes() error {
 	t, plain := d.tls, 0
 	for _, u := range d.urls {
@@ -210,8 +211,8 @@ func (d *tlsSide) schemes() error {
 		}
 	}
 	if t.On() && (plain == len(d.urls) || plain > 0 && d.prefix != "") {
-		return terminal.Wrong(d.urlFlag, strings.Join(flagutil.URLStrings(d.urls), ","), "expected https, because the TLS flags "+
-			"are set")
+		return terminal.Wrong(d.urlFlag, strings.Join(flagutil.URLStrings(d.urls), ","),
+			"expected https, because the TLS flags are set")
 	}
 	return nil
 }

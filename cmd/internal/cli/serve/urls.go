@@ -12,51 +12,51 @@ import (
 	"althing/process"
 )
 
-func (s *Command) urls(p *instance.Config) (err error) {
-	if p.ClientURLs, err = flagutil.ParseURLs("listen-client-urls", s.ListenClientURLs); err != nil {
+func (s *Command) configureURLs(cfg *instance.Config) (err error) {
+	if cfg.ClientURLs, err = flagutil.ParseURLs("listen-client-urls", s.ListenClientURLs); err != nil {
 		return err
 	}
-	if p.PeerURLs, err = flagutil.ParseURLs("listen-peer-urls", s.ListenPeerURLs); err != nil {
+	if cfg.PeerURLs, err = flagutil.ParseURLs("listen-peer-urls", s.ListenPeerURLs); err != nil {
 		return err
 	}
-	if p.MetricsURLs, err = flagutil.ParseURLs("listen-metrics-urls", s.ListenMetricsURLs); err != nil {
+	if cfg.MetricsURLs, err = flagutil.ParseURLs("listen-metrics-urls", s.ListenMetricsURLs); err != nil {
 		return err
 	}
-	if p.HTTPURLs, err = flagutil.ParseURLs("listen-client-http-urls", s.ListenClientHTTPURLs); err != nil {
+	if cfg.HTTPURLs, err = flagutil.ParseURLs("listen-client-http-urls", s.ListenClientHTTPURLs); err != nil {
 		return err
 	}
-	if err = s.redis(p); err != nil {
+	if err = s.configureRedis(cfg); err != nil {
 		return err
 	}
-	p.Socket = listen.Options{ReusePort: s.SocketReusePort, ReuseAddress: s.SocketReuseAddress}
-	if len(p.ClientURLs) == 0 {
+	cfg.Socket = listen.Options{ReusePort: s.SocketReusePort, ReuseAddress: s.SocketReuseAddress}
+	if len(cfg.ClientURLs) == 0 {
 		return terminal.Wrong("listen-client-urls", "", "expected at least one URL")
 	}
-	if len(p.PeerURLs) == 0 {
+	if len(cfg.PeerURLs) == 0 {
 		return terminal.Wrong("listen-peer-urls", "", "expected at least one URL")
 	}
-	client, err := advertisedURLs("advertise-client-urls", p.ClientURLs, s.AdvertiseClientURLs)
+	client, err := advertisedURLs("advertise-client-urls", cfg.ClientURLs, s.AdvertiseClientURLs)
 	if err != nil {
 		return err
 	}
 	advertised := s.InitialAdvertisePeerURLs
 	if s.origin.AsEtcd && len(advertised) == 0 {
-		advertised = withLocalhost(p.PeerURLs)
+		advertised = withLocalhost(cfg.PeerURLs)
 	}
-	peer, err := advertisedURLs("initial-advertise-peer-urls", p.PeerURLs, advertised)
+	peer, err := advertisedURLs("initial-advertise-peer-urls", cfg.PeerURLs, advertised)
 	if err != nil {
 		return err
 	}
-	p.Member.ClientURLs, p.Member.PeerURLs = flagutil.URLStrings(client), flagutil.URLStrings(peer)
+	cfg.Member.ClientURLs, cfg.Member.PeerURLs = flagutil.URLStrings(client), flagutil.URLStrings(peer)
 	return nil
 }
 
-// redis reads where clients of Redis are served: only a store that always takes writes has an API for them.
-func (s *Command) redis(p *instance.Config) error {
+// configureRedis sets the Redis listeners. Only the Dynamo-style store serves the Redis protocol.
+func (s *Command) configureRedis(cfg *instance.Config) error {
 	const flag = "listen-redis-urls"
-	p.DefaultRedis = !s.origin.Set[flag]
-	if !process.Keeps(p.Member.Protocol) {
-		if p.DefaultRedis || len(s.ListenRedisURLs) == 0 {
+	cfg.DefaultRedis = !s.origin.Set[flag]
+	if !process.Keeps(cfg.Member.Protocol) {
+		if cfg.DefaultRedis || len(s.ListenRedisURLs) == 0 {
 			return nil
 		}
 		return terminal.Wrong(flag, strings.Join(s.ListenRedisURLs, ","), "works only with --protocol=dynamo")
@@ -75,11 +75,12 @@ func (s *Command) redis(p *instance.Config) error {
 		}
 	}
 	var err error
-	p.RedisURLs, err = flagutil.ParseURLs(flag, plain)
+	cfg.RedisURLs, err = flagutil.ParseURLs(flag, plain)
 	return err
 }
 
-// advertisedURLs returns where others reach what listens at these URLs.
+// advertisedURLs returns the advertised URLs of a flag. They default to the listen URLs, unless one of those is a
+// wildcard address.
 func advertisedURLs(flag string, listen []*url.URL, advertised []string) ([]*url.URL, error) {
 	if len(advertised) > 0 {
 		return flagutil.ParseURLs(flag, advertised)
@@ -94,8 +95,8 @@ func advertisedURLs(flag string, listen []*url.URL, advertised []string) ([]*url
 	return listen, nil
 }
 
-// withLocalhost returns URLs with localhost in place of 0.0.0.0, as etcd advertises them to other members
-// by default. That is enough for a member without others.
+// withLocalhost replaces a wildcard address by localhost, as etcd does for its default peer URLs. That suffices for a
+// cluster of one.
 func withLocalhost(urls []*url.URL) (all []string) {
 	for _, u := range urls {
 		one := *u

@@ -10,15 +10,15 @@ import (
 	"althing/protocol"
 )
 
-var faultNames = map[process.FaultModel]string{process.Crash: "crashes", process.Byzantine: "lies"}
+var faultNames = map[process.FaultModel]string{process.Crash: "crashes", process.Byzantine: "Byzantine"}
 
-var orderNames = map[process.Order]string{process.Eventual: "none, all in the end",
-	process.Probabilistic: "total, almost surely", process.Partial: "of what conflicts", process.Total: "total"}
+var orderNames = map[process.Order]string{process.Eventual: "none, eventual",
+	process.Probabilistic: "total, probabilistic", process.Partial: "of what conflicts", process.Total: "total"}
 
 // printCatalog prints the properties of each protocol.
 func printCatalog(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "protocol\tsurvives\treplicas for 1, 2\torder\tdelays\tmessages of 3, 5\tpaper")
+	fmt.Fprintln(t, "protocol\ttolerates\treplicas for 1, 2\torder\tdelays\tmessages of 3, 5\tpaper")
 	for _, p := range protocol.All {
 		f := p.Facts
 		size := func(n int) string {

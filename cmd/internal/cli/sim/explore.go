@@ -20,6 +20,7 @@ import (
 	"althing/trace/replay"
 )
 
+// ExploreCommands are the subcommands of "althing explore".
 type ExploreCommands struct {
 	States exploreCommand `cmd:"" default:"withargs" help:"Visit every state of a small group (the default command of explore)."`
 	Flp    flpCommand     `cmd:"" help:"Construct a run in which a protocol does not decide (FLP), and show what ends it."`
@@ -30,15 +31,15 @@ type exploreCommand struct {
 
 	Replicas    int  `default:"3" placeholder:"N" help:"Number of voters (default 3)."`
 	Elections   int  `default:"1" placeholder:"N" help:"Number of timeouts at replicas that do not lead (default 1)."`
-	Beats       int  `default:"0" placeholder:"N" help:"Number of timeouts at a leader."`
+	Beats       int  `default:"0" placeholder:"N" help:"Number of heartbeat timeouts at a leader."`
 	Requests    int  `default:"1" placeholder:"N" help:"Number of commands; each may go to any replica (default 1)."`
 	Reads       int  `default:"0" placeholder:"N"`
 	Crashes     int  `default:"0" placeholder:"N"`
 	Compactions int  `default:"0" placeholder:"N"`
 	Duplicates  int  `default:"0" placeholder:"N" help:"Number of messages that arrive twice."`
 	Drops       int  `default:"0" placeholder:"N"`
-	Seals       int  `default:"0" placeholder:"N"`
-	Liar        int  `default:"0" placeholder:"ID"`
+	Seals       int  `default:"0" placeholder:"N" help:"Number of blocks that are mined, for proof-of-work protocols."`
+	Liar        int  `default:"0" placeholder:"ID" help:"Byzantine replica: a twin of it runs under the same key."`
 	Unordered   bool `help:"Links may reorder messages: many more states."`
 	QuickDisks  bool `help:"Records are durable immediately, even with --crashes."`
 
@@ -58,7 +59,7 @@ type exploreCommand struct {
 	Checkpoint string `placeholder:"FILE" help:"Save the search to a file every minute, and when it is interrupted."`
 	Resume     bool   `help:"Continue from the file of --checkpoint, if it exists."`
 
-	said string // the bounds
+	description string // of the bounds
 }
 
 // FlagHelp implements terminal.FlagHelper.
@@ -68,11 +69,9 @@ func (exploreCommand) FlagHelp() map[string]string {
 		"crashes":     "Number of crashes, each with a restart; any prefix of unsynced records may survive.",
 		"compactions": "Number of times that a replica saves its applied state and compacts its log.",
 		"drops":       "Number of messages lost; not with --unordered, where any message may never arrive.",
-		"seals":       "Number of blocks that get their seal, for protocols that prove work.",
-		"liar":        "Replica that lies: a second copy of it runs under the same key.",
 		"search":      "breadth: shortest counterexamples; depth: less memory; walk: random runs.",
 		"memory":      "Stop when the states take this many megabytes (default 4096).",
-		"part":        "Do only the I-th of N parts; althing parts join adds up their output.",
+		"part":        "Run only the I-th of N parts; althing parts join adds up their output.",
 		"short":       "Write only the events that cause the violation to a file, as JSON lines.",
 	}
 }
@@ -121,9 +120,9 @@ func (e *exploreCommand) explore(p process.Protocol, to *terminal.Output) error 
 				float64(p.Generated)/p.Took.Seconds(), p.Depth, p.Bytes>>20)
 		}
 	}
-	e.said = bounds(&b)
-	fmt.Fprintf(to.Out, "%s, %s\n", p.Name, e.said)
-	m, err := e.divide(g, &o)
+	e.description = bounds(&b)
+	fmt.Fprintf(to.Out, "%s, %s\n", p.Name, e.description)
+	m, err := e.selectPart(g, &o)
 	if err != nil {
 		return err
 	}
@@ -137,15 +136,20 @@ func (e *exploreCommand) explore(p process.Protocol, to *terminal.Output) error 
 	e.summary(p, g, &r, to)
 	e.result(p, &o, &r).Print(to.Out)
 	if f := r.Broken(); f != nil {
-		return errors.Join(errViolation, e.broken(p, g, f, to))
+		return errors.Join(errViolation, e.reportViolation(p, g, f, to))
 	}
 	return nil
 }
 
 // stopReasons names the reasons why a search ended early.
-var stopReasons = map[explore.Stop]string{explore.AtStates: "the limit on states", explore.AtBytes: "the limit on memory",
-	explore.AtDepth: "the limit on depth", explore.AtFinding: "a counterexample",
-	explore.AtContext: "an interrupt or the time limit", explore.AtWalksEnd: "the number of random runs"}
+var stopReasons = map[explore.Stop]string{
+	explore.AtStates:   "the limit on states",
+	explore.AtBytes:    "the limit on memory",
+	explore.AtDepth:    "the limit on depth",
+	explore.AtFinding:  "a counterexample",
+	explore.AtContext:  "an interrupt or the time limit",
+	explore.AtWalksEnd: "the number of random runs",
+}
 
 // bounds describes the limits on events.
 func bounds(b *group.Bounds) string {
@@ -163,7 +167,7 @@ func bounds(b *group.Bounds) string {
 		}
 	}
 	if b.Liar > 0 {
-		parts = append(parts, fmt.Sprintf("replica %d lies", b.Liar))
+		parts = append(parts, fmt.Sprintf("replica %d is Byzantine", b.Liar))
 	}
 	links, disks := "links in no order", "quick disks"
 	if b.Ordered {
@@ -241,8 +245,10 @@ func (e *exploreCommand) summary(p process.Protocol, g *group.Model, r *explore.
 	}
 }
 
-// broken prints a counterexample, step by step and as the World shows it.
-func (e *exploreCommand) broken(p process.Protocol, g *group.Model, f *explore.Finding, to *terminal.Output) error {
+// reportViolation prints a counterexample, step by step and as the World shows it.
+func (e *exploreCommand) reportViolation(
+	p process.Protocol, g *group.Model, f *explore.Finding, to *terminal.Output,
+) error {
 	how := "Steps that lead to it"
 	if e.Search == "breadth" && !e.Part.Divided() {
 		how = "The fewest steps that lead to it"
@@ -253,7 +259,7 @@ func (e *exploreCommand) broken(p process.Protocol, g *group.Model, f *explore.F
 	}
 	fmt.Fprintf(to.Out, "\nEach replica before the last step: %s\n", g.Show(f.Trace[len(f.Trace)-2].State))
 	c := g.World()
-	all := &replay.Trace{Header: trace.Header{Protocol: p.Name, Options: e.said, World: c.String()}}
+	all := &replay.Trace{Header: trace.Header{Protocol: p.Name, Options: e.description, World: c.String()}}
 	_, broken, err := g.Replay(f.Trace, func(v *trace.Event) { all.Events = append(all.Events, *v) })
 	switch {
 	case err != nil:

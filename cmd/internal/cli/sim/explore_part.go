@@ -10,8 +10,8 @@ import (
 	"althing/process"
 )
 
-// divide returns the model of the part that --part names, and gives the options its share of the walks.
-func (e *exploreCommand) divide(m explore.Model, o *explore.Options) (explore.Model, error) {
+// selectPart returns the model of the part that --part names, and gives the options its share of the walks.
+func (e *exploreCommand) selectPart(m explore.Model, o *explore.Options) (explore.Model, error) {
 	walks := cmp.Or(e.Walks, explore.DefaultWalks)
 	switch {
 	case !e.Part.Divided():
@@ -30,7 +30,7 @@ func (e *exploreCommand) divide(m explore.Model, o *explore.Options) (explore.Mo
 
 // result returns what a part has found.
 func (e *exploreCommand) result(p process.Protocol, o *explore.Options, r *explore.Result) campaign.Result {
-	part := campaign.Result{Part: e.Part, Work: fmt.Sprintf("althing explore %s: %s", p.Name, e.said),
+	part := campaign.Result{Part: e.Part, Work: fmt.Sprintf("althing explore %s: %s", p.Name, e.description),
 		Counts: map[string]uint64{"transitions": r.Generated}}
 	if o.Search == explore.Walk {
 		part.Work += fmt.Sprintf(", %d random walks from seed %d", cmp.Or(e.Walks, explore.DefaultWalks), e.Seed)

@@ -43,14 +43,14 @@ func (s *Command) replay(to *terminal.Output) error {
 		return err
 	}
 	if err = replayTrace(t, p, s.Replay, to); err == nil || errors.Is(err, errViolation) {
-		return errors.Join(err, s.dice(t, p, to))
+		return errors.Join(err, s.resimulate(t, p, to))
 	}
 	return err
 }
 
-// dice repeats the simulation that wrote the trace, if one did, and compares the whole
-// file, with the final checks.
-func (s *Command) dice(t *replay.Trace, p process.Protocol, to *terminal.Output) error {
+// resimulate repeats the simulation that wrote the trace, if one did, and compares the whole file, including the final
+// checks.
+func (s *Command) resimulate(t *replay.Trace, p process.Protocol, to *terminal.Output) error {
 	o, err := sim.ParseOptions(t.Header.Options)
 	switch {
 	case errors.Is(err, sim.ErrDrawn):
@@ -100,9 +100,8 @@ func replayTrace(t *replay.Trace, p process.Protocol, file string, to *terminal.
 	return nil
 }
 
-// explainViolation reduces a schedule to the events that cause its violation, prints them step by
-// step, and writes them to file, unless it is "". It returns ErrPasses if no single event
-// breaks the promise: then only the whole history does.
+// explainViolation shrinks a trace to the events that cause its violation, prints them step by step, and writes them to
+// file, unless that is "". It returns ErrPasses if no single event violates the guarantee, but only the whole history.
 func explainViolation(p process.Protocol, t *replay.Trace, file string, to *terminal.Output) error {
 	ctx, cancel := context.WithTimeout(context.Background(), shrinkTime)
 	defer cancel()

@@ -25,6 +25,7 @@ import (
 	"althing/trace/replay"
 )
 
+// Command is "althing sim run".
 type Command struct {
 	Protocol string `arg:"" default:"raft" help:"Protocol to simulate."`
 
@@ -43,7 +44,7 @@ type Command struct {
 	Short     string            `placeholder:"FILE"`
 	Replay    string            `placeholder:"FILE" help:"Run a trace again and compare; other flags are ignored."`
 	TLA       string            `name:"tla" placeholder:"DIR"`
-	List      bool              `help:"Print the protocols, which failures they survive and what they promise."`
+	List      bool              `help:"List the protocols, their fault models and their guarantees."`
 	KeepOn    bool              `help:"Continue after a seed that fails."`
 	NoShrink  bool              `help:"Do not search for a shorter run when one fails."`
 
@@ -54,12 +55,12 @@ type Command struct {
 // FlagHelp implements terminal.FlagHelper.
 func (Command) FlagHelp() map[string]string {
 	return map[string]string{
-		"part":     "Do only the I-th of N parts; althing parts join adds up their output.",
+		"part":     "Run only the I-th of N parts; althing parts join adds up their output.",
 		"quorums":  "Quorum sizes of multipaxos' two phases among --nodes voters, or Q1,Q2,N (default: majorities).",
 		"faults":   "Faults to inject, separated by commas: none, net, disk, clock, crash, ops, all, or one kind.",
 		"duration": "Virtual time with faults. Afterwards all faults end, and the group must make progress.",
 		"liars": "Number of Byzantine replicas, at most as many as the protocol tolerates. An adversary mutates " +
-			"their messages.",
+			"their messages. Alias: --byzantine.",
 		"twins-only": "Leave out the adversary: each Byzantine replica is only a pair of twins that run honest code.",
 		"rate":       "Requests per second of virtual time (default: drawn from the seed).",
 		"short":      "If a run fails, write the shortest failing run found to a file, as JSON lines.",
@@ -67,14 +68,14 @@ func (Command) FlagHelp() map[string]string {
 	}
 }
 
-// errViolation says that a promise was broken; the details have been printed.
-var errViolation = errors.New("a promise was broken")
+// errViolation reports that a guarantee was violated. The details have been printed.
+var errViolation = errors.New("a guarantee was violated")
 
 // Run simulates, and prints any violation.
 func (s *Command) Run(to *terminal.Output) error {
 	if s.Part.Divided() && (s.List || s.Network.Wanted() || s.Race.Wanted() || s.Replay+s.Trace != "") {
 		return terminal.Wrong("part", s.Part,
-			"only the seeds of a simulation under faults can be divided, without a trace")
+			"only the seeds of a simulation under faults can be split into parts, without a trace")
 	}
 	if s.List {
 		return printCatalog(to.Out)
@@ -102,9 +103,9 @@ func (s *Command) Run(to *terminal.Output) error {
 		fmt.Fprintln(to.Err, "Warning: --twins-only has no effect without --liars.")
 	}
 	if s.Seeds == 1 && !s.Part.Divided() {
-		return s.one(p, o, to)
+		return s.runSeed(p, o, to)
 	}
-	return s.swarm(p, o, to)
+	return s.runSeeds(p, o, to)
 }
 
 // tooManyByzantine returns a warning if a run may have fewer Byzantine replicas than requested, and otherwise "".
@@ -171,8 +172,8 @@ func (s *Command) options() (p process.Protocol, o sim.Options, err error) {
 	return p, o, err
 }
 
-// one runs one seed.
-func (s *Command) one(p process.Protocol, o sim.Options, to *terminal.Output) (err error) {
+// runSeed runs one seed.
+func (s *Command) runSeed(p process.Protocol, o sim.Options, to *terminal.Output) (err error) {
 	var flush func() error
 	if s.Trace != "" {
 		f, err := os.Create(s.Trace)
@@ -190,7 +191,7 @@ func (s *Command) one(p process.Protocol, o sim.Options, to *terminal.Output) (e
 	}
 	o.Trace = nil
 	if r.Violation != nil {
-		s.broken(p, o, &r, to)
+		s.reportViolation(p, o, &r, to)
 		return errViolation
 	}
 	t := new(totals)
@@ -206,8 +207,8 @@ func (s *Command) one(p process.Protocol, o sim.Options, to *terminal.Output) (e
 	return nil
 }
 
-// swarm runs many seeds on all cores.
-func (s *Command) swarm(p process.Protocol, o sim.Options, to *terminal.Output) error {
+// runSeeds runs many seeds on all cores.
+func (s *Command) runSeeds(p process.Protocol, o sim.Options, to *terminal.Output) error {
 	var t totals
 	var failed []sim.Result
 	began, told := time.Now(), time.Time{}
@@ -239,19 +240,19 @@ func (s *Command) swarm(p process.Protocol, o sim.Options, to *terminal.Output) 
 	}
 	fmt.Fprintf(to.Out, "\nSeeds that failed: %s. The first:\n", strings.Join(seeds, " "))
 	o.Seed = failed[0].Seed
-	s.broken(p, o, &failed[0], to)
+	s.reportViolation(p, o, &failed[0], to)
 	return errViolation
 }
 
 // result returns what a part of the seeds has found.
 func (s *Command) result(p process.Protocol, o sim.Options, t *totals, failed []sim.Result) campaign.Result {
 	o.Seed = s.Seed
-	r := campaign.Result{Part: s.Part, Work: fmt.Sprintf("%s --seeds %d", s.line(p, o), s.Seeds),
+	r := campaign.Result{Part: s.Part, Work: fmt.Sprintf("%s --seeds %d", s.commandLine(p, o), s.Seeds),
 		Counts: map[string]uint64{"seeds": uint64(t.seeds), "events": t.events, "elections": t.elections,
 			"committed": uint64(t.entries), "answered": uint64(t.done)}}
 	for i := range failed {
 		o.Seed = failed[i].Seed
-		r.Failures = append(r.Failures, fmt.Sprintf("%s: %s", failed[i].Violation.Name, s.line(p, o)))
+		r.Failures = append(r.Failures, fmt.Sprintf("%s: %s", failed[i].Violation.Name, s.commandLine(p, o)))
 	}
 	return r
 }
@@ -259,11 +260,11 @@ func (s *Command) result(p process.Protocol, o sim.Options, t *totals, failed []
 // shrinkTime bounds each of the two searches for a shorter run: of the schedule, and of its trace.
 const shrinkTime = 30 * time.Second
 
-// broken prints the violation, the command that repeats it, and the shortest run
+// reportViolation prints the violation, the command that repeats it, and the shortest run
 // found that shows it.
-func (s *Command) broken(p process.Protocol, o sim.Options, r *sim.Result, to *terminal.Output) {
+func (s *Command) reportViolation(p process.Protocol, o sim.Options, r *sim.Result, to *terminal.Output) {
 	fmt.Fprintf(to.Out, "\nBROKEN: %v\n  %s\n", r.Violation, r.Options)
-	fmt.Fprintf(to.Out, "  repeat: %s\n", s.line(p, o))
+	fmt.Fprintf(to.Out, "  repeat: %s\n", s.commandLine(p, o))
 	if s.NoShrink {
 		return
 	}
@@ -279,7 +280,7 @@ func (s *Command) broken(p process.Protocol, o sim.Options, r *sim.Result, to *t
 		short.Length, short.Before, short.Replays, short.Violation, short.Options)
 	err = explainViolation(p, &replay.Trace{Header: short.Header, Events: short.Events}, s.Short, to)
 	switch {
-	case errors.Is(err, replay.ErrPasses): // what clients saw is wrong: all of it is shown
+	case errors.Is(err, replay.ErrPasses): // The client history is wrong as a whole, so show all of it.
 		fmt.Fprintln(to.Out)
 		for _, step := range short.Steps {
 			fmt.Fprintln(to.Out, "  "+step)
@@ -289,8 +290,8 @@ func (s *Command) broken(p process.Protocol, o sim.Options, r *sim.Result, to *t
 	}
 }
 
-// line returns the command that runs one seed with these options.
-func (s *Command) line(p process.Protocol, o sim.Options) string {
+// commandLine returns the command that runs one seed with these options.
+func (s *Command) commandLine(p process.Protocol, o sim.Options) string {
 	again := fmt.Sprintf("althing sim %s --seed %d --faults %s --duration %v", p.Name, o.Seed, o.Faults,
 		o.Duration)
 	if o.Nodes != 0 {

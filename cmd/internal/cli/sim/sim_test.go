@@ -50,9 +50,9 @@ func TestSimBroken(t *testing.T) {
 		s.Rate = 100
 		var out, ignored bytes.Buffer
 		o := sim.Options{Seed: 1, Nodes: 3, Duration: time.Second, Rate: s.Rate}
-		run := s.one
+		run := s.runSeed
 		if s.Seeds > 1 {
-			run = s.swarm
+			run = s.runSeeds
 		}
 		if err := run(p, o, &terminal.Output{Out: &out, Err: &ignored}); !errors.Is(err, errViolation) {
 			t.Fatalf("%d seeds: %v\n%s", s.Seeds, err, &out)

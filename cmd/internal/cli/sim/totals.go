@@ -63,6 +63,6 @@ func (t *totals) print(to *terminal.Output, name string, took time.Duration) {
 		fmt.Fprintf(to.Out, "  faults         %s\n", strings.Join(faults, ", "))
 	}
 	if n := t.faults["liar"]; n > 0 {
-		fmt.Fprintf(to.Out, "  proofs         that %d of %d liars signed two different votes\n", t.accused, n)
+		fmt.Fprintf(to.Out, "  proofs         that %d of %d Byzantine replicas equivocated\n", t.accused, n)
 	}
 }

@@ -21,6 +21,7 @@ import (
 	"althing/trace/shiviz"
 )
 
+// TraceCommands are the subcommands of "althing trace".
 type TraceCommands struct {
 	Text     textCommand     `cmd:"" help:"Draw a trace as plain text."`
 	Mermaid  mermaidCommand  `cmd:"" help:"Convert a trace to a Mermaid sequence diagram."`
@@ -46,7 +47,7 @@ func (c *textCommand) Run(to *terminal.Output) error { return c.draw(to, diagram
 
 type mermaidCommand struct{ diagramFlags }
 
-// Run draws it, and says so if Mermaid will not.
+// Run prints the diagram, and warns if it is too large for Mermaid.
 func (m *mermaidCommand) Run(to *terminal.Output) error {
 	c := &countingWriter{to: to.Out}
 	err := m.draw(&terminal.Output{Out: c, Err: to.Err}, diagram.Mermaid)
@@ -58,7 +59,7 @@ func (m *mermaidCommand) Run(to *terminal.Output) error {
 	return err
 }
 
-// countingWriter counts the characters that are written.
+// A countingWriter counts the characters that are written.
 type countingWriter struct {
 	to         io.Writer
 	characters int
@@ -117,8 +118,8 @@ type checkShiviz struct {
 func (checkShiviz) FlagHelp() map[string]string {
 	return map[string]string{
 		"file": "A ShiViz log.",
-		"expression": "Regular expression that takes the entries apart, with the groups host, clock and event " +
-			"(default: the first line of the log, or ShiViz's usual one).",
+		"expression": "Regular expression that parses an entry, with the groups host, clock and event (default: the " +
+			"first line of the log, or ShiViz's default).",
 		"between": "Regular expression for the lines between two executions (default: the second line of the log).",
 	}
 }
@@ -164,8 +165,8 @@ type goCommand struct {
 // FlagHelp implements terminal.FlagHelper.
 func (goCommand) FlagHelp() map[string]string {
 	return map[string]string{
-		"expect": "kept: the test passes if no promise is broken; violated: it passes as long as the trace still " +
-			"breaks its promise.",
+		"expect": "kept: the test passes if no guarantee is violated; violated: it passes as long as the trace " +
+			"still shows its violation.",
 	}
 }
 
@@ -192,8 +193,7 @@ func (c *goCommand) Run(to *terminal.Output) error {
 	return err
 }
 
-// packageOf returns the name of the package that a protocol is in: the folder's, by the
-// name of its constructor.
+// packageOf returns the name of the package that defines a protocol, from the name of its constructor.
 func packageOf(p process.Protocol) string {
 	name := path.Base(runtime.FuncForPC(reflect.ValueOf(p.New).Pointer()).Name())
 	name, _, _ = strings.Cut(name, ".")

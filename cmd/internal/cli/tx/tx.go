@@ -19,6 +19,7 @@ import (
 	"althing/server/consortium/client"
 )
 
+// Commands are the subcommands of "althing tx".
 type Commands struct {
 	Submit  submitCommand  `cmd:"" help:"Submit a transaction, and wait until it is done or refused."`
 	Wait    waitCommand    `cmd:"" help:"Wait until a transaction is done or dropped."`
@@ -28,7 +29,7 @@ type Commands struct {
 	Export  exportCommand  `cmd:"" help:"Print all data, as a backup or to found a cluster with other members."`
 }
 
-// clientFlags say which member is asked.
+// clientFlags say which member is asked, and how.
 type clientFlags struct {
 	URL     string        `default:"http://localhost:2379" placeholder:"URL" help:"Client URL of a member."`
 	Timeout time.Duration `default:"30s" help:"Time limit."`
@@ -83,23 +84,22 @@ type submitCommand struct {
 // FlagHelp implements terminal.FlagHelper.
 func (submitCommand) FlagHelp() map[string]string {
 	return map[string]string{
-		"operations": "What to do; see below.",
-		"member-keys": "Public keys that you know to be those of the members: NAME=KEY, with commas between them, " +
-			"as for serve.",
+		"operations":  "Operations of the transaction, as described above.",
+		"member-keys": "Trusted public keys of the members: NAME=KEY,NAME=KEY, as for serve.",
 	}
 }
 
 // Help shows operations.
 func (submitCommand) Help() string {
-	return `Operations are done together, or none is. Each is a word, a key and a value; a semicolon stands between two:
+	return `A transaction is atomic. Each operation is a verb, a key and a value; semicolons separate operations:
 
   althing tx submit "equal asset/7 north ; set asset/7 south ; add south/assets 1"
 
-  set, append          replace the value, or put text behind it
+  set, append          replace the value, or append text to it
   add, multiply        with exact decimal numbers
   insert, remove       an element of a set
   equal                requires that the value is this one
-  at                   requires that the key was written so many times; 0: never
+  at                   requires that the key was written this many times; 0: never
 
 Keys and values with spaces are quoted: set name "a b". With --member-keys, the proof that the transaction is done is
 checked, and the member that is asked need not be trusted.`
@@ -151,9 +151,8 @@ type getCommand struct {
 // FlagHelp implements terminal.FlagHelper.
 func (getCommand) FlagHelp() map[string]string {
 	return map[string]string{
-		"key-name": "Key.",
-		"member-keys": "Public keys that you know to be those of the members: NAME=KEY, with commas between them, " +
-			"as for serve.",
+		"key-name":    "Key.",
+		"member-keys": "Trusted public keys of the members: NAME=KEY,NAME=KEY, as for serve.",
 	}
 }
 
@@ -213,7 +212,7 @@ func (c *explainCommand) answers(ctx context.Context, member *client.Client) ([]
 
 type exportCommand struct{ clientFlags }
 
-// Help shows the way to a new cluster.
+// Help shows how to start a new cluster from an export.
 func (exportCommand) Help() string {
 	return `etcdctl snapshot save lacks these data. A new cluster, with any members and policies, begins with them:
 
@@ -243,13 +242,12 @@ type receiptCommand struct {
 // FlagHelp implements terminal.FlagHelper.
 func (receiptCommand) FlagHelp() map[string]string {
 	return map[string]string{
-		"id-or-file": "Transaction, as submit printed it; or a file with a receipt.",
-		"member-keys": "Public keys that you know to be those of the members: NAME=KEY, with commas between them, " +
-			"as for serve.",
+		"id-or-file":  "Transaction, as submit printed it; or a file with a receipt.",
+		"member-keys": "Trusted public keys of the members: NAME=KEY,NAME=KEY, as for serve.",
 	}
 }
 
-// Help says what a receipt is worth.
+// Help explains what a receipt proves.
 func (receiptCommand) Help() string {
 	return `With the ID of a transaction, the receipt is fetched from a member and printed. With a file, it is checked,
 and no member is asked:

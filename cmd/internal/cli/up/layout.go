@@ -20,7 +20,8 @@ import (
 	"althing/server/member"
 )
 
-// cluster reads the cluster's description from the directory, or creates one.
+// Layout returns the layout in the data directory, after checking that the flags agree with it. If there is none, it
+// creates one.
 func (u *Command) Layout() (*localcluster.Layout, error) {
 	c, err := localcluster.LoadLayout(u.Data)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -61,15 +62,14 @@ func (u *Command) Layout() (*localcluster.Layout, error) {
 	for _, m := range c.Members {
 		own := filepath.Join(u.Data, m.Name, "member.json")
 		if _, err := os.Stat(own); c.Founded && errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("%s is missing, and without its data %s could break promises made to the other "+
-				"members: "+
+			return nil, fmt.Errorf("%s is missing, and without its data %s could contradict its earlier votes: "+
 				"bring the file back, or start a new cluster with another --data", own, m.Name)
 		}
 	}
 	return c, nil
 }
 
-// newLayout finds ports for a new cluster, and saves its description.
+// newLayout assigns ports and keys to a new cluster, and saves its layout.
 func (u *Command) newLayout() (*localcluster.Layout, error) {
 	others, err := os.ReadDir(u.Data)
 	if err != nil {
@@ -83,7 +83,7 @@ func (u *Command) newLayout() (*localcluster.Layout, error) {
 	if client == "" {
 		client = "127.0.0.1:2379"
 	}
-	host, text, _ := net.SplitHostPort(client) // checked before
+	host, text, _ := net.SplitHostPort(client) // validate has checked it.
 	port, _ := strconv.Atoi(text)
 	c := localcluster.NewLayout()
 	c.Protocol, c.Quorums = u.Protocol, u.Quorums
@@ -125,14 +125,14 @@ func (u *Command) newLayout() (*localcluster.Layout, error) {
 	return c, c.Save(u.Data)
 }
 
-// checkBlocks checks the flags about blocks of a new cluster, and completes them.
+// checkBlocks validates the proof-of-work flags of a new cluster, and fills in their defaults.
 func (u *Command) checkBlocks(p *process.Protocol) error {
 	if err := u.Choose(&u.Confirmations, u.Confirmations != 0, p.Facts.Seals); err != nil {
 		return err
 	}
 	if !p.Facts.Seals {
 		if u.BlockTime != 0 || u.Confirmations != 0 {
-			return terminal.Wrong("block-time", u.BlockTime, "only nakamoto seals blocks, and the protocol is %s",
+			return terminal.Wrong("block-time", u.BlockTime, "only nakamoto mines blocks, and the protocol is %s",
 				p.Name)
 		}
 		return nil

@@ -5,6 +5,7 @@ package up
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"net"
 	"os"
 	"path/filepath"
@@ -50,8 +51,8 @@ type Command struct {
 func (Command) FlagHelp() map[string]string {
 	return map[string]string{
 		"nodes": "Number of members of a new cluster (default 3).",
-		"ranges": "Divide the keys into so many ranges, each a group of its own (docs/operating/sharding.md). It " +
-			"also divides a cluster that has data, for good.",
+		"ranges": "Shard the keys into this many ranges, each a Raft group (docs/operating/sharding.md). This also " +
+			"shards a cluster that has data, and cannot be undone.",
 		"data": "Directory for the cluster's data. When you run up again with the same directory, the cluster " +
 			"continues with its data.",
 		"client": "Client address of the first member of a new cluster (default 127.0.0.1:2379). Each further " +
@@ -62,16 +63,16 @@ func (Command) FlagHelp() map[string]string {
 			"majorities). Their sum must exceed the number of members.",
 		"policies": "With --protocol=pnyx: a file with the policies of a new cluster " +
 			"(docs/operating/consortium.md).",
-		"initial-data":  "With --protocol=pnyx: a file of althing tx export that a new cluster begins with.",
+		"initial-data":  "With --protocol=pnyx: the initial data of a new cluster, from althing tx export.",
 		"block-time":    "Time between two blocks of a new cluster with nakamoto (default 2s).",
-		"confirmations": "Blocks that confirm a write before it is answered, with nakamoto (default 6).",
+		"confirmations": "Blocks that confirm a write before it is acknowledged, with nakamoto (default 6).",
 		"log-level":     "Lowest level to log: debug, info, warn or error.",
 	}
 }
 
 // Run runs the cluster until a signal.
 func (u *Command) Run(to *terminal.Output) error {
-	if err := u.check(); err != nil {
+	if err := u.validate(); err != nil {
 		return err
 	}
 	if err := flagutil.EnsureDir("data", u.Data); err != nil {
@@ -112,7 +113,7 @@ func (u *Command) Run(to *terminal.Output) error {
 	return cluster.RunInProcess(ctx, configs)
 }
 
-func (u *Command) check() error {
+func (u *Command) validate() error {
 	if u.Nodes < 0 || u.Nodes > localcluster.MaxMembers {
 		return terminal.Wrong("nodes", u.Nodes, "expected from 1 to %d", localcluster.MaxMembers)
 	}
@@ -132,7 +133,8 @@ func (u *Command) check() error {
 		return terminal.Wrong("client", u.Client,
 			"expected an address of this machine and a port, such as 127.0.0.1:2379")
 	}
-	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n > 0 && n > 1<<16-1-uint64(localcluster.PortStep*localcluster.MaxMembers) {
+	const maxPort = math.MaxUint16 - localcluster.PortStep*localcluster.MaxMembers
+	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n > maxPort {
 		return terminal.Wrong("client", u.Client, "expected a lower port: the other members use the ports above it")
 	}
 	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
@@ -141,7 +143,7 @@ func (u *Command) check() error {
 	return nil
 }
 
-// serve returns the flags that the i-th member serves with.
+// ServeFlags returns the flags of serve for the i-th member.
 func (u *Command) ServeFlags(c *localcluster.Layout, i int) []string {
 	m := &c.Members[i]
 	var founders []string

@@ -39,7 +39,7 @@ func (u *Command) printUsage(c *localcluster.Layout, link string, to *terminal.O
 	case p.Name == pnyx.Protocol.Name:
 		try = fmt.Sprintf("  althing tx submit --url http://%s set greeting hello\n"+
 			"  althing tx get --url http://%s greeting\n"+
-			"  # A backup, which etcdctl cannot make. Members are fixed; others begin with it by --initial-data:\n"+
+			"  # A backup, which etcdctl cannot make. Members are fixed; a new cluster loads it with --initial-data:\n"+
 			"  althing tx export --url http://%[1]s > data.jsonl\n",
 			c.Members[0].Client, c.Members[1%len(c.Members)].Client)
 	case p.Facts.Stores:
@@ -54,7 +54,7 @@ func (u *Command) printUsage(c *localcluster.Layout, link string, to *terminal.O
 		"Try it:\n\n%s\nCtrl-C stops it.\n\n", len(c.Members), dir, b.String(), link, try)
 }
 
-// chainExamples is how to try a cluster whose members seal blocks.
+// chainExamples returns example commands for a proof-of-work cluster.
 func chainExamples(c *localcluster.Layout, endpoints string) string {
 	risk := ""
 	if r, err := confirm.Rosenfeld.Risk(0.1, c.Confirmations); err == nil {

@@ -16,6 +16,7 @@ import (
 	"althing/protocol"
 )
 
+// Command is "althing view".
 type Command struct {
 	File   string `arg:"" optional:""`
 	Listen string `default:"127.0.0.1:0" placeholder:"HOST:PORT"`
@@ -25,8 +26,8 @@ type Command struct {
 // FlagHelp implements terminal.FlagHelper.
 func (Command) FlagHelp() map[string]string {
 	return map[string]string{
-		"file":   "A run that sim, explore or a test recorded (--trace). None: protocols to play with.",
-		"listen": "Where the page is served. Port 0 takes a free one.",
+		"file":   "A trace from sim, explore or a test (--trace). Without one, the playground opens.",
+		"listen": "Address to serve the page at. Port 0 picks a free one.",
 		"output": "Write the run as one page, which needs no server, to this file instead.",
 	}
 }
@@ -49,7 +50,7 @@ func (c *Command) Run(to *terminal.Output) (err error) {
 			return terminal.Ending(fmt.Errorf("%s: %w", c.File, err), terminal.ExitUsage)
 		}
 		if p, ok := protocol.Find(record.Header.Protocol); ok && record.Broken() {
-			fmt.Fprintln(to.Err, "Looking for the events that the violation takes …")
+			fmt.Fprintln(to.Err, "Searching for the events that cause the violation …")
 			if err := record.Shorten(p); err != nil {
 				fmt.Fprintf(to.Err, "Only the whole run is shown: %v\n", err)
 			}
