@@ -25,7 +25,7 @@ func (s *Store) Members() []Member {
 // new one must have a higher, for none is given twice.
 func (s *Store) LastReplica() process.ID {
 	if p := s.pub.Load(); p != nil {
-		return process.ID(p.meta.replica)
+		return process.ID(p.meta.lastReplica)
 	}
 	return 0
 }

@@ -32,16 +32,16 @@ func must(err error) {
 	}
 }
 
-// known stops the replica at a command of a newer release. Newer members apply it, so this one would
+// panicIfNewer stops the replica at a command of a newer release. Newer members apply it, so this one would
 // have other data than they, and not know it.
-func known(err error) {
+func panicIfNewer(err error) {
 	if errors.Is(err, ErrNewer) {
 		panic(err)
 	}
 }
 
-// A slot is the result of one entry, with room for the reply most have.
-type slot struct {
+// A resultSlot is the result of one entry, with room for the reply most have.
+type resultSlot struct {
 	Result
 	put PutReply
 }
@@ -53,13 +53,13 @@ type slot struct {
 func (s *Store) Apply(es []process.Entry, result func(i int, r any)) {
 	for done := 0; done < len(es); {
 		rest := es[done:]
-		if c := divides(&rest[0]); c != nil && !s.opts.Byzantine && s.meta.mayDivide(c) == nil {
-			must(s.divide(&rest[0], c))
+		if c := splitOf(&rest[0]); c != nil && !s.opts.Byzantine && s.meta.checkSplit(c) == nil {
+			must(s.split(&rest[0], c))
 			result(done, &Result{Index: rest[0].Index, Revision: s.meta.rev})
 			done++
 			continue
 		}
-		if n := slices.IndexFunc(rest[1:], func(e process.Entry) bool { return divides(&e) != nil }); n >= 0 {
+		if n := slices.IndexFunc(rest[1:], func(e process.Entry) bool { return splitOf(&e) != nil }); n >= 0 {
 			rest = rest[:1+n]
 		}
 		done += s.apply(rest, done, result)
@@ -72,11 +72,11 @@ func (s *Store) apply(es []process.Entry, first int, result func(i int, r any)) 
 	p := s.pub.Load()
 	assert(p != nil, "apply to a closed store")
 	began := time.Now()
-	w := &writer{s: s, b: p.engine.Lagging().NewBatch(), before: p.engine, recent: p.recent, flushed: p.flushed,
+	w := &applyBatch{s: s, b: p.engine.Lagging().NewBatch(), engine: p.engine, recent: p.recent, flushed: p.flushed,
 		changes: s.changes}
-	slots := make([]slot, len(es))
+	slots := make([]resultSlot, len(es))
 	for i := range es {
-		if !w.ahead {
+		if !w.prefetched {
 			w.rest = es[i:]
 		}
 		if w.entry(&es[i], &slots[i]); w.replies.batch >= MaxReplyBytes {
@@ -88,16 +88,16 @@ func (s *Store) apply(es []process.Entry, first int, result func(i int, r any)) 
 	s.ring.add(w.changes)
 	clear(w.changes)
 	s.changes = w.changes[:0]
-	s.pub.Store(&published{engine: p.engine, meta: s.meta, recent: p.recent, given: p.given, flushed: p.flushed})
+	s.pub.Store(&published{engine: p.engine, meta: s.meta, recent: p.recent, garbage: p.garbage, flushed: p.flushed})
 	if s.meta.rev > p.meta.rev {
 		s.changed.set(s.meta.rev)
 	}
 	if s.meta.compacted > p.meta.compacted {
 		s.sweeper.wake()
 	}
-	s.opts.Metrics.Applied(&w.did, time.Since(began))
+	s.opts.Metrics.Applied(&w.stats, time.Since(began))
 	for i, c := range w.signed {
-		s.outcomes.add(c, w.results[i])
+		s.results.add(c, w.results[i])
 	}
 	for i := range slots {
 		result(first+i, &slots[i].Result)
@@ -105,59 +105,59 @@ func (s *Store) apply(es []process.Entry, first int, result func(i int, r any)) 
 	return len(slots)
 }
 
-// A writer applies the entries of one batch.
-type writer struct {
-	s       *Store
-	b       *pebble.Batch // what they change; to be read only by through
-	before  *engine.State // the store without it
-	recent  *recentVersions
-	flushed *atomic.Uint64  // see published
-	reader  *headReader     // over before; nil until needed
-	rest    []process.Entry // this entry and the later ones, until their heads are read ahead
-	ahead   bool            // they were
+// A applyBatch applies the entries of one batch.
+type applyBatch struct {
+	s          *Store
+	b          *pebble.Batch // what they change; to be read only by through
+	engine     *engine.State // the store without it
+	recent     *recentVersions
+	flushed    *atomic.Uint64  // see published
+	keyReader  *keyMetaReader  // over before; nil until needed
+	rest       []process.Entry // this entry and the later ones, until their heads are read ahead
+	prefetched bool            // they were
 
-	revisions *pebble.Batch   // the event log's records, for b: the engine is faster with ascending keys together
-	logged    []byte          // the event log's record of the revision in the making
-	events    []Event         // the same, for watchers
-	size      int             // of events
-	changes   []Change        // the revisions made
-	clients   map[uint64]bool // whose sessions have changed
-	index     uint64          // of the entry
-	by        process.ID      // who signed for it
+	revisions     *pebble.Batch   // the event log's records, for b: the engine is faster with ascending keys together
+	eventRecord   []byte          // the event log's record of the revision in the making
+	events        []Event         // the same, for watchers
+	size          int             // of events
+	changes       []Change        // the revisions made
+	dirtySessions map[uint64]bool // whose sessions have changed
+	index         uint64          // of the entry
+	proposer      process.ID      // who signed for it
 
 	replies replyBudget
 
 	signer  signing.Public // the client of the command, if it has signed
-	signed  []caller       // of the commands that clients signed
+	signed  []commandID    // of the commands that clients signed
 	results []*Result      // theirs
 
 	key, value []byte // scratch
 	write      Write  // likewise, with its command
 	writePut   Put
 
-	did telemetry.Batch
+	stats telemetry.Batch
 }
 
 // entry applies one entry.
-func (w *writer) entry(e *process.Entry, r *slot) {
+func (w *applyBatch) entry(e *process.Entry, r *resultSlot) {
 	m := &w.s.meta
 	assert(e.Index == m.state.Index+1, "entries must follow one another")
 	if !w.b.Empty() && deletesRange(&e.Req) {
-		w.renew() // a range is read through the batch, unless that is empty: then much faster
+		w.restart() // a range is read through the batch, unless that is empty: then much faster
 	}
 	m.state.Index, m.state.Epoch, w.index = e.Index, e.Epoch, e.Index
-	w.by, w.replies.entry = e.By, 0
+	w.proposer, w.replies.entry = e.By, 0
 	switch e.Req.Kind {
 	case process.Command:
-		if r.Err = w.once(&e.Req); r.Err == nil {
+		if r.Err = w.deduplicate(&e.Req); r.Err == nil {
 			r.Reply, r.Err = w.command(e.Req.Cmd, r)
 		}
 	case process.Members:
-		r.Err = w.regroup(&e.Req)
+		r.Err = w.onMembers(&e.Req)
 	case process.Session:
-		w.touch(e.Index)
+		w.markSessionDirty(e.Index)
 		if closed := w.s.sessions.Open(e.Index); closed != 0 {
-			w.touch(closed)
+			w.markSessionDirty(closed)
 		}
 	case process.NoOp:
 	default:
@@ -167,9 +167,9 @@ func (w *writer) entry(e *process.Entry, r *slot) {
 	r.Index, r.Revision = e.Index, m.rev
 }
 
-// once makes sure that a request of a session is applied once. What a client
+// deduplicate makes sure that a request of a session is applied once. What a client
 // is told of a mistake counts as the result: a retry does not try again.
-func (w *writer) once(r *process.Request) error {
+func (w *applyBatch) deduplicate(r *process.Request) error {
 	if r.Client == 0 {
 		return nil
 	}
@@ -182,25 +182,25 @@ func (w *writer) once(r *process.Request) error {
 	// Nobody needs results of old requests: the replica that proposed one
 	// applies it too, and has its result at first hand.
 	w.s.sessions.Done(r, nil)
-	w.touch(r.Client)
+	w.markSessionDirty(r.Client)
 	return nil
 }
 
-func (w *writer) touch(client uint64) {
-	if w.clients == nil {
-		w.clients = make(map[uint64]bool)
+func (w *applyBatch) markSessionDirty(client uint64) {
+	if w.dirtySessions == nil {
+		w.dirtySessions = make(map[uint64]bool)
 	}
-	w.clients[client] = true
+	w.dirtySessions[client] = true
 }
 
-// regroup applies a Members entry. The group holds whatever else is wrong: the
+// onMembers applies a Members entry. The group holds whatever else is wrong: the
 // protocol has decided on it.
-func (w *writer) regroup(r *process.Request) error {
+func (w *applyBatch) onMembers(r *process.Request) error {
 	g, c, err := DecodeMembers(r.Cmd)
 	assert(g.Valid(), "a Members entry must begin with a group")
-	known(err)
-	w.s.meta.regroup(g)
-	if once := w.once(r); err == nil {
+	panicIfNewer(err)
+	w.s.meta.setGroup(g)
+	if once := w.deduplicate(r); err == nil {
 		err = once
 	}
 	if err == nil && c.Upsert != nil && c.Upsert.ID == 0 {
@@ -218,26 +218,26 @@ func (w *writer) regroup(r *process.Request) error {
 	return nil
 }
 
-func (w *writer) command(cmd []byte, r *slot) (Reply, error) {
+func (w *applyBatch) command(cmd []byte, r *resultSlot) (Reply, error) {
 	var p Put
-	if !w.s.meta.access.On && w.s.meta.part == nil && DecodePut(cmd, &p) { // nearly always
+	if !w.s.meta.access.On && w.s.meta.desc == nil && DecodePut(cmd, &p) { // nearly always
 		reply, err := w.onPut(&p, r)
-		w.did.Done(telemetry.OpPut, err)
+		w.stats.Done(telemetry.OpPut, err)
 		return reply, err
 	}
 	c, err := Decode(cmd)
-	if known(err); err != nil {
+	if panicIfNewer(err); err != nil {
 		return nil, ErrCommand
 	}
 	if err := Validate(c, 0); err != nil {
 		return nil, err
 	}
-	if c, err = w.permitted(c); err != nil {
+	if c, err = w.authorize(c); err != nil {
 		return nil, err
 	}
 	reply, err := w.do(c, r)
 	if op, ok := opOf(c); ok {
-		w.did.Done(op, err)
+		w.stats.Done(op, err)
 	}
 	return reply, err
 }
@@ -268,16 +268,16 @@ func opOf(c Command) (op telemetry.Op, ok bool) {
 }
 
 // do does a command that is valid and allowed.
-func (w *writer) do(c Command, r *slot) (Reply, error) {
+func (w *applyBatch) do(c Command, r *resultSlot) (Reply, error) {
 	switch c.(type) {
 	case Op, *Compact, *Raise, *Batch:
-		if w.s.meta.part != nil {
+		if w.s.meta.desc != nil {
 			return nil, ErrDivided
 		}
 	}
 	switch c := c.(type) {
-	case partCommand:
-		return w.onPart(c)
+	case rangeCommand:
+		return w.onRangeCommand(c)
 	case *Signed:
 		return w.onSigned(c, r)
 	case *Batch:
@@ -294,7 +294,7 @@ func (w *writer) do(c Command, r *slot) (Reply, error) {
 		w.onPromote()
 		return nil, nil
 	case *AuthAttestation:
-		return nil, w.onVouch(c)
+		return nil, w.onAttestation(c)
 	}
 	if w.alarmed(Corrupt) {
 		return nil, ErrCorrupt
@@ -304,7 +304,7 @@ func (w *writer) do(c Command, r *slot) (Reply, error) {
 		w.replies.begin()
 		return w.replies.end(w.onDeleteRange(c), ErrReplyDropped)
 	case *Range:
-		return w.rng(c)
+		return w.onRange(c)
 	case *Txn:
 		return w.onTxn(c)
 	case *Compact:
@@ -313,12 +313,12 @@ func (w *writer) do(c Command, r *slot) (Reply, error) {
 		c.apply(&w.s.meta)
 		return nil, nil
 	}
-	return w.lease(c)
+	return w.onLeaseCommand(c)
 }
 
-// rng does a Range, which changes nothing but may be in a log all the same.
-func (w *writer) rng(c *Range) (Reply, error) {
-	w.did.Ranges++
+// onRange does a Range, which changes nothing but may be in a log all the same.
+func (w *applyBatch) onRange(c *Range) (Reply, error) {
+	w.stats.Ranges++
 	if _, err := w.at(c.Revision); err != nil {
 		return nil, err
 	}
@@ -330,7 +330,7 @@ func (w *writer) rng(c *Range) (Reply, error) {
 
 // read does a Range whose revision exists. One key comes from memory if it is there: a transaction of Kubernetes reads
 // the key whose comparison has failed.
-func (w *writer) read(c *Range) *RangeReply {
+func (w *applyBatch) read(c *Range) *RangeReply {
 	if w.replies.exceeded() {
 		return new(RangeReply)
 	}
@@ -341,7 +341,7 @@ func (w *writer) read(c *Range) *RangeReply {
 			return reply
 		}
 	}
-	reply, err := w.view().rng(c, w.replies.left)
+	reply, err := w.view().readRange(c, w.replies.left)
 	if errors.Is(err, ErrReplyTooLarge) {
 		w.replies.charge(w.replies.left + 1)
 		return new(RangeReply)
@@ -352,22 +352,22 @@ func (w *writer) read(c *Range) *RangeReply {
 }
 
 // at returns the revision that an operation means by rev.
-func (w *writer) at(rev int64) (int64, error) {
+func (w *applyBatch) at(rev int64) (int64, error) {
 	return (&view{rev: w.rev(), compacted: w.s.meta.compacted}).at(rev)
 }
 
 // view is the store as the operation at hand sees it: with all before it in
 // the same transaction.
-func (w *writer) view() *view {
-	return &view{r: w.through(), rev: w.rev(), compacted: w.s.meta.compacted}
+func (w *applyBatch) view() *view {
+	return &view{r: w.reader(), rev: w.rev(), compacted: w.s.meta.compacted}
 }
 
-// through returns the batch for reading: it is over the store. Most batches are
+// reader returns the batch for reading: it is over the store. Most batches are
 // never read, and need no index.
-func (w *writer) through() pebble.Reader {
-	w.addLog()
+func (w *applyBatch) reader() pebble.Reader {
+	w.flushEventLog()
 	if !w.b.Indexed() {
-		b := w.before.DB().NewIndexedBatch()
+		b := w.engine.DB().NewIndexedBatch()
 		must(b.Apply(w.b, nil))
 		must(w.b.Close())
 		w.b = b
@@ -377,25 +377,25 @@ func (w *writer) through() pebble.Reader {
 
 // rev is the revision in the making if anything was changed in it, or else the
 // current one.
-func (w *writer) rev() int64 {
+func (w *applyBatch) rev() int64 {
 	if len(w.events) > 0 {
 		return w.s.meta.rev + 1
 	}
 	return w.s.meta.rev
 }
 
-// finish ends the revision in the making, if anything was changed in it.
-func (w *writer) finish() {
+// finishRevision ends the revision in the making, if anything was changed in it.
+func (w *applyBatch) finishRevision() {
 	if len(w.events) == 0 {
 		return
 	}
 	rev := w.s.meta.rev + 1
 	if w.revisions == nil {
-		w.revisions = w.before.Lagging().NewBatch()
+		w.revisions = w.engine.Lagging().NewBatch()
 	}
 	k := eventKey(rev)
-	must(w.revisions.Set(k, w.logged, nil))
-	w.s.content.insert(k, w.logged)
+	must(w.revisions.Set(k, w.eventRecord, nil))
+	w.s.recordHash.insert(k, w.eventRecord)
 	for i := range w.events { // nobody believes it until the revision is published
 		if kv := &w.events[i].KV; len(w.events) <= manyKeys || w.recent.has(kv.Key) {
 			w.recent.put(kv)
@@ -403,7 +403,7 @@ func (w *writer) finish() {
 	}
 	w.s.meta.rev = rev
 	w.changes = append(w.changes, Change{Revision: rev, Events: slices.Clip(w.events), size: w.size})
-	w.logged, w.events, w.size = w.logged[:0], nil, 0
+	w.eventRecord, w.events, w.size = w.eventRecord[:0], nil, 0
 }
 
 // deletesRange reports whether a request is a deletion that is a command of its own, and not of a single key.
@@ -426,16 +426,16 @@ func deletesRange(r *process.Request) bool {
 	return len(d.Bytes()) > 0
 }
 
-// renew writes the batch and begins another, with the state as the entries so far
+// restart writes the batch and begins another, with the state as the entries so far
 // have left it: a crash between the two leaves that state. So it is called between two entries, or when
 // an entry has done all that it does.
-func (w *writer) renew() {
+func (w *applyBatch) restart() {
 	w.commit()
-	w.b, w.reader, w.clients = w.before.Lagging().NewBatch(), nil, nil
+	w.b, w.keyReader, w.dirtySessions = w.engine.Lagging().NewBatch(), nil, nil
 }
 
-// addLog adds the event log's records to the batch.
-func (w *writer) addLog() {
+// flushEventLog adds the event log's records to the batch.
+func (w *applyBatch) flushEventLog() {
 	if w.revisions != nil {
 		must(w.b.Apply(w.revisions, nil))
 		must(w.revisions.Close())
@@ -444,25 +444,25 @@ func (w *writer) addLog() {
 }
 
 // commit writes the batch.
-func (w *writer) commit() {
-	w.addLog()
-	for client := range w.clients {
+func (w *applyBatch) commit() {
+	w.flushEventLog()
+	for client := range w.dirtySessions {
 		w.replace(id64(tableSession, client), w.s.sessions.AppendClient(nil, client)) // nil: closed
 	}
 	must(w.b.Set(keyMeta, w.s.meta.append(nil), nil))
-	must(w.s.content.save(w.b, w.s.meta.state.Index))
-	if w.reader != nil {
-		must(w.reader.it.Close())
+	must(w.s.recordHash.save(w.b, w.s.meta.state.Index))
+	if w.keyReader != nil {
+		must(w.keyReader.it.Close())
 	}
-	must(w.before.Defer(w.b))
+	must(w.engine.Defer(w.b))
 	must(w.b.Close())
-	if w.s.heads.turn(w.index) {
-		w.before.DB() // lookup finds there what the heads have forgotten
+	if w.s.keyCache.rotate(w.index) {
+		w.engine.DB() // lookup finds there what the heads have forgotten
 	}
 }
 
 // onCompact sets the watermark. What it gives up is removed later, unseen.
-func (w *writer) onCompact(c *Compact) error {
+func (w *applyBatch) onCompact(c *Compact) error {
 	m := &w.s.meta
 	switch {
 	case c.Revision > m.rev:

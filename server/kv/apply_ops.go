@@ -6,25 +6,25 @@ import (
 	"althing/process"
 )
 
-func (w *writer) onPut(c *Put, r *slot) (Reply, error) {
+func (w *applyBatch) onPut(c *Put, r *resultSlot) (Reply, error) {
 	if err := c.Check(); err != nil {
 		return nil, err
 	}
-	if err := w.room(); err != nil {
+	if err := w.checkAlarms(); err != nil {
 		return nil, err
 	}
-	if err := w.mayPut(c); err != nil {
+	if err := w.checkPut(c); err != nil {
 		return nil, err
 	}
 	if w.put(c, &r.put); r.put.Prev != nil { // One value is never too large, but those of a batch add up.
 		w.replies.note(PairsSize(*r.put.Prev))
 	}
-	w.finish()
+	w.finishRevision()
 	return &r.put, nil
 }
 
-// room refuses what would need more space, while an alarm is raised.
-func (w *writer) room() error {
+// checkAlarms refuses what would need more space, while an alarm is raised.
+func (w *applyBatch) checkAlarms() error {
 	if len(w.s.meta.alarms) == 0 {
 		return nil
 	}
@@ -37,8 +37,8 @@ func (w *writer) room() error {
 	return nil
 }
 
-// mayPut tells whether c is possible, before anything is changed.
-func (w *writer) mayPut(c *Put) error {
+// checkPut tells whether c is possible, before anything is changed.
+func (w *applyBatch) checkPut(c *Put) error {
 	if c.Lease != 0 {
 		if _, ok := w.s.leases[c.Lease]; !ok {
 			return ErrLeaseNotFound
@@ -50,7 +50,7 @@ func (w *writer) mayPut(c *Put) error {
 	return nil
 }
 
-func (w *writer) put(c *Put, reply *PutReply) {
+func (w *applyBatch) put(c *Put, reply *PutReply) {
 	h := w.lookup(c.Key)
 	rev := w.s.meta.rev + 1
 	kv := KeyValue{Key: c.Key, Value: c.Value, Create: rev, Mod: rev, Version: h.version + 1, Lease: c.Lease}
@@ -58,7 +58,7 @@ func (w *writer) put(c *Put, reply *PutReply) {
 	if h.version > 0 {
 		kv.Create = h.create
 		if c.PrevKV || c.IgnoreValue {
-			was := w.stored(c.Key, h)
+			was := w.readVersion(c.Key, h)
 			if c.PrevKV {
 				reply.Prev = was
 			}
@@ -70,8 +70,8 @@ func (w *writer) put(c *Put, reply *PutReply) {
 			kv.Lease = h.lease
 		}
 	}
-	w.did.Puts++
-	w.did.PutBytes += int64(len(kv.Key) + len(kv.Value))
+	w.stats.Puts++
+	w.stats.PutBytes += int64(len(kv.Key) + len(kv.Value))
 	w.set(&kv, h)
 }
 
@@ -80,42 +80,42 @@ func (w *writer) put(c *Put, reply *PutReply) {
 const manyKeys = 4096
 
 // onDeleteRange does a deletion that is a command of its own.
-func (w *writer) onDeleteRange(c *DeleteRange) *DeleteReply {
-	w.did.Deletes++
+func (w *applyBatch) onDeleteRange(c *DeleteRange) *DeleteReply {
+	w.stats.Deletes++
 	found := w.existing(c.Key, c.End)
 	if len(found) <= manyKeys {
 		reply := w.delete(found, c.PrevKV)
-		w.finish()
+		w.finishRevision()
 		return reply
 	}
 	reply := &DeleteReply{Deleted: int64(len(found))}
 	w.events = make([]Event, 0, len(found))
 	for i := range found {
 		if c.PrevKV {
-			w.addPrevious(reply, found[i].key, &found[i].head)
+			w.addPrevious(reply, found[i].key, &found[i].keyMetadata)
 		}
-		w.remove(found[i].key, &found[i].head)
-		w.s.heads.forget(found[i].key)
+		w.remove(found[i].key, &found[i].keyMetadata)
+		w.s.keyCache.forget(found[i].key)
 	}
-	w.finish()
+	w.finishRevision()
 	reply.Revision = w.rev()
-	w.renew()
+	w.restart()
 	return reply
 }
 
 // deleteRange deletes in ascending order of key, within a transaction.
-func (w *writer) deleteRange(c *DeleteRange) *DeleteReply {
-	w.did.Deletes++
+func (w *applyBatch) deleteRange(c *DeleteRange) *DeleteReply {
+	w.stats.Deletes++
 	return w.delete(w.existing(c.Key, c.End), c.PrevKV)
 }
 
-func (w *writer) delete(found []found, prev bool) *DeleteReply {
+func (w *applyBatch) delete(found []existingKey, prev bool) *DeleteReply {
 	reply := &DeleteReply{}
 	for i := range found {
 		key := found[i].key
-		h, ok := w.s.heads.find(key)
+		h, ok := w.s.keyCache.find(key)
 		if !ok {
-			h = w.s.heads.put(key, found[i].head)
+			h = w.s.keyCache.put(key, found[i].keyMetadata)
 		}
 		if prev {
 			w.addPrevious(reply, key, h)
@@ -128,41 +128,41 @@ func (w *writer) delete(found []found, prev bool) *DeleteReply {
 }
 
 // addPrevious adds the version that is being deleted to a reply, unless that is too large already.
-func (w *writer) addPrevious(reply *DeleteReply, key []byte, h *head) {
+func (w *applyBatch) addPrevious(reply *DeleteReply, key []byte, h *keyMetadata) {
 	if !w.replies.exceeded() {
-		was := w.stored(key, h)
+		was := w.readVersion(key, h)
 		reply.Prev = append(reply.Prev, *was)
 		w.replies.charge(PairsSize(*was))
 	}
 }
 
-// found is a key that exists.
-type found struct {
+// existingKey is a key that exists.
+type existingKey struct {
 	key []byte
-	head
+	keyMetadata
 }
 
 // existing returns the keys of a range that exist. They are all found before
 // the first of them is deleted.
-func (w *writer) existing(key, end []byte) (all []found) {
+func (w *applyBatch) existing(key, end []byte) (all []existingKey) {
 	if len(end) == 0 {
 		if h := w.lookup(key); h.version > 0 {
-			all = append(all, found{key, *h})
+			all = append(all, existingKey{key, *h})
 		}
 		return all
 	}
-	v := &view{r: w.before.DB(), rev: w.rev(), compacted: w.s.meta.compacted}
+	v := &view{r: w.engine.DB(), rev: w.rev(), compacted: w.s.meta.compacted}
 	if !w.b.Empty() {
 		v = w.view()
 	}
 	it, err := v.walk(SpanOf(key, end), w.rev())
 	must(err)
 	for it.next() {
-		kv, size, err := it.bare()
+		kv, size, err := it.withoutValue()
 		must(err)
-		h := headOf(&kv, 0)
+		h := keyMetaOf(&kv, 0)
 		h.size = versionSize(kv.Key, nil) + uint64(size)
-		all = append(all, found{kv.Key, h})
+		all = append(all, existingKey{kv.Key, h})
 	}
 	must(it.close(nil))
 	return all
@@ -170,24 +170,24 @@ func (w *writer) existing(key, end []byte) (all []found) {
 
 // onTxn makes all choices, checks all that is chosen, and only then changes
 // anything: so that what fails changes nothing.
-func (w *writer) onTxn(t *Txn) (Reply, error) {
+func (w *applyBatch) onTxn(t *Txn) (Reply, error) {
 	if t.Puts() {
-		if err := w.room(); err != nil {
+		if err := w.checkAlarms(); err != nil {
 			return nil, err
 		}
 	}
 	c, err := choose(t, w.holds)
 	must(err)
-	if err := w.mayDo(t, c); err != nil {
+	if err := w.checkTxn(t, c); err != nil {
 		return nil, err
 	}
-	before := w.did.Operations()
+	before := w.stats.Operations()
 	w.replies.begin()
 	reply := w.txn(t, c)
-	if w.did.Operations()-before > 1 {
-		w.did.Txns++
+	if w.stats.Operations()-before > 1 {
+		w.stats.Txns++
 	}
-	w.finish()
+	w.finishRevision()
 	if w.replies.exceeded() && t.ReadOnly() {
 		return nil, ErrReplyTooLarge
 	}
@@ -196,7 +196,7 @@ func (w *writer) onTxn(t *Txn) (Reply, error) {
 
 // holds reports whether c holds of the store. The numbers of one key come from its head, which the put that usually
 // follows needs anyway: so the transactions of Kubernetes need no iterator, and no index of the batch.
-func (w *writer) holds(c *Compare) (bool, error) {
+func (w *applyBatch) holds(c *Compare) (bool, error) {
 	if len(c.End) > 0 || c.Target == CompareValue {
 		return w.view().holds(c)
 	}
@@ -204,16 +204,16 @@ func (w *writer) holds(c *Compare) (bool, error) {
 	return c.Holds(&KeyValue{Create: h.create, Mod: h.mod, Version: h.version, Lease: h.lease}), nil
 }
 
-func (w *writer) mayDo(t *Txn, c *choice) (err error) {
+func (w *applyBatch) checkTxn(t *Txn, c *choice) (err error) {
 	deeper := c.in
 	for _, o := range ops(t, c) {
 		switch o := o.(type) {
 		case *Put:
-			err = w.mayPut(o)
+			err = w.checkPut(o)
 		case *Range:
 			_, err = w.at(o.Revision)
 		case *Txn:
-			err = w.mayDo(o, deeper[0])
+			err = w.checkTxn(o, deeper[0])
 			deeper = deeper[1:]
 		}
 		if err != nil {
@@ -223,7 +223,7 @@ func (w *writer) mayDo(t *Txn, c *choice) (err error) {
 	return nil
 }
 
-func (w *writer) txn(t *Txn, c *choice) *TxnReply {
+func (w *applyBatch) txn(t *Txn, c *choice) *TxnReply {
 	reply := &TxnReply{Succeeded: c.then}
 	deeper := c.in
 	for _, o := range ops(t, c) {
@@ -237,8 +237,8 @@ func (w *writer) txn(t *Txn, c *choice) *TxnReply {
 	return reply
 }
 
-// lease applies the commands that concern leases.
-func (w *writer) lease(c Command) (Reply, error) {
+// onLeaseCommand applies the commands that concern leases.
+func (w *applyBatch) onLeaseCommand(c Command) (Reply, error) {
 	switch c := c.(type) {
 	case *LeaseGrant:
 		return w.onGrant(c)
@@ -254,9 +254,9 @@ func (w *writer) lease(c Command) (Reply, error) {
 		return w.onRenew(c)
 	case *LeaseExpire:
 		if w.s.opts.Byzantine {
-			return nil, w.onOver(c)
+			return nil, w.onExpiryVote(c)
 		}
-		if c.Reign != w.s.meta.reign {
+		if c.LeaderEpoch != w.s.meta.leaderEpoch {
 			return nil, ErrStale
 		}
 		for i := range c.Leases {
@@ -270,8 +270,8 @@ func (w *writer) lease(c Command) (Reply, error) {
 	return nil, nil
 }
 
-func (w *writer) onGrant(c *LeaseGrant) (Reply, error) {
-	if err := w.room(); err != nil {
+func (w *applyBatch) onGrant(c *LeaseGrant) (Reply, error) {
+	if err := w.checkAlarms(); err != nil {
 		return nil, err
 	}
 	if _, ok := w.s.leases[c.ID]; ok {
@@ -283,7 +283,7 @@ func (w *writer) onGrant(c *LeaseGrant) (Reply, error) {
 	return &LeaseReply{ID: c.ID, TTL: c.TTL}, nil
 }
 
-func (w *writer) onRenew(c *LeaseRenew) (Reply, error) {
+func (w *applyBatch) onRenew(c *LeaseRenew) (Reply, error) {
 	l, ok := w.s.leases[c.ID]
 	if !ok {
 		return nil, ErrLeaseNotFound
@@ -293,15 +293,15 @@ func (w *writer) onRenew(c *LeaseRenew) (Reply, error) {
 	return &LeaseReply{ID: l.ID, TTL: l.TTL}, nil
 }
 
-// onOver counts the members that say that leases have run out. One that was renewed since does not know.
-func (w *writer) onOver(c *LeaseExpire) error {
+// onExpiryVote counts the members that say that leases have run out. One that was renewed since does not know.
+func (w *applyBatch) onExpiryVote(c *LeaseExpire) error {
 	for i := range c.Leases {
 		l, ok := w.s.leases[c.Leases[i].ID]
-		if !ok || l.Granted != c.Leases[i].Granted || slices.Contains(l.Over, w.by) {
+		if !ok || l.Granted != c.Leases[i].Granted || slices.Contains(l.Over, w.proposer) {
 			continue
 		}
-		l.Over = slices.DeleteFunc(slices.Clone(l.Over), func(id process.ID) bool { return !w.s.meta.counts(id) })
-		if l.Over = append(l.Over, w.by); len(l.Over) > w.liars() {
+		l.Over = slices.DeleteFunc(slices.Clone(l.Over), func(id process.ID) bool { return !w.s.meta.voteCounts(id) })
+		if l.Over = append(l.Over, w.proposer); len(l.Over) > w.faults() {
 			w.revoke(l.ID, nil)
 		} else {
 			w.setLease(l)
@@ -310,36 +310,36 @@ func (w *writer) onOver(c *LeaseExpire) error {
 	return nil
 }
 
-func (w *writer) onPromote() {
+func (w *applyBatch) onPromote() {
 	if w.s.opts.Byzantine {
 		return // all judge
 	}
-	w.s.meta.reign, w.s.meta.seq = w.index, 0
+	w.s.meta.leaderEpoch, w.s.meta.seq = w.index, 0
 	w.s.lessor.Begin(w.index)
-	w.s.lately.turn()
+	w.s.stepResults.rotate()
 }
 
 // revoke ends a lease, if granted is not nil only the life of it that began
 // there, and deletes its keys in one revision. It returns whether it did.
-func (w *writer) revoke(id int64, granted *uint64) bool {
+func (w *applyBatch) revoke(id int64, granted *uint64) bool {
 	l, ok := w.s.leases[id]
 	if !ok || granted != nil && l.Granted != *granted {
 		return false
 	}
 	if !w.beginEnd(id) {
 		w.dropLease(id)
-		w.finish()
+		w.finishRevision()
 		w.s.opts.Metrics.Revoked.Inc()
 	}
 	return true
 }
 
 // dropLease removes a lease, and deletes its keys in the revision in the making.
-func (w *writer) dropLease(id int64) {
+func (w *applyBatch) dropLease(id int64) {
 	var keys [][]byte
-	if p := w.s.meta.part; p == nil || !p.Span.Empty() { // the home group has no keys
+	if p := w.s.meta.desc; p == nil || !p.Span.Empty() { // the home group has no keys
 		var err error
-		keys, err = attached(w.through(), id)
+		keys, err = attached(w.reader(), id)
 		must(err)
 	}
 	for _, key := range keys {
@@ -352,16 +352,16 @@ func (w *writer) dropLease(id int64) {
 	delete(w.s.leases, id)
 	w.s.mu.Unlock()
 	w.s.lessor.Revoked(id)
-	w.did.Deletes += len(keys)
+	w.stats.Deletes += len(keys)
 }
 
-func (w *writer) onCheckpoint(c *LeaseCheckpoint) error {
+func (w *applyBatch) onCheckpoint(c *LeaseCheckpoint) error {
 	m := &w.s.meta
 	if w.s.opts.Byzantine {
 		return ErrStale
 	}
 	// A later one may have said that a lease was renewed: see KeepAlive.
-	if c.Reign != m.reign || c.Seq <= m.seq {
+	if c.LeaderEpoch != m.leaderEpoch || c.Seq <= m.seq {
 		return ErrStale
 	}
 	m.seq = c.Seq
@@ -375,7 +375,7 @@ func (w *writer) onCheckpoint(c *LeaseCheckpoint) error {
 	return nil
 }
 
-func (w *writer) setLease(l Lease) {
+func (w *applyBatch) setLease(l Lease) {
 	w.replace(id64(tableLease, uint64(l.ID)), appendLease(nil, &l))
 	w.s.mu.Lock()
 	w.s.leases[l.ID] = l

@@ -8,9 +8,9 @@ import (
 	"althing/server/kv/auth"
 )
 
-// permitted returns the command to do. The error says why it may not be done. It is the state of users
+// authorize returns the command to do. The error says why it may not be done. It is the state of users
 // and roles at this place of the log that counts, whatever the member knew that proposed the command.
-func (w *writer) permitted(c Command) (Command, error) {
+func (w *applyBatch) authorize(c Command) (Command, error) {
 	as, named := c.(*As)
 	switch {
 	case !w.s.meta.access.On && named:
@@ -41,8 +41,8 @@ func (w *writer) permitted(c Command) (Command, error) {
 }
 
 // permit returns an error unless a user may do all of a command.
-func (w *writer) permit(who auth.Identity, c Command) error {
-	if _, revokes := c.(*LeaseRevoke); revokes && w.s.meta.part != nil && w.s.meta.access.Rules(who) != nil {
+func (w *applyBatch) permit(who auth.Identity, c Command) error {
+	if _, revokes := c.(*LeaseRevoke); revokes && w.s.meta.desc != nil && w.s.meta.access.Rules(who) != nil {
 		return ErrDivided // its keys are elsewhere: the member has to look at them, and to ask in its own name
 	}
 	return PermitCommand(w.s.meta.access, who, c, w.permitLease)
@@ -76,11 +76,11 @@ func PermitCommand(t *auth.Table, who auth.Identity, c Command, lease func(auth.
 }
 
 // permitLease returns an error if a lease has a key that the user may not write: the lease deletes it.
-func (w *writer) permitLease(who auth.Identity, lease int64) error {
+func (w *applyBatch) permitLease(who auth.Identity, lease int64) error {
 	if _, ok := w.s.leases[lease]; !ok {
 		return nil
 	}
-	keys, err := attached(w.through(), lease)
+	keys, err := attached(w.reader(), lease)
 	must(err)
 	return permitKeys(w.s.meta.access, who, auth.Write, keys)
 }
@@ -159,21 +159,21 @@ func PermitLease(t *auth.Table, who auth.Identity, right auth.Right, leaseKeys f
 	return permitKeys(t, who, right, keys)
 }
 
-func (w *writer) onChangeAccess(c *auth.Change) error {
+func (w *applyBatch) onChangeAccess(c *auth.Change) error {
 	next, diff, err := w.s.meta.access.Apply(c)
 	if err != nil {
 		return err
 	}
 	w.s.meta.access = next
-	must(writeAccess(next, diff, func(k, record []byte) error {
+	must(writeAuth(next, diff, func(k, record []byte) error {
 		w.replace(k, record)
 		return nil
 	}))
 	return nil
 }
 
-// writeAccess calls set with the keys and records of the users and roles that a change names; no record: it is gone.
-func writeAccess(t *auth.Table, d auth.Diff, set func(k, record []byte) error) error {
+// writeAuth calls set with the keys and records of the users and roles that a change names; no record: it is gone.
+func writeAuth(t *auth.Table, d auth.Diff, set func(k, record []byte) error) error {
 	var err error
 	for _, name := range d.Users {
 		var record []byte
@@ -192,8 +192,8 @@ func writeAccess(t *auth.Table, d auth.Diff, set func(k, record []byte) error) e
 	return err
 }
 
-// readAccess fills a table with the users and roles that are stored.
-func readAccess(r pebble.Reader, t *auth.Table) error {
+// readAuth fills a table with the users and roles that are stored.
+func readAuth(r pebble.Reader, t *auth.Table) error {
 	var users []*auth.User
 	var roles []*auth.Role
 	err := eachOf(r, tableUser, func(k, v []byte) error {

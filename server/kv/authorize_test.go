@@ -102,7 +102,7 @@ func TestAccessLasts(t *testing.T) {
 	}
 	guard(r)
 	r.ok(&ChangeAccess{auth.Change{Verb: auth.SetSecret, Secret: []byte("secret")}})
-	if b := meta1(t, r); b[0] != accessVersion {
+	if b := meta1(t, r); b[0] != authVersion {
 		t.Errorf("a store with users has version %d, and earlier releases would let in everybody", b[0])
 	}
 	check := func(s *Store, secret string) {

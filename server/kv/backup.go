@@ -33,8 +33,8 @@ type Backup struct {
 	// backup is compacted. So a cluster of ranges makes a backup of its home group into one of all keys.
 	Keys func(func(*KeyValue) error) error
 
-	image     *image
-	sortBytes int // see sorter.most
+	snapshot  *storeSnapshot
+	sortBytes int // see sorter.maxBytes
 }
 
 // Backup takes a backup. It costs little until Changes reads it, and keeps what it
@@ -44,8 +44,8 @@ func (s *Store) Backup() (*Backup, error) {
 	if err != nil {
 		return nil, err
 	}
-	i := taken.(*image)
-	in, err := readInventory(i.snap)
+	i := taken.(*storeSnapshot)
+	in, err := loadState(i.snap)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("take a backup: %w", err), i.Close())
 	}
@@ -56,19 +56,19 @@ func (s *Store) Backup() (*Backup, error) {
 		Members: slices.SortedFunc(maps.Values(in.members), func(a, b Member) int {
 			return cmp.Compare(a.ID, b.ID)
 		}),
-		Index: in.meta.state.Index, Epoch: in.meta.state.Epoch, image: i,
+		Index: in.meta.state.Index, Epoch: in.meta.state.Epoch, snapshot: i,
 	}, nil
 }
 
 // Close releases what the backup reads.
-func (b *Backup) Close() error { return b.image.Close() }
+func (b *Backup) Close() error { return b.snapshot.Close() }
 
 // Changes calls f with all that the last compaction left, in the order in which it was
 // made: of each key the version that the compaction found in force, and all later
 // changes. That takes a sort: what does not fit in memory goes to a temporary file in
 // dir.
 func (b *Backup) Changes(ctx context.Context, dir string, f func(*Change) error) (err error) {
-	s := &sorter{dir: dir, most: b.sortBytes}
+	s := &sorter{dir: dir, maxBytes: b.sortBytes}
 	defer func() { err = errors.Join(err, s.close()) }()
 	if b.Keys != nil {
 		err = b.Keys(func(kv *KeyValue) error {
@@ -89,7 +89,7 @@ func (b *Backup) history(ctx context.Context, s *sorter) error {
 		return err
 	}
 	var last []byte // the key whose older versions are compacted away
-	return eachOf(b.image.snap, tableData, func(k, v []byte) error {
+	return eachOf(b.snapshot.snap, tableData, func(k, v []byte) error {
 		prefix, rev, tombstone := cutSuffix(k)
 		if bytes.Equal(last, prefix) {
 			return nil
@@ -112,7 +112,7 @@ func (b *Backup) inOrder(s *sorter, f func(*Change) error) error {
 	c := &Change{}
 	err := s.each(func(rev int64, k, v []byte) error {
 		if rev != c.Revision && len(c.Events) > 0 {
-			if err := b.hand(c, f); err != nil {
+			if err := b.emit(c, f); err != nil {
 				return err
 			}
 			c = &Change{}
@@ -123,7 +123,7 @@ func (b *Backup) inOrder(s *sorter, f func(*Change) error) error {
 		return err
 	})
 	if err == nil && len(c.Events) > 0 {
-		err = b.hand(c, f)
+		err = b.emit(c, f)
 	}
 	return err
 }
@@ -141,16 +141,16 @@ func (b *Backup) deletedAtCompaction(s *sorter) error {
 }
 
 // logged reads what the event log has of a revision.
-func (b *Backup) logged(rev int64) ([]logged, error) {
-	record, err := value(b.image.snap, eventKey(rev))
+func (b *Backup) logged(rev int64) ([]logEvent, error) {
+	record, err := value(b.snapshot.snap, eventKey(rev))
 	if err != nil || record == nil {
 		return nil, err
 	}
-	return cutLogged(record, rev)
+	return cutLogEvents(record, rev)
 }
 
-// hand calls f with a change, its events in the order in which they were made.
-func (b *Backup) hand(c *Change, f func(*Change) error) error {
+// emit calls f with a change, its events in the order in which they were made.
+func (b *Backup) emit(c *Change, f func(*Change) error) error {
 	if len(c.Events) > 1 && c.Revision >= b.Compacted {
 		ls, err := b.logged(c.Revision)
 		if err != nil {
@@ -172,7 +172,7 @@ func storedEvent(k, v []byte) (Event, error) {
 	prefix, rev, tombstone := cutSuffix(k)
 	key, _, ok := cutKey(nil, prefix[1:])
 	if !ok {
-		return Event{}, errStored
+		return Event{}, errMalformed
 	}
 	e := Event{Delete: tombstone, KV: KeyValue{Key: key, Mod: rev}}
 	if tombstone {

@@ -24,20 +24,20 @@ var ErrBackup = errors.New("the backup is malformed")
 // of a backup, in order, as if each had been applied. The same calls make the same
 // state, byte for byte.
 type Builder struct {
-	place   *engine.DataDir
+	dir     *engine.DataDir
 	e       *engine.State
 	cache   *pebble.Cache
 	b       *pebble.Batch
-	it      *pebble.Iterator // over what is written; nil until needed
-	newest  map[string]prior // of the keys that b changes
+	it      *pebble.Iterator        // over what is written; nil until needed
+	newest  map[string]priorVersion // of the keys that b changes
 	meta    meta
 	last    int64 // revision of the last change
 	scratch []byte
 }
 
-// A prior is the newest version of a key before the change at hand; the zero value says
+// A priorVersion is the newest version of a key before the change at hand; the zero value says
 // that there is none.
-type prior struct {
+type priorVersion struct {
 	mod, lease int64
 	size       uint64
 }
@@ -45,7 +45,7 @@ type prior struct {
 // Build begins a state in o.Dir, which must not hold a store. It will be at revision,
 // compacted at compacted: what that compaction gives up of the changes is left out.
 func Build(o Options, revision, compacted int64) (*Builder, error) {
-	o.complete()
+	o.setDefaults()
 	if revision < 1 || compacted < 0 || compacted > revision {
 		return nil, fmt.Errorf("revision %d, compacted at %d: %w", revision, compacted, ErrBackup)
 	}
@@ -56,7 +56,7 @@ func Build(o Options, revision, compacted int64) (*Builder, error) {
 	if p.Number() != 0 {
 		return nil, errors.Join(fmt.Errorf("%s already contains a store", o.Dir), p.Close())
 	}
-	w := &Builder{place: p, cache: pebble.NewCache(o.CacheBytes), newest: make(map[string]prior),
+	w := &Builder{dir: p, cache: pebble.NewCache(o.CacheBytes), newest: make(map[string]priorVersion),
 		meta: meta{rev: revision, compacted: compacted, access: auth.New()}}
 	w.e, err = engine.Open(engine.Config{FS: o.FS, Comparer: comparer, Cache: w.cache,
 		MemTableBytes: o.MemTableBytes, Log: o.Log, Fault: engine.NewFault()}, p.Path(1))
@@ -83,7 +83,7 @@ func (w *Builder) Add(c *Change) error {
 		if err != nil {
 			return err
 		}
-		log = appendLogged(log, &l)
+		log = appendLogEvent(log, &l)
 	}
 	if c.Revision >= w.meta.compacted && len(log) > 0 { // watchers may ask for it
 		if err := w.b.Set(eventKey(c.Revision), log, nil); err != nil {
@@ -97,9 +97,9 @@ func (w *Builder) Add(c *Change) error {
 }
 
 // event writes the version that an event made, and returns its part of the event log.
-func (w *Builder) event(e *Event, rev int64) (logged, error) {
+func (w *Builder) event(e *Event, rev int64) (logEvent, error) {
 	kv := &e.KV
-	l := logged{key: kv.Key, delete: e.Delete}
+	l := logEvent{key: kv.Key, delete: e.Delete}
 	if len(kv.Key) == 0 || kv.Mod != rev ||
 		!e.Delete && (kv.Create < 1 || kv.Create > rev || kv.Version < 1) {
 		return l, fmt.Errorf("key %.60q at revision %d: %w", kv.Key, rev, ErrBackup)
@@ -115,9 +115,9 @@ func (w *Builder) event(e *Event, rev int64) (logged, error) {
 	} else if !compacted {
 		l.ended, l.freeable = was.mod, was.size
 	}
-	now := prior{}
+	now := priorVersion{}
 	if !e.Delete {
-		now = prior{mod: rev, lease: kv.Lease, size: versionSize(kv.Key, kv.Value)}
+		now = priorVersion{mod: rev, lease: kv.Lease, size: versionSize(kv.Key, kv.Value)}
 	}
 	if was.lease != now.lease {
 		if was.lease != 0 {
@@ -141,7 +141,7 @@ func (w *Builder) event(e *Event, rev int64) (logged, error) {
 }
 
 // lookup returns the newest version of a key so far.
-func (w *Builder) lookup(key []byte) (prior, error) {
+func (w *Builder) lookup(key []byte) (priorVersion, error) {
 	if p, ok := w.newest[string(key)]; ok {
 		return p, nil
 	}
@@ -150,24 +150,24 @@ func (w *Builder) lookup(key []byte) (prior, error) {
 			LowerBound: []byte{tableData}, UpperBound: []byte{tableData + 1}, UseL6Filters: true,
 		})
 		if err != nil {
-			return prior{}, err
+			return priorVersion{}, err
 		}
 		w.it = it
 	}
 	if !w.it.SeekPrefixGE(seekKey(key)) {
-		return prior{}, w.it.Error()
+		return priorVersion{}, w.it.Error()
 	}
 	_, rev, tombstone := cutSuffix(w.it.Key())
 	if tombstone {
-		return prior{}, nil
+		return priorVersion{}, nil
 	}
 	v, err := w.it.ValueAndErr()
 	if err != nil {
-		return prior{}, err
+		return priorVersion{}, err
 	}
 	kv := KeyValue{Mod: rev}
 	err = cutData(v, &kv)
-	return prior{mod: rev, lease: kv.Lease, size: versionSize(key, kv.Value)}, err
+	return priorVersion{mod: rev, lease: kv.Lease, size: versionSize(key, kv.Value)}, err
 }
 
 // write writes what was gathered.
@@ -209,7 +209,7 @@ func (w *Builder) Leases(ls []Lease) error {
 		if id := int64(binary.BigEndian.Uint64(k[1:])); alive[id] {
 			return nil
 		}
-		return w.letGo(k)
+		return w.detachKey(k)
 	})
 	return errors.Join(err, w.write())
 }
@@ -220,17 +220,17 @@ func (w *Builder) Access(t *auth.Table) error {
 	if t.Used() { // The meta record is read before users and roles, and must show by itself that the table is in use.
 		w.meta.access.Revision = max(t.Revision, 2)
 	}
-	return writeAccess(t, auth.Diff{Users: t.Users(), Roles: t.Roles()}, func(k, record []byte) error {
+	return writeAuth(t, auth.Diff{Users: t.Users(), Roles: t.Roles()}, func(k, record []byte) error {
 		return w.b.Set(k, record, nil)
 	})
 }
 
-// letGo takes the lease from the newest version of the key that k attaches to it.
-func (w *Builder) letGo(k []byte) error {
+// detachKey takes the lease from the newest version of the key that k attaches to it.
+func (w *Builder) detachKey(k []byte) error {
 	v := &view{r: w.e.DB(), rev: w.meta.rev}
 	kv, err := v.version(k[9:], v.rev)
 	if err != nil || kv == nil {
-		return errors.Join(err, errStored)
+		return errors.Join(err, errMalformed)
 	}
 	kv.Lease = 0
 	return errors.Join(w.b.Delete(k, nil), w.b.Set(appendDataKey(nil, kv.Key, kv.Mod, false), appendData(nil, kv), nil))
@@ -264,14 +264,14 @@ func (w *Builder) Finish(g process.Group, members []Member) error {
 	if err = errors.Join(err, w.write(), w.e.DB().Flush()); err != nil {
 		return fmt.Errorf("finish a state: %w", err)
 	}
-	return w.place.Move(1)
+	return w.dir.Move(1)
 }
 
 // Close lets go of the directory. A state that is not finished is none.
 func (w *Builder) Close() error {
 	err := errors.Join(w.forget(), w.b.Close())
 	w.e.Release()
-	err = errors.Join(err, w.e.Wait(), w.place.Close())
+	err = errors.Join(err, w.e.Wait(), w.dir.Close())
 	w.cache.Unref()
 	return err
 }

@@ -24,8 +24,8 @@ const (
 // A sorter orders records of table d by revision, and by key within one. What is more
 // than sortBytes goes to a temporary file, as sorted runs that are merged in the end.
 type sorter struct {
-	dir  string
-	most int // sortBytes if 0
+	dir      string
+	maxBytes int // sortBytes if 0
 
 	block []byte // records, one after another
 	at    []int  // where each begins in block
@@ -46,7 +46,7 @@ type run struct {
 }
 
 func (s *sorter) add(rev int64, k, v []byte) error {
-	if len(s.block) > 0 && len(s.block)+len(k)+len(v) > cmp.Or(s.most, sortBytes) {
+	if len(s.block) > 0 && len(s.block)+len(k)+len(v) > cmp.Or(s.maxBytes, sortBytes) {
 		if err := s.spill(); err != nil {
 			return err
 		}

@@ -25,21 +25,21 @@ var ErrUnconfirmed = errors.New("without a password, a change of users or roles 
 const maxSecretBytes = 64
 
 // confirm counts a member's word that a user asks for a change, and returns nil once f+1 members have given it.
-func (w *writer) confirm(c *As) error {
+func (w *applyBatch) confirm(c *As) error {
 	m := &w.s.meta
 	// The revision voids a vote as soon as any other change is made.
 	sum := sha256.Sum256(Encode(&As{auth.Identity{User: c.Who.User, Revision: m.access.Revision}, c.Command}))
 	text := string(sum[:])
 	w.s.clients.Lock()
 	defer w.s.clients.Unlock()
-	w.addVouch(&AuthAttestation{Client: changeBallot, Who: auth.Identity{User: text}})
-	same := slices.DeleteFunc(slices.Clone(w.s.standings[changeBallot].says), func(x word) bool {
-		return x.who.User != text || !m.counts(x.by)
+	w.addAttestation(&AuthAttestation{Client: changeBallot, Who: auth.Identity{User: text}})
+	same := slices.DeleteFunc(slices.Clone(w.s.attestations[changeBallot].byMember), func(x attestation) bool {
+		return x.who.User != text || !m.voteCounts(x.by)
 	})
 	if len(same) <= m.faults() {
 		return ErrUnconfirmed
 	}
-	w.setStanding(changeBallot, nil)
+	w.setAttestations(changeBallot, nil)
 	return nil
 }
 
@@ -52,5 +52,5 @@ func (s *Store) MayAdminister(client signing.Public) bool {
 	s.clients.RLock()
 	defer s.clients.RUnlock()
 	t := p.meta.access
-	return t.IsRootKey(client[:]) || t.Rules(s.standings[client].identity(&p.meta)) == nil
+	return t.IsRootKey(client[:]) || t.Rules(s.attestations[client].identity(&p.meta)) == nil
 }

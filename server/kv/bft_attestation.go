@@ -20,126 +20,126 @@ type AuthAttestation struct {
 }
 
 func (c *AuthAttestation) append(b []byte) []byte {
-	b = append(append(b, tagVouch), c.Client[:]...)
+	b = append(append(b, tagAuthAttestation), c.Client[:]...)
 	return binary.AppendUvarint(wire.AppendString(b, c.Who.User), c.Who.Revision)
 }
 
-func cutVouch(d *wire.Decoder) *AuthAttestation {
+func cutAuthAttestation(d *wire.Decoder) *AuthAttestation {
 	return &AuthAttestation{Client: cutPublic(d), Who: auth.Identity{User: string(d.Bytes()), Revision: d.Uint()}}
 }
 
-// A standing is what members say of one client.
-type standing struct {
-	used uint64 // index of the last entry with a word about it
-	says []word // the last word of each member
+// A attestations is what members say of one client.
+type attestations struct {
+	used     uint64        // index of the last entry with a word about it
+	byMember []attestation // the last word of each member
 }
 
-type word struct {
+type attestation struct {
 	by  process.ID
 	who auth.Identity
 }
 
 const (
-	// maxStandings bounds the clients that members vouch for.
-	maxStandings = 4096
+	// maxAttestedClients bounds the clients that members vouch for.
+	maxAttestedClients = 4096
 	// maxUnknownName bounds the name in a vouch, unless a user has it.
 	maxUnknownName = 256
 )
 
 // identity returns who a client is, as more members say than may lie; nobody if they do not.
-func (v *standing) identity(m *meta) auth.Identity {
+func (v *attestations) identity(m *meta) auth.Identity {
 	if v == nil {
 		return auth.Identity{}
 	}
-	liars := m.faults()
-	for _, w := range v.says {
+	faults := m.faults()
+	for _, w := range v.byMember {
 		var same []uint64 // revisions, the highest first
-		for _, o := range v.says {
-			if o.who.User == w.who.User && m.counts(o.by) {
+		for _, o := range v.byMember {
+			if o.who.User == w.who.User && m.voteCounts(o.by) {
 				same = append(same, o.who.Revision)
 			}
 		}
-		if len(same) > liars {
+		if len(same) > faults {
 			slices.SortFunc(same, func(a, b uint64) int { return cmp.Compare(b, a) })
-			return auth.Identity{User: w.who.User, Revision: same[liars]}
+			return auth.Identity{User: w.who.User, Revision: same[faults]}
 		}
 	}
 	return auth.Identity{}
 }
 
-func (v *standing) append(b []byte) []byte {
+func (v *attestations) append(b []byte) []byte {
 	b = binary.AppendUvarint(b, v.used)
-	for _, w := range v.says {
+	for _, w := range v.byMember {
 		b = wire.AppendString(binary.AppendUvarint(b, uint64(w.by)), w.who.User)
 		b = binary.AppendUvarint(b, w.who.Revision)
 	}
 	return b
 }
 
-func cutStanding(b []byte) (*standing, error) {
+func cutAttestations(b []byte) (*attestations, error) {
 	d := wire.Decoder{B: b}
-	v := &standing{used: d.Uint()}
+	v := &attestations{used: d.Uint()}
 	for len(d.B) > 0 {
-		w := word{by: process.ID(d.Uint()), who: auth.Identity{User: string(d.Bytes()), Revision: d.Uint()}}
-		v.says = append(v.says, w)
+		w := attestation{by: process.ID(d.Uint()), who: auth.Identity{User: string(d.Bytes()), Revision: d.Uint()}}
+		v.byMember = append(v.byMember, w)
 	}
 	if d.Bad {
-		return nil, errStored
+		return nil, errMalformed
 	}
 	return v, nil
 }
 
-func standingKey(c signing.Public) []byte { return append([]byte{tableStanding}, c[:]...) }
+func attestationKey(c signing.Public) []byte { return append([]byte{tableAttestation}, c[:]...) }
 
-func (w *writer) onVouch(c *AuthAttestation) error {
+func (w *applyBatch) onAttestation(c *AuthAttestation) error {
 	w.s.clients.Lock()
 	defer w.s.clients.Unlock()
 	switch {
 	case w.s.meta.version == 0:
-		w.vouchV0(c)
+		w.attestV0(c)
 		return nil
 	case isBallot(c.Client):
 		return w.onVote(c)
-	case w.oversized(word{who: c.Who}):
+	case w.oversized(attestation{who: c.Who}):
 		return auth.ErrUserNotFound
 	}
-	for w.addVouch(c); w.s.vouchedClients() > w.s.limits.standings; {
+	for w.addAttestation(c); w.s.attestedClients() > w.s.limits.attestations; {
 		w.withdrawOldest()
 	}
 	return nil
 }
 
-func (w *writer) oversized(x word) bool {
+func (w *applyBatch) oversized(x attestation) bool {
 	return len(x.who.User) > maxUnknownName && w.s.meta.access.User(x.who.User) == nil
 }
 
 // isOwn reports whether a word is of the member that submitted the entry.
-func (w *writer) isOwn(x word) bool { return x.by == w.by }
+func (w *applyBatch) isOwn(x attestation) bool { return x.by == w.proposer }
 
 // withdrawOldest removes the oldest word of the member that has the most. So each of n members keeps its latest
 // maxStandings/n, whatever the others add.
-func (w *writer) withdrawOldest() {
-	shares := w.s.vouchShares
-	most := slices.MaxFunc(slices.Collect(maps.Keys(shares)), func(a, b process.ID) int {
+func (w *applyBatch) withdrawOldest() {
+	shares := w.s.attestationShares
+	limit := slices.MaxFunc(slices.Collect(maps.Keys(shares)), func(a, b process.ID) int {
 		return cmp.Or(cmp.Compare(shares[a], shares[b]), cmp.Compare(a, b))
 	})
-	its := func(x word) bool { return x.by == most }
+	its := func(x attestation) bool { return x.by == limit }
 	var client signing.Public
-	var oldest *standing
-	for k, v := range w.s.standings {
-		if (oldest == nil || v.used < oldest.used) && !isBallot(k) && slices.ContainsFunc(v.says, its) {
+	var oldest *attestations
+	for k, v := range w.s.attestations {
+		if (oldest == nil || v.used < oldest.used) && !isBallot(k) && slices.ContainsFunc(v.byMember, its) {
 			client, oldest = k, v
 		}
 	}
-	w.setStanding(client, oldest.without(its))
+	w.setAttestations(client, oldest.without(its))
 }
 
-// vouchV0 applies a vouch as release 0.2 does, evicting unproven standings first, and counts the version ballot.
-func (w *writer) vouchV0(c *AuthAttestation) {
-	w.addVouch(c)
-	if all := w.s.standings; len(all) > w.s.limits.standings {
+// attestV0 applies a vouch as release 0.2 does, evicting unproven standings first, and counts the version ballot.
+func (w *applyBatch) attestV0(c *AuthAttestation) {
+	w.addAttestation(c)
+	if all := w.s.attestations; len(all) > w.s.limits.attestations {
 		proven := func(k signing.Public) byte { return wire.Flag(all[k].identity(&w.s.meta).User != "", 1) }
-		w.setStanding(slices.MinFunc(slices.Collect(maps.Keys(all)), func(a, b signing.Public) int {
+		w.setAttestations(slices.MinFunc(slices.Collect(maps.Keys(all)), func(a, b signing.Public) int {
 			return cmp.Or(cmp.Compare(proven(a), proven(b)), cmp.Compare(all[a].used, all[b].used))
 		}), nil)
 	}
@@ -149,40 +149,40 @@ func (w *writer) vouchV0(c *AuthAttestation) {
 }
 
 // without returns a copy that lacks some words.
-func (v *standing) without(drop func(word) bool) *standing {
+func (v *attestations) without(drop func(attestation) bool) *attestations {
 	if v == nil {
-		return new(standing)
+		return new(attestations)
 	}
-	return &standing{used: v.used, says: slices.DeleteFunc(slices.Clone(v.says), drop)}
+	return &attestations{used: v.used, byMember: slices.DeleteFunc(slices.Clone(v.byMember), drop)}
 }
 
-// addVouch replaces what the member that submitted the entry has said of a client.
-func (w *writer) addVouch(c *AuthAttestation) {
-	next := w.s.standings[c.Client].without(w.isOwn)
-	next.used, next.says = w.index, append(next.says, word{w.by, c.Who})
-	w.setStanding(c.Client, next)
+// addAttestation replaces what the member that submitted the entry has said of a client.
+func (w *applyBatch) addAttestation(c *AuthAttestation) {
+	next := w.s.attestations[c.Client].without(w.isOwn)
+	next.used, next.byMember = w.index, append(next.byMember, attestation{w.proposer, c.Who})
+	w.setAttestations(c.Client, next)
 }
 
-// setStanding replaces the standing of a client. Nil, or one without words, removes it.
-func (w *writer) setStanding(client signing.Public, v *standing) {
-	w.s.countStanding(client, -1)
-	if v == nil || len(v.says) == 0 {
-		delete(w.s.standings, client)
-		w.replace(standingKey(client), nil)
+// setAttestations replaces the standing of a client. Nil, or one without words, removes it.
+func (w *applyBatch) setAttestations(client signing.Public, v *attestations) {
+	w.s.countAttestations(client, -1)
+	if v == nil || len(v.byMember) == 0 {
+		delete(w.s.attestations, client)
+		w.replace(attestationKey(client), nil)
 		return
 	}
-	w.s.standings[client] = v
-	w.s.countStanding(client, 1)
-	w.replace(standingKey(client), v.append(nil))
+	w.s.attestations[client] = v
+	w.s.countAttestations(client, 1)
+	w.replace(attestationKey(client), v.append(nil))
 }
 
 // permitSigned returns an error unless the client who has signed may do a command.
-func (w *writer) permitSigned(c Command) error {
+func (w *applyBatch) permitSigned(c Command) error {
 	if !w.s.meta.access.On {
 		return nil
 	}
 	if _, changes := c.(*ChangeAccess); changes && w.s.meta.version > 0 && w.s.meta.access.IsRootKey(w.signer[:]) {
 		return nil
 	}
-	return w.permit(w.s.standings[w.signer].identity(&w.s.meta), c)
+	return w.permit(w.s.attestations[w.signer].identity(&w.s.meta), c)
 }

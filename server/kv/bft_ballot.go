@@ -35,9 +35,9 @@ func vote(ballot signing.Public, number uint64) *AuthAttestation {
 }
 
 // voteOf returns the number that a member has cast, or 0.
-func (v *standing) voteOf(member process.ID) uint64 {
+func (v *attestations) voteOf(member process.ID) uint64 {
 	if v != nil {
-		for _, w := range v.says {
+		for _, w := range v.byMember {
 			if w.by == member {
 				return w.who.Revision
 			}
@@ -47,7 +47,7 @@ func (v *standing) voteOf(member process.ID) uint64 {
 }
 
 // tally returns the votes of some members, the highest first. A member that has not voted counts as 0.
-func (v *standing) tally(members []process.ID) []uint64 {
+func (v *attestations) tally(members []process.ID) []uint64 {
 	votes := make([]uint64, len(members))
 	for i, id := range members {
 		votes[i] = v.voteOf(id)
@@ -57,16 +57,16 @@ func (v *standing) tally(members []process.ID) []uint64 {
 }
 
 // onVote records a vote, and acts on the ballot.
-func (w *writer) onVote(c *AuthAttestation) error {
+func (w *applyBatch) onVote(c *AuthAttestation) error {
 	if len(c.Who.User) > maxVoteBytes {
 		return ErrCommand
 	}
 	switch {
 	case c.Client == clockBallot:
-		w.addVouch(c)
+		w.addAttestation(c)
 		w.advanceClock()
 	case c.Client == versionBallot && c.Who.Revision > w.s.meta.version:
-		w.addVouch(c)
+		w.addAttestation(c)
 		w.raiseVersion()
 	}
 	return nil

@@ -65,8 +65,8 @@ func cutBatch(d *wire.Decoder) *Batch {
 }
 
 // onBatch does each command of a batch.
-func (w *writer) onBatch(c *Batch) Reply {
-	slots := make([]slot, len(c.Commands))
+func (w *applyBatch) onBatch(c *Batch) Reply {
+	slots := make([]resultSlot, len(c.Commands))
 	reply := &BatchReply{Results: make([]*Result, len(slots))}
 	for i, one := range c.Commands {
 		r := &slots[i]
@@ -77,7 +77,7 @@ func (w *writer) onBatch(c *Batch) Reply {
 			r.Reply, r.Err = w.do(one, r)
 		}
 		if op, ok := opOf(one); ok {
-			w.did.Done(op, r.Err)
+			w.stats.Done(op, r.Err)
 		}
 		r.Index, r.Revision = w.index, w.s.meta.rev
 		reply.Results[i] = &r.Result

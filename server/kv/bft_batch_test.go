@@ -135,11 +135,11 @@ func TestVouch(t *testing.T) {
 	s = openWith(t, o)
 	defer s.Close()
 	try("ann after a restart", nil, auth.ErrDenied)
-	for i := range maxStandings + 10 {
+	for i := range maxAttestedClients + 10 {
 		by(4, &AuthAttestation{Client: signing.Public{9, byte(i), byte(i >> 8)}, Who: auth.Identity{User: "root"}})
 	}
 	try("a liar vouches for many", nil, auth.ErrDenied)
-	if n := len(s.standings); n != maxStandings {
-		t.Errorf("%d clients are known, want %d", n, maxStandings)
+	if n := len(s.attestations); n != maxAttestedClients {
+		t.Errorf("%d clients are known, want %d", n, maxAttestedClients)
 	}
 }

@@ -9,33 +9,33 @@ import (
 
 // clientTables are what a store knows of the clients that sign their commands.
 type clientTables struct {
-	clients   sync.RWMutex                 // of the tables; the goroutine that applies reads without
-	signers   map[signing.Public]*numbers  // the numbers that clients have used
-	standings map[signing.Public]*standing // which users they are
-	limits    clientLimits
+	clients      sync.RWMutex                     // of the tables; the goroutine that applies reads without
+	signers      map[signing.Public]*usedNumbers  // the numbers that clients have used
+	attestations map[signing.Public]*attestations // which users they are
+	limits       clientLimits
 
 	// How many signers, and how many words in standings, count towards each member. They are derived from the tables,
 	// and exact from cluster version 1 on.
-	signerShares, vouchShares map[process.ID]int
+	signerShares, attestationShares map[process.ID]int
 }
 
 // clientLimits are maxSigners and maxStandings. Tests lower them.
-type clientLimits struct{ signers, standings int }
+type clientLimits struct{ signers, attestations int }
 
-func (t *clientTables) installClients(in *inventory) {
+func (t *clientTables) installClients(in *loadedState) {
 	t.clients.Lock()
 	defer t.clients.Unlock()
-	t.signers, t.standings = in.signers, in.standings
+	t.signers, t.attestations = in.signers, in.attestations
 	t.countShares()
 }
 
 func (t *clientTables) countShares() {
-	t.signerShares, t.vouchShares = make(map[process.ID]int), make(map[process.ID]int)
+	t.signerShares, t.attestationShares = make(map[process.ID]int), make(map[process.ID]int)
 	for k := range t.signers {
 		t.countSigner(k, 1)
 	}
-	for k := range t.standings {
-		t.countStanding(k, 1)
+	for k := range t.attestations {
+		t.countAttestations(k, 1)
 	}
 }
 
@@ -46,20 +46,20 @@ func (t *clientTables) countSigner(k signing.Public, sign int) {
 	}
 }
 
-// countStanding is countSigner for the words of a standing.
-func (t *clientTables) countStanding(k signing.Public, sign int) {
-	if v := t.standings[k]; v != nil && !isBallot(k) {
-		for _, w := range v.says {
-			t.vouchShares[w.by] += sign
+// countAttestations is countSigner for the words of a standing.
+func (t *clientTables) countAttestations(k signing.Public, sign int) {
+	if v := t.attestations[k]; v != nil && !isBallot(k) {
+		for _, w := range v.byMember {
+			t.attestationShares[w.by] += sign
 		}
 	}
 }
 
-// vouchedClients returns how many standings are not ballots.
-func (t *clientTables) vouchedClients() int {
-	n := len(t.standings)
+// attestedClients returns how many standings are not ballots.
+func (t *clientTables) attestedClients() int {
+	n := len(t.attestations)
 	for _, k := range ballots {
-		if t.standings[k] != nil {
+		if t.attestations[k] != nil {
 			n--
 		}
 	}

@@ -8,18 +8,18 @@ import (
 	"althing/internal/signing"
 )
 
-// A caller is a client with the number of a command.
-type caller struct {
+// A commandID is a client with the number of a command.
+type commandID struct {
 	client signing.Public
 	number uint64
 }
 
-// outcomes are the results of signed commands, for those who ask for them here: whoever submitted them.
-type outcomes struct {
+// signedResults are the results of signed commands, for those who ask for them here: whoever submitted them.
+type signedResults struct {
 	mu        sync.Mutex
-	recent    [2]map[caller]*Result // the newer half, and the older
-	bytes     int64                 // of the newer half, about
-	waiting   map[caller][]chan *Result
+	recent    [2]map[commandID]*Result // the newer half, and the older
+	bytes     int64                    // of the newer half, about
+	waiting   map[commandID][]chan *Result
 	listeners map[signing.Public][]*listener
 	last      map[signing.Public]uint64 // the highest number of each client that was applied in this life
 }
@@ -34,11 +34,11 @@ const (
 	maxOutcomeBytes = 16 << 20
 )
 
-func (o *outcomes) add(c caller, r *Result) {
+func (o *signedResults) add(c commandID, r *Result) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.recent[0] == nil || len(o.recent[0]) >= maxOutcomes || o.bytes >= maxOutcomeBytes {
-		o.recent[0], o.recent[1], o.bytes = make(map[caller]*Result), o.recent[0], 0
+		o.recent[0], o.recent[1], o.bytes = make(map[commandID]*Result), o.recent[0], 0
 	}
 	o.recent[0][c] = r
 	o.bytes += ReplySize(r.Reply)
@@ -58,15 +58,15 @@ func (o *outcomes) add(c caller, r *Result) {
 // LastOf returns the highest number of a client's commands that was applied here, as far as that is
 // remembered.
 func (s *Store) LastOf(client signing.Public) uint64 {
-	s.outcomes.mu.Lock()
-	defer s.outcomes.mu.Unlock()
-	return s.outcomes.last[client]
+	s.results.mu.Lock()
+	defer s.results.mu.Unlock()
+	return s.results.last[client]
 }
 
 // Listen has f told what comes of each command that a client has signed, from now on, when it is applied
 // here. It must not wait, nor call the store.
 func (s *Store) Listen(client signing.Public, f func(number uint64, r *Result)) (stop func()) {
-	o := &s.outcomes
+	o := &s.results
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.listeners == nil {
@@ -86,12 +86,12 @@ func (s *Store) Listen(client signing.Public, f func(number uint64, r *Result)) 
 
 // Known returns the result of a signed command that was applied here not long ago; nil if it is not known.
 func (s *Store) Known(client signing.Public, number uint64) *Result {
-	s.outcomes.mu.Lock()
-	defer s.outcomes.mu.Unlock()
-	return s.outcomes.known(caller{client, number})
+	s.results.mu.Lock()
+	defer s.results.mu.Unlock()
+	return s.results.known(commandID{client, number})
 }
 
-func (o *outcomes) known(c caller) *Result {
+func (o *signedResults) known(c commandID) *Result {
 	for _, m := range o.recent {
 		if r := m[c]; r != nil {
 			return r
@@ -102,7 +102,7 @@ func (o *outcomes) known(c caller) *Result {
 
 // Outcome returns the result of a signed command once it is applied here, whoever submitted it.
 func (s *Store) Outcome(ctx context.Context, client signing.Public, number uint64) (*Result, error) {
-	o, c := &s.outcomes, caller{client, number}
+	o, c := &s.results, commandID{client, number}
 	w := make(chan *Result, 1)
 	o.mu.Lock()
 	if r := o.known(c); r != nil {
@@ -110,7 +110,7 @@ func (s *Store) Outcome(ctx context.Context, client signing.Public, number uint6
 		return r, nil
 	}
 	if o.waiting == nil {
-		o.waiting = make(map[caller][]chan *Result)
+		o.waiting = make(map[commandID][]chan *Result)
 	}
 	o.waiting[c] = append(o.waiting[c], w)
 	o.mu.Unlock()

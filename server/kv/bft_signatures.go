@@ -8,16 +8,16 @@ import (
 	"althing/internal/signing"
 )
 
-// signatures remembers which were verified: each command comes several times, from its client, with a request of a
+// signatureCache remembers which were verified: each command comes several times, from its client, with a request of a
 // member, and with a proposal.
-type signatures struct {
+type signatureCache struct {
 	clients signing.Clients
 
 	mu    sync.Mutex
 	roots [2]map[string]struct{} // the newer half, and the older
 
 	// Copies of large commands that hold, in halves too. To compare one costs much less than to hash it again.
-	large      [2]map[caller]*Signed
+	large      [2]map[commandID]*Signed
 	largeBytes int // of the newer half
 }
 
@@ -25,17 +25,17 @@ const (
 	// maxSignatures and maxLargeBytes bound each half: enough for the commands that are on their way to a decision.
 	maxSignatures = 1 << 13
 	maxLargeBytes = 4 << 20
-	// leastLargeBytes is the size from which a command is worth a copy.
-	leastLargeBytes = 1 << 10
+	// minLargeBytes is the size from which a command is worth a copy.
+	minLargeBytes = 1 << 10
 )
 
-// hold reports whether the signatures of all commands hold.
-func (s *signatures) hold(cluster uint64, cs []*Signed) bool {
+// verify reports whether the signatures of all commands hold.
+func (s *signatureCache) verify(cluster uint64, cs []*Signed) bool {
 	var claims []signing.Claim
 	var names []string
 	var large []*Signed
 	for _, c := range cs {
-		if len(c.Command) >= leastLargeBytes {
+		if len(c.Command) >= minLargeBytes {
 			if s.knowsCommand(c) {
 				continue
 			}
@@ -58,7 +58,7 @@ func (s *signatures) hold(cluster uint64, cs []*Signed) bool {
 	return true
 }
 
-func (s *signatures) remember(roots []string, large []*Signed) {
+func (s *signatureCache) remember(roots []string, large []*Signed) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, k := range roots {
@@ -69,15 +69,15 @@ func (s *signatures) remember(roots []string, large []*Signed) {
 	}
 	for _, c := range large {
 		if s.large[0] == nil || s.largeBytes >= maxLargeBytes {
-			s.large[0], s.large[1], s.largeBytes = make(map[caller]*Signed), s.large[0], 0
+			s.large[0], s.large[1], s.largeBytes = make(map[commandID]*Signed), s.large[0], 0
 		}
 		copied := &Signed{Signature: bytes.Clone(c.Signature), Command: bytes.Clone(c.Command)}
-		s.large[0][caller{c.Client, c.Number}] = copied
+		s.large[0][commandID{c.Client, c.Number}] = copied
 		s.largeBytes += len(c.Signature) + len(c.Command)
 	}
 }
 
-func (s *signatures) knowsRoot(k string) bool {
+func (s *signatureCache) knowsRoot(k string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, m := range s.roots {
@@ -89,11 +89,11 @@ func (s *signatures) knowsRoot(k string) bool {
 }
 
 // knowsCommand reports whether the same bytes of the same client have held before.
-func (s *signatures) knowsCommand(c *Signed) bool {
+func (s *signatureCache) knowsCommand(c *Signed) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, m := range s.large {
-		o := m[caller{c.Client, c.Number}]
+		o := m[commandID{c.Client, c.Number}]
 		if o != nil && bytes.Equal(o.Signature, c.Signature) && bytes.Equal(o.Command, c.Command) {
 			return true
 		}

@@ -71,7 +71,7 @@ func (s *Store) Sensible(reqs []process.Request) bool {
 			continue
 		}
 		c, err := Decode(q.Cmd)
-		if _, divides := c.(partCommand); err != nil || divides {
+		if _, divides := c.(rangeCommand); err != nil || divides {
 			return false
 		}
 		// Release 0.2 refuses a Raise, so a Byzantine member could leave its members behind with one. Every honest
@@ -86,27 +86,27 @@ func (s *Store) Sensible(reqs []process.Request) bool {
 			all = append(all, c)
 		}
 	}
-	return s.signatures.hold(s.opts.Cluster, all)
+	return s.signatures.verify(s.opts.Cluster, all)
 }
 
 // Holds reports whether the client of a command has really signed it.
-func (s *Store) Holds(c *Signed) bool { return s.signatures.hold(s.opts.Cluster, []*Signed{c}) }
+func (s *Store) Holds(c *Signed) bool { return s.signatures.verify(s.opts.Cluster, []*Signed{c}) }
 
-// numbers says which commands of a client are done: all up to Low, and those of Runs.
-type numbers struct {
+// usedNumbers says which commands of a client are done: all up to Low, and those of Runs.
+type usedNumbers struct {
 	low  uint64
-	runs []stretch  // above low, ascending, with gaps between
-	used uint64     // index of the last entry of the client
-	by   process.ID // whose share it counts towards; 0: it is from cluster version 0
+	runs []numberRun // above low, ascending, with gaps between
+	used uint64      // index of the last entry of the client
+	by   process.ID  // whose share it counts towards; 0: it is from cluster version 0
 }
 
-type stretch struct{ first, last uint64 }
+type numberRun struct{ first, last uint64 }
 
 // maxRuns bounds the gaps: older numbers than these leave are refused.
 const maxRuns = 256
 
 // highest returns the highest number that cannot be used any more.
-func (n *numbers) highest() uint64 {
+func (n *usedNumbers) highest() uint64 {
 	if len(n.runs) > 0 {
 		return n.runs[len(n.runs)-1].last
 	}
@@ -114,8 +114,8 @@ func (n *numbers) highest() uint64 {
 }
 
 // take notes that a number is used, and returns false if it was before.
-func (n *numbers) take(number uint64) bool {
-	i, found := slices.BinarySearchFunc(n.runs, number, func(r stretch, number uint64) int {
+func (n *usedNumbers) take(number uint64) bool {
+	i, found := slices.BinarySearchFunc(n.runs, number, func(r numberRun, number uint64) int {
 		switch {
 		case r.last < number:
 			return -1
@@ -127,7 +127,7 @@ func (n *numbers) take(number uint64) bool {
 	if number <= n.low || found {
 		return false
 	}
-	n.runs = slices.Insert(n.runs, i, stretch{number, number})
+	n.runs = slices.Insert(n.runs, i, numberRun{number, number})
 	if i+1 < len(n.runs) && n.runs[i+1].first == number+1 {
 		n.runs[i].last = n.runs[i+1].last
 		n.runs = slices.Delete(n.runs, i+1, i+2)
@@ -143,7 +143,7 @@ func (n *numbers) take(number uint64) bool {
 	return true
 }
 
-func (n *numbers) append(b []byte) []byte {
+func (n *usedNumbers) append(b []byte) []byte {
 	b = wire.AppendUints(b, n.low, n.used)
 	for _, r := range n.runs {
 		b = wire.AppendUints(b, r.first, r.last-r.first)
@@ -154,11 +154,11 @@ func (n *numbers) append(b []byte) []byte {
 	return b
 }
 
-func cutNumbers(b []byte) (*numbers, error) {
+func cutUsedNumbers(b []byte) (*usedNumbers, error) {
 	d := wire.Decoder{B: b}
-	n := &numbers{low: d.Uint(), used: d.Uint()}
+	n := &usedNumbers{low: d.Uint(), used: d.Uint()}
 	for after := n.low; len(d.B) > 0 && !d.Bad; {
-		r := stretch{first: d.Uint()}
+		r := numberRun{first: d.Uint()}
 		if len(d.B) == 0 { // An odd number at the end is the member.
 			n.by = process.ID(r.first)
 			d.Require(n.by != 0 && uint64(n.by) == r.first)
@@ -170,20 +170,20 @@ func cutNumbers(b []byte) (*numbers, error) {
 		n.runs = append(n.runs, r)
 	}
 	if d.Bad || len(n.runs) > maxRuns {
-		return nil, errStored
+		return nil, errMalformed
 	}
 	return n, nil
 }
 
 // onSigned does a signed command, unless that was done.
-func (w *writer) onSigned(c *Signed, r *slot) (Reply, error) {
+func (w *applyBatch) onSigned(c *Signed, r *resultSlot) (Reply, error) {
 	if err := w.useNumber(c); err != nil {
 		return nil, err
 	}
-	w.signed = append(w.signed, caller{c.Client, c.Number})
+	w.signed = append(w.signed, commandID{c.Client, c.Number})
 	w.results = append(w.results, &r.Result)
 	i, err := c.inner()
-	if known(err); err != nil {
+	if panicIfNewer(err); err != nil {
 		return nil, ErrCommand
 	}
 	if err := Validate(i, 0); err != nil {

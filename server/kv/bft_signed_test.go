@@ -16,7 +16,7 @@ import (
 // A number is taken once, in whatever order numbers come.
 func TestNumbers(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
-	n, taken := &numbers{low: 10}, map[uint64]bool{}
+	n, taken := &usedNumbers{low: 10}, map[uint64]bool{}
 	for i := range 20000 {
 		number := 1 + rng.Uint64N(uint64(20+i/8))
 		want := number > 10 && !taken[number]
@@ -28,7 +28,7 @@ func TestNumbers(t *testing.T) {
 		if len(n.runs) > maxRuns {
 			t.Fatalf("%d runs", len(n.runs))
 		}
-		again, err := cutNumbers(n.append(nil))
+		again, err := cutUsedNumbers(n.append(nil))
 		if err != nil || string(again.append(nil)) != string(n.append(nil)) {
 			t.Fatalf("%+v came back as %+v: %v", n, again, err)
 		}
@@ -220,17 +220,17 @@ func TestMembersJudgeLeases(t *testing.T) {
 // That a large command has held says nothing of another one with its number, nor of another signature.
 func TestKnownCommands(t *testing.T) {
 	k := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
-	var s signatures
-	large := func(key string) Command { return &Put{Key: []byte(key), Value: make([]byte, leastLargeBytes)} }
+	var s signatureCache
+	large := func(key string) Command { return &Put{Key: []byte(key), Value: make([]byte, minLargeBytes)} }
 	for range 2 {
 		c := signedBy(k, 5, 1, large("a"))
-		if !s.hold(5, []*Signed{c}) {
+		if !s.verify(5, []*Signed{c}) {
 			t.Fatal("a signed command is refused")
 		}
 		command, signature, number := *c, *c, *c
 		command.Command, signature.Signature, number.Number = Encode(large("b")), make([]byte, len(c.Signature)), 2
 		for name, forged := range map[string]*Signed{"command": &command, "signature": &signature, "number": &number} {
-			if s.hold(5, []*Signed{forged}) {
+			if s.verify(5, []*Signed{forged}) {
 				t.Errorf("it holds with another %s", name)
 			}
 		}

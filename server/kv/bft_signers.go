@@ -55,7 +55,7 @@ func (t *clientTables) floor() uint64 {
 }
 
 // useNumber records the number of a signed command, unless it was used before.
-func (w *writer) useNumber(c *Signed) error {
+func (w *applyBatch) useNumber(c *Signed) error {
 	s := w.s
 	s.clients.Lock()
 	defer s.clients.Unlock()
@@ -65,20 +65,20 @@ func (w *writer) useNumber(c *Signed) error {
 	if c.Client == floorKey { // It is a point of small order, for which anybody can sign.
 		return ErrCommand
 	}
-	n := &numbers{low: s.floor()}
+	n := &usedNumbers{low: s.floor()}
 	if was := s.signers[c.Client]; was != nil {
 		*n = *was
 		n.runs = slices.Clone(was.runs)
 	}
-	moves := c.Number > n.highest() && n.by != w.by
+	moves := c.Number > n.highest() && n.by != w.proposer
 	if !n.take(c.Number) {
 		return ErrDuplicate
 	}
 	if moves {
-		if s.signerShares[w.by] >= s.limits.signers || s.keepsOut(&s.meta, w.by, c.Client) {
+		if s.signerShares[w.proposer] >= s.limits.signers || s.reservedForUsers(&s.meta, w.proposer, c.Client) {
 			return ErrTooManySigners
 		}
-		n.by = w.by
+		n.by = w.proposer
 	}
 	n.used = w.index
 	w.setSigner(c.Client, n)
@@ -86,7 +86,7 @@ func (w *writer) useNumber(c *Signed) error {
 }
 
 // setSigner replaces the record of a signer; nil removes it.
-func (w *writer) setSigner(client signing.Public, n *numbers) {
+func (w *applyBatch) setSigner(client signing.Public, n *usedNumbers) {
 	w.s.countSigner(client, -1)
 	if n == nil {
 		delete(w.s.signers, client)
@@ -99,19 +99,19 @@ func (w *writer) setSigner(client signing.Public, n *numbers) {
 }
 
 // forgetSigner removes a signer, and raises the floor to its highest number.
-func (w *writer) forgetSigner(client signing.Public) {
+func (w *applyBatch) forgetSigner(client signing.Public) {
 	highest := w.s.signers[client].highest()
 	w.setSigner(client, nil)
-	w.setSigner(floorKey, &numbers{low: max(w.s.floor(), highest)})
+	w.setSigner(floorKey, &usedNumbers{low: max(w.s.floor(), highest)})
 }
 
 // useNumberV0 is useNumber as in release 0.2: a refused signer counts until the next restart, and the signer that has
 // been silent for longest is forgotten whatever its numbers are.
-func (w *writer) useNumberV0(c *Signed) error {
+func (w *applyBatch) useNumberV0(c *Signed) error {
 	all := w.s.signers
 	n := all[c.Client]
 	if n == nil {
-		n = &numbers{low: w.s.floor()}
+		n = &usedNumbers{low: w.s.floor()}
 		all[c.Client] = n
 	}
 	if !n.take(c.Number) {
@@ -129,10 +129,10 @@ func (w *writer) useNumberV0(c *Signed) error {
 }
 
 // advanceClock takes the time from the clock ballot, and forgets the signers that it allows to.
-func (w *writer) advanceClock() {
-	s, f := w.s, w.liars()
+func (w *applyBatch) advanceClock() {
+	s, f := w.s, w.faults()
 	// Of 2f+1 votes or more, the one at f has an honest vote at or above it, and one at or below it.
-	votes := s.standings[clockBallot].tally(s.meta.state.Group.Voters)
+	votes := s.attestations[clockBallot].tally(s.meta.state.Group.Voters)
 	if len(votes) == 0 || votes[2*f] == 0 || votes[f] <= s.meta.clock {
 		return
 	}
@@ -140,7 +140,7 @@ func (w *writer) advanceClock() {
 	if s.floor() > s.meta.clock {
 		// Version 0 has raised it. Honest members vote on the time only after that, so the forgotten numbers of honest
 		// signers are still below.
-		w.setSigner(floorKey, &numbers{low: s.meta.clock})
+		w.setSigner(floorKey, &usedNumbers{low: s.meta.clock})
 	}
 	horizon := s.meta.clock - min(s.meta.clock, signerGrace)
 	var old []signing.Public
@@ -163,13 +163,13 @@ func (t *clientTables) crowded(member process.ID) bool {
 	return t.signerShares[member] > t.limits.signers/2
 }
 
-// keepsOut reports whether the rest of a member's share is kept for others than a client. With authentication, half
+// reservedForUsers reports whether the rest of a member's share is kept for others than a client. With authentication, half
 // of it is for users. One member's vouch, or a place in another share, is something a Byzantine member can give itself.
-func (t *clientTables) keepsOut(m *meta, member process.ID, client signing.Public) bool {
+func (t *clientTables) reservedForUsers(m *meta, member process.ID, client signing.Public) bool {
 	if n := t.signers[client]; !m.access.On || !t.crowded(member) || n != nil && n.by == member {
 		return false
 	}
-	return t.standings[client].identity(m).User == "" && !m.access.IsRootKey(client[:])
+	return t.attestations[client].identity(m).User == "" && !m.access.IsRootKey(client[:])
 }
 
 // ClockVote returns a member's vote on the time, or nil if none is needed now.
@@ -180,7 +180,7 @@ func (s *Store) ClockVote(self process.ID, now time.Time) Command {
 	}
 	s.clients.RLock()
 	defer s.clients.RUnlock()
-	at, last := uint64(now.UnixNano()), s.standings[clockBallot].voteOf(self)
+	at, last := uint64(now.UnixNano()), s.attestations[clockBallot].voteOf(self)
 	needed := s.floor() > at || slices.ContainsFunc(p.meta.state.Group.Voters, s.crowded)
 	if !needed || max(at, last)-min(at, last) < clockVoteEvery {
 		return nil
@@ -198,7 +198,7 @@ func (s *Store) MaySubmit(self process.ID, c *Signed, now time.Time) error {
 	}
 	s.clients.RLock()
 	defer s.clients.RUnlock()
-	if p := s.pub.Load(); p != nil && s.keepsOut(&p.meta, self, c.Client) {
+	if p := s.pub.Load(); p != nil && s.reservedForUsers(&p.meta, self, c.Client) {
 		return ErrTooManySigners
 	}
 	return nil

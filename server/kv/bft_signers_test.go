@@ -90,7 +90,7 @@ func (s *bftRig) vouch(client int, user string, members ...process.ID) {
 }
 
 func (s *bftRig) userOf(client int) string {
-	return s.standings[signing.Of(clientKey(client))].identity(&s.meta).User
+	return s.attestations[signing.Of(clientKey(client))].identity(&s.meta).User
 }
 
 func TestVouchesHaveShares(t *testing.T) {
@@ -104,8 +104,8 @@ func TestVouchesHaveShares(t *testing.T) {
 			t.Fatalf("sign-in %d was evicted", i)
 		}
 	}
-	if len(s.standings) != 4 {
-		t.Errorf("%d standings, want a full table", len(s.standings))
+	if len(s.attestations) != 4 {
+		t.Errorf("%d standings, want a full table", len(s.attestations))
 	}
 	long := auth.Identity{User: strings.Repeat("x", maxUnknownName+1)}
 	s.want(s.by(byzantine, &AuthAttestation{Who: long}), auth.ErrUserNotFound)

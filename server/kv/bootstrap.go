@@ -15,7 +15,7 @@ var ErrFounded = errors.New("it has applied entries of its cluster")
 
 // SetFounders replaces the founding members of a store that a Builder has finished and that has applied no entry.
 func SetFounders(o Options, g process.Group, members []Member) (err error) {
-	o.complete()
+	o.setDefaults()
 	p, err := engine.OpenDataDir(o.FS, o.Dir, formatVersion, digestVersion)
 	if err != nil {
 		return err
@@ -32,7 +32,7 @@ func SetFounders(o Options, g process.Group, members []Member) (err error) {
 		e.Release()
 		err = errors.Join(err, e.Wait())
 	}()
-	m, _, err := readPlace(e.DB())
+	m, _, err := readProgress(e.DB())
 	if err != nil {
 		return err
 	}
@@ -51,8 +51,8 @@ func SetFounders(o Options, g process.Group, members []Member) (err error) {
 
 // writeFounders adds the metadata and the member records of a state that a cluster is founded with.
 func writeFounders(b *pebble.Batch, m meta, g process.Group, members []Member) error {
-	m.replica = 0
-	m.regroup(g)
+	m.lastReplica = 0
+	m.setGroup(g)
 	// As in a store that is founded empty, the state counts as the first entry.
 	m.state.Index, m.state.Epoch = 1, 1
 	err := b.Set(keyMeta, m.append(nil), nil)

@@ -37,7 +37,7 @@ func (s *Store) Pin() error {
 	if s.pinned.Load() {
 		return nil
 	}
-	if err := s.place.SetVersion(pinnedVersion); err != nil {
+	if err := s.dir.SetVersion(pinnedVersion); err != nil {
 		return fmt.Errorf("mark the store as needing cluster version %d: %w", ClusterVersion, err)
 	}
 	s.pinned.Store(true)
@@ -53,14 +53,14 @@ func (s *Store) VersionVotes(self process.ID) (cs []Command) {
 	}
 	s.clients.RLock()
 	defer s.clients.RUnlock()
-	ballot := s.standings[versionBallot]
+	ballot := s.attestations[versionBallot]
 	// After the removal of the last member without a vote, any vote completes the ballot.
 	if ballot.voteOf(self) >= ClusterVersion && ballot.supported(&p.meta.state.Group) < ClusterVersion {
 		return nil
 	}
-	if ballot == nil && len(s.standings) >= s.limits.standings {
+	if ballot == nil && len(s.attestations) >= s.limits.attestations {
 		// Version 0 evicts a new standing at once if all others are proven. So all members withdraw from the same one.
-		first := slices.MinFunc(slices.Collect(maps.Keys(s.standings)), func(a, b signing.Public) int {
+		first := slices.MinFunc(slices.Collect(maps.Keys(s.attestations)), func(a, b signing.Public) int {
 			return bytes.Compare(a[:], b[:])
 		})
 		cs = append(cs, &AuthAttestation{Client: first})
@@ -77,12 +77,12 @@ func (s *Store) MissingVotes() []Member {
 	s.clients.RLock()
 	defer s.clients.RUnlock()
 	return slices.DeleteFunc(members, func(m Member) bool {
-		return s.standings[versionBallot].voteOf(process.ID(m.Replica)) >= ClusterVersion
+		return s.attestations[versionBallot].voteOf(process.ID(m.Replica)) >= ClusterVersion
 	})
 }
 
 // supported returns the highest version for which all members of a group have voted.
-func (v *standing) supported(g *process.Group) uint64 {
+func (v *attestations) supported(g *process.Group) uint64 {
 	votes := v.tally(g.Members())
 	if len(votes) == 0 {
 		return 0
@@ -90,14 +90,16 @@ func (v *standing) supported(g *process.Group) uint64 {
 	return votes[len(votes)-1]
 }
 
-// counts reports whether what a member has said is one of the f+1 votes that a decision needs. A removed member and
+// voteCounts reports whether what a member has said is one of the f+1 votes that a decision needs. A removed member and
 // a current one may both be Byzantine.
-func (m *meta) counts(member process.ID) bool { return m.version == 0 || m.state.Group.Votes(member) }
+func (m *meta) voteCounts(member process.ID) bool {
+	return m.version == 0 || m.state.Group.Votes(member)
+}
 
 // raiseVersion moves to the version that all members support.
-func (w *writer) raiseVersion() {
+func (w *applyBatch) raiseVersion() {
 	m := &w.s.meta
-	next := w.s.standings[versionBallot].supported(&m.state.Group)
+	next := w.s.attestations[versionBallot].supported(&m.state.Group)
 	if !w.s.opts.Byzantine || next <= m.version {
 		return
 	}
@@ -106,14 +108,14 @@ func (w *writer) raiseVersion() {
 	}
 	must(w.s.Pin())
 	m.version = next
-	for k, v := range w.s.standings {
+	for k, v := range w.s.attestations {
 		if isBallot(k) {
-			w.setStanding(k, nil)
-		} else if slices.ContainsFunc(v.says, w.oversized) {
-			w.setStanding(k, v.without(w.oversized))
+			w.setAttestations(k, nil)
+		} else if slices.ContainsFunc(v.byMember, w.oversized) {
+			w.setAttestations(k, v.without(w.oversized))
 		}
 	}
 	// Version 0 keeps refused signers in memory only, so they differ between replicas.
-	maps.DeleteFunc(w.s.signers, func(k signing.Public, n *numbers) bool { return n.used == 0 && k != floorKey })
+	maps.DeleteFunc(w.s.signers, func(k signing.Public, n *usedNumbers) bool { return n.used == 0 && k != floorKey })
 	w.s.countShares()
 }

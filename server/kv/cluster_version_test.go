@@ -127,7 +127,7 @@ func (s *bftRig) stateDigest() []byte {
 
 // opensInRelease02 reports whether release 0.2 would accept the directory.
 func (s *bftRig) opensInRelease02() bool {
-	p, err := engine.OpenDataDir(s.o.FS, "store", formatVersion, digestVersion, partVersion)
+	p, err := engine.OpenDataDir(s.o.FS, "store", formatVersion, digestVersion, shardedVersion)
 	if errors.Is(err, ErrFormat) {
 		return false
 	}

@@ -197,8 +197,8 @@ type LeasePromote struct{}
 // LeaseExpire is the decision that leases have run out. It is void in another
 // reign, and of a lease that was granted anew; a void decision is ErrStale.
 type LeaseExpire struct {
-	Reign  uint64
-	Leases []Expiry
+	LeaderEpoch uint64
+	Leases      []Expiry
 }
 
 // An Expiry names one life of a lease.
@@ -215,9 +215,9 @@ type LeaseRenew struct{ ID int64 }
 // LeaseCheckpoint records how long leases have left, for the next reign to go
 // on from. It is void (ErrStale) in another reign, and after a later Seq.
 type LeaseCheckpoint struct {
-	Reign  uint64
-	Seq    uint64 // counts the checkpoints of a reign, from 1
-	Leases []Remaining
+	LeaderEpoch uint64
+	Seq         uint64 // counts the checkpoints of a reign, from 1
+	Leases      []Remaining
 }
 
 // Remaining is how long one life of a lease has left.

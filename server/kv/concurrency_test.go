@@ -97,7 +97,7 @@ func (r *rig) takeImages(done <-chan struct{}) (some []copied) {
 			r.t.Error(err)
 			return some
 		}
-		b, err := value(i.(*image).snap, keyMeta)
+		b, err := value(i.(*storeSnapshot).snap, keyMeta)
 		m, cutErr := cutMeta(b)
 		if said := i.State(); err != nil || cutErr != nil || m.state.Index != said.Index {
 			r.t.Errorf("image of entry %d is said to be of %d: %v, %v", m.state.Index, said.Index, err, cutErr)

@@ -21,11 +21,11 @@ func Decode(b []byte) (Command, error) {
 	if c := cutCommand(&d, 0); d.Done() && c != nil {
 		return c, nil
 	}
-	return nil, fmt.Errorf("decode command: %w", notACommand(&d))
+	return nil, fmt.Errorf("decode command: %w", decodeError(&d))
 }
 
-// notACommand is why d could not be read.
-func notACommand(d *wire.Decoder) error {
+// decodeError is why d could not be read.
+func decodeError(d *wire.Decoder) error {
 	if d.Newer {
 		return ErrNewer
 	}
@@ -59,7 +59,7 @@ func DecodeMembers(b []byte) (process.Group, MemberChange, error) {
 		c.Operator, c.Signature = cutPublic(&d), d.Bytes()
 	}
 	if !d.Done() {
-		return g, MemberChange{}, fmt.Errorf("decode member change: %w", notACommand(&d))
+		return g, MemberChange{}, fmt.Errorf("decode member change: %w", decodeError(&d))
 	}
 	return g, c, nil
 }
@@ -97,13 +97,13 @@ func cutTagged(d *wire.Decoder, tag byte, depth int) Command {
 	case tagLeasePromote:
 		return &LeasePromote{}
 	case tagLeaseExpire:
-		c := &LeaseExpire{Reign: d.Uint()}
+		c := &LeaseExpire{LeaderEpoch: d.Uint()}
 		for range d.Count(2) {
 			c.Leases = append(c.Leases, cutExpiry(d))
 		}
 		return c
 	case tagLeaseCheckpoint:
-		c := &LeaseCheckpoint{Reign: d.Uint(), Seq: d.Uint()}
+		c := &LeaseCheckpoint{LeaderEpoch: d.Uint(), Seq: d.Uint()}
 		for range d.Count(3) {
 			c.Leases = append(c.Leases, Remaining{d.Int(), d.Uint(), d.Int()})
 		}
@@ -124,17 +124,17 @@ func cutTagged(d *wire.Decoder, tag byte, depth int) Command {
 	case tagSigned:
 		d.Require(depth == 0)
 		return cutSigned(d)
-	case tagVouch:
-		return cutVouch(d)
+	case tagAuthAttestation:
+		return cutAuthAttestation(d)
 	case tagBatch:
 		d.Require(depth == 0)
 		return cutBatch(d)
 	case tagChangeAccess:
 		return &ChangeAccess{*auth.CutChange(d)}
 	}
-	if tag >= tagDivide && tag <= tagLeaseGone {
+	if tag >= tagSplit && tag <= tagLeaseGone {
 		d.Require(depth == 0)
-		return cutPartCommand(d, tag)
+		return cutRangeCommand(d, tag)
 	}
 	d.Know(false)
 	return nil

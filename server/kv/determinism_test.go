@@ -68,7 +68,7 @@ func (w *workload) change() Command {
 
 func (w *workload) expire() Command {
 	l, _ := w.s.Lease(w.lease())
-	return &LeaseExpire{Reign: w.s.meta.reign, Leases: []Expiry{{ID: l.ID, Granted: l.Granted}}}
+	return &LeaseExpire{LeaderEpoch: w.s.meta.leaderEpoch, Leases: []Expiry{{ID: l.ID, Granted: l.Granted}}}
 }
 
 // generators has one entry for each command of a store that is not sharded.
@@ -94,7 +94,7 @@ func generators() map[byte]func(*workload) Command {
 		tagLeaseExpire:  (*workload).expire,
 		tagLeaseCheckpoint: func(w *workload) Command {
 			l, _ := w.s.Lease(w.lease())
-			return &LeaseCheckpoint{Reign: w.s.meta.reign, Seq: w.Uint64N(9), Leases: []Remaining{{l.ID, l.Granted, 9}}}
+			return &LeaseCheckpoint{LeaderEpoch: w.s.meta.leaderEpoch, Seq: w.Uint64N(9), Leases: []Remaining{{l.ID, l.Granted, 9}}}
 		},
 		tagSetAlarm: func(w *workload) Command {
 			return &SetAlarm{Alarm{1 + w.Uint64N(4), oneOf(w, NoSpace, Corrupt)}, w.IntN(3) == 0}
@@ -108,7 +108,7 @@ func generators() map[byte]func(*workload) Command {
 		tagBatch: func(w *workload) Command {
 			return &Batch{[]Command{w.of(tagPut, tagTxn), w.of(tagRange, tagLeaseGrant, tagLeaseRevoke)}}
 		},
-		tagVouch: func(w *workload) Command {
+		tagAuthAttestation: func(w *workload) Command {
 			return oneOf(w, &AuthAttestation{oneOf(w, w.clients...), w.user()}, vote(clockBallot, w.now))
 		},
 	}
@@ -119,7 +119,7 @@ func commandTags(t *testing.T) (tags []byte) {
 	for i := range 256 {
 		tag := byte(i)
 		_, err := Decode([]byte{codecVersion, tag})
-		if errors.Is(err, ErrNewer) || tag >= tagDivide && tag <= tagLeaseGone { // of sharded stores: see sim/cluster
+		if errors.Is(err, ErrNewer) || tag >= tagSplit && tag <= tagLeaseGone { // of sharded stores: see sim/cluster
 			continue
 		}
 		if generators()[tag] == nil {
@@ -133,7 +133,7 @@ func commandTags(t *testing.T) (tags []byte) {
 func (w *workload) entries(tags []byte) []process.Entry {
 	var cs []Command
 	for range 1 + w.IntN(20) {
-		cs = append(cs, w.of(oneOf(w, oneOf(w, tags...), oneOf(w, tags...), tagSigned, tagVouch)))
+		cs = append(cs, w.of(oneOf(w, oneOf(w, tags...), oneOf(w, tags...), tagSigned, tagAuthAttestation)))
 	}
 	es := w.s.entries(cs...)
 	for i := range es {
@@ -205,7 +205,7 @@ func compareStores(t *testing.T, seed uint64, tags []byte, reached map[string]bo
 		if !bytes.Equal(a.stateDigest(), b.stateDigest()) {
 			t.Fatalf("the digests differ after entry %d", a.State().Index)
 		}
-		for what, is := range map[string]bool{"a full table of vouches": a.vouchedClients() == smallLimit,
+		for what, is := range map[string]bool{"a full table of vouches": a.attestedClients() == smallLimit,
 			"a forgotten signer": a.floor() > floor, "authentication": a.Access().On} {
 			reached[what] = reached[what] || is
 		}

@@ -26,15 +26,15 @@ func digestOf(records *lthash.Hash, m *meta) []byte {
 	return sum[:]
 }
 
-// content is the set hash of all that is stored, as Apply keeps it: with what the sweeper has removed, whose hash the
+// recordHash is the set hash of all that is stored, as Apply keeps it: with what the sweeper has removed, whose hash the
 // sweeper keeps. Nil: the store keeps no digest.
-type content struct {
+type recordHash struct {
 	hash    lthash.Hash
 	small   map[string]lthash.Element // of the tables whose records are replaced
 	scratch []byte
 }
 
-func newContent() *content { return &content{small: make(map[string]lthash.Element)} }
+func newRecordHash() *recordHash { return &recordHash{small: make(map[string]lthash.Element)} }
 
 // isSmall reports whether records of a table are replaced. The others are written once, and removed with their values
 // at hand.
@@ -43,7 +43,7 @@ func isSmall(table byte) bool {
 }
 
 // insert adds a record whose key is new.
-func (r *content) insert(k, v []byte) {
+func (r *recordHash) insert(k, v []byte) {
 	if r == nil {
 		return
 	}
@@ -55,14 +55,14 @@ func (r *content) insert(k, v []byte) {
 }
 
 // erase takes out a record that insert added.
-func (r *content) erase(k, v []byte) {
+func (r *recordHash) erase(k, v []byte) {
 	if r != nil {
 		r.hash.Remove(lthash.Of(k, v))
 	}
 }
 
 // replace adds a record of a small table in place of the one with its key, if there is one; v nil: only takes that out.
-func (r *content) replace(k, v []byte) {
+func (r *recordHash) replace(k, v []byte) {
 	if r == nil {
 		return
 	}
@@ -76,7 +76,7 @@ func (r *content) replace(k, v []byte) {
 }
 
 // save writes the hash with the batch that ends with entry index.
-func (r *content) save(b *pebble.Batch, index uint64) error {
+func (r *recordHash) save(b *pebble.Batch, index uint64) error {
 	if r == nil {
 		return nil
 	}
@@ -105,14 +105,14 @@ func readHashes(r pebble.Reader, index uint64, swept int64, written, removed *lt
 	return known, err
 }
 
-// A ripeness tells when records become garbage. They come in the order of their keys.
-type ripeness struct {
+// A garbageTracker tells when records become garbage. They come in the order of their keys.
+type garbageTracker struct {
 	prefix []byte // of the version before, in table d
 	rev    int64  // of that version
 }
 
 // next returns the least revision at which a compaction gives up the next record; never if none does.
-func (r *ripeness) next(k []byte) int64 {
+func (r *garbageTracker) next(k []byte) int64 {
 	switch k[0] {
 	case tableData:
 		prefix, rev, tombstone := cutSuffix(k)
@@ -146,7 +146,7 @@ func garbage(r pebble.Reader, from, to int64, h *lthash.Hash) error {
 		if rev == from { // the versions that it ended are gone already
 			return nil
 		}
-		ls, err := cutLogged(v, rev)
+		ls, err := cutLogEvents(v, rev)
 		for i := range ls {
 			if ls[i].delete {
 				h.Add(lthash.Of(appendDataKey(nil, ls[i].key, rev, true), nil))
@@ -164,16 +164,16 @@ func garbage(r pebble.Reader, from, to int64, h *lthash.Hash) error {
 	})
 }
 
-// A frontier is the hash of all that compactions up to a revision gave up of one state, removed or not. It spares the
+// A garbageHashCache is the hash of all that compactions up to a revision gave up of one state, removed or not. It spares the
 // next digest to read all that again.
-type frontier struct {
+type garbageHashCache struct {
 	mu   sync.Mutex
 	rev  int64
 	hash lthash.Hash
 }
 
 // reach returns the hash as of a later revision. The sweeper had come to from when r was taken, with removed.
-func (f *frontier) reach(r pebble.Reader, from int64, removed *lthash.Hash, to int64) (lthash.Hash, error) {
+func (f *garbageHashCache) reach(r pebble.Reader, from int64, removed *lthash.Hash, to int64) (lthash.Hash, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	h := *removed
@@ -187,10 +187,10 @@ func (f *frontier) reach(r pebble.Reader, from int64, removed *lthash.Hash, to i
 	return h, nil
 }
 
-var _ process.Digested = (*image)(nil)
+var _ process.Digested = (*storeSnapshot)(nil)
 
 // Digest implements process.Digested. It reads the whole image if the store keeps no hash of its records.
-func (i *image) Digest() ([]byte, error) {
+func (i *storeSnapshot) Digest() ([]byte, error) {
 	in, err := i.hashes()
 	if err != nil {
 		return nil, fmt.Errorf("digest of an image: %w", err)
@@ -198,8 +198,8 @@ func (i *image) Digest() ([]byte, error) {
 	return digestOf(&in, &i.meta), nil
 }
 
-func (i *image) hashes() (h lthash.Hash, err error) {
-	_, s, err := readPlace(i.snap)
+func (i *storeSnapshot) hashes() (h lthash.Hash, err error) {
+	_, s, err := readProgress(i.snap)
 	if err != nil {
 		return h, err
 	}
@@ -209,7 +209,7 @@ func (i *image) hashes() (h lthash.Hash, err error) {
 		return h, err
 	}
 	if known {
-		gone, err := i.given.reach(i.snap, s.rev, &removed, i.meta.compacted)
+		gone, err := i.garbage.reach(i.snap, s.rev, &removed, i.meta.compacted)
 		h.RemoveAll(&gone)
 		return h, err
 	}
@@ -223,16 +223,16 @@ func (i *image) hashes() (h lthash.Hash, err error) {
 }
 
 // keepDigest begins to keep the hash of the records of a state that is opened, or ends it: what the options ask for.
-func (s *Store) keepDigest(e *engine.State, in *inventory) error {
+func (s *Store) keepDigest(e *engine.State, in *loadedState) error {
 	if !s.opts.Digest {
 		return s.dropDigest(e)
 	}
 	if !s.pinned.Load() {
-		if err := s.place.SetVersion(digestVersion); err != nil { // before there are records that others would not know
+		if err := s.dir.SetVersion(digestVersion); err != nil { // before there are records that others would not know
 			return err
 		}
 	}
-	in.content, in.removed = newContent(), new(lthash.Hash)
+	in.recordHash, in.removed = newRecordHash(), new(lthash.Hash)
 	var hash lthash.Hash
 	known, err := readHashes(e.DB(), in.meta.state.Index, in.swept.rev, &hash, in.removed)
 	if !known && in.meta.rev > 1 {
@@ -241,7 +241,7 @@ func (s *Store) keepDigest(e *engine.State, in *inventory) error {
 	for _, table := range tables {
 		if isSmall(table) || !known {
 			err = errors.Join(err, eachOf(e.DB(), table, func(k, v []byte) error {
-				in.content.insert(k, v)
+				in.recordHash.insert(k, v)
 				return nil
 			}))
 		}
@@ -250,7 +250,7 @@ func (s *Store) keepDigest(e *engine.State, in *inventory) error {
 		return err
 	}
 	if known {
-		in.content.hash = hash
+		in.recordHash.hash = hash
 		return nil
 	}
 	*in.removed = lthash.Hash{}
@@ -259,7 +259,7 @@ func (s *Store) keepDigest(e *engine.State, in *inventory) error {
 
 // dropDigest removes the hashes from a state that has them: without them any release can open it.
 func (s *Store) dropDigest(e *engine.State) error {
-	if s.place.Version() == formatVersion {
+	if s.dir.Version() == formatVersion {
 		return nil
 	}
 	if err := errors.Join(e.DB().Delete(keyRecords, pebble.NoSync), e.DB().Delete(keyRemoved, pebble.NoSync),
@@ -269,13 +269,13 @@ func (s *Store) dropDigest(e *engine.State) error {
 	if s.pinned.Load() {
 		return nil
 	}
-	return s.place.SetVersion(formatVersion)
+	return s.dir.SetVersion(formatVersion)
 }
 
 // saveHashes writes both hashes as of now.
-func (in *inventory) saveHashes(e *engine.State) error {
+func (in *loadedState) saveHashes(e *engine.State) error {
 	b := e.DB().NewBatch()
 	defer b.Close()
-	return errors.Join(in.content.save(b, in.meta.state.Index),
+	return errors.Join(in.recordHash.save(b, in.meta.state.Index),
 		b.Set(keyRemoved, appendHash(nil, uint64(in.swept.rev), in.removed), nil), e.Commit(b))
 }

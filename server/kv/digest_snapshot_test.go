@@ -18,7 +18,7 @@ import (
 // recordsOf returns what an image has.
 func recordsOf(t *testing.T, img []byte) (rs records) {
 	t.Helper()
-	for b := img[len(imageMagic)+1:]; ; {
+	for b := img[len(snapshotMagic)+1:]; ; {
 		n := binary.BigEndian.Uint32(b)
 		if n == 0 {
 			return rs
@@ -141,9 +141,9 @@ func TestDigestCoversImage(t *testing.T) {
 		"a version that a compaction gave up":   {{appendDataKey(nil, []byte("a"), 2, false), old}},
 		"a tombstone that a compaction gave up": {{appendDataKey(nil, []byte("x"), 5, true), nil}},
 		"an event that has the sweeper remove a key": {
-			{eventKey(4), appendLogged(nil, &logged{key: []byte("b"), ended: 3})}},
+			{eventKey(4), appendLogEvent(nil, &logEvent{key: []byte("b"), ended: 3})}},
 		"a key that the sweeper removes again": {{appendDataKey(nil, []byte("x"), 2, false), old},
-			{eventKey(4), appendLogged(nil, &logged{key: []byte("x"), ended: 2})}},
+			{eventKey(4), appendLogEvent(nil, &logEvent{key: []byte("x"), ended: 2})}},
 		"hashes": {{keyRecords, make([]byte, 2056)}, {keyRemoved, make([]byte, 2056)}},
 	} {
 		taken = 0

@@ -255,7 +255,7 @@ func TestDigestIsComputedOnce(t *testing.T) {
 		t.Fatalf("digest %x, want %x", got, want)
 	}
 	r = open(true, false)
-	r.content = nil // as if it were another release
+	r.recordHash = nil // as if it were another release
 	r.ok(put("a", "2"))
 	want = shut(r)
 	r = open(true, true)

@@ -30,8 +30,8 @@ const (
 	tagSigned
 	tagLeaseRenew
 	tagBatch
-	tagVouch
-	tagDivide
+	tagAuthAttestation
+	tagSplit
 	tagSteps
 	tagWrite
 	tagEndLease
@@ -41,7 +41,7 @@ const (
 	tagTrim
 	tagReserve
 	tagSetDirectory
-	tagEnlist
+	tagRegisterLeaseSpan
 	tagLeaseGone
 	tagRaise
 )
@@ -66,10 +66,12 @@ const (
 
 // Encode returns the bytes of a command, in the one form there is for it:
 // unsigned and zigzag varints, byte strings behind their length.
-func Encode(c Command) []byte { return c.append(append(make([]byte, 0, usualSize(c)), codecVersion)) }
+func Encode(c Command) []byte {
+	return c.append(append(make([]byte, 0, estimateSize(c)), codecVersion))
+}
 
-// usualSize returns about how many bytes one of the frequent commands takes.
-func usualSize(c Command) int {
+// estimateSize returns about how many bytes one of the frequent commands takes.
+func estimateSize(c Command) int {
 	const numbers = 16 // tag, flags and lengths, and a lease or a revision
 	size := numbers
 	switch c := c.(type) {
@@ -83,11 +85,11 @@ func usualSize(c Command) int {
 		}
 		for _, branch := range [][]Op{c.Then, c.Else} {
 			for _, op := range branch {
-				size += usualSize(op)
+				size += estimateSize(op)
 			}
 		}
 	case *Write:
-		size += usualSize(c.Command)
+		size += estimateSize(c.Command)
 	case *Steps:
 		for i := range c.Steps {
 			size += numbers/2 + len(c.Steps[i].Command)
@@ -187,7 +189,7 @@ func (c *LeaseRevoke) append(b []byte) []byte {
 func (c *LeasePromote) append(b []byte) []byte { return append(b, tagLeasePromote) }
 
 func (c *LeaseExpire) append(b []byte) []byte {
-	b = binary.AppendUvarint(append(b, tagLeaseExpire), c.Reign)
+	b = binary.AppendUvarint(append(b, tagLeaseExpire), c.LeaderEpoch)
 	b = binary.AppendUvarint(b, uint64(len(c.Leases)))
 	for _, l := range c.Leases {
 		b = appendExpiry(b, l)
@@ -200,7 +202,7 @@ func (c *LeaseRenew) append(b []byte) []byte {
 }
 
 func (c *LeaseCheckpoint) append(b []byte) []byte {
-	b = binary.AppendUvarint(append(b, tagLeaseCheckpoint), c.Reign)
+	b = binary.AppendUvarint(append(b, tagLeaseCheckpoint), c.LeaderEpoch)
 	b = binary.AppendUvarint(b, c.Seq)
 	b = binary.AppendUvarint(b, uint64(len(c.Leases)))
 	for _, l := range c.Leases {

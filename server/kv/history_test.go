@@ -28,10 +28,10 @@ func draw(seed uint64) (cs []Command, want []string, m *model) {
 }
 
 // apply feeds a history from where the store is, in batches as drawn.
-func (r *rig) apply(cs []Command, want []string, most int, rnd *rand.Rand) {
+func (r *rig) apply(cs []Command, want []string, limit int, rnd *rand.Rand) {
 	r.t.Helper()
 	for at := int(r.State().Index); at < len(cs); {
-		n := min(1+rnd.IntN(most), len(cs)-at)
+		n := min(1+rnd.IntN(limit), len(cs)-at)
 		for i, got := range r.feed(r.entries(cs[at : at+n]...)) {
 			if shown := outcome(got.Revision, got.Reply, got.Err); shown != want[at+i] {
 				r.t.Fatalf("command %d, %+v\n got %s\nwant %s", at+i, cs[at+i], shown, want[at+i])
@@ -253,13 +253,13 @@ func TestBatchesDoNotMatter(t *testing.T) {
 	for seed := range uint64(5) {
 		cs, want, _ := draw(seed)
 		var first string
-		for _, most := range []int{1, 3, 20, steps} {
+		for _, limit := range []int{1, 3, 20, steps} {
 			r := newRig(t)
-			r.apply(cs, want, most, rand.New(rand.NewPCG(seed, uint64(most))))
+			r.apply(cs, want, limit, rand.New(rand.NewPCG(seed, uint64(limit))))
 			if got := r.canonical(); first == "" {
 				first = got
 			} else if got != first {
-				t.Fatalf("seed %d, batches up to %d:\n got %s\nwant %s", seed, most, got, first)
+				t.Fatalf("seed %d, batches up to %d:\n got %s\nwant %s", seed, limit, got, first)
 			}
 		}
 	}

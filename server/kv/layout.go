@@ -16,23 +16,23 @@ import (
 
 // The first byte of a stored key names its table: see the package comment.
 const (
-	tableAttach   byte = 'a'
-	tableData     byte = 'd'
-	tableEvent    byte = 'e'
-	tableLease    byte = 'l'
-	tableMeta     byte = 'm'
-	tableMember   byte = 'r'
-	tablePart     byte = 'p'
-	tableRole     byte = 'g'
-	tableSession  byte = 's'
-	tableSigner   byte = 'c'
-	tableStanding byte = 'v'
-	tableUser     byte = 'u'
+	tableAttach      byte = 'a'
+	tableData        byte = 'd'
+	tableEvent       byte = 'e'
+	tableLease       byte = 'l'
+	tableMeta        byte = 'm'
+	tableMember      byte = 'r'
+	tableRange       byte = 'p'
+	tableRole        byte = 'g'
+	tableSession     byte = 's'
+	tableSigner      byte = 'c'
+	tableAttestation byte = 'v'
+	tableUser        byte = 'u'
 )
 
 // tables are all but the one of what concerns the whole store.
 var tables = []byte{tableAttach, tableData, tableEvent, tableRole, tableLease, tableMember, tableSession,
-	tableSigner, tableStanding, tableUser, tablePart}
+	tableSigner, tableAttestation, tableUser, tableRange}
 
 var (
 	keyMeta    = []byte{tableMeta, 'a'}
@@ -44,14 +44,14 @@ var (
 const (
 	// formatVersion is that of everything in this file.
 	formatVersion = 1
-	// accessVersion is that of the meta record of a store that has users or roles. A release that
+	// authVersion is that of the meta record of a store that has users or roles. A release that
 	// does not know them, and would let everybody in, refuses such a store.
-	accessVersion = 2
+	authVersion = 2
 	// digestVersion is that of the directory of a store that keeps a digest. A release that does not know the
 	// hashes would leave them as they are, and put them into its images.
 	digestVersion = 3
-	// partVersion is that of the directory and the meta record of a store whose cluster is divided into ranges.
-	partVersion = 4
+	// shardedVersion is that of the directory and the meta record of a store whose cluster is divided into ranges.
+	shardedVersion = 4
 	// pinnedVersion is that of the meta record of a store with a cluster version, and of the directory of a store that
 	// may get one: see Store.Pin.
 	pinnedVersion = 5
@@ -182,13 +182,13 @@ func cutData(b []byte, kv *KeyValue) error {
 	age, version := d.Uint(), d.Uint()
 	kv.Lease = d.Int()
 	if d.Bad || age >= uint64(kv.Mod) || version == 0 || version > math.MaxInt64 {
-		return errStored
+		return errMalformed
 	}
 	kv.Create, kv.Version, kv.Value = kv.Mod-int64(age), int64(version), d.B
 	return nil
 }
 
-var errStored = fmt.Errorf("malformed data in the store: %w", ErrFormat)
+var errMalformed = fmt.Errorf("malformed data in the store: %w", ErrFormat)
 
 func versionSize(key, value []byte) uint64 {
 	return uint64(len(key) + len(value) + versionOverhead)
@@ -209,72 +209,72 @@ func eventKey(rev int64) []byte {
 	return binary.BigEndian.AppendUint64([]byte{tableEvent}, uint64(rev))
 }
 
-// A logged is one change in the event log. It names the version that it ended,
+// A logEvent is one change in the event log. It names the version that it ended,
 // so that a compaction finds what to remove without a search.
-type logged struct {
+type logEvent struct {
 	key      []byte
 	delete   bool
 	ended    int64  // revision of the version before; 0 if there was none
 	freeable uint64 // versionSize of the version before
 }
 
-func appendLogged(b []byte, l *logged) []byte {
+func appendLogEvent(b []byte, l *logEvent) []byte {
 	b = append(b, wire.Flag(l.delete, 1))
 	b = wire.AppendBytes(b, l.key)
 	b = binary.AppendUvarint(b, uint64(l.ended))
 	return binary.AppendUvarint(b, l.freeable)
 }
 
-// cutLogged reads all changes of revision rev. They share b.
-func cutLogged(b []byte, rev int64) ([]logged, error) {
-	var ls []logged
+// cutLogEvents reads all changes of revision rev. They share b.
+func cutLogEvents(b []byte, rev int64) ([]logEvent, error) {
+	var ls []logEvent
 	for d := (wire.Decoder{B: b}); len(d.B) > 0; {
-		l := logged{delete: d.Flags(1) != 0, key: d.Bytes()}
+		l := logEvent{delete: d.Flags(1) != 0, key: d.Bytes()}
 		ended := d.Uint()
 		l.freeable = d.Uint()
 		if d.Bad || ended >= uint64(rev) || len(l.key) == 0 {
-			return nil, errStored
+			return nil, errMalformed
 		}
 		l.ended = int64(ended)
 		ls = append(ls, l)
 	}
 	if len(ls) == 0 {
-		return nil, errStored
+		return nil, errMalformed
 	}
 	return ls, nil
 }
 
 // A meta is the one record that every batch rewrites.
 type meta struct {
-	state     process.State
-	rev       int64  // the current revision
-	compacted int64  // the watermark; 0: never
-	written   uint64 // versionSize of all versions ever written
-	reign     uint64 // Index of the last LeasePromote
-	seq       uint64 // of the last LeaseCheckpoint in this reign
-	replica   uint64 // the highest ID that any replica of the group ever had
-	version   uint64 // see ClusterVersion
-	clock     uint64 // the latest time that the members have agreed on, in ns since 1970; 0: none
-	access    *auth.Table
-	alarms    []Alarm
-	part      *RangeDescriptor // nil: the store is whole
+	state       process.State
+	rev         int64  // the current revision
+	compacted   int64  // the watermark; 0: never
+	written     uint64 // versionSize of all versions ever written
+	leaderEpoch uint64 // Index of the last LeasePromote
+	seq         uint64 // of the last LeaseCheckpoint in this reign
+	lastReplica uint64 // the highest ID that any replica of the group ever had
+	version     uint64 // see ClusterVersion
+	clock       uint64 // the latest time that the members have agreed on, in ns since 1970; 0: none
+	access      *auth.Table
+	alarms      []Alarm
+	desc        *RangeDescriptor // nil: the store is whole
 }
 
-// regroup puts a group in force.
-func (m *meta) regroup(g process.Group) {
+// setGroup puts a group in force.
+func (m *meta) setGroup(g process.Group) {
 	m.state.Group = g
 	for _, id := range g.Members() {
-		m.replica = max(m.replica, uint64(id))
+		m.lastReplica = max(m.lastReplica, uint64(id))
 	}
 }
 
 func (m *meta) append(b []byte) []byte {
 	version := uint64(formatVersion)
 	if m.access.Used() {
-		version = accessVersion
+		version = authVersion
 	}
-	if m.part != nil {
-		version = partVersion
+	if m.desc != nil {
+		version = shardedVersion
 	}
 	if m.version > 0 { // A Byzantine fault-tolerant cluster is never sharded.
 		version = pinnedVersion
@@ -284,7 +284,7 @@ func (m *meta) append(b []byte) []byte {
 	b = binary.AppendUvarint(b, m.state.Epoch)
 	b = process.AppendGroup(b, m.state.Group)
 	for _, v := range [...]uint64{
-		uint64(m.rev), uint64(m.compacted), m.written, m.reign, m.seq, m.replica,
+		uint64(m.rev), uint64(m.compacted), m.written, m.leaderEpoch, m.seq, m.lastReplica,
 	} {
 		b = binary.AppendUvarint(b, v)
 	}
@@ -292,8 +292,8 @@ func (m *meta) append(b []byte) []byte {
 		b = binary.AppendUvarint(append(b, wire.Flag(m.access.On, 1)), m.access.Revision)
 		b = wire.AppendBytes(b, m.access.Secret)
 	}
-	if version == partVersion {
-		b = m.part.append(b)
+	if version == shardedVersion {
+		b = m.desc.append(b)
 	}
 	if version == pinnedVersion {
 		b = wire.AppendUints(b, m.version, m.clock)
@@ -307,26 +307,26 @@ func (m *meta) append(b []byte) []byte {
 func cutMeta(b []byte) (meta, error) {
 	d := wire.Decoder{B: b}
 	version := d.Uint()
-	if version != formatVersion && version != accessVersion && version != partVersion && version != pinnedVersion {
+	if version != formatVersion && version != authVersion && version != shardedVersion && version != pinnedVersion {
 		return meta{}, fmt.Errorf("store of version %d: %w", version, ErrFormat)
 	}
 	m := meta{access: auth.New()}
 	m.state.Index, m.state.Epoch = d.Uint(), d.Uint()
 	var err error
 	if m.state.Group, d.B, err = process.CutGroup(d.B); err != nil {
-		return meta{}, errStored
+		return meta{}, errMalformed
 	}
 	rev, compacted := d.Uint(), d.Uint()
-	m.written, m.reign, m.seq, m.replica = d.Uint(), d.Uint(), d.Uint(), d.Uint()
-	d.Require(rev >= 1 && rev < math.MaxInt64 && compacted <= rev && m.replica <= math.MaxUint16)
+	m.written, m.leaderEpoch, m.seq, m.lastReplica = d.Uint(), d.Uint(), d.Uint(), d.Uint()
+	d.Require(rev >= 1 && rev < math.MaxInt64 && compacted <= rev && m.lastReplica <= math.MaxUint16)
 	m.rev, m.compacted = int64(rev), int64(compacted)
 	if version != formatVersion {
 		m.access.On, m.access.Revision = d.Flags(1) != 0, d.Uint()
 		m.access.Secret = slices.Clone(d.Bytes())
-		d.Require(m.access.Used() || version != accessVersion)
+		d.Require(m.access.Used() || version != authVersion)
 	}
-	if version == partVersion {
-		m.part = cutPart(&d)
+	if version == shardedVersion {
+		m.desc = cutRangeDescriptor(&d)
 	}
 	if version == pinnedVersion {
 		if m.version, m.clock = d.Uint(), d.Uint(); m.version > ClusterVersion {
@@ -338,7 +338,7 @@ func cutMeta(b []byte) (meta, error) {
 		m.alarms = append(m.alarms, Alarm{Kind: AlarmKind(d.Byte()), Member: d.Uint()})
 	}
 	if d.Bad {
-		return meta{}, errStored
+		return meta{}, errMalformed
 	}
 	return m, nil
 }
@@ -357,7 +357,7 @@ func cutSwept(b []byte) (swept, error) {
 	d := wire.Decoder{B: b}
 	rev, freed := d.Uint(), d.Uint()
 	if !d.Done() || rev > math.MaxInt64 {
-		return swept{}, errStored
+		return swept{}, errMalformed
 	}
 	return swept{int64(rev), freed}, nil
 }
@@ -387,7 +387,7 @@ func cutLease(id int64, b []byte) (Lease, error) {
 		l.Over = append(l.Over, process.ID(d.Uint()))
 	}
 	if !d.Done() || id == 0 || l.TTL < 1 || l.TTL > MaxTTL || l.Remaining < 0 || l.Remaining > l.TTL {
-		return Lease{}, errStored
+		return Lease{}, errMalformed
 	}
 	return l, nil
 }
@@ -396,7 +396,7 @@ func cutMember(id uint64, b []byte) (Member, error) {
 	d := wire.Decoder{B: b}
 	m := CutMember(&d)
 	if !d.Done() || m.ID != id || id == 0 {
-		return Member{}, errStored
+		return Member{}, errMalformed
 	}
 	return *m, nil
 }

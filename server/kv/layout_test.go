@@ -10,7 +10,7 @@ func FuzzRecord(f *testing.F) {
 	f.Add([]byte{tableMeta, 's'}, swept{3, 4}.append(nil))
 	f.Add(appendDataKey(nil, []byte("a\x00b"), 7, false), appendData(nil, &KeyValue{Create: 3, Mod: 7, Version: 2}))
 	f.Add(appendDataKey(nil, []byte("a"), 7, true), []byte{})
-	f.Add(eventKey(9), appendLogged(nil, &logged{key: []byte("k"), ended: 3, freeable: 50}))
+	f.Add(eventKey(9), appendLogEvent(nil, &logEvent{key: []byte("k"), ended: 3, freeable: 50}))
 	f.Add(id64(tableLease, 5), appendLease(nil, &Lease{ID: 5, TTL: 9, Granted: 2}))
 	f.Add(id64(tableMember, 5), AppendMember(nil, &Member{ID: 5, Replica: 1}))
 	f.Add(id64(tableSession, 5), []byte{5, 1, 0, 0})

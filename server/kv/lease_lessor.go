@@ -29,8 +29,8 @@ const (
 	// two thirds are left, or half: theirs are not recorded, which would cost an entry
 	// of the log for each renewal.
 	recordedPart, recordedOf = 2, 5
-	// recordedLeast is what must be left for it: less is not worth an entry.
-	recordedLeast = time.Second
+	// minCheckpointTTL is what must be left for it: less is not worth an entry.
+	minCheckpointTTL = time.Second
 	// checkpointBatch bounds the leases of one checkpoint, and so its size.
 	checkpointBatch = 1000
 )
@@ -65,41 +65,41 @@ type Lease struct {
 type Lessor struct {
 	now func() time.Duration
 
-	mu      sync.Mutex
-	reign   uint64 // 0: none here
-	last    uint64 // the last reign that the log has begun
-	leases  map[int64]*kept
-	queue   expiries
-	refill  time.Duration // when allowed was last added to
-	allowed float64       // leases that may be decided on now
-	seq     uint64        // of the last checkpoint taken
-	applied uint64        // of the last checkpoint applied
-	next    time.Duration // when to look for checkpoints again
-	due     []int64       // leases to checkpoint
-	over    chan struct{} // closed when the reign here ends
+	mu         sync.Mutex
+	epoch      uint64 // 0: none here
+	lastEpoch  uint64 // the last reign that the log has begun
+	leases     map[int64]*trackedLease
+	queue      leaseHeap
+	refill     time.Duration // when allowed was last added to
+	allowed    float64       // leases that may be decided on now
+	seq        uint64        // of the last checkpoint taken
+	applied    uint64        // of the last checkpoint applied
+	next       time.Duration // when to look for checkpoints again
+	due        []int64       // leases to checkpoint
+	epochEnded chan struct{} // closed when the reign here ends
 }
 
-// kept is one lease with its deadline.
-type kept struct {
+// trackedLease is one lease with its deadline.
+type trackedLease struct {
 	Lease
-	deadline time.Duration
-	wake     time.Duration // when the queue brings it up: to record it, at the deadline, or for a retry
-	sent     uint64        // last checkpoint that would shorten it
-	ending   bool          // it has ended, and its keys are being deleted in the ranges
-	place    int           // in the queue
-	ended    chan struct{} // closed when the lease is revoked; nil: nobody waits
+	deadline  time.Duration
+	wake      time.Duration // when the queue brings it up: to record it, at the deadline, or for a retry
+	sent      uint64        // last checkpoint that would shorten it
+	ending    bool          // it has ended, and its keys are being deleted in the ranges
+	heapIndex int           // in the queue
+	ended     chan struct{} // closed when the lease is revoked; nil: nobody waits
 }
 
 // renew gives a lease its time from now.
-func (k *kept) renew(now, left time.Duration) {
+func (k *trackedLease) renew(now, left time.Duration) {
 	k.deadline = now + left
-	k.plan(now)
+	k.schedule(now)
 }
 
-// plan decides when the queue brings up a lease that has time left.
-func (k *kept) plan(now time.Duration) {
+// schedule decides when the queue brings up a lease that has time left.
+func (k *trackedLease) schedule(now time.Duration) {
 	k.wake = k.deadline
-	if part := (k.deadline - now) / recordedOf * recordedPart; part >= recordedLeast {
+	if part := (k.deadline - now) / recordedOf * recordedPart; part >= minCheckpointTTL {
 		k.wake -= part
 	}
 }
@@ -111,34 +111,34 @@ func NewLessor(now func() time.Duration) *Lessor { return &Lessor{now: now} }
 func (l *Lessor) Reset(leases map[int64]Lease, last uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.endReign()
-	l.last = last
-	l.leases = make(map[int64]*kept, len(leases))
+	l.endEpoch()
+	l.lastEpoch = last
+	l.leases = make(map[int64]*trackedLease, len(leases))
 	for id, lease := range leases {
-		l.leases[id] = &kept{Lease: lease}
+		l.leases[id] = &trackedLease{Lease: lease}
 	}
 }
 
-// judgeReign is the reign of all members where each counts the time of leases by itself.
-const judgeReign = 1
+// byzantineEpoch is the reign of all members where each counts the time of leases by itself.
+const byzantineEpoch = 1
 
 // Judge is Promote for a member of a group whose members may lie: it counts whoever leads.
-func (l *Lessor) Judge() bool { return l.Promote(judgeReign, 0) }
+func (l *Lessor) Judge() bool { return l.Promote(byzantineEpoch, 0) }
 
 // Begin is told of every LeasePromote that is applied.
-func (l *Lessor) Begin(reign uint64) {
+func (l *Lessor) Begin(epoch uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.endReign()
-	l.last = reign
+	l.endEpoch()
+	l.lastEpoch = epoch
 }
 
-// endReign forgets the deadlines. The caller holds mu.
-func (l *Lessor) endReign() {
-	if l.reign != 0 {
-		close(l.over)
+// endEpoch forgets the deadlines. The caller holds mu.
+func (l *Lessor) endEpoch() {
+	if l.epoch != 0 {
+		close(l.epochEnded)
 	}
-	l.reign, l.queue = 0, nil
+	l.epoch, l.queue = 0, nil
 }
 
 // Set is told of every grant and every change of a lease that is applied.
@@ -147,15 +147,15 @@ func (l *Lessor) Set(lease Lease) {
 	defer l.mu.Unlock()
 	if k := l.leases[lease.ID]; k != nil {
 		renewed := k.Granted != lease.Granted
-		if k.Lease = lease; renewed && l.reign != 0 {
+		if k.Lease = lease; renewed && l.epoch != 0 {
 			k.renew(l.now(), seconds(lease.TTL))
-			heap.Fix(&l.queue, k.place)
+			heap.Fix(&l.queue, k.heapIndex)
 		}
 		return
 	}
-	k := &kept{Lease: lease}
+	k := &trackedLease{Lease: lease}
 	l.leases[lease.ID] = k
-	if l.reign != 0 {
+	if l.epoch != 0 {
 		k.renew(l.now(), seconds(lease.TTL))
 		heap.Push(&l.queue, k)
 	}
@@ -185,8 +185,8 @@ func (l *Lessor) Revoked(id int64) {
 	if k == nil {
 		return
 	}
-	if l.reign != 0 {
-		heap.Remove(&l.queue, k.place)
+	if l.epoch != 0 {
+		heap.Remove(&l.queue, k.heapIndex)
 	}
 	if k.ended != nil {
 		close(k.ended)
@@ -198,18 +198,18 @@ func (l *Lessor) Revoked(id int64) {
 // that is applied. Every lease gets its full TTL, or what was checkpointed of
 // it, and extend on top, from now. It does nothing and returns false if
 // another reign has begun since.
-func (l *Lessor) Promote(reign uint64, extend time.Duration) bool {
+func (l *Lessor) Promote(epoch uint64, extend time.Duration) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if reign == 0 || reign != l.last {
+	if epoch == 0 || epoch != l.lastEpoch {
 		return false
 	}
-	l.endReign()
-	l.over = make(chan struct{})
+	l.endEpoch()
+	l.epochEnded = make(chan struct{})
 	now := l.now()
-	l.reign, l.seq, l.applied, l.due = reign, 0, 0, nil
+	l.epoch, l.seq, l.applied, l.due = epoch, 0, 0, nil
 	l.next, l.refill, l.allowed = now+CheckpointInterval, now, ExpiryRate
-	l.queue = make(expiries, 0, len(l.leases))
+	l.queue = make(leaseHeap, 0, len(l.leases))
 	for _, id := range slices.Sorted(maps.Keys(l.leases)) {
 		k := l.leases[id]
 		left := k.TTL
@@ -217,7 +217,7 @@ func (l *Lessor) Promote(reign uint64, extend time.Duration) bool {
 			left = k.Remaining
 		}
 		k.renew(now, seconds(left)+extend)
-		k.sent, k.place = 0, len(l.queue)
+		k.sent, k.heapIndex = 0, len(l.queue)
 		l.queue = append(l.queue, k)
 	}
 	heap.Init(&l.queue)
@@ -228,14 +228,14 @@ func (l *Lessor) Promote(reign uint64, extend time.Duration) bool {
 func (l *Lessor) Reigns() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.reign != 0
+	return l.epoch != 0
 }
 
 // Demote ends the reign, if there is one here.
 func (l *Lessor) Demote() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.endReign()
+	l.endEpoch()
 }
 
 // ErrLeaseExpired says that a lease has run out, and its keys may still be there.
@@ -256,7 +256,7 @@ func (l *Lessor) AwaitEnd(ctx context.Context, id int64) error {
 	if k.ended == nil {
 		k.ended = make(chan struct{})
 	}
-	ended, over := k.ended, l.over
+	ended, over := k.ended, l.epochEnded
 	l.mu.Unlock()
 	select {
 	case <-ended:
@@ -286,12 +286,12 @@ func (l *Lessor) KeepAlive(id int64) (ttl int64, clear *LeaseCheckpoint, err err
 		return 0, nil, ErrLeaseExpired
 	}
 	k.renew(now, seconds(k.TTL))
-	heap.Fix(&l.queue, k.place)
+	heap.Fix(&l.queue, k.heapIndex)
 	// What was checkpointed of it, or will yet be, is less than it has now: the
 	// next reign must not go by that.
 	if k.Remaining > 0 || k.sent > l.applied {
 		l.seq++
-		clear = &LeaseCheckpoint{Reign: l.reign, Seq: l.seq,
+		clear = &LeaseCheckpoint{LeaderEpoch: l.epoch, Seq: l.seq,
 			Leases: []Remaining{{ID: id, Granted: k.Granted}}}
 	}
 	return k.TTL, clear, nil
@@ -309,8 +309,8 @@ func (l *Lessor) TimeToLive(id int64) (time.Duration, error) {
 	return k.deadline - l.now(), nil
 }
 
-func (l *Lessor) find(id int64) (*kept, error) {
-	if l.reign == 0 {
+func (l *Lessor) find(id int64) (*trackedLease, error) {
+	if l.epoch == 0 {
 		return nil, ErrNotLessor
 	}
 	k := l.leases[id]
@@ -326,15 +326,15 @@ func (l *Lessor) find(id int64) (*kept, error) {
 func (l *Lessor) Expired() *LeaseExpire {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.reign == 0 {
+	if l.epoch == 0 {
 		return nil
 	}
 	now := l.now()
 	l.allowed = min(l.allowed+(now-l.refill).Seconds()*ExpiryRate, ExpiryRate)
 	l.refill = now
-	c := &LeaseExpire{Reign: l.reign}
+	c := &LeaseExpire{LeaderEpoch: l.epoch}
 	for l.allowed >= 1 {
-		k := l.ripe(now)
+		k := l.nextExpired(now)
 		if k == nil {
 			break
 		}
@@ -349,16 +349,16 @@ func (l *Lessor) Expired() *LeaseExpire {
 	return c
 }
 
-// ripe returns a lease that has run out and is to be decided on, first in the queue;
+// nextExpired returns a lease that has run out and is to be decided on, first in the queue;
 // nil: none. Those that are only to be recorded become due. The caller holds mu.
-func (l *Lessor) ripe(now time.Duration) *kept {
+func (l *Lessor) nextExpired(now time.Duration) *trackedLease {
 	for len(l.queue) > 0 && l.queue[0].wake <= now {
 		k := l.queue[0]
 		if k.deadline <= now {
 			return k
 		}
 		l.due = append(l.due, k.ID)
-		k.plan(now)
+		k.schedule(now)
 		heap.Fix(&l.queue, 0)
 	}
 	return nil
@@ -369,7 +369,7 @@ func (l *Lessor) ripe(now time.Duration) *kept {
 func (l *Lessor) Checkpoint() *LeaseCheckpoint {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.reign == 0 {
+	if l.epoch == 0 {
 		return nil
 	}
 	now := l.now()
@@ -396,7 +396,7 @@ func (l *Lessor) Checkpoint() *LeaseCheckpoint {
 	for _, r := range rs {
 		l.leases[r.ID].sent = l.seq
 	}
-	return &LeaseCheckpoint{Reign: l.reign, Seq: l.seq, Leases: rs}
+	return &LeaseCheckpoint{LeaderEpoch: l.epoch, Seq: l.seq, Leases: rs}
 }
 
 // RecordAll makes Checkpoint record all leases: another replica is to lead.
@@ -422,27 +422,27 @@ func seconds(n int64) time.Duration {
 	return time.Duration(min(n, century)) * time.Second
 }
 
-// expiries is a heap by wake.
-type expiries []*kept
+// leaseHeap is a heap by wake.
+type leaseHeap []*trackedLease
 
-func (q expiries) Len() int { return len(q) }
+func (q leaseHeap) Len() int { return len(q) }
 
-func (q expiries) Less(i, j int) bool {
+func (q leaseHeap) Less(i, j int) bool {
 	return cmp.Or(cmp.Compare(q[i].wake, q[j].wake), cmp.Compare(q[i].ID, q[j].ID)) < 0
 }
 
-func (q expiries) Swap(i, j int) {
+func (q leaseHeap) Swap(i, j int) {
 	q[i], q[j] = q[j], q[i]
-	q[i].place, q[j].place = i, j
+	q[i].heapIndex, q[j].heapIndex = i, j
 }
 
-func (q *expiries) Push(x any) {
-	k := x.(*kept)
-	k.place = len(*q)
+func (q *leaseHeap) Push(x any) {
+	k := x.(*trackedLease)
+	k.heapIndex = len(*q)
 	*q = append(*q, k)
 }
 
-func (q *expiries) Pop() any {
+func (q *leaseHeap) Pop() any {
 	n := len(*q) - 1
 	k := (*q)[n]
 	(*q)[n], *q = nil, (*q)[:n]

@@ -37,7 +37,7 @@ func newLeasing(t testing.TB) *leasing {
 
 func (l *leasing) promote(extend time.Duration) {
 	l.t.Helper()
-	if reign := l.ok(&LeasePromote{}).Index; !l.Lessor().Promote(reign, extend) {
+	if epoch := l.ok(&LeasePromote{}).Index; !l.Lessor().Promote(epoch, extend) {
 		l.t.Fatal("not promoted")
 	}
 }
@@ -234,16 +234,16 @@ func TestCheckpoints(t *testing.T) {
 	if err != nil || clear == nil {
 		t.Fatalf("%+v, %v", clear, err)
 	}
-	old := l.meta.reign
+	old := l.meta.leaderEpoch
 	l.promote(0) // the clear was lost, and the client was not told
 	if left, err := l.Lessor().TimeToLive(2); err != nil || left != 400*time.Second {
 		t.Fatal(left, err)
 	}
-	stale := &LeaseCheckpoint{Reign: old, Seq: 100, Leases: []Remaining{{ID: 1, Granted: 1, TTL: 1}}}
+	stale := &LeaseCheckpoint{LeaderEpoch: old, Seq: 100, Leases: []Remaining{{ID: 1, Granted: 1, TTL: 1}}}
 	if got := l.do(stale); !errors.Is(got.Err, ErrStale) {
 		t.Fatalf("a checkpoint of the reign before: %+v", got)
 	}
-	other := &LeaseCheckpoint{Reign: l.meta.reign, Seq: 1, Leases: []Remaining{{ID: 1, Granted: 77, TTL: 1}}}
+	other := &LeaseCheckpoint{LeaderEpoch: l.meta.leaderEpoch, Seq: 1, Leases: []Remaining{{ID: 1, Granted: 77, TTL: 1}}}
 	l.ok(other)
 	if lease, _ := l.Lease(1); lease.Remaining == 1 {
 		t.Fatal("a checkpoint of an earlier lease of that ID took effect")

@@ -22,7 +22,7 @@ type LeaseSpans struct {
 func (s *Store) LeaseSpans(lease int64) (t LeaseSpans, ok bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	t, ok = s.tenancies[lease]
+	t, ok = s.leaseSpans[lease]
 	return t, ok
 }
 
@@ -31,7 +31,7 @@ func (s *Store) Ending() (all []LeaseSpans) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	for id := range s.ending {
-		if t, ok := s.tenancies[id]; ok { // or it is just being removed
+		if t, ok := s.leaseSpans[id]; ok { // or it is just being removed
 			all = append(all, t)
 		}
 	}
@@ -46,12 +46,12 @@ func (s *Store) Gone(lease int64) <-chan struct{} {
 	return s.ending[lease]
 }
 
-// installTenancies takes those of a new state. The caller holds s.mu.
-func (s *Store) installTenancies(all map[int64]LeaseSpans) {
+// installLeaseSpans takes those of a new state. The caller holds s.mu.
+func (s *Store) installLeaseSpans(all map[int64]LeaseSpans) {
 	for _, gone := range s.ending {
 		close(gone)
 	}
-	s.tenancies, s.ending = all, make(map[int64]chan struct{})
+	s.leaseSpans, s.ending = all, make(map[int64]chan struct{})
 	for id, t := range all {
 		if t.Ending {
 			s.ending[id] = make(chan struct{})
@@ -59,20 +59,20 @@ func (s *Store) installTenancies(all map[int64]LeaseSpans) {
 	}
 }
 
-func (w *writer) setTenancy(t LeaseSpans) {
-	w.replace(tenancyKey(t.ID), t.record())
+func (w *applyBatch) setLeaseSpans(t LeaseSpans) {
+	w.replace(leaseSpansKey(t.ID), t.record())
 	w.s.mu.Lock()
 	defer w.s.mu.Unlock()
-	if w.s.tenancies[t.ID] = t; t.Ending {
+	if w.s.leaseSpans[t.ID] = t; t.Ending {
 		w.s.ending[t.ID] = make(chan struct{})
 	}
 }
 
-func (w *writer) onEnlist(c *RegisterLeaseSpan) *RegisterLeaseSpanReply {
+func (w *applyBatch) onRegisterLeaseSpan(c *RegisterLeaseSpan) *RegisterLeaseSpanReply {
 	reply := new(RegisterLeaseSpanReply)
 	for _, id := range c.IDs {
 		l, ok := w.s.leases[id]
-		t := w.s.tenancies[id]
+		t := w.s.leaseSpans[id]
 		if !ok || t.Ending {
 			reply.Ending = reply.Ending || t.Ending
 			continue
@@ -80,7 +80,7 @@ func (w *writer) onEnlist(c *RegisterLeaseSpan) *RegisterLeaseSpanReply {
 		t.Expiry = Expiry{id, l.Granted}
 		if !slices.ContainsFunc(t.Spans, func(s Span) bool { return s.Covers(c.Span) }) {
 			t.Spans = append(slices.Clip(t.Spans), c.Span.clone())
-			w.setTenancy(t)
+			w.setLeaseSpans(t)
 		}
 		reply.Alive = append(reply.Alive, t.Expiry)
 	}
@@ -88,23 +88,23 @@ func (w *writer) onEnlist(c *RegisterLeaseSpan) *RegisterLeaseSpanReply {
 }
 
 // beginEnd marks a lease whose keys are in ranges as ended, and reports whether it is such a lease.
-func (w *writer) beginEnd(id int64) bool {
-	t, ok := w.s.tenancies[id]
+func (w *applyBatch) beginEnd(id int64) bool {
+	t, ok := w.s.leaseSpans[id]
 	if ok && !t.Ending {
 		t.Ending = true
-		w.setTenancy(t)
+		w.setLeaseSpans(t)
 		w.s.lessor.Ending(id)
 	}
 	return ok
 }
 
-func (w *writer) onLeaseGone(c *LeaseGone) {
-	if t := w.s.tenancies[c.ID]; !t.Ending || t.Expiry != c.Expiry {
+func (w *applyBatch) onLeaseGone(c *LeaseGone) {
+	if t := w.s.leaseSpans[c.ID]; !t.Ending || t.Expiry != c.Expiry {
 		return
 	}
-	w.replace(tenancyKey(c.ID), nil)
+	w.replace(leaseSpansKey(c.ID), nil)
 	w.s.mu.Lock()
-	delete(w.s.tenancies, c.ID)
+	delete(w.s.leaseSpans, c.ID)
 	w.s.mu.Unlock()
 	w.revoke(c.ID, nil)
 	w.s.mu.Lock()
@@ -114,9 +114,9 @@ func (w *writer) onLeaseGone(c *LeaseGone) {
 }
 
 // admitLeases lets keys of this range be attached to leases, unless these may have ended here.
-func (w *writer) admitLeases(all []Enlisted) {
+func (w *applyBatch) admitLeases(all []LeaseProof) {
 	for _, e := range all {
-		p := w.s.meta.part
+		p := w.s.meta.desc
 		if _, known := w.s.leases[e.ID]; known || !e.Span.Covers(p.Span) || e.Known < p.Forgotten {
 			continue
 		}
@@ -128,10 +128,10 @@ func (w *writer) admitLeases(all []Enlisted) {
 
 // hasEnded reports whether the end of a lease is recorded here. Most leases get their first key before any younger one
 // has ended, and need no read.
-func (w *writer) hasEnded(e Expiry) bool {
+func (w *applyBatch) hasEnded(e Expiry) bool {
 	if w.s.endedBelow == 0 {
 		w.s.endedBelow = 1
-		must(eachPart(w.through(), partEnded, func(k, _ []byte) error {
+		must(eachRangeRecord(w.reader(), recordLeaseEnded, func(k, _ []byte) error {
 			w.s.endedBelow = max(w.s.endedBelow, cutExpiry(&wire.Decoder{B: k[2:]}).Granted+1)
 			return nil
 		}))
@@ -139,13 +139,13 @@ func (w *writer) hasEnded(e Expiry) bool {
 	if e.Granted >= w.s.endedBelow {
 		return false
 	}
-	ended, err := value(w.through(), endedKey(e))
+	ended, err := value(w.reader(), endedKey(e))
 	must(err)
 	return ended != nil
 }
 
 // endLease deletes the keys of a lease in the revision in the making.
-func (w *writer) endLease(c *EndLease) {
+func (w *applyBatch) endLease(c *EndLease) {
 	w.replace(endedKey(c.Expiry), binary.AppendVarint(nil, w.s.meta.rev+1))
 	if w.s.endedBelow > 0 {
 		w.s.endedBelow = max(w.s.endedBelow, c.Granted+1)

@@ -11,24 +11,24 @@ import (
 	"althing/internal/signing"
 )
 
-// An inventory is what a store keeps in memory of its state.
-type inventory struct {
-	meta      meta
-	swept     swept
-	sessions  session.Table
-	signers   map[signing.Public]*numbers
-	standings map[signing.Public]*standing
-	leases    map[int64]Lease
-	members   map[uint64]Member
-	tenancies map[int64]LeaseSpans
+// An loadedState is what a store keeps in memory of its state.
+type loadedState struct {
+	meta         meta
+	swept        swept
+	sessions     session.Table
+	signers      map[signing.Public]*usedNumbers
+	attestations map[signing.Public]*attestations
+	leases       map[int64]Lease
+	members      map[uint64]Member
+	leaseSpans   map[int64]LeaseSpans
 
-	content *content     // nil: the store keeps no digest
-	removed *lthash.Hash // of what the sweeper removed; nil with content
-	digest  []byte       // of an image that was taken in
+	recordHash *recordHash  // nil: the store keeps no digest
+	removed    *lthash.Hash // of what the sweeper removed; nil with content
+	digest     []byte       // of an image that was taken in
 }
 
-// readPlace reads how far the log is applied, and how far it is swept.
-func readPlace(r pebble.Reader) (m meta, s swept, err error) {
+// readProgress reads how far the log is applied, and how far it is swept.
+func readProgress(r pebble.Reader) (m meta, s swept, err error) {
 	b, err := value(r, keyMeta)
 	if err == nil {
 		m, err = cutMeta(b)
@@ -42,11 +42,11 @@ func readPlace(r pebble.Reader) (m meta, s swept, err error) {
 	return m, s, err
 }
 
-func readInventory(r pebble.Reader) (*inventory, error) {
-	in := &inventory{leases: make(map[int64]Lease), members: make(map[uint64]Member),
-		signers: make(map[signing.Public]*numbers), standings: make(map[signing.Public]*standing)}
+func loadState(r pebble.Reader) (*loadedState, error) {
+	in := &loadedState{leases: make(map[int64]Lease), members: make(map[uint64]Member),
+		signers: make(map[signing.Public]*usedNumbers), attestations: make(map[signing.Public]*attestations)}
 	var err error
-	if in.meta, in.swept, err = readPlace(r); err != nil {
+	if in.meta, in.swept, err = readProgress(r); err != nil {
 		return nil, err
 	}
 	err = eachOf(r, tableLease, func(k, v []byte) error {
@@ -66,14 +66,14 @@ func readInventory(r pebble.Reader) (*inventory, error) {
 		return err
 	}))
 	err = errors.Join(err, eachOf(r, tableSigner, func(k, v []byte) error {
-		n, err := cutNumbers(v)
+		n, err := cutUsedNumbers(v)
 		in.signers[signing.Public(k[1:])] = n
 		return err
 	}))
-	err = errors.Join(err, eachOf(r, tableStanding, func(k, v []byte) error {
-		x, err := cutStanding(v)
-		in.standings[signing.Public(k[1:])] = x
+	err = errors.Join(err, eachOf(r, tableAttestation, func(k, v []byte) error {
+		x, err := cutAttestations(v)
+		in.attestations[signing.Public(k[1:])] = x
 		return err
 	}))
-	return in, errors.Join(err, readAccess(r, in.meta.access), readPart(r, in))
+	return in, errors.Join(err, readAuth(r, in.meta.access), readRangeRecords(r, in))
 }

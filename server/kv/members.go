@@ -10,31 +10,31 @@ import (
 
 // This file applies what members say of themselves: their records and their alarms.
 
-func (w *writer) alarmed(k AlarmKind) bool {
+func (w *applyBatch) alarmed(k AlarmKind) bool {
 	n := 0
 	for _, a := range w.s.meta.alarms {
-		if a.Kind == k && w.s.meta.counts(process.ID(w.s.members[a.Member].Replica)) {
+		if a.Kind == k && w.s.meta.voteCounts(process.ID(w.s.members[a.Member].Replica)) {
 			n++
 		}
 	}
 	if w.s.opts.Byzantine {
-		return n > w.liars()
+		return n > w.faults()
 	}
 	return n > 0
 }
 
-// liars is how many members of the group may lie.
-func (w *writer) liars() int { return w.s.meta.faults() }
+// faults is how many members of the group may lie.
+func (w *applyBatch) faults() int { return w.s.meta.faults() }
 
 // faults is f, the number of Byzantine members that the group tolerates.
 func (m *meta) faults() int { return quorum.MostFaults(len(m.state.Group.Voters), quorum.Byzantine) }
 
 // speaksFor reports whether the entry may say something of a member.
-func (w *writer) speaksFor(member uint64) bool {
-	return !w.s.opts.Byzantine || process.ID(w.s.members[member].Replica) == w.by
+func (w *applyBatch) speaksFor(member uint64) bool {
+	return !w.s.opts.Byzantine || process.ID(w.s.members[member].Replica) == w.proposer
 }
 
-func (w *writer) onAlarm(c *SetAlarm) Reply {
+func (w *applyBatch) onAlarm(c *SetAlarm) Reply {
 	m := &w.s.meta
 	i, found := slices.BinarySearchFunc(m.alarms, c.Alarm, compareAlarms)
 	if found == c.Raise || c.Raise && !w.speaksFor(c.Member) {
@@ -56,7 +56,7 @@ func (w *writer) onAlarm(c *SetAlarm) Reply {
 // maxListingBytes bounds a member's name and client URLs from cluster version 1 on: every client reads them.
 const maxListingBytes = 16 << 10
 
-func (w *writer) onUpdateMember(c *UpdateMember) error {
+func (w *applyBatch) onUpdateMember(c *UpdateMember) error {
 	m, ok := w.s.members[c.ID]
 	if !ok || !w.speaksFor(c.ID) {
 		return ErrMemberNotFound
@@ -69,14 +69,14 @@ func (w *writer) onUpdateMember(c *UpdateMember) error {
 	return nil
 }
 
-func (w *writer) setMember(m Member) {
+func (w *applyBatch) setMember(m Member) {
 	w.replace(id64(tableMember, m.ID), AppendMember(nil, &m))
 	w.s.mu.Lock()
 	w.s.members[m.ID] = m
 	w.s.mu.Unlock()
 }
 
-func (w *writer) removeMember(id uint64) {
+func (w *applyBatch) removeMember(id uint64) {
 	w.replace(id64(tableMember, id), nil)
 	w.s.mu.Lock()
 	delete(w.s.members, id)

@@ -116,7 +116,7 @@ func (m *model) command(c Command) (Reply, error) {
 		m.reign = m.index
 		return nil, nil
 	case *LeaseExpire:
-		if c.Reign != m.reign {
+		if c.LeaderEpoch != m.reign {
 			return nil, ErrStale
 		}
 		for _, e := range c.Leases {
@@ -476,9 +476,9 @@ func (d drawer) command() Command {
 		return &LeasePromote{}
 	case n < 96:
 		id := d.Int64N(4) + 1
-		e := &LeaseExpire{Reign: d.m.reign, Leases: []Expiry{{ID: id, Granted: d.m.granted[id]}}}
+		e := &LeaseExpire{LeaderEpoch: d.m.reign, Leases: []Expiry{{ID: id, Granted: d.m.granted[id]}}}
 		if d.chance(30) {
-			e.Reign--
+			e.LeaderEpoch--
 		}
 		if d.chance(30) {
 			e.Leases[0].Granted--

@@ -27,8 +27,8 @@ func (r *Range) Most() int64 {
 
 // Keeps reports whether the filters let kv through.
 func (r *Range) Keeps(kv *KeyValue) bool {
-	within := func(v, least, most int64) bool {
-		return (least == 0 || v >= least) && (most == 0 || v <= most)
+	within := func(v, least, limit int64) bool {
+		return (least == 0 || v >= least) && (limit == 0 || v <= limit)
 	}
 	return within(kv.Mod, r.MinMod, r.MaxMod) && within(kv.Create, r.MinCreate, r.MaxCreate)
 }

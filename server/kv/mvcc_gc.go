@@ -33,11 +33,11 @@ type sweeper struct {
 	reclaimer
 }
 
-func startSweeper(s *Store, e *engine.State, in *inventory) *sweeper {
+func startSweeper(s *Store, e *engine.State, in *loadedState) *sweeper {
 	w := &sweeper{s: s, e: e, at: in.swept, span: AllKeys, gone: in.removed,
 		signal: make(chan struct{}, 1), quit: make(chan struct{}), done: make(chan struct{})}
-	if in.meta.part != nil {
-		w.span = in.meta.part.Span
+	if in.meta.desc != nil {
+		w.span = in.meta.desc.Span
 	}
 	w.wake()
 	go w.run()
@@ -109,7 +109,7 @@ func (w *sweeper) step() error {
 	left := sweepStep // records: the revisions of a range have gaps
 	err := each(w.e.DB(), eventKey(first), eventKey(last+1), func(k, v []byte) error {
 		rev := int64(binary.BigEndian.Uint64(k[1:]))
-		ls, err := cutLogged(v, rev)
+		ls, err := cutLogEvents(v, rev)
 		for i := range ls {
 			if w.span.Contains(ls[i].key) {
 				removed += ls[i].garbage()
@@ -117,11 +117,11 @@ func (w *sweeper) step() error {
 			}
 		}
 		if left--; left == 0 && err == nil {
-			last, err = rev, errEnough
+			last, err = rev, errStopIteration
 		}
 		return err
 	})
-	if next.rev = last; errors.Is(err, errEnough) {
+	if next.rev = last; errors.Is(err, errStopIteration) {
 		err = nil
 	}
 	// The record of last stays: watchers may ask for the watermark's own events.
@@ -153,7 +153,7 @@ func (w *sweeper) hash(b *pebble.Batch, last int64) (*lthash.Hash, error) {
 }
 
 // garbage counts the versions that free removes.
-func (l *logged) garbage() (n int) {
+func (l *logEvent) garbage() (n int) {
 	if l.ended != 0 {
 		n++
 	}
@@ -164,7 +164,7 @@ func (l *logged) garbage() (n int) {
 }
 
 // free removes the version that l ended, and l's own if it is a tombstone.
-func (s *swept) free(b *pebble.Batch, l *logged, rev int64) error {
+func (s *swept) free(b *pebble.Batch, l *logEvent, rev int64) error {
 	var err error
 	if l.ended != 0 {
 		err = b.Delete(appendDataKey(nil, l.key, l.ended, false), nil)

@@ -1,27 +1,27 @@
 package kv
 
-// headBytes bounds each half of the heads: with keys of usual length, one half covers the entries between two
+// keyMetaCacheBytes bounds each half of the heads: with keys of usual length, one half covers the entries between two
 // checkpoints.
-const headBytes = 12 << 20
+const keyMetaCacheBytes = 12 << 20
 
-// headOverhead is what a head and its map entry take besides the key.
-const headOverhead = 96
+// keyMetaOverhead is what a head and its map entry take besides the key.
+const keyMetaOverhead = 96
 
-// A head is what a write must know of the version it replaces. The zero head
+// A keyMetadata is what a write must know of the version it replaces. The zero head
 // is that of a key that does not exist.
-type head struct {
+type keyMetadata struct {
 	create, mod, version, lease int64
 	size                        uint64 // versionSize
 }
 
-func headOf(kv *KeyValue, keySize int) head {
-	return head{kv.Create, kv.Mod, kv.Version, kv.Lease, uint64(keySize + len(kv.Value) + versionOverhead)}
+func keyMetaOf(kv *KeyValue, keySize int) keyMetadata {
+	return keyMetadata{kv.Create, kv.Mod, kv.Version, kv.Lease, uint64(keySize + len(kv.Value) + versionOverhead)}
 }
 
-// heads remembers what is in force of keys written of late. It holds all keys
+// keyMetaCache remembers what is in force of keys written of late. It holds all keys
 // that the batch in the making has changed: it forgets only between batches.
-type heads struct {
-	young, old map[string]*head
+type keyMetaCache struct {
+	young, old map[string]*keyMetadata
 	bytes      int  // of young
 	shift      uint // see rangeShift
 
@@ -32,7 +32,7 @@ type heads struct {
 }
 
 // find returns the head of key, to be changed in place.
-func (c *heads) find(key []byte) (*head, bool) {
+func (c *keyMetaCache) find(key []byte) (*keyMetadata, bool) {
 	if h, ok := c.young[string(key)]; ok {
 		return h, true
 	}
@@ -43,36 +43,36 @@ func (c *heads) find(key []byte) (*head, bool) {
 	return nil, false
 }
 
-func (c *heads) put(key []byte, h head) *head {
-	p := new(head)
+func (c *keyMetaCache) put(key []byte, h keyMetadata) *keyMetadata {
+	p := new(keyMetadata)
 	*p = h
 	c.add(key, p)
 	return p
 }
 
-func (c *heads) add(key []byte, h *head) {
+func (c *keyMetaCache) add(key []byte, h *keyMetadata) {
 	if c.young == nil {
-		c.young = make(map[string]*head)
+		c.young = make(map[string]*keyMetadata)
 	}
 	c.young[string(key)] = h
-	c.bytes += len(key) + headOverhead
+	c.bytes += len(key) + keyMetaOverhead
 }
 
 // forget drops a key that was changed, where the batch ends before it is asked for.
-func (c *heads) forget(key []byte) {
+func (c *keyMetaCache) forget(key []byte) {
 	delete(c.young, string(key))
 	delete(c.old, string(key))
 	c.dropped = true
 }
 
-// turn is called after each batch, with its last entry, and reports whether keys were forgotten. When young is full,
+// rotate is called after each batch, with its last entry, and reports whether keys were forgotten. When young is full,
 // those are forgotten that were not used since it was full before.
-func (c *heads) turn(index uint64) (forgot bool) {
+func (c *keyMetaCache) rotate(index uint64) (forgot bool) {
 	if c.dropped {
 		c.forgotten, c.youngSince, c.dropped, forgot = index, index, false, true
 	}
-	if c.bytes >= headBytes>>c.shift {
-		c.old, c.young, c.bytes = c.young, make(map[string]*head, len(c.young)), 0
+	if c.bytes >= keyMetaCacheBytes>>c.shift {
+		c.old, c.young, c.bytes = c.young, make(map[string]*keyMetadata, len(c.young)), 0
 		c.forgotten, c.youngSince, forgot = c.youngSince, index, true
 	}
 	return forgot

@@ -19,10 +19,10 @@ func TestForgottenHeads(t *testing.T) {
 		}
 		r.ok(put("k", "2"))
 		const keyBytes = 256 << 10
-		for i := range 2*headBytes/keyBytes + 2 {
+		for i := range 2*keyMetaCacheBytes/keyBytes + 2 {
 			r.ok(del(fmt.Sprint(i, strings.Repeat("x", keyBytes)))) // it has a head, and writes nothing
 		}
-		if _, known := r.heads.find([]byte("k")); known {
+		if _, known := r.keyCache.find([]byte("k")); known {
 			t.Fatal("the key is not forgotten")
 		}
 		if synced {

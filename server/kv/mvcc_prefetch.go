@@ -9,55 +9,55 @@ import (
 )
 
 const (
-	// aheadReaders is how many heads are read simultaneously: enough to keep a solid state disk busy.
-	aheadReaders = 16
-	// aheadKeys is the least number of keys for which a further reader is worth its goroutine and its iterator.
-	aheadKeys = 8
+	// prefetchReaders is how many heads are read simultaneously: enough to keep a solid state disk busy.
+	prefetchReaders = 16
+	// minPrefetchKeys is the least number of keys for which a further reader is worth its goroutine and its iterator.
+	minPrefetchKeys = 8
 )
 
-// readAhead reads the heads that the rest of the batch is likely to need. One after the other, a store that is larger
+// prefetch reads the heads that the rest of the batch is likely to need. One after the other, a store that is larger
 // than the memory would wait for the disk once for each put. Nothing depends on it but time: lookup reads what is
 // left out, and meets each error again.
-func (w *writer) readAhead(es []process.Entry) {
+func (w *applyBatch) prefetch(es []process.Entry) {
 	var keys [][]byte
 	want := func(key []byte) {
-		if _, known := w.s.heads.find(key); !known {
+		if _, known := w.s.keyCache.find(key); !known {
 			keys = append(keys, key)
 		}
 	}
 	for i := range es {
 		if q := &es[i].Req; q.Kind == process.Command {
-			encodedHeads(q.Cmd, want)
+			keysOfEncoded(q.Cmd, want)
 		}
 	}
 	slices.SortFunc(keys, bytes.Compare) // neighbours share blocks
 	keys = slices.CompactFunc(keys, bytes.Equal)
-	readers := min(aheadReaders, len(keys)/aheadKeys)
+	readers := min(prefetchReaders, len(keys)/minPrefetchKeys)
 	if readers < 2 {
 		return
 	}
 	shares := slices.Collect(slices.Chunk(keys, (len(keys)+readers-1)/readers))
-	found := make([][]head, len(shares))
+	found := make([][]keyMetadata, len(shares))
 	var work sync.WaitGroup
 	for i, share := range shares {
-		work.Go(func() { found[i] = w.readHeads(share) })
+		work.Go(func() { found[i] = w.readKeyMetas(share) })
 	}
 	work.Wait()
 	for i, share := range shares {
 		for j, h := range found[i] {
-			w.s.heads.put(share[j], h)
+			w.s.keyCache.put(share[j], h)
 		}
 	}
 }
 
-// readHeads returns the heads of the keys, up to the first that cannot be read.
-func (w *writer) readHeads(keys [][]byte) []head {
-	r, err := w.newHeadReader()
+// readKeyMetas returns the heads of the keys, up to the first that cannot be read.
+func (w *applyBatch) readKeyMetas(keys [][]byte) []keyMetadata {
+	r, err := w.newKeyMetaReader()
 	if err != nil {
 		return nil
 	}
 	defer r.it.Close()
-	found := make([]head, 0, len(keys))
+	found := make([]keyMetadata, 0, len(keys))
 	for _, key := range keys {
 		h, err := r.read(key)
 		if err != nil {
@@ -68,18 +68,18 @@ func (w *writer) readHeads(keys [][]byte) []head {
 	return found
 }
 
-// encodedHeads is neededHeads for a command that is not decoded.
-func encodedHeads(cmd []byte, want func(key []byte)) {
+// keysOfEncoded is neededHeads for a command that is not decoded.
+func keysOfEncoded(cmd []byte, want func(key []byte)) {
 	var p Put
 	if DecodePut(cmd, &p) {
 		want(p.Key)
 	} else if c, err := Decode(cmd); err == nil {
-		neededHeads(c, want)
+		keysOf(c, want)
 	}
 }
 
-// neededHeads names the single keys that a command compares or may change.
-func neededHeads(c Command, want func(key []byte)) {
+// keysOf names the single keys that a command compares or may change.
+func keysOf(c Command, want func(key []byte)) {
 	switch c := c.(type) {
 	case *Put:
 		want(c.Key)
@@ -95,24 +95,24 @@ func neededHeads(c Command, want func(key []byte)) {
 		}
 		for _, branch := range [][]Op{c.Then, c.Else} {
 			for _, op := range branch {
-				neededHeads(op, want)
+				keysOf(op, want)
 			}
 		}
 	case *As:
-		neededHeads(c.Command, want)
+		keysOf(c.Command, want)
 	case *Signed:
 		if inner, err := c.inner(); err == nil {
-			neededHeads(inner, want)
+			keysOf(inner, want)
 		}
 	case *Batch:
 		for _, one := range c.Commands {
-			neededHeads(one, want)
+			keysOf(one, want)
 		}
 	case *Steps:
 		for i := range c.Steps {
 			if step, err := Decode(c.Steps[i].Command); err == nil {
 				if write, ok := step.(*Write); ok {
-					neededHeads(write.Command, want)
+					keysOf(write.Command, want)
 				}
 			}
 		}

@@ -29,44 +29,44 @@ func (v *view) at(rev int64) (int64, error) {
 	return rev, nil
 }
 
-// A walker goes over the keys of a span that exist at a revision, ascending.
-type walker struct {
-	it    *pebble.Iterator
-	rev   int64
-	began bool
-	one   []byte // where the version in force lies, if the span is one key
-	key   []byte // scratch
-	room  []byte // for copies of keys and values: few large pieces, not many small
-	piece int    // size of the last piece
+// A keyIterator goes over the keys of a span that exist at a revision, ascending.
+type keyIterator struct {
+	it         *pebble.Iterator
+	rev        int64
+	began      bool
+	one        []byte // where the version in force lies, if the span is one key
+	key        []byte // scratch
+	arena      []byte // for copies of keys and values: few large pieces, not many small
+	arenaBytes int    // size of the last piece
 }
 
-// pieceMost bounds a piece of room: one small version that a caller keeps
+// maxArenaBytes bounds a piece of room: one small version that a caller keeps
 // holds on to the whole.
-const pieceMost = 32 << 10
+const maxArenaBytes = 32 << 10
 
 // grow makes sure that there is room for n bytes.
-func (w *walker) grow(n int) {
-	if n > cap(w.room)-len(w.room) {
-		w.piece = max(n, min(2*w.piece, pieceMost))
-		w.room = make([]byte, 0, w.piece)
+func (w *keyIterator) grow(n int) {
+	if n > cap(w.arena)-len(w.arena) {
+		w.arenaBytes = max(n, min(2*w.arenaBytes, maxArenaBytes))
+		w.arena = make([]byte, 0, w.arenaBytes)
 	}
 }
 
 // copy returns b in memory of its own.
-func (w *walker) copy(b []byte) []byte {
+func (w *keyIterator) copy(b []byte) []byte {
 	w.grow(len(b))
-	at := len(w.room)
-	w.room = append(w.room, b...)
-	return w.room[at:len(w.room):len(w.room)]
+	at := len(w.arena)
+	w.arena = append(w.arena, b...)
+	return w.arena[at:len(w.arena):len(w.arena)]
 }
 
-func (v *view) walk(s Span, rev int64) (*walker, error) {
+func (v *view) walk(s Span, rev int64) (*keyIterator, error) {
 	lower, upper := dataBounds(s)
 	it, err := v.r.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper, UseL6Filters: true})
 	if err != nil {
 		return nil, err
 	}
-	w := &walker{it: it, rev: rev}
+	w := &keyIterator{it: it, rev: rev}
 	if s.one() {
 		w.one = appendSuffix(slices.Clip(lower), rev)
 	}
@@ -74,7 +74,7 @@ func (v *view) walk(s Span, rev int64) (*walker, error) {
 }
 
 // next moves on; kv and value then read where it is.
-func (w *walker) next() bool {
+func (w *keyIterator) next() bool {
 	ok := false
 	switch {
 	case w.began:
@@ -100,11 +100,11 @@ func (w *walker) next() bool {
 }
 
 // nextKey skips the older versions of the key, which takes a seek in each level of the engine.
-func (w *walker) nextKey() bool { return w.one == nil && w.it.NextPrefix() }
+func (w *keyIterator) nextKey() bool { return w.one == nil && w.it.NextPrefix() }
 
 // older goes on from a version that is too new to the newest of its key that is
 // not, or to the next key.
-func (w *walker) older() bool {
+func (w *keyIterator) older() bool {
 	// Most often it is the very next: a seek costs ten times as much.
 	if !w.it.Next() {
 		return false
@@ -117,8 +117,8 @@ func (w *walker) older() bool {
 }
 
 // kv reads the version it is at. With values, they are copied too.
-func (w *walker) kv(values bool) (KeyValue, error) {
-	kv, err := w.look()
+func (w *keyIterator) kv(values bool) (KeyValue, error) {
+	kv, err := w.peek()
 	if err != nil {
 		return kv, err
 	}
@@ -132,13 +132,13 @@ func (w *walker) kv(values bool) (KeyValue, error) {
 	return kv, nil
 }
 
-// look returns the version it is at, valid until next.
-func (w *walker) look() (KeyValue, error) {
+// peek returns the version it is at, valid until next.
+func (w *keyIterator) peek() (KeyValue, error) {
 	prefix, rev, _ := cutSuffix(w.it.Key())
 	kv := KeyValue{Mod: rev}
 	var ok bool
 	if w.key, _, ok = cutKey(w.key[:0], prefix[1:]); !ok {
-		return kv, errStored
+		return kv, errMalformed
 	}
 	b, err := w.it.ValueAndErr()
 	if err != nil {
@@ -148,15 +148,15 @@ func (w *walker) look() (KeyValue, error) {
 	return kv, cutData(b, &kv)
 }
 
-// bare returns the version it is at without its value, and the size of that.
-func (w *walker) bare() (kv KeyValue, size int, err error) {
-	kv, err = w.look()
+// withoutValue returns the version it is at without its value, and the size of that.
+func (w *keyIterator) withoutValue() (kv KeyValue, size int, err error) {
+	kv, err = w.peek()
 	size, kv.Value = len(kv.Value), nil
 	kv.Key = w.copy(kv.Key)
 	return kv, size, err
 }
 
-func (w *walker) close(err error) error {
+func (w *keyIterator) close(err error) error {
 	return errors.Join(err, w.it.Error(), w.it.Close())
 }
 
@@ -181,12 +181,12 @@ func (v *view) version(key []byte, rev int64) (kv *KeyValue, err error) {
 func (s *Store) Range(r *Range) (reply *RangeReply, err error) {
 	s.opts.Metrics.Read(1)
 	if r.Latest() {
-		if kv, rev := s.recall(r.Key); kv != nil {
+		if kv, rev := s.readCached(r.Key); kv != nil {
 			return r.replyOf(kv, rev), nil
 		}
 	}
 	err = s.view(func(v *view) error {
-		reply, err = v.rng(r, NoLimit)
+		reply, err = v.readRange(r, NoLimit)
 		return err
 	})
 	return reply, err
@@ -195,13 +195,13 @@ func (s *Store) Range(r *Range) (reply *RangeReply, err error) {
 // Recall returns the version of key in force, with Version 0 if there is none, and the current revision. It never
 // waits: kv is nil if the answer is not in memory. Nobody may change kv.
 func (s *Store) Recall(key []byte) (kv *KeyValue, rev int64) {
-	if kv, rev = s.recall(key); kv != nil {
+	if kv, rev = s.readCached(key); kv != nil {
 		s.opts.Metrics.Read(1)
 	}
 	return kv, rev
 }
 
-func (s *Store) recall(key []byte) (kv *KeyValue, rev int64) {
+func (s *Store) readCached(key []byte) (kv *KeyValue, rev int64) {
 	p := s.pub.Load()
 	if p == nil {
 		return nil, 0
@@ -227,9 +227,9 @@ func (r *Range) replyOf(kv *KeyValue, rev int64) *RangeReply {
 	return reply
 }
 
-// rng does a Range. It returns ErrReplyTooLarge if the versions that it has to keep exceed budget. That depends only
+// readRange does a Range. It returns ErrReplyTooLarge if the versions that it has to keep exceed budget. That depends only
 // on the keys at the revision, so all replicas agree.
-func (v *view) rng(r *Range, budget int64) (*RangeReply, error) {
+func (v *view) readRange(r *Range, budget int64) (*RangeReply, error) {
 	if err := r.Check(); err != nil {
 		return nil, err
 	}
@@ -254,7 +254,7 @@ func (v *view) rng(r *Range, budget int64) (*RangeReply, error) {
 }
 
 // fill takes keys up to the limit and counts the rest.
-func (w *walker) fill(r *Range, reply *RangeReply, budget int64) error {
+func (w *keyIterator) fill(r *Range, reply *RangeReply, budget int64) error {
 	limit := r.Most()
 	if r.CountOnly {
 		limit = 0
@@ -280,11 +280,11 @@ func (w *walker) fill(r *Range, reply *RangeReply, budget int64) error {
 const pruneBytes = 4 << 20
 
 // choose takes the keys that pass the filters, and keeps those that come first in the order asked for.
-func (w *walker) choose(r *Range, reply *RangeReply, budget int64) error {
+func (w *keyIterator) choose(r *Range, reply *RangeReply, budget int64) error {
 	values := !r.KeysOnly || r.Target == SortValue
 	held, pruneAt := int64(0), int64(pruneBytes)
 	for w.next() {
-		kv, err := w.look()
+		kv, err := w.peek()
 		if err != nil {
 			return err
 		}
@@ -398,7 +398,7 @@ func (v *view) read(t *Txn, c *choice, budget *ReadBudget) (*TxnReply, error) {
 		switch o := o.(type) {
 		case *Range:
 			var keys *RangeReply
-			if keys, err = v.rng(o, budget.next()); err == nil {
+			if keys, err = v.readRange(o, budget.next()); err == nil {
 				size := PairsSize(keys.KVs...)
 				r, err = keys, budget.Charge(size, size)
 			}

@@ -8,11 +8,11 @@ import (
 )
 
 const (
-	// leastReclaimed is the least garbage, in bytes, that the store reclaims by itself.
-	leastReclaimed = 1 << 20
-	// reclaimPart is which part of the store must be garbage for that, one in so many: so
+	// minReclaimBytes is the least garbage, in bytes, that the store reclaims by itself.
+	minReclaimBytes = 1 << 20
+	// reclaimDivisor is which part of the store must be garbage for that, one in so many: so
 	// what is written anew is at most three times what becomes free.
-	reclaimPart = 4
+	reclaimDivisor = 4
 )
 
 // Reclaim gives back to the disk what compactions gave up, and returns when the space is free.
@@ -71,5 +71,5 @@ func (w *sweeper) reclaimNow() error {
 // worthwhile reports whether so many bytes of garbage are worth writing the store anew.
 func (w *sweeper) worthwhile(garbage int64) bool {
 	total, _ := w.s.Size()
-	return garbage >= max(leastReclaimed, total/reclaimPart)
+	return garbage >= max(minReclaimBytes, total/reclaimDivisor)
 }

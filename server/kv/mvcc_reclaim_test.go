@@ -48,7 +48,7 @@ func TestSpaceComesBack(t *testing.T) {
 	defer tick.Stop()
 	for {
 		total, inUse := r.Size()
-		if total-inUse < total/reclaimPart {
+		if total-inUse < total/reclaimDivisor {
 			break
 		}
 		select {

@@ -33,7 +33,7 @@ func (s *Store) Scan(r *Range) (*Scan, error) {
 // A Scan is a Range under way. It sees one revision all along.
 type Scan struct {
 	r     Range
-	w     *walker
+	w     *keyIterator
 	done  func() error
 	reply RangeReply
 	err   error
@@ -69,7 +69,7 @@ func (c *Scan) Look() (kv KeyValue, ok bool) {
 		return KeyValue{}, false
 	}
 	c.reply.Count++
-	if kv, c.err = c.w.look(); c.r.KeysOnly {
+	if kv, c.err = c.w.peek(); c.r.KeysOnly {
 		kv.Value = nil
 	}
 	return kv, c.err == nil

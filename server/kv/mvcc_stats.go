@@ -47,7 +47,7 @@ func (w *sweeper) count(v *view) (n int64, err error) {
 // range, and a split must not wait until they are counted. Then the files give back the space of those.
 func (w *sweeper) measure(snap *pebble.Snapshot) {
 	w.work.Go(func() {
-		m, swept, err := readPlace(snap)
+		m, swept, err := readProgress(snap)
 		surplus := int64(m.written - swept.freed)
 		err = errors.Join(err, eachOf(snap, tableData, func(k, v []byte) error {
 			surplus -= int64(storedSize(k, v))

@@ -32,7 +32,7 @@ type recentVersions struct {
 // A recentVersion is overwritten by the next version of its key, unless a reader has it.
 type recentVersion struct {
 	KeyValue
-	lent atomic.Bool
+	shared atomic.Bool
 }
 
 // put takes in a copy of what was made of a key: a version that is newer than
@@ -47,7 +47,7 @@ func (v *recentVersions) put(kv *KeyValue) {
 	if p != nil {
 		v.bytes -= size(&p.KeyValue)
 	}
-	if p == nil || p.lent.Load() || len(p.Value) != len(kv.Value) {
+	if p == nil || p.shared.Load() || len(p.Value) != len(kv.Value) {
 		// The original may lie in a large piece, with all that came beside it.
 		b, n := make([]byte, len(kv.Key)+len(kv.Value)), len(kv.Key)
 		copy(b, kv.Key)
@@ -86,8 +86,8 @@ func (v *recentVersions) find(key []byte, rev int64) *KeyValue {
 	if kv == nil || kv.Mod > rev {
 		return nil
 	}
-	if !kv.lent.Load() {
-		kv.lent.Store(true)
+	if !kv.shared.Load() {
+		kv.shared.Store(true)
 	}
 	return &kv.KeyValue
 }

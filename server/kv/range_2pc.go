@@ -112,8 +112,8 @@ func (p *RangeDescriptor) prepared(id TxnID) int {
 }
 
 // decided returns the recorded end of a transaction.
-func (w *writer) decided(id TxnID) (Decision, bool) {
-	b, err := value(w.through(), txnKey(partDecided, id))
+func (w *applyBatch) decided(id TxnID) (Decision, bool) {
+	b, err := value(w.reader(), txnKey(recordDecision, id))
 	must(err)
 	d := wire.Decoder{B: b}
 	d.Int()
@@ -121,8 +121,8 @@ func (w *writer) decided(id TxnID) (Decision, bool) {
 }
 
 // onPrepare locks the keys of a transaction, and says what it would find. Nothing of that changes until it ends.
-func (w *writer) onPrepare(c *Prepare, above int64, r *stepSlot) (Reply, error) {
-	if p := w.s.meta.part; p.prepared(c.ID) < 0 {
+func (w *applyBatch) onPrepare(c *Prepare, above int64, r *stepSlot) (Reply, error) {
+	if p := w.s.meta.desc; p.prepared(c.ID) < 0 {
 		if _, ended := w.decided(c.ID); ended || c.ID.Began < p.Forgotten { // or its end may be forgotten
 			return nil, ErrAborted
 		}
@@ -133,11 +133,11 @@ func (w *writer) onPrepare(c *Prepare, above int64, r *stepSlot) (Reply, error) 
 			return nil, err
 		}
 		w.admitLeases(c.Leases)
-		w.replace(txnKey(partPrepared, c.ID), record)
-		w.changePart().Prepared = append(slices.Clip(p.Prepared), t)
+		w.replace(txnKey(recordPrepared, c.ID), record)
+		w.mutableDescriptor().Prepared = append(slices.Clip(p.Prepared), t)
 	}
 	// The transaction gets a higher revision than its results have, even if a clock is wrong.
-	p := w.s.meta.part
+	p := w.s.meta.desc
 	r.Revision = max(w.s.meta.rev, p.Prepared[p.prepared(c.ID)].Above)
 	vote := &Vote{Errors: make([]error, len(c.Ops))}
 	for i := range c.Compares {
@@ -148,7 +148,7 @@ func (w *writer) onPrepare(c *Prepare, above int64, r *stepSlot) (Reply, error) 
 	for i, o := range c.Ops {
 		switch o := o.Command.(type) {
 		case *Put:
-			vote.Errors[i] = w.mayPut(o)
+			vote.Errors[i] = w.checkPut(o)
 		case *Range:
 			if vote.Errors[i] = o.Check(); o.Revision > 0 && o.Revision < w.s.meta.compacted {
 				vote.Errors[i] = ErrCompacted
@@ -160,12 +160,12 @@ func (w *writer) onPrepare(c *Prepare, above int64, r *stepSlot) (Reply, error) 
 
 // onFinish records the end of a transaction, and does its operations. Later revisions may have been applied
 // meanwhile; the locks have kept them from its keys.
-func (w *writer) onFinish(c *Finish, r *stepSlot) (Reply, error) {
+func (w *applyBatch) onFinish(c *Finish, r *stepSlot) (Reply, error) {
 	m := &w.s.meta
-	i := m.part.prepared(c.ID)
+	i := m.desc.prepared(c.ID)
 	if i < 0 {
 		if d, ok := w.decided(c.ID); ok {
-			if was := w.s.lately.find(func(s *stepSlot) bool { return s.txn != nil && *s.txn == c.ID }); was != nil {
+			if was := w.s.stepResults.find(func(s *stepSlot) bool { return s.txn != nil && *s.txn == c.ID }); was != nil {
 				return was.Reply, was.Err
 			}
 			return &Finished{Decision: d, Lost: d.Revision != 0}, nil
@@ -175,14 +175,14 @@ func (w *writer) onFinish(c *Finish, r *stepSlot) (Reply, error) {
 		}
 	}
 	forgetAt := binary.AppendVarint(nil, cmp.Or(c.Revision, c.ID.Began))
-	w.replace(txnKey(partDecided, c.ID), c.Decision.append(forgetAt))
+	w.replace(txnKey(recordDecision, c.ID), c.Decision.append(forgetAt))
 	reply := &Finished{Decision: c.Decision}
 	if r.txn = &c.ID; i < 0 {
 		return reply, nil
 	}
-	t := m.part.Prepared[i]
-	w.replace(txnKey(partPrepared, c.ID), nil)
-	p := w.changePart()
+	t := m.desc.Prepared[i]
+	w.replace(txnKey(recordPrepared, c.ID), nil)
+	p := w.mutableDescriptor()
 	p.Prepared = slices.Delete(slices.Clone(p.Prepared), i, i+1)
 	if c.Revision == 0 {
 		return reply, nil
@@ -193,12 +193,12 @@ func (w *writer) onFinish(c *Finish, r *stepSlot) (Reply, error) {
 	w.replies.begin()
 	for _, o := range t.Ops {
 		if _, chosen := slices.BinarySearch(c.Chosen, o.Position); chosen {
-			reply.Replies = append(reply.Replies, stamped(w.perform(o.Command), c.Revision))
+			reply.Replies = append(reply.Replies, withRevision(w.perform(o.Command), c.Revision))
 		}
 	}
-	w.finish()
+	w.finishRevision()
 	m.rev = highest
-	w.did.Txns++
+	w.stats.Txns++
 	if w.replies.exceeded() { // The sender needs the decision in any case.
 		return &Finished{Decision: c.Decision, Lost: true}, ErrReplyDropped
 	}

@@ -10,24 +10,24 @@ import (
 	"althing/server/telemetry"
 )
 
-// onPart does a command of a divided cluster that is an entry of its own.
-func (w *writer) onPart(c partCommand) (Reply, error) {
+// onRangeCommand does a command of a divided cluster that is an entry of its own.
+func (w *applyBatch) onRangeCommand(c rangeCommand) (Reply, error) {
 	m := &w.s.meta
 	if w.s.opts.Byzantine {
 		return nil, ErrCommand
 	}
 	if c, ok := c.(*Split); ok {
-		err := m.mayDivide(c)
+		err := m.checkSplit(c)
 		assert(err != nil, "Apply itself does a Divide that is possible")
 		return nil, err
 	}
-	if m.part == nil {
+	if m.desc == nil {
 		return nil, ErrCommand
 	}
 	if c, ok := c.(*Steps); ok {
 		return w.onSteps(c)
 	}
-	if m.part.Group != MetaGroup {
+	if m.desc.Group != MetaGroup {
 		return nil, ErrCommand
 	}
 	switch c := c.(type) {
@@ -39,7 +39,7 @@ func (w *writer) onPart(c partCommand) (Reply, error) {
 		}
 		return nil, w.onTrim(c)
 	case *RegisterLeaseSpan:
-		return w.onEnlist(c), nil
+		return w.onRegisterLeaseSpan(c), nil
 	case *LeaseGone:
 		w.onLeaseGone(c)
 		return nil, nil
@@ -47,18 +47,18 @@ func (w *writer) onPart(c partCommand) (Reply, error) {
 	return nil, ErrCommand
 }
 
-// changePart returns the part for a change. Readers keep the one that they have.
-func (w *writer) changePart() *RangeDescriptor {
-	p := *w.s.meta.part
-	w.s.meta.part = &p
+// mutableDescriptor returns the part for a change. Readers keep the one that they have.
+func (w *applyBatch) mutableDescriptor() *RangeDescriptor {
+	p := *w.s.meta.desc
+	w.s.meta.desc = &p
 	return &p
 }
 
-func (w *writer) onSetDirectory(c *SetDirectory) error {
-	if c.Version != w.s.meta.part.Version+1 {
+func (w *applyBatch) onSetDirectory(c *SetDirectory) error {
+	if c.Version != w.s.meta.desc.Version+1 {
 		return ErrStale
 	}
-	p := w.changePart()
+	p := w.mutableDescriptor()
 	p.Version, p.Directory = c.Version, bytes.Clone(c.Directory)
 	w.replace(keyDirectory, directoryRecord(p.Version, p.Directory))
 	return nil
@@ -66,18 +66,18 @@ func (w *writer) onSetDirectory(c *SetDirectory) error {
 
 // A stepSlot is the result of a step, with what finds it for a sender that asks again.
 type stepSlot struct {
-	slot
+	resultSlot
 	client, seq uint64 // of a Write that was done
 	txn         *TxnID // of a Finish that was done
 }
 
-func (w *writer) onSteps(c *Steps) (Reply, error) {
-	if c.Reign != w.s.meta.reign {
+func (w *applyBatch) onSteps(c *Steps) (Reply, error) {
+	if c.LeaderEpoch != w.s.meta.leaderEpoch {
 		return nil, ErrStale
 	}
 	slots := make([]stepSlot, len(c.Steps))
 	reply := &BatchReply{Results: make([]*Result, len(slots))}
-	w.s.lately.add(slots)
+	w.s.stepResults.add(slots)
 	for i := range slots {
 		r := &slots[i]
 		r.Reply, r.Err = w.step(&c.Steps[i], r)
@@ -86,11 +86,11 @@ func (w *writer) onSteps(c *Steps) (Reply, error) {
 		}
 		r.Index, reply.Results[i] = w.index, &r.Result
 	}
-	w.s.lately.trim(w.replies.entry)
+	w.s.stepResults.trim(w.replies.entry)
 	return reply, nil
 }
 
-func (w *writer) step(s *Step, r *stepSlot) (Reply, error) {
+func (w *applyBatch) step(s *Step, r *stepSlot) (Reply, error) {
 	if b := s.Command; len(b) > 2 && b[0] == codecVersion && b[1] == tagWrite { // nearly always
 		d := wire.Decoder{B: b[2:]}
 		if cutWrite(&d, &w.write, &w.writePut); d.Done() {
@@ -98,7 +98,7 @@ func (w *writer) step(s *Step, r *stepSlot) (Reply, error) {
 		}
 	}
 	c, err := Decode(s.Command)
-	known(err)
+	panicIfNewer(err)
 	switch c := c.(type) {
 	case *Prepare:
 		return w.onPrepare(c, s.Number, r)
@@ -109,8 +109,8 @@ func (w *writer) step(s *Step, r *stepSlot) (Reply, error) {
 	case *Reserve:
 		w.s.meta.rev = max(w.s.meta.rev, c.Revision)
 	case *Assign:
-		if c.Epoch > w.s.meta.part.Epoch {
-			p := w.changePart()
+		if c.Epoch > w.s.meta.desc.Epoch {
+			p := w.mutableDescriptor()
 			p.Epoch, p.Wanted = c.Epoch, c.Wanted
 		}
 	default:
@@ -121,24 +121,24 @@ func (w *writer) step(s *Step, r *stepSlot) (Reply, error) {
 
 // onWrite does a write as revision number. It looks at the session first: so ErrMoved proves that this group has
 // not done the write, and never will, and the sender may give it to another.
-func (w *writer) onWrite(c *Write, number int64, r *stepSlot) (Reply, error) {
+func (w *applyBatch) onWrite(c *Write, number int64, r *stepSlot) (Reply, error) {
 	m, sessions := &w.s.meta, &w.s.sessions
 	if !sessions.Has(c.Client) {
-		w.touch(c.Client)
+		w.markSessionDirty(c.Client)
 		if closed := sessions.Open(c.Client); closed != 0 {
-			w.touch(closed)
+			w.markSessionDirty(closed)
 		}
 	}
 	once := &process.Request{Client: c.Client, Seq: c.Seq}
 	if v, _ := sessions.Check(once); v != session.New {
-		was := w.s.lately.find(func(s *stepSlot) bool { return s.client == c.Client && s.seq == c.Seq })
+		was := w.s.stepResults.find(func(s *stepSlot) bool { return s.client == c.Client && s.seq == c.Seq })
 		if was != nil {
 			r.Revision = was.Revision
 			return was.Reply, was.Err
 		}
 		return nil, ErrDuplicate
 	}
-	if err := m.part.admits(c.Command); err != nil {
+	if err := m.desc.admits(c.Command); err != nil {
 		return nil, err
 	}
 	if number <= m.rev { // a transaction or a compaction with a higher one came first
@@ -146,20 +146,20 @@ func (w *writer) onWrite(c *Write, number int64, r *stepSlot) (Reply, error) {
 	}
 	sessions.Forget(c.Client, c.Done)
 	sessions.Done(once, nil)
-	w.touch(c.Client)
+	w.markSessionDirty(c.Client)
 	r.client, r.seq = c.Client, c.Seq
 	w.admitLeases(c.Leases)
 	m.rev = number - 1
-	reply, err := w.work(c.Command, &r.slot)
+	reply, err := w.applyWriteCommand(c.Command, &r.resultSlot)
 	m.rev = number
 	if op, ok := opOf(c.Command); ok {
-		w.did.Done(op, err)
+		w.stats.Done(op, err)
 	}
-	return stamped(reply, number), err
+	return withRevision(reply, number), err
 }
 
-// work does the command of a Write.
-func (w *writer) work(c Command, r *slot) (Reply, error) {
+// applyWriteCommand does the command of a Write.
+func (w *applyBatch) applyWriteCommand(c Command, r *resultSlot) (Reply, error) {
 	if p, ok := c.(*Put); ok {
 		return w.onPut(p, r)
 	}
@@ -169,13 +169,13 @@ func (w *writer) work(c Command, r *slot) (Reply, error) {
 	if t, ok := c.(*Txn); ok {
 		return w.onTxn(t)
 	}
-	defer w.finish()
+	defer w.finishRevision()
 	w.replies.begin()
 	return w.replies.end(w.perform(c), ErrReplyDropped)
 }
 
 // perform does one operation that cannot fail, in the revision in the making.
-func (w *writer) perform(c Command) Reply {
+func (w *applyBatch) perform(c Command) Reply {
 	switch c := c.(type) {
 	case *Put:
 		p := new(PutReply)
@@ -188,7 +188,7 @@ func (w *writer) perform(c Command) Reply {
 	case *DeleteRange:
 		return w.deleteRange(c)
 	case *Range:
-		w.did.Ranges++
+		w.stats.Ranges++
 		return w.read(c)
 	case *EndLease:
 		w.endLease(c)
@@ -196,9 +196,9 @@ func (w *writer) perform(c Command) Reply {
 	return nil
 }
 
-// stamped gives a reply, and all within it, the revision of its command. The revision before it is no fact about the
+// withRevision gives a reply, and all within it, the revision of its command. The revision before it is no fact about the
 // cluster: another range may not have reached it yet.
-func stamped(r Reply, rev int64) Reply {
+func withRevision(r Reply, rev int64) Reply {
 	switch r := r.(type) {
 	case *DeleteReply:
 		r.Revision = rev
@@ -207,26 +207,26 @@ func stamped(r Reply, rev int64) Reply {
 	case *TxnReply:
 		r.Revision = rev
 		for _, in := range r.Replies {
-			stamped(in, rev)
+			withRevision(in, rev)
 		}
 	}
 	return r
 }
 
 // onTrim compacts, and forgets the ends that nobody can ask for any more.
-func (w *writer) onTrim(c *Trim) error {
+func (w *applyBatch) onTrim(c *Trim) error {
 	m := &w.s.meta
-	if len(m.part.Prepared) > 0 { // it may read an old revision, and its own may be a lower one
+	if len(m.desc.Prepared) > 0 { // it may read an old revision, and its own may be a lower one
 		return ErrLocked
 	}
 	m.rev, m.compacted = max(m.rev, c.Revision), max(m.compacted, c.Revision)
-	if c.Forget <= m.part.Forgotten {
+	if c.Forget <= m.desc.Forgotten {
 		return nil
 	}
-	w.changePart().Forgotten = c.Forget
+	w.mutableDescriptor().Forgotten = c.Forget
 	var old [][]byte
-	for _, kind := range []byte{partEnded, partDecided} {
-		must(eachPart(w.through(), kind, func(k, v []byte) error {
+	for _, kind := range []byte{recordLeaseEnded, recordDecision} {
+		must(eachRangeRecord(w.reader(), kind, func(k, v []byte) error {
 			if d := (wire.Decoder{B: v}); d.Int() < c.Forget {
 				old = append(old, bytes.Clone(k))
 			}
@@ -236,21 +236,21 @@ func (w *writer) onTrim(c *Trim) error {
 	for _, k := range old {
 		w.replace(k, nil)
 	}
-	w.did.Done(telemetry.OpCompaction, nil)
+	w.stats.Done(telemetry.OpCompaction, nil)
 	return nil
 }
 
 const (
-	// latelyEntries is for how many entries results are kept. A leader has fewer in flight.
-	latelyEntries = 16
-	// latelyBytes bounds the keys and values in those of one reign, for each replica keeps them.
-	latelyBytes = 16 << 20
+	// resultCacheEntries is for how many entries results are kept. A leader has fewer in flight.
+	resultCacheEntries = 16
+	// resultCacheBytes bounds the keys and values in those of one reign, for each replica keeps them.
+	resultCacheBytes = 16 << 20
 )
 
-// lately has the results of the last steps, in memory only. A sender whose answer was lost with a leader asks the
+// resultCache has the results of the last steps, in memory only. A sender whose answer was lost with a leader asks the
 // next one, which has applied the same steps.
-type lately struct {
-	present, former []stepResults // of this reign, and of those before
+type resultCache struct {
+	current, previous []stepResults // of this reign, and of those before
 }
 
 // stepResults are those of one entry.
@@ -260,31 +260,31 @@ type stepResults struct {
 }
 
 // add begins an entry, and trim ends it.
-func (l *lately) add(slots []stepSlot) { l.present = append(l.present, stepResults{slots: slots}) }
+func (l *resultCache) add(slots []stepSlot) { l.current = append(l.current, stepResults{slots: slots}) }
 
 // trim notes the size of the last entry's replies, and drops what exceeds the limits.
-func (l *lately) trim(bytes int64) {
-	last := len(l.present) - 1
-	if l.present[last].bytes = bytes; bytes > latelyBytes {
-		l.present = slices.Delete(l.present, last, last+1)
+func (l *resultCache) trim(bytes int64) {
+	last := len(l.current) - 1
+	if l.current[last].bytes = bytes; bytes > resultCacheBytes {
+		l.current = slices.Delete(l.current, last, last+1)
 	}
-	l.present = lastOf(l.present)
+	l.current = lastOf(l.current)
 }
 
-// turn begins a reign, whose entries may be many before a sender has found the new leader.
-func (l *lately) turn() { l.former, l.present = lastOf(append(l.former, l.present...)), nil }
+// rotate begins a reign, whose entries may be many before a sender has found the new leader.
+func (l *resultCache) rotate() { l.previous, l.current = lastOf(append(l.previous, l.current...)), nil }
 
 func lastOf(all []stepResults) []stepResults {
 	first, bytes := len(all), int64(0)
-	for first > 0 && len(all)-first < latelyEntries && bytes+all[first-1].bytes <= latelyBytes {
+	for first > 0 && len(all)-first < resultCacheEntries && bytes+all[first-1].bytes <= resultCacheBytes {
 		first--
 		bytes += all[first].bytes
 	}
 	return slices.Delete(all, 0, first)
 }
 
-func (l *lately) find(is func(*stepSlot) bool) *stepSlot {
-	for _, entry := range slices.Concat(l.former, l.present) {
+func (l *resultCache) find(is func(*stepSlot) bool) *stepSlot {
+	for _, entry := range slices.Concat(l.previous, l.current) {
 		for i := range entry.slots {
 			if is(&entry.slots[i]) {
 				return &entry.slots[i]

@@ -9,7 +9,7 @@ import (
 )
 
 func (c *Split) append(b []byte) []byte {
-	b = AppendSpan(binary.AppendUvarint(append(b, tagDivide), c.Epoch), c.Keep)
+	b = AppendSpan(binary.AppendUvarint(append(b, tagSplit), c.Epoch), c.Keep)
 	b = binary.AppendUvarint(b, uint64(len(c.Children)))
 	for _, child := range c.Children {
 		b = AppendIDs(AppendSpan(binary.AppendUvarint(b, uint64(child.Group)), child.Span), child.Voters)
@@ -18,7 +18,7 @@ func (c *Split) append(b []byte) []byte {
 }
 
 func (c *Steps) append(b []byte) []byte {
-	b = wire.AppendUints(append(b, tagSteps), c.Reign, uint64(len(c.Steps)))
+	b = wire.AppendUints(append(b, tagSteps), c.LeaderEpoch, uint64(len(c.Steps)))
 	last := int64(0)
 	for _, s := range c.Steps {
 		b, last = wire.AppendBytes(binary.AppendVarint(b, s.Number-last), s.Command), s.Number
@@ -28,7 +28,7 @@ func (c *Steps) append(b []byte) []byte {
 
 func (c *Write) append(b []byte) []byte {
 	b = binary.BigEndian.AppendUint64(append(b, tagWrite), c.Client)
-	return c.Command.append(appendEnlisted(wire.AppendUints(b, c.Seq, c.Seq-c.Done), c.Leases))
+	return c.Command.append(appendLeaseProofs(wire.AppendUints(b, c.Seq, c.Seq-c.Done), c.Leases))
 }
 
 func (c *EndLease) append(b []byte) []byte {
@@ -37,7 +37,7 @@ func (c *EndLease) append(b []byte) []byte {
 
 func (c *Prepare) append(b []byte) []byte {
 	b = binary.AppendUvarint(c.ID.append(append(b, tagPrepare)), uint64(c.Primary))
-	b = appendCompares(appendEnlisted(b, c.Leases), c.Compares)
+	b = appendCompares(appendLeaseProofs(b, c.Leases), c.Compares)
 	b = binary.AppendUvarint(b, uint64(len(c.Ops)))
 	for _, o := range c.Ops {
 		b = o.Command.append(binary.AppendUvarint(b, uint64(o.Position)))
@@ -64,7 +64,7 @@ func (c *SetDirectory) append(b []byte) []byte {
 }
 
 func (c *RegisterLeaseSpan) append(b []byte) []byte {
-	b = binary.AppendUvarint(append(b, tagEnlist), uint64(len(c.IDs)))
+	b = binary.AppendUvarint(append(b, tagRegisterLeaseSpan), uint64(len(c.IDs)))
 	for _, id := range c.IDs {
 		b = binary.AppendVarint(b, id)
 	}
@@ -73,10 +73,10 @@ func (c *RegisterLeaseSpan) append(b []byte) []byte {
 
 func (c *LeaseGone) append(b []byte) []byte { return appendExpiry(append(b, tagLeaseGone), c.Expiry) }
 
-// cutPartCommand reads what follows the tag of a partCommand.
-func cutPartCommand(d *wire.Decoder, tag byte) Command {
+// cutRangeCommand reads what follows the tag of a partCommand.
+func cutRangeCommand(d *wire.Decoder, tag byte) Command {
 	switch tag {
-	case tagDivide:
+	case tagSplit:
 		c := &Split{Epoch: d.Uint(), Keep: CutSpan(d)}
 		for range d.Count(5) {
 			c.Children = append(c.Children, Child{CutGroupNumber(d), CutSpan(d), CutIDs(d)})
@@ -84,7 +84,7 @@ func cutPartCommand(d *wire.Decoder, tag byte) Command {
 		c.Directory = d.Bytes()
 		return c
 	case tagSteps:
-		c := &Steps{Reign: d.Uint()}
+		c := &Steps{LeaderEpoch: d.Uint()}
 		c.Steps = make([]Step, d.Count(2))
 		last := int64(0)
 		for i := range c.Steps {
@@ -108,7 +108,7 @@ func cutPartCommand(d *wire.Decoder, tag byte) Command {
 		return &Reserve{d.Int()}
 	case tagSetDirectory:
 		return &SetDirectory{d.Uint(), d.Bytes()}
-	case tagEnlist:
+	case tagRegisterLeaseSpan:
 		c := new(RegisterLeaseSpan)
 		for range d.Count(1) {
 			c.IDs = append(c.IDs, d.Int())
@@ -131,7 +131,7 @@ func cutWrite(d *wire.Decoder, c *Write, p *Put) {
 	c.Seq = d.Uint()
 	behind := d.Uint()
 	d.Require(c.Client > math.MaxInt64 && behind >= 1 && behind <= c.Seq)
-	c.Done, c.Leases = c.Seq-behind, cutEnlisted(d)
+	c.Done, c.Leases = c.Seq-behind, cutLeaseProofs(d)
 	if tag := d.Byte(); tag == tagPut {
 		cutPut(d, p)
 		c.Command = p
@@ -150,11 +150,11 @@ func cutWork(d *wire.Decoder, tag byte) Command {
 }
 
 func cutPrepare(d *wire.Decoder) *Prepare {
-	c := &Prepare{ID: cutTxnID(d), Primary: CutGroupNumber(d), Leases: cutEnlisted(d), Compares: cutCompares(d)}
+	c := &Prepare{ID: cutTxnID(d), Primary: CutGroupNumber(d), Leases: cutLeaseProofs(d), Compares: cutCompares(d)}
 	for range d.Count(4) {
 		position, tag := cutPosition(d), d.Byte()
 		d.Require(tag != tagTxn)
-		c.Ops = append(c.Ops, Numbered{position, cutWork(d, tag)})
+		c.Ops = append(c.Ops, NumberedOp{position, cutWork(d, tag)})
 	}
 	return c
 }
@@ -193,7 +193,7 @@ func appendExpiry(b []byte, e Expiry) []byte {
 
 func cutExpiry(d *wire.Decoder) Expiry { return Expiry{d.Int(), d.Uint()} }
 
-func appendEnlisted(b []byte, all []Enlisted) []byte {
+func appendLeaseProofs(b []byte, all []LeaseProof) []byte {
 	b = binary.AppendUvarint(b, uint64(len(all)))
 	for _, e := range all {
 		b = binary.AppendVarint(AppendSpan(appendExpiry(b, e.Expiry), e.Span), e.Known)
@@ -201,9 +201,9 @@ func appendEnlisted(b []byte, all []Enlisted) []byte {
 	return b
 }
 
-func cutEnlisted(d *wire.Decoder) (all []Enlisted) {
+func cutLeaseProofs(d *wire.Decoder) (all []LeaseProof) {
 	for range d.Count(6) {
-		all = append(all, Enlisted{cutExpiry(d), CutSpan(d), d.Int()})
+		all = append(all, LeaseProof{cutExpiry(d), CutSpan(d), d.Int()})
 	}
 	return all
 }

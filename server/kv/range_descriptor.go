@@ -28,10 +28,10 @@ type RangeDescriptor struct {
 	Version   uint64
 }
 
-// A partCommand is a command that only a divided cluster has, or that divides one.
-type partCommand interface {
+// A rangeCommand is a command that only a divided cluster has, or that divides one.
+type rangeCommand interface {
 	Command
-	ofPart()
+	rangeCommand()
 }
 
 // Split gives keys to new groups, each with a store of its own. In a store that is whole it gives away all keys, and
@@ -54,8 +54,8 @@ type Child struct {
 // Steps are commands that the leader of a range has ordered. They are void (ErrStale) in another reign: see
 // LeasePromote. The reply is a BatchReply.
 type Steps struct {
-	Reign uint64
-	Steps []Step
+	LeaderEpoch uint64
+	Steps       []Step
 }
 
 // A Step is one command of Steps.
@@ -71,7 +71,7 @@ type Write struct {
 	// Client names the sender, and has its highest bit set. Seq counts its writes to this group, from 1. The sender
 	// needs none of them up to Done any more.
 	Client, Seq, Done uint64
-	Leases            []Enlisted
+	Leases            []LeaseProof
 	Command           Command // *Put, *DeleteRange, *Txn or *EndLease
 }
 
@@ -92,13 +92,13 @@ type TxnID struct {
 type Prepare struct {
 	ID       TxnID
 	Primary  uint32 // the group that records the decision
-	Leases   []Enlisted
+	Leases   []LeaseProof
 	Compares []Compare
-	Ops      []Numbered // of all branches
+	Ops      []NumberedOp // of all branches
 }
 
-// A Numbered is an operation with its position among those of a whole transaction.
-type Numbered struct {
+// A NumberedOp is an operation with its position among those of a whole transaction.
+type NumberedOp struct {
 	Position int
 	Command  Command // *Put, *DeleteRange, *Range or *EndLease
 }
@@ -182,8 +182,8 @@ type RegisterLeaseSpanReply struct {
 	Ending bool // one of the others has ended, and its keys may still be there
 }
 
-// Enlisted lets a range attach keys to a lease that it does not know yet.
-type Enlisted struct {
+// LeaseProof lets a range attach keys to a lease that it does not know yet.
+type LeaseProof struct {
 	Expiry
 	Span  Span
 	Known int64 // a revision that had passed before the Enlist
@@ -192,18 +192,18 @@ type Enlisted struct {
 // LeaseGone removes a lease from the home group, after all ranges have applied its EndLease.
 type LeaseGone struct{ Expiry }
 
-func (*Split) ofPart()             {}
-func (*Steps) ofPart()             {}
-func (*Write) ofPart()             {}
-func (*EndLease) ofPart()          {}
-func (*Prepare) ofPart()           {}
-func (*Finish) ofPart()            {}
-func (*Assign) ofPart()            {}
-func (*Trim) ofPart()              {}
-func (*Reserve) ofPart()           {}
-func (*SetDirectory) ofPart()      {}
-func (*RegisterLeaseSpan) ofPart() {}
-func (*LeaseGone) ofPart()         {}
+func (*Split) rangeCommand()             {}
+func (*Steps) rangeCommand()             {}
+func (*Write) rangeCommand()             {}
+func (*EndLease) rangeCommand()          {}
+func (*Prepare) rangeCommand()           {}
+func (*Finish) rangeCommand()            {}
+func (*Assign) rangeCommand()            {}
+func (*Trim) rangeCommand()              {}
+func (*Reserve) rangeCommand()           {}
+func (*SetDirectory) rangeCommand()      {}
+func (*RegisterLeaseSpan) rangeCommand() {}
+func (*LeaseGone) rangeCommand()         {}
 
 func (*Vote) reply()                   {}
 func (*Finished) reply()               {}
@@ -213,7 +213,7 @@ func (*RegisterLeaseSpanReply) reply() {}
 type RangeState struct {
 	*RangeDescriptor    // nil: the store is whole, or waits for its first state
 	Members             process.Group
-	Index, Reign        uint64 // of the last entry, and of the one that began the reign
+	Index, LeaderEpoch  uint64 // of the last entry, and of the one that began the reign
 	Revision, Compacted int64
 }
 
@@ -224,11 +224,11 @@ func (s *Store) RangeState() RangeState {
 		return RangeState{}
 	}
 	m := &p.meta
-	return RangeState{m.part, m.state.Group, m.state.Index, m.reign, m.rev, m.compacted}
+	return RangeState{m.desc, m.state.Group, m.state.Index, m.leaderEpoch, m.rev, m.compacted}
 }
 
 // Sharded reports whether the store belongs to a cluster with ranges. Then it answers no read but a Query.
 func (s *Store) Sharded() bool {
 	p := s.pub.Load()
-	return p != nil && p.meta.part != nil
+	return p != nil && p.meta.desc != nil
 }

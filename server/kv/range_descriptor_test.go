@@ -80,7 +80,7 @@ func splitAtM() *Split {
 // step applies one step, and returns its result.
 func (r *rig) step(number int64, c Command) *Result {
 	r.t.Helper()
-	return r.ok(&Steps{Reign: r.RangeState().Reign, Steps: []Step{{number, Encode(c)}}}).Reply.(*BatchReply).Results[0]
+	return r.ok(&Steps{LeaderEpoch: r.RangeState().LeaderEpoch, Steps: []Step{{number, Encode(c)}}}).Reply.(*BatchReply).Results[0]
 }
 
 func (r *rig) stepFails(want error, number int64, c Command) {
@@ -90,7 +90,7 @@ func (r *rig) stepFails(want error, number int64, c Command) {
 	}
 }
 
-func writeOf(seq uint64, c Command, leases ...Enlisted) *Write {
+func writeOf(seq uint64, c Command, leases ...LeaseProof) *Write {
 	return &Write{Client: 1 << 63, Seq: seq, Command: c, Leases: leases}
 }
 
@@ -195,22 +195,22 @@ func TestWriteOnce(t *testing.T) {
 	w := writeOf(1, put("x", "1"))
 	r.stepFails(nil, 10, w)
 	r.stepFails(ErrStale, 10, writeOf(2, put("x", "2")))
-	old := r.RangeState().Reign
+	old := r.RangeState().LeaderEpoch
 	r.ok(&LeasePromote{}, splitAtM())
-	if got := r.do(&Steps{Reign: old}); !errors.Is(got.Err, ErrStale) {
+	if got := r.do(&Steps{LeaderEpoch: old}); !errors.Is(got.Err, ErrStale) {
 		t.Errorf("steps of an earlier reign: %v", got.Err)
 	}
 	// If it were told that the key has moved, the sender would write again there.
 	if got := r.step(11, w); got.Err != nil || got.Revision != 10 {
 		t.Errorf("the same write after a split: %+v", got)
 	}
-	r.lately = lately{}
+	r.stepResults = resultCache{}
 	r.stepFails(ErrDuplicate, 12, w)
 }
 
 func prepareOf(serial uint64, key string) *Prepare {
 	return &Prepare{ID: TxnID{Began: 5, Node: 1, Serial: serial}, Primary: 3,
-		Compares: []Compare{{Key: []byte("read")}}, Ops: []Numbered{{0, put(key, "t")}}}
+		Compares: []Compare{{Key: []byte("read")}}, Ops: []NumberedOp{{0, put(key, "t")}}}
 }
 
 func TestPreparedHoldsItsKeys(t *testing.T) {
@@ -248,7 +248,7 @@ func TestLatePrepareIsRefused(t *testing.T) {
 	r.stepFails(nil, 0, &Finish{ID: p.ID})
 	r.stepFails(ErrAborted, 5, p)
 	r.stepFails(nil, 0, &Trim{Revision: 9, Forget: 6})
-	if b, _ := value(r.pub.Load().engine.DB(), txnKey(partDecided, p.ID)); b != nil {
+	if b, _ := value(r.pub.Load().engine.DB(), txnKey(recordDecision, p.ID)); b != nil {
 		t.Error("the abort is not forgotten")
 	}
 	r.stepFails(ErrAborted, 9, p)
@@ -261,21 +261,21 @@ func TestLeaseEndsInRanges(t *testing.T) {
 	d.home.ok(&LeaseGrant{ID: 7, TTL: 9})
 	r.stepFails(ErrLeaseNotFound, 2, writeOf(1, leased))
 	life := d.home.ok(&RegisterLeaseSpan{IDs: []int64{7, 8}, Span: AllKeys}).Reply.(*RegisterLeaseSpanReply).Alive[0]
-	r.stepFails(ErrLeaseNotFound, 3, writeOf(2, leased, Enlisted{life, Span{End: []byte("y")}, 2}))
+	r.stepFails(ErrLeaseNotFound, 3, writeOf(2, leased, LeaseProof{life, Span{End: []byte("y")}, 2}))
 	d.home.ok(&LeaseRevoke{IDs: []int64{7}})
 	if reply := d.home.ok(&RegisterLeaseSpan{IDs: []int64{7}}).Reply.(*RegisterLeaseSpanReply); !reply.Ending || len(d.home.Ending()) != 1 {
 		t.Fatalf("after the revocation: %+v", reply)
 	}
 	r.stepFails(nil, 4, writeOf(3, &EndLease{life, AllKeys}))
-	r.stepFails(ErrLeaseNotFound, 5, writeOf(4, leased, Enlisted{life, AllKeys, 2})) // it was overtaken
+	r.stepFails(ErrLeaseNotFound, 5, writeOf(4, leased, LeaseProof{life, AllKeys, 2})) // it was overtaken
 	var state bytes.Buffer
 	copyState(t, r, &state)
 	if _, err := r.Stage(&state); err != nil || r.Load() != nil {
 		t.Fatal(err)
 	}
-	r.stepFails(ErrLeaseNotFound, 6, writeOf(5, leased, Enlisted{life, AllKeys, 2})) // also at a new replica
+	r.stepFails(ErrLeaseNotFound, 6, writeOf(5, leased, LeaseProof{life, AllKeys, 2})) // also at a new replica
 	r.stepFails(nil, 0, &Trim{Revision: 6, Forget: 6})
-	r.stepFails(ErrLeaseNotFound, 7, writeOf(6, leased, Enlisted{life, AllKeys, 2})) // and the end is forgotten
+	r.stepFails(ErrLeaseNotFound, 7, writeOf(6, leased, LeaseProof{life, AllKeys, 2})) // and the end is forgotten
 	replaced := d.home.Gone(7)
 	state.Reset()
 	copyState(t, d.home, &state)
@@ -298,9 +298,9 @@ func TestLeaseEndsInRanges(t *testing.T) {
 // A range reads its ended leases once, for the first key that is attached. It has to keep up with later ends.
 func TestLeaseEndsAfterAnotherWasAdmitted(t *testing.T) {
 	r, first, second := newDivided(t).all(), Expiry{7, 3}, Expiry{8, 4}
-	r.stepFails(nil, 2, writeOf(1, &Put{Key: []byte("x"), Lease: first.ID}, Enlisted{first, AllKeys, 1}))
+	r.stepFails(nil, 2, writeOf(1, &Put{Key: []byte("x"), Lease: first.ID}, LeaseProof{first, AllKeys, 1}))
 	r.stepFails(nil, 3, writeOf(2, &EndLease{second, AllKeys}))
-	r.stepFails(ErrLeaseNotFound, 4, writeOf(3, &Put{Key: []byte("y"), Lease: second.ID}, Enlisted{second, AllKeys, 1}))
+	r.stepFails(ErrLeaseNotFound, 4, writeOf(3, &Put{Key: []byte("y"), Lease: second.ID}, LeaseProof{second, AllKeys, 1}))
 }
 
 func TestWithinAgreesWithSpans(t *testing.T) {
@@ -334,7 +334,7 @@ func TestLiarsDoNotDivide(t *testing.T) {
 
 func FuzzPartCodecs(f *testing.F) {
 	life := Expiry{7, 3}
-	for _, c := range []Command{splitAtM(), prepareOf(1, "x"), writeOf(2, put("k", "v"), Enlisted{life, AllKeys, 2}),
+	for _, c := range []Command{splitAtM(), prepareOf(1, "x"), writeOf(2, put("k", "v"), LeaseProof{life, AllKeys, 2}),
 		writeOf(2, &EndLease{life, AllKeys}), &Steps{1, []Step{{5, []byte{1}}, {0, []byte{2}}}}, &Assign{2, onlyVoter},
 		&Finish{TxnID{1, 2, 3}, Decision{4, []int{0, 2}}}, &Trim{2, 1}, &Reserve{9}, &SetDirectory{2, []byte("d")},
 		&RegisterLeaseSpan{[]int64{7}, AllKeys}, &LeaseGone{life}} {

@@ -12,26 +12,26 @@ import (
 
 // The records of table p, which only stores of a divided cluster have, by the second byte of their keys.
 const (
-	partDirectory byte = 'd' //                     version, the directory
-	partEnded     byte = 'e' // lease, granted      revision: the lease has ended in this range
-	partPrepared  byte = 'p' // transaction         number, Prepare
-	partTenancy   byte = 't' // lease               where its keys may be, whether it has ended
-	partDecided   byte = 'x' // transaction         revision to forget it at, Decision
+	recordDirectory  byte = 'd' //                     version, the directory
+	recordLeaseEnded byte = 'e' // lease, granted      revision: the lease has ended in this range
+	recordPrepared   byte = 'p' // transaction         number, Prepare
+	recordLeaseSpans byte = 't' // lease               where its keys may be, whether it has ended
+	recordDecision   byte = 'x' // transaction         revision to forget it at, Decision
 )
 
-var keyDirectory = []byte{tablePart, partDirectory}
+var keyDirectory = []byte{tableRange, recordDirectory}
 
-func txnKey(kind byte, id TxnID) []byte { return id.append([]byte{tablePart, kind}) }
+func txnKey(kind byte, id TxnID) []byte { return id.append([]byte{tableRange, kind}) }
 
-func endedKey(e Expiry) []byte { return appendExpiry([]byte{tablePart, partEnded}, e) }
+func endedKey(e Expiry) []byte { return appendExpiry([]byte{tableRange, recordLeaseEnded}, e) }
 
-func tenancyKey(lease int64) []byte {
-	return binary.AppendVarint([]byte{tablePart, partTenancy}, lease)
+func leaseSpansKey(lease int64) []byte {
+	return binary.AppendVarint([]byte{tableRange, recordLeaseSpans}, lease)
 }
 
-// eachPart calls f with the records of one kind.
-func eachPart(r pebble.Reader, kind byte, f func(k, v []byte) error) error {
-	return each(r, []byte{tablePart, kind}, []byte{tablePart, kind + 1}, f)
+// eachRangeRecord calls f with the records of one kind.
+func eachRangeRecord(r pebble.Reader, kind byte, f func(k, v []byte) error) error {
+	return each(r, []byte{tableRange, kind}, []byte{tableRange, kind + 1}, f)
 }
 
 // append appends what the meta record has of p.
@@ -40,7 +40,7 @@ func (p *RangeDescriptor) append(b []byte) []byte {
 	return binary.AppendVarint(AppendIDs(b, p.Wanted), p.Forgotten)
 }
 
-func cutPart(d *wire.Decoder) *RangeDescriptor {
+func cutRangeDescriptor(d *wire.Decoder) *RangeDescriptor {
 	return &RangeDescriptor{Group: CutGroupNumber(d), Epoch: d.Uint(), Span: CutSpan(d).clone(), Wanted: CutIDs(d),
 		Forgotten: d.Int()}
 }
@@ -54,7 +54,7 @@ func cutPrepared(b []byte) (*Prepared, error) {
 	d.Require(d.Byte() == tagPrepare)
 	p := &Prepared{Prepare: *cutPrepare(&d), Above: above}
 	if !d.Done() {
-		return nil, errStored
+		return nil, errMalformed
 	}
 	p.locks = footprintOfPrepare(&p.Prepare)
 	return p, nil
@@ -68,70 +68,70 @@ func (t *LeaseSpans) record() []byte {
 	return b
 }
 
-func cutTenancy(b []byte) (LeaseSpans, error) {
+func cutLeaseSpans(b []byte) (LeaseSpans, error) {
 	d := wire.Decoder{B: b}
 	t := LeaseSpans{Expiry: cutExpiry(&d), Ending: d.Flags(1) != 0}
 	for range d.Count(3) {
 		t.Spans = append(t.Spans, CutSpan(&d).clone())
 	}
 	if !d.Done() {
-		return t, errStored
+		return t, errMalformed
 	}
 	return t, nil
 }
 
-// checkPart is checkRecord for table p.
-func checkPart(k, v []byte) (err error) {
+// checkRangeRecord is checkRecord for table p.
+func checkRangeRecord(k, v []byte) (err error) {
 	if len(k) < 2 {
-		return errStored
+		return errMalformed
 	}
 	d := wire.Decoder{B: v}
 	switch k[1] {
-	case partPrepared:
+	case recordPrepared:
 		_, err = cutPrepared(v)
 		return err
-	case partTenancy:
-		_, err = cutTenancy(v)
+	case recordLeaseSpans:
+		_, err = cutLeaseSpans(v)
 		return err
-	case partDirectory:
+	case recordDirectory:
 		d.Uint()
 		d.Bytes()
-	case partEnded:
+	case recordLeaseEnded:
 		d.Int()
-	case partDecided:
+	case recordDecision:
 		d.Int()
 		cutDecision(&d)
 	default:
-		return errStored
+		return errMalformed
 	}
 	if !d.Done() {
-		return errStored
+		return errMalformed
 	}
 	return nil
 }
 
-// readPart adds to an inventory what table p has.
-func readPart(r pebble.Reader, in *inventory) error {
-	p := in.meta.part
+// readRangeRecords adds to an inventory what table p has.
+func readRangeRecords(r pebble.Reader, in *loadedState) error {
+	p := in.meta.desc
 	if p == nil {
 		return nil
 	}
-	in.tenancies = make(map[int64]LeaseSpans)
+	in.leaseSpans = make(map[int64]LeaseSpans)
 	// The decisions are not read: they can be many.
-	err := each(r, []byte{tablePart}, []byte{tablePart, partDecided}, func(k, v []byte) error {
-		if err := checkPart(k, v); err != nil {
+	err := each(r, []byte{tableRange}, []byte{tableRange, recordDecision}, func(k, v []byte) error {
+		if err := checkRangeRecord(k, v); err != nil {
 			return err
 		}
 		switch k[1] {
-		case partDirectory:
+		case recordDirectory:
 			d := wire.Decoder{B: bytes.Clone(v)}
 			p.Version, p.Directory = d.Uint(), d.Bytes()
-		case partPrepared:
+		case recordPrepared:
 			t, _ := cutPrepared(bytes.Clone(v)) // it was checked
 			p.Prepared = append(p.Prepared, t)
-		case partTenancy:
-			t, _ := cutTenancy(v)
-			in.tenancies[t.ID] = t
+		case recordLeaseSpans:
+			t, _ := cutLeaseSpans(v)
+			in.leaseSpans[t.ID] = t
 		}
 		return nil
 	})

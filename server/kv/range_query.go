@@ -55,10 +55,10 @@ const answerBytes = 1 << 20
 // serves returns ErrMoved if q has keys of another range, and ErrLocked if a prepared transaction may change what q
 // reads.
 func (m *meta) serves(q *Query) error {
-	if m.part == nil || !m.part.Span.Covers(q.Span) {
+	if m.desc == nil || !m.desc.Span.Covers(q.Span) {
 		return ErrMoved
 	}
-	for _, t := range m.part.Prepared {
+	for _, t := range m.desc.Prepared {
 		if t.Above < q.At && slices.ContainsFunc(t.locks.writes, q.Span.Meets) {
 			return ErrLocked
 		}

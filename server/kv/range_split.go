@@ -12,18 +12,18 @@ import (
 	"althing/server/kv/engine"
 )
 
-// mayDivide returns why a Divide is not possible.
-func (m *meta) mayDivide(c *Split) error {
+// checkSplit returns why a Divide is not possible.
+func (m *meta) checkSplit(c *Split) error {
 	all, epoch := AllKeys, uint64(0)
-	if m.part != nil {
-		all, epoch = m.part.Span, m.part.Epoch
+	if m.desc != nil {
+		all, epoch = m.desc.Span, m.desc.Epoch
 	}
 	switch {
-	case c.Epoch != epoch+1 || m.part != nil && m.part.Group == MetaGroup:
+	case c.Epoch != epoch+1 || m.desc != nil && m.desc.Group == MetaGroup:
 		return ErrStale
-	case m.part != nil && len(m.part.Prepared) > 0:
+	case m.desc != nil && len(m.desc.Prepared) > 0:
 		return ErrLocked
-	case !all.Covers(c.Keep) || m.part == nil && !c.Keep.Empty():
+	case !all.Covers(c.Keep) || m.desc == nil && !c.Keep.Empty():
 		return ErrCommand
 	}
 	for _, child := range c.Children {
@@ -35,9 +35,9 @@ func (m *meta) mayDivide(c *Split) error {
 	return nil
 }
 
-// divides returns the command of an entry if it is a Divide.
-func divides(e *process.Entry) *Split {
-	if b := e.Req.Cmd; e.Req.Kind != process.Command || len(b) < 2 || b[1] != tagDivide {
+// splitOf returns the command of an entry if it is a Divide.
+func splitOf(e *process.Entry) *Split {
+	if b := e.Req.Cmd; e.Req.Kind != process.Command || len(b) < 2 || b[1] != tagSplit {
 		return nil
 	}
 	c, _ := Decode(e.Req.Cmd) // the writer says what is wrong with it
@@ -45,10 +45,10 @@ func divides(e *process.Entry) *Split {
 	return d
 }
 
-// divide applies an entry with a Divide that is possible. Each new state, this store's own too, begins as links to the
+// split applies an entry with a Divide that is possible. Each new state, this store's own too, begins as links to the
 // files of the present one. This store's marker moves last: after a crash before that, the entry is applied again, and
 // finds the children that were made.
-func (s *Store) divide(e *process.Entry, c *Split) error {
+func (s *Store) split(e *process.Entry, c *Split) error {
 	from := s.pub.Load().engine
 	if err := from.DB().Flush(); err != nil {
 		return err
@@ -64,18 +64,18 @@ func (s *Store) divide(e *process.Entry, c *Split) error {
 	}
 	m := s.meta
 	m.state.Index, m.state.Epoch = e.Index, e.Epoch
-	m.part = s.meta.partOf(MetaGroup, c.Keep, c.Epoch, nil)
-	if was := s.meta.part; was != nil {
-		m.part.Group, m.part.Wanted = was.Group, was.Wanted
+	m.desc = s.meta.newDescriptor(MetaGroup, c.Keep, c.Epoch, nil)
+	if was := s.meta.desc; was != nil {
+		m.desc.Group, m.desc.Wanted = was.Group, was.Wanted
 	}
 	s.unstage()
-	number := s.place.Number() + 1
-	next, err := s.fork(from, s.place.Path(number), m, func(b *pebble.Batch) error { return s.makeHome(b, c) })
+	number := s.dir.Number() + 1
+	next, err := s.fork(from, s.dir.Path(number), m, func(b *pebble.Batch) error { return s.initMetaGroup(b, c) })
 	if err != nil {
 		return err
 	}
-	in, err := readInventory(next.DB())
-	if err = errors.Join(err, s.place.Sync()); err != nil {
+	in, err := loadState(next.DB())
+	if err = errors.Join(err, s.dir.Sync()); err != nil {
 		next.Release()
 		return err
 	}
@@ -83,31 +83,31 @@ func (s *Store) divide(e *process.Entry, c *Split) error {
 	return s.Load()
 }
 
-// partOf returns a part that remembers what m does.
-func (m *meta) partOf(group uint32, span Span, epoch uint64, wanted []process.ID) *RangeDescriptor {
+// newDescriptor returns a part that remembers what m does.
+func (m *meta) newDescriptor(group uint32, span Span, epoch uint64, wanted []process.ID) *RangeDescriptor {
 	p := &RangeDescriptor{Group: group, Span: span, Epoch: epoch, Wanted: wanted}
-	if m.part != nil {
-		p.Forgotten = m.part.Forgotten
+	if m.desc != nil {
+		p.Forgotten = m.desc.Forgotten
 	}
 	return p
 }
 
-// makeHome adds what the home group has, if a whole store becomes that. Its leases may have keys anywhere.
-func (s *Store) makeHome(b *pebble.Batch, c *Split) error {
-	if s.meta.part != nil {
+// initMetaGroup adds what the home group has, if a whole store becomes that. Its leases may have keys anywhere.
+func (s *Store) initMetaGroup(b *pebble.Batch, c *Split) error {
+	if s.meta.desc != nil {
 		return nil
 	}
 	err := b.Set(keyDirectory, directoryRecord(1, c.Directory), nil)
 	for id, l := range s.leases {
 		t := LeaseSpans{Expiry: Expiry{id, l.Granted}, Spans: []Span{AllKeys}}
-		err = errors.Join(err, b.Set(tenancyKey(id), t.record(), nil))
+		err = errors.Join(err, b.Set(leaseSpansKey(id), t.record(), nil))
 	}
 	return err
 }
 
 // makeChild makes the store of a new group in a directory, unless that has one.
 func (s *Store) makeChild(from *engine.State, c Child, epoch uint64, dir string) (err error) {
-	p, err := engine.OpenDataDir(s.opts.FS, dir, partVersion, formatVersion)
+	p, err := engine.OpenDataDir(s.opts.FS, dir, shardedVersion, formatVersion)
 	if err != nil {
 		return err
 	}
@@ -117,11 +117,11 @@ func (s *Store) makeChild(from *engine.State, c Child, epoch uint64, dir string)
 	}
 	// As in a store that is founded, the state counts as the first entry.
 	m := meta{state: process.State{Index: 1, Epoch: 1}, rev: s.meta.rev, compacted: s.meta.compacted,
-		written: s.meta.written, access: auth.New(), part: s.meta.partOf(c.Group, c.Span, epoch, c.Voters)}
-	m.regroup(process.Group{Voters: c.Voters})
+		written: s.meta.written, access: auth.New(), desc: s.meta.newDescriptor(c.Group, c.Span, epoch, c.Voters)}
+	m.setGroup(process.Group{Voters: c.Voters})
 	e, err := s.fork(from, p.Path(1), m, func(b *pebble.Batch) error {
 		// Sessions stay with the parent: a sender asks the same group until that says what became of a write.
-		drop := []byte{tableMember, tableRole, tableSession, tableSigner, tableStanding, tableUser}
+		drop := []byte{tableMember, tableRole, tableSession, tableSigner, tableAttestation, tableUser}
 		if c.Span.Empty() {
 			drop = append(drop, tableLease)
 		}
@@ -159,7 +159,7 @@ func (s *Store) fork(from *engine.State, dir string, m meta, more func(*pebble.B
 	}
 	b := e.DB().NewBatch()
 	defer b.Close()
-	span := m.part.Span
+	span := m.desc.Span
 	if span.Empty() {
 		err = dropTables(b, tableAttach, tableData, tableEvent)
 	} else {

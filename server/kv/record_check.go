@@ -15,7 +15,7 @@ import (
 // writes: what comes from elsewhere is looked at before it is believed.
 func checkRecord(k, v []byte) error {
 	if len(k) == 0 {
-		return errStored
+		return errMalformed
 	}
 	wide := len(k) == 9 // a table and a number of eight bytes
 	var id uint64
@@ -31,7 +31,7 @@ func checkRecord(k, v []byte) error {
 		return checkData(k, v)
 	case tableEvent:
 		if wide && id <= math.MaxInt64 {
-			_, err := cutLogged(v, int64(id))
+			_, err := cutLogEvents(v, int64(id))
 			return err
 		}
 	case tableLease:
@@ -50,18 +50,18 @@ func checkRecord(k, v []byte) error {
 		}
 	case tableSigner:
 		if len(k) == 1+len(signing.Public{}) {
-			_, err := cutNumbers(v)
+			_, err := cutUsedNumbers(v)
 			return err
 		}
-	case tableStanding:
+	case tableAttestation:
 		if len(k) == 1+len(signing.Public{}) {
-			_, err := cutStanding(v)
+			_, err := cutAttestations(v)
 			return err
 		}
 	case tableMeta:
 		return checkMeta(k, v)
-	case tablePart:
-		return checkPart(k, v)
+	case tableRange:
+		return checkRangeRecord(k, v)
 	case tableUser:
 		_, err := auth.ReadUser(string(k[1:]), v)
 		return err
@@ -69,18 +69,18 @@ func checkRecord(k, v []byte) error {
 		_, err := auth.ReadRole(string(k[1:]), v)
 		return err
 	}
-	return errStored
+	return errMalformed
 }
 
 func checkData(k, v []byte) error {
 	_, suffix, ok := cutKey(nil, k[1:])
 	if !ok || len(suffix) != suffixSize || suffix[8] > 1 {
-		return errStored
+		return errMalformed
 	}
 	_, rev, tombstone := cutSuffix(suffix)
 	switch {
 	case rev < 1 || tombstone && len(v) > 0:
-		return errStored
+		return errMalformed
 	case tombstone:
 		return nil
 	}
@@ -91,7 +91,7 @@ func checkSession(id uint64, v []byte) error {
 	var t session.Table
 	rest, err := t.LoadClient(v)
 	if err != nil || len(rest) > 0 || !slices.Equal(t.Clients(), []uint64{id}) {
-		return errStored
+		return errMalformed
 	}
 	return nil
 }
@@ -104,7 +104,7 @@ func checkMeta(k, v []byte) error {
 	case bytes.Equal(k, keySwept):
 		_, err = cutSwept(v)
 	default:
-		err = errStored
+		err = errMalformed
 	}
 	return err
 }

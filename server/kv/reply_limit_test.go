@@ -99,8 +99,8 @@ func TestLargeReadsAreAnswered(t *testing.T) {
 }
 
 func TestKeptResultsAreBounded(t *testing.T) {
-	var l lately
-	for seq, bytes := range []int64{latelyBytes / 2, latelyBytes / 2, latelyBytes + 1, 1} {
+	var l resultCache
+	for seq, bytes := range []int64{resultCacheBytes / 2, resultCacheBytes / 2, resultCacheBytes + 1, 1} {
 		l.add([]stepSlot{{seq: uint64(seq)}})
 		l.trim(bytes)
 	}

@@ -7,7 +7,7 @@ func (s *Store) InUse() int64 {
 	if p == nil {
 		return 0
 	}
-	if p.meta.part == nil {
+	if p.meta.desc == nil {
 		return int64(p.meta.written - min(p.meta.written, s.freed.Load()))
 	}
 	if surplus := s.surplus.Load(); surplus != nil {

@@ -30,12 +30,12 @@ import (
 // varints, the key and the value. The checksum goes on over all blocks up to
 // this one, so that none can be missing, or the end.
 const (
-	imageMagic = "althing kv image"
-	// imageBlock is when a block is closed: a write or two each.
-	imageBlock = 256 << 10
-	// imageBlockMost bounds a block: one record can be large, for the event log
+	snapshotMagic = "althing kv image"
+	// snapshotBlockBytes is when a block is closed: a write or two each.
+	snapshotBlockBytes = 256 << 10
+	// maxSnapshotBlockBytes bounds a block: one record can be large, for the event log
 	// has all the keys of one revision in one.
-	imageBlockMost = 1 << 30
+	maxSnapshotBlockBytes = 1 << 30
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -43,12 +43,12 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // crc goes on with a checksum.
 func crc(sum uint32, b []byte) uint32 { return crc32.Update(sum, castagnoli, b) }
 
-// An image is the state as of one moment, for as long as it is not closed.
-type image struct {
-	e     *engine.State
-	given *frontier
-	snap  *pebble.Snapshot
-	meta  meta
+// An storeSnapshot is the state as of one moment, for as long as it is not closed.
+type storeSnapshot struct {
+	e       *engine.State
+	garbage *garbageHashCache
+	snap    *pebble.Snapshot
+	meta    meta
 }
 
 func (s *Store) Image() (process.Image, error) {
@@ -56,7 +56,7 @@ func (s *Store) Image() (process.Image, error) {
 	if err != nil {
 		return nil, err
 	}
-	i := &image{e: p.engine, given: p.given, snap: p.engine.DB().NewSnapshot()}
+	i := &storeSnapshot{e: p.engine, garbage: p.garbage, snap: p.engine.DB().NewSnapshot()}
 	b, err := value(i.snap, keyMeta) // the snapshot may be newer than p
 	m, cutErr := cutMeta(b)
 	if err = errors.Join(err, cutErr); err != nil {
@@ -66,21 +66,21 @@ func (s *Store) Image() (process.Image, error) {
 	return i, nil
 }
 
-func (i *image) State() process.State { return i.meta.state }
+func (i *storeSnapshot) State() process.State { return i.meta.state }
 
-func (i *image) Close() error {
+func (i *storeSnapshot) Close() error {
 	defer i.e.Release()
 	return i.snap.Close()
 }
 
-func (i *image) WriteTo(to io.Writer) (int64, error) {
+func (i *storeSnapshot) WriteTo(to io.Writer) (int64, error) {
 	w := &blockWriter{to: to}
-	w.write(append([]byte(imageMagic), formatVersion))
+	w.write(append([]byte(snapshotMagic), formatVersion))
 	err := i.each(func(k, v []byte) error {
 		w.block = binary.AppendUvarint(w.block, uint64(len(k)))
 		w.block = binary.AppendUvarint(w.block, uint64(len(v)))
 		w.block = append(append(w.block, k...), v...)
-		if len(w.block) >= imageBlock {
+		if len(w.block) >= snapshotBlockBytes {
 			w.flush()
 		}
 		return w.err
@@ -96,8 +96,8 @@ func (i *image) WriteTo(to io.Writer) (int64, error) {
 }
 
 // each calls f with the records that an image has. It tells the sweeper of another store that nothing is left to do.
-func (i *image) each(f func(k, v []byte) error) error {
-	var age ripeness
+func (i *storeSnapshot) each(f func(k, v []byte) error) error {
+	var age garbageTracker
 	var size uint64
 	return each(i.snap, nil, nil, func(k, v []byte) error {
 		switch {
@@ -134,7 +134,7 @@ func (w *blockWriter) write(b []byte) {
 }
 
 func (w *blockWriter) flush() {
-	if len(w.block) > imageBlockMost {
+	if len(w.block) > maxSnapshotBlockBytes {
 		w.err = errors.Join(w.err, fmt.Errorf("block of %d bytes: %w", len(w.block), ErrImage))
 	}
 	var head [8]byte
@@ -150,7 +150,7 @@ func (w *blockWriter) flush() {
 type staged struct {
 	number uint64
 	e      *engine.State
-	in     *inventory
+	in     *loadedState
 }
 
 // Stage implements process.Machine. Bytes that are no image, or one that no
@@ -164,8 +164,8 @@ func (s *Store) Stage(r io.Reader) (process.State, error) {
 		return process.State{}, ErrClosed
 	}
 	s.unstage()
-	number := s.place.Number() + 1
-	dir := s.place.Path(number)
+	number := s.dir.Number() + 1
+	dir := s.dir.Path(number)
 	if err := s.opts.FS.RemoveAll(dir); err != nil {
 		return process.State{}, fmt.Errorf("make room for an image: %w", err)
 	}
@@ -175,9 +175,9 @@ func (s *Store) Stage(r io.Reader) (process.State, error) {
 	}
 	s.opts.Metrics.Loading.Set(1)
 	defer s.opts.Metrics.Loading.Set(0)
-	in, err := s.takeIn(e, r)
+	in, err := s.readSnapshot(e, r)
 	if err == nil {
-		err = s.place.Sync()
+		err = s.dir.Sync()
 	}
 	if err != nil {
 		e.Doom()
@@ -208,8 +208,8 @@ func (s *Store) Load() error {
 	if s.staged == nil {
 		return errors.New("load: no image is staged")
 	}
-	if s.staged.in.meta.part != nil { // so that an earlier release says why it cannot open the store
-		if err := s.place.SetVersion(partVersion); err != nil {
+	if s.staged.in.meta.desc != nil { // so that an earlier release says why it cannot open the store
+		if err := s.dir.SetVersion(shardedVersion); err != nil {
 			return err
 		}
 	}
@@ -218,7 +218,7 @@ func (s *Store) Load() error {
 			return err
 		}
 	}
-	if err := s.place.Move(s.staged.number); err != nil {
+	if err := s.dir.Move(s.staged.number); err != nil {
 		return err
 	}
 	s.sweeper.stop()
@@ -227,12 +227,12 @@ func (s *Store) Load() error {
 	return nil
 }
 
-// takeIn reads an image into an empty state, and makes it durable.
-func (s *Store) takeIn(e *engine.State, r io.Reader) (*inventory, error) {
+// readSnapshot reads an image into an empty state, and makes it durable.
+func (s *Store) readSnapshot(e *engine.State, r io.Reader) (*loadedState, error) {
 	began := time.Now()
-	in := &imageReader{from: bufio.NewReader(r), e: e, garbage: never}
+	in := &snapshotReader{from: bufio.NewReader(r), e: e, garbage: never}
 	if s.opts.Digest {
-		in.content = newContent()
+		in.recordHash = newRecordHash()
 	}
 	if err := in.header(); err != nil {
 		return nil, err
@@ -259,8 +259,8 @@ func (s *Store) takeIn(e *engine.State, r io.Reader) (*inventory, error) {
 }
 
 // end looks at the whole of what was read, and adds what only this replica stores.
-func (r *imageReader) end() (*inventory, error) {
-	found, err := readInventory(r.e.DB())
+func (r *snapshotReader) end() (*loadedState, error) {
+	found, err := loadState(r.e.DB())
 	if err != nil {
 		return nil, errors.Join(ErrImage, err)
 	}
@@ -275,16 +275,16 @@ func (r *imageReader) end() (*inventory, error) {
 		found.swept = found.meta.sweptAll(r.size)
 		err = r.e.DB().Set(keySwept, found.swept.append(nil), pebble.NoSync)
 	}
-	if r.content == nil || err != nil {
+	if r.recordHash == nil || err != nil {
 		return found, err
 	}
-	found.content, found.removed = r.content, new(lthash.Hash)
-	found.digest = digestOf(&r.content.hash, &found.meta)
+	found.recordHash, found.removed = r.recordHash, new(lthash.Hash)
+	found.digest = digestOf(&r.recordHash.hash, &found.meta)
 	return found, found.saveHashes(r.e)
 }
 
 // checkAttached makes sure that what a lease is said to hold is there.
-func checkAttached(db *pebble.DB, in *inventory) error {
+func checkAttached(db *pebble.DB, in *loadedState) error {
 	v := &view{r: db, rev: in.meta.rev}
 	return eachOf(db, tableAttach, func(k, _ []byte) error {
 		id := int64(binary.BigEndian.Uint64(k[1:]))
@@ -299,7 +299,7 @@ func checkAttached(db *pebble.DB, in *inventory) error {
 	})
 }
 
-type imageReader struct {
+type snapshotReader struct {
 	from   *bufio.Reader
 	e      *engine.State
 	sum    uint32
@@ -307,34 +307,34 @@ type imageReader struct {
 	newest int64  // revision of a version or a change
 	block  bytes.Buffer
 
-	age     ripeness
-	garbage int64    // the least revision at which a compaction would have given up any of it
-	size    uint64   // of all versions
-	content *content // nil: no digest is wanted
+	age        garbageTracker
+	garbage    int64       // the least revision at which a compaction would have given up any of it
+	size       uint64      // of all versions
+	recordHash *recordHash // nil: no digest is wanted
 }
 
-func (r *imageReader) header() error {
-	var b [len(imageMagic) + 1]byte
+func (r *snapshotReader) header() error {
+	var b [len(snapshotMagic) + 1]byte
 	if _, err := io.ReadFull(r.from, b[:]); err != nil {
 		return fmt.Errorf("read header: %w", errors.Join(ErrImage, err))
 	}
-	if string(b[:len(imageMagic)]) != imageMagic {
+	if string(b[:len(snapshotMagic)]) != snapshotMagic {
 		return ErrImage
 	}
-	if v := b[len(imageMagic)]; v != formatVersion {
+	if v := b[len(snapshotMagic)]; v != formatVersion {
 		return fmt.Errorf("image of version %d: %w", v, ErrFormat)
 	}
 	return nil
 }
 
 // nextBlock takes in one block; more is false of the last, which is empty.
-func (r *imageReader) nextBlock() (more bool, err error) {
+func (r *snapshotReader) nextBlock() (more bool, err error) {
 	var head [8]byte
 	if _, err := io.ReadFull(r.from, head[:]); err != nil {
 		return false, fmt.Errorf("read block: %w", errors.Join(ErrImage, err))
 	}
 	size := binary.BigEndian.Uint32(head[:])
-	if size > imageBlockMost {
+	if size > maxSnapshotBlockBytes {
 		return false, fmt.Errorf("block of %d bytes: %w", size, ErrImage)
 	}
 	r.block.Reset()
@@ -359,7 +359,7 @@ func (r *imageReader) nextBlock() (more bool, err error) {
 	return true, b.Commit(pebble.NoSync)
 }
 
-func (r *imageReader) record(d *wire.Decoder, b *pebble.Batch) error {
+func (r *snapshotReader) record(d *wire.Decoder, b *pebble.Batch) error {
 	keySize, valueSize := d.Uint(), d.Uint()
 	left := uint64(len(d.B))
 	if d.Bad || keySize > left || valueSize > left-keySize {
@@ -376,7 +376,7 @@ func (r *imageReader) record(d *wire.Decoder, b *pebble.Batch) error {
 	}
 	r.garbage = min(r.garbage, r.age.next(k))
 	if k[0] != tableMeta {
-		r.content.insert(k, v)
+		r.recordHash.insert(k, v)
 	}
 	switch k[0] {
 	case tableData:

@@ -226,9 +226,9 @@ func TestHostileImages(t *testing.T) {
 		refuse(fmt.Sprintf("bit of %d", n), broken)
 	}
 	refuse("cut before the end", img[:len(img)-8])
-	huge := append([]byte(imageMagic), formatVersion, 0x3f, 255, 255, 255, 0, 0, 0, 0)
+	huge := append([]byte(snapshotMagic), formatVersion, 0x3f, 255, 255, 255, 0, 0, 0, 0)
 	refuse("a gigabyte promised", huge)
-	huge[len(imageMagic)+1] = 255
+	huge[len(snapshotMagic)+1] = 255
 	refuse("four gigabytes promised", huge)
 
 	good := func() records {
@@ -236,7 +236,7 @@ func TestHostileImages(t *testing.T) {
 			{attachKey(5, []byte("k")), nil},
 			{appendDataKey(nil, []byte("k"), 3, false),
 				appendData(nil, &KeyValue{Create: 3, Mod: 3, Version: 1, Lease: 5})},
-			{eventKey(3), appendLogged(nil, &logged{key: []byte("k")})},
+			{eventKey(3), appendLogEvent(nil, &logEvent{key: []byte("k")})},
 			{id64(tableLease, 5), appendLease(nil, &Lease{ID: 5, TTL: 9, Granted: 1})},
 			{keyMeta, (&meta{rev: 3, compacted: 1}).append(nil)},
 			{keySwept, swept{rev: 1}.append(nil)},
@@ -285,7 +285,7 @@ func TestHostileImages(t *testing.T) {
 func forge(rs records) []byte {
 	var b bytes.Buffer
 	w := &blockWriter{to: &b}
-	w.write(append([]byte(imageMagic), formatVersion))
+	w.write(append([]byte(snapshotMagic), formatVersion))
 	for _, r := range rs {
 		w.block = binary.AppendUvarint(w.block, uint64(len(r[0])))
 		w.block = binary.AppendUvarint(w.block, uint64(len(r[1])))
@@ -302,12 +302,12 @@ func FuzzStage(f *testing.F) {
 	r := newRig(f)
 	r.ok(put("a", "1"), &LeaseGrant{ID: 3, TTL: 5}, &Put{Key: []byte("b"), Lease: 3}, del("a"), &Compact{Revision: 3})
 	img := r.image()
-	f.Add(img[len(imageMagic)+9:])
+	f.Add(img[len(snapshotMagic)+9:])
 	to := newRig(f)
 	f.Fuzz(func(t *testing.T, payload []byte) {
 		var b bytes.Buffer
 		w := &blockWriter{to: &b, block: bytes.Clone(payload)}
-		w.write(append([]byte(imageMagic), formatVersion))
+		w.write(append([]byte(snapshotMagic), formatVersion))
 		w.flush()
 		if len(payload) > 0 {
 			w.flush()

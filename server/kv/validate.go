@@ -36,7 +36,7 @@ func Validate(c Command, maxOps int) error {
 		if err := c.check(); err != nil {
 			return err
 		}
-		var w written
+		var w writeSet
 		return c.collect(&w)
 	case Op:
 		return checkOp(c)
@@ -106,15 +106,15 @@ func (t *Txn) check() error {
 
 // countOps bounds the longest list of a transaction, and what that leaves is
 // the bound of those within it.
-func (t *Txn) countOps(most int) error {
-	most -= max(len(t.Compare), len(t.Then), len(t.Else))
-	if most < 0 {
+func (t *Txn) countOps(limit int) error {
+	limit -= max(len(t.Compare), len(t.Then), len(t.Else))
+	if limit < 0 {
 		return ErrTooManyOps
 	}
 	for _, ops := range [...][]Op{t.Then, t.Else} {
 		for _, o := range ops {
 			if in, ok := o.(*Txn); ok {
-				if err := in.countOps(most); err != nil {
+				if err := in.countOps(limit); err != nil {
 					return err
 				}
 			}
@@ -123,18 +123,18 @@ func (t *Txn) countOps(most int) error {
 	return nil
 }
 
-// written is what one way through a transaction puts and deletes. A put may
+// writeSet is what one way through a transaction puts and deletes. A put may
 // meet neither a second put nor a delete: their order would decide, and
 // clients are not to think about that.
-type written struct {
+type writeSet struct {
 	puts    [][]byte
 	deletes []Span
 }
 
 // collect adds what t writes to w. Of the two branches only one is ever done,
 // so they may repeat each other, but not what surrounds them.
-func (t *Txn) collect(w *written) error {
-	var then, els written
+func (t *Txn) collect(w *writeSet) error {
+	var then, els writeSet
 	if err := collectOps(t.Then, &then); err != nil {
 		return err
 	}
@@ -152,7 +152,7 @@ func (t *Txn) collect(w *written) error {
 	return nil
 }
 
-func collectOps(ops []Op, w *written) error {
+func collectOps(ops []Op, w *writeSet) error {
 	for _, o := range ops {
 		switch o := o.(type) {
 		case *Put:
@@ -180,16 +180,16 @@ func collectOps(ops []Op, w *written) error {
 	return nil
 }
 
-func (w *written) sort() { slices.SortFunc(w.puts, bytes.Compare) }
+func (w *writeSet) sort() { slices.SortFunc(w.puts, bytes.Compare) }
 
-func (w *written) add(v *written) {
+func (w *writeSet) add(v *writeSet) {
 	w.puts = append(w.puts, v.puts...)
 	w.deletes = append(w.deletes, v.deletes...)
 	w.sort()
 }
 
 // meets returns ErrDuplicateKey if a put of one is a put or delete of the other.
-func (w *written) meets(v *written) error {
+func (w *writeSet) meets(v *writeSet) error {
 	for _, k := range v.puts {
 		if _, found := slices.BinarySearchFunc(w.puts, k, bytes.Compare); found {
 			return ErrDuplicateKey
@@ -202,7 +202,7 @@ func (w *written) meets(v *written) error {
 }
 
 // crosses returns ErrDuplicateKey if a put of w is within one of the deletes.
-func (w *written) crosses(deletes []Span) error {
+func (w *writeSet) crosses(deletes []Span) error {
 	for _, d := range deletes {
 		i, _ := slices.BinarySearchFunc(w.puts, d.First, bytes.Compare)
 		if i < len(w.puts) && d.has(w.puts[i]) {

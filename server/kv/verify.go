@@ -23,7 +23,7 @@ func (s *Store) Verify(ctx context.Context, bytesPerSecond int64) error {
 		return err
 	}
 	defer p.engine.Release()
-	err = p.engine.Reread(ctx, s.disk, s.place.Check(), func(ctx context.Context, r pebble.Reader) error {
+	err = p.engine.Reread(ctx, s.disk, s.dir.Check(), func(ctx context.Context, r pebble.Reader) error {
 		return verify(ctx, r, &engine.Pace{PerSecond: bytesPerSecond}, s.opts.Digest)
 	})
 	damaged := errors.Is(err, ErrDamaged)
@@ -37,7 +37,7 @@ func (s *Store) Verify(ctx context.Context, bytesPerSecond int64) error {
 }
 
 func verify(ctx context.Context, r pebble.Reader, pace *engine.Pace, digest bool) error {
-	m, swept, err := readPlace(r)
+	m, swept, err := readProgress(r)
 	if err != nil {
 		return unreadable(err)
 	}
@@ -58,7 +58,7 @@ func verify(ctx context.Context, r pebble.Reader, pace *engine.Pace, digest bool
 		}
 		return pace.Read(ctx, len(k)+len(v))
 	})
-	if inUse := m.written - swept.freed; err == nil && size != inUse && m.part == nil {
+	if inUse := m.written - swept.freed; err == nil && size != inUse && m.desc == nil {
 		err = fmt.Errorf("%w: as of entry %d it has %d bytes of keys and values, and not %d", ErrDamaged,
 			m.state.Index, size, inUse)
 	}

@@ -108,7 +108,7 @@ func TestVerifyFindsDamage(t *testing.T) {
 		t.Fatal(err)
 	}
 	tried := map[string]bool{}
-	dir := r.place.Path(1)
+	dir := r.dir.Path(1)
 	names, err := fs.List(dir)
 	if err != nil {
 		t.Fatal(err)

@@ -37,7 +37,7 @@ type EventLog interface {
 
 // Changed returns the current revision, and a channel that is closed when
 // there is a later one, or another state was loaded.
-func (s *Store) Changed() (rev int64, later <-chan struct{}) { return s.changed.now() }
+func (s *Store) Changed() (rev int64, later <-chan struct{}) { return s.changed.get() }
 
 // Events returns what changed in the revisions from..to, both included, and
 // the revision to ask for next: all that a watcher has to remember. It stops
@@ -48,7 +48,7 @@ func (s *Store) Events(from, to int64, maxBytes int) (cs []Change, next int64, e
 	if p == nil {
 		return nil, from, ErrClosed
 	}
-	if p.meta.part != nil {
+	if p.meta.desc != nil {
 		return nil, from, ErrDivided
 	}
 	from = max(from, 2) // the first revision there is a change for
@@ -77,7 +77,7 @@ func (s *Store) Events(from, to int64, maxBytes int) (cs []Change, next int64, e
 	return cs, cs[len(cs)-1].Revision + 1, nil
 }
 
-var errEnough = errors.New("enough")
+var errStopIteration = errors.New("enough")
 
 // events reads changes from the event log. The log has keys alone: values are
 // with the versions that the events made. In a range, whose revisions have
@@ -93,10 +93,10 @@ func (v *view) events(from, to int64, maxBytes int, only *Span) (cs []Change, er
 			expect++ // a restored store may be compacted at a revision that nothing made
 		}
 		if c.Revision != expect && only == nil {
-			return errStored // no other revision is without a change
+			return errMalformed // no other revision is without a change
 		}
 		expect++
-		ls, err := cutLogged(b, c.Revision)
+		ls, err := cutLogEvents(b, c.Revision)
 		if err != nil {
 			return err
 		}
@@ -109,17 +109,17 @@ func (v *view) events(from, to int64, maxBytes int, only *Span) (cs []Change, er
 		}
 		cs = append(cs, c)
 		if bytes += c.size; bytes >= maxBytes {
-			return errEnough
+			return errStopIteration
 		}
 		return nil
 	})
-	if err != nil && !errors.Is(err, errEnough) {
+	if err != nil && !errors.Is(err, errStopIteration) {
 		return nil, err
 	}
 	return cs, nil
 }
 
-func (v *view) event(l *logged, c *Change) error {
+func (v *view) event(l *logEvent, c *Change) error {
 	e := Event{Delete: l.delete, KV: KeyValue{Key: append([]byte{}, l.key...), Mod: c.Revision}}
 	if !l.delete {
 		b, err := value(v.r, appendDataKey(nil, l.key, c.Revision, false))
@@ -135,8 +135,8 @@ func (v *view) event(l *logged, c *Change) error {
 	return nil
 }
 
-// A ring keeps the newest changes.
-type ring struct {
+// A changeRing keeps the newest changes.
+type changeRing struct {
 	shift uint // see rangeShift
 
 	mu    sync.Mutex
@@ -145,7 +145,7 @@ type ring struct {
 	bytes int
 }
 
-func (r *ring) add(cs []Change) {
+func (r *changeRing) add(cs []Change) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, c := range cs {
@@ -162,7 +162,7 @@ func (r *ring) add(cs []Change) {
 }
 
 // reset empties the ring of a store that is at a revision.
-func (r *ring) reset(rev int64) {
+func (r *changeRing) reset(rev int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.since, r.cs, r.bytes = rev, nil, 0
@@ -170,7 +170,7 @@ func (r *ring) reset(rev int64) {
 
 // within returns the changes from one revision to another, up to the one that makes them maxBytes or more. whole is
 // false if the ring does not go back that far.
-func (r *ring) within(from, to int64, maxBytes int) (_ []Change, whole bool) {
+func (r *changeRing) within(from, to int64, maxBytes int) (_ []Change, whole bool) {
 	r.mu.Lock()
 	cs, since := r.cs, r.since
 	r.mu.Unlock()
@@ -186,16 +186,16 @@ func (r *ring) within(from, to int64, maxBytes int) (_ []Change, whole bool) {
 	return cs[i:j:j], true
 }
 
-// A beacon is a number that goroutines wait for a change of.
-type beacon struct {
+// A revisionNotifier is a number that goroutines wait for a change of.
+type revisionNotifier struct {
 	mu      sync.Mutex
 	number  int64
 	changed chan struct{} // nil if nobody has asked
 }
 
-func newBeacon(n int64) *beacon { return &beacon{number: n} }
+func newRevisionNotifier(n int64) *revisionNotifier { return &revisionNotifier{number: n} }
 
-func (b *beacon) set(n int64) {
+func (b *revisionNotifier) set(n int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.number = n
@@ -205,7 +205,7 @@ func (b *beacon) set(n int64) {
 	}
 }
 
-func (b *beacon) now() (int64, <-chan struct{}) {
+func (b *revisionNotifier) get() (int64, <-chan struct{}) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.changed == nil {

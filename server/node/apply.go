@@ -20,22 +20,22 @@ type applier struct {
 	mu      sync.Mutex
 	work    sync.Cond
 	tasks   []task
-	reads   []waiting // confirmed, not yet applied that far
+	reads   []pendingRead // confirmed, not yet applied that far
 	applied uint64
 	closed  bool
 	ended   chan struct{}
 
-	restingBytes int // of the tasks of commitSoon
+	deferredBytes int // of the tasks of commitSoon
 
 	appliedBytes atomic.Int64 // of all commands applied in this life
 
 	// The applier's own.
-	session   uint64 // ours
-	entries   []process.Entry
-	gathered  int           // bytes of their commands
-	sinceSync uint64        // entries
-	sinceSize int           // bytes of them
-	syncing   chan struct{} // nil: no sync is under way
+	session    uint64 // ours
+	entries    []process.Entry
+	batchBytes int           // bytes of their commands
+	sinceSync  uint64        // entries
+	sinceSize  int           // bytes of them
+	syncing    chan struct{} // nil: no sync is under way
 }
 
 // A task is entries to apply, or something to do between entries.
@@ -44,7 +44,7 @@ type task struct {
 	do      func()
 }
 
-type waiting struct {
+type pendingRead struct {
 	index uint64
 	batch *readBatch
 }
@@ -55,8 +55,8 @@ const (
 	maxApply = 1024
 	// maxApplyBytes bounds their commands: a batch is held in memory as a whole.
 	maxApplyBytes = 4 << 20
-	// maxRestingBytes of commands are a batch that is large enough; see commitSoon.
-	maxRestingBytes = 256 << 10
+	// maxDeferredBytes of commands are a batch that is large enough; see commitSoon.
+	maxDeferredBytes = 256 << 10
 	// compactBytes is how many bytes of commands may lie in the log before the
 	// machine's state takes their place, however few entries they are.
 	compactBytes = 32 << 20
@@ -69,26 +69,26 @@ func (a *applier) start(g *Group) {
 	go a.run()
 }
 
-func (a *applier) commit(es []process.Entry) { a.give(task{entries: es}) }
+func (a *applier) commit(es []process.Entry) { a.submit(task{entries: es}) }
 
-// commitSoon is commit, but wakes the applier only after a heartbeat, or for a full batch. Each batch has a cost of its
+// commitDeferred is commit, but wakes the applier only after a heartbeat, or for a full batch. Each batch has a cost of its
 // own, and finds the machine's memory outside the processor's cache.
-func (a *applier) commitSoon(es []process.Entry) {
+func (a *applier) commitDeferred(es []process.Entry) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.tasks = append(a.tasks, task{entries: es}); len(a.tasks) == 1 {
-		a.restingBytes = 0
+		a.deferredBytes = 0
 		time.AfterFunc(a.g.n.o.Config.Heartbeat, a.work.Signal)
 	}
 	for i := range es {
-		a.restingBytes += len(es[i].Req.Cmd)
+		a.deferredBytes += len(es[i].Req.Cmd)
 	}
-	if a.restingBytes >= maxRestingBytes || len(a.reads) > 0 {
+	if a.deferredBytes >= maxDeferredBytes || len(a.reads) > 0 {
 		a.work.Signal()
 	}
 }
 
-func (a *applier) give(t task) {
+func (a *applier) submit(t task) {
 	a.mu.Lock()
 	a.tasks = append(a.tasks, t)
 	a.mu.Unlock()
@@ -98,7 +98,7 @@ func (a *applier) give(t task) {
 // call has the applier do f, and waits. It returns false if the applier ended.
 func (a *applier) call(f func()) bool {
 	done := make(chan struct{})
-	a.give(task{do: func() { f(); close(done) }})
+	a.submit(task{do: func() { f(); close(done) }})
 	select {
 	case <-done:
 		return true
@@ -122,18 +122,18 @@ func (a *applier) await(index uint64, b *readBatch) {
 	a.mu.Lock()
 	late := index > a.applied
 	if late {
-		a.reads = append(a.reads, waiting{index, b})
+		a.reads = append(a.reads, pendingRead{index, b})
 		a.work.Signal() // see commitSoon
 	}
 	a.mu.Unlock()
 	if !late {
-		b.finish(barrierDone{index: index})
+		b.finish(readResult{index: index})
 	}
 }
 
-// broken makes an error of what a panic brought. An error of a disk names its cause by itself;
+// panicError makes an error of what a panic brought. An error of a disk names its cause by itself;
 // for a mistake in the program it takes the stack.
-func broken(r any) error {
+func panicError(r any) error {
 	err, ok := r.(error)
 	var mistake runtime.Error
 	if !ok || errors.As(err, &mistake) {
@@ -146,7 +146,7 @@ func (a *applier) run() {
 	defer close(a.ended)
 	defer func() {
 		if r := recover(); r != nil {
-			a.g.n.fail(fmt.Errorf("group %d: apply: %w", a.g.id, broken(r)))
+			a.g.n.fail(fmt.Errorf("group %d: apply: %w", a.g.id, panicError(r)))
 		}
 		if a.syncing != nil {
 			<-a.syncing
@@ -167,7 +167,7 @@ func (a *applier) run() {
 		for i := range tasks {
 			t := &tasks[i]
 			for j := range t.entries {
-				a.gather(&t.entries[j])
+				a.addToBatch(&t.entries[j])
 			}
 			if t.do != nil || i == len(tasks)-1 {
 				a.apply()
@@ -180,11 +180,11 @@ func (a *applier) run() {
 	}
 }
 
-// gather takes an entry into the batch that is applied next.
-func (a *applier) gather(e *process.Entry) {
+// addToBatch takes an entry into the batch that is applied next.
+func (a *applier) addToBatch(e *process.Entry) {
 	a.entries = append(a.entries, *e)
-	a.gathered += len(e.Req.Cmd)
-	if len(a.entries) >= maxApply || a.gathered >= maxApplyBytes {
+	a.batchBytes += len(e.Req.Cmd)
+	if len(a.entries) >= maxApply || a.batchBytes >= maxApplyBytes {
 		a.apply()
 	}
 }
@@ -201,9 +201,9 @@ func (a *applier) apply() {
 	if hook := g.n.o.Hooks.Applied; hook != nil {
 		hook(g.id, len(es), last, g.n.clock()-began)
 	}
-	a.sinceSize += a.gathered
-	a.appliedBytes.Add(int64(a.gathered))
-	a.gathered = 0
+	a.sinceSize += a.batchBytes
+	a.appliedBytes.Add(int64(a.batchBytes))
+	a.batchBytes = 0
 	a.sinceSync += uint64(len(es))
 	a.entries = es[:0]
 	clear(es)
@@ -214,21 +214,21 @@ func (a *applier) apply() {
 // result looks whether an entry is one of ours, and finishes it.
 func (a *applier) result(e *process.Entry, result any) {
 	g := a.g
-	if !g.req.direct && e.Req.Kind == process.Session && e.Req.Client == g.req.nonceOf.Load() && a.session == 0 {
+	if !g.req.direct && e.Req.Kind == process.Session && e.Req.Client == g.req.sessionNonce.Load() && a.session == 0 {
 		a.session = e.Index
-		g.bring(func(in *inbox) { in.session = e.Index })
+		g.enqueue(func(in *inbox) { in.session = e.Index })
 		return
 	}
 	if g.req.direct {
 		if e.By == g.n.o.Self {
-			g.req.finish(g, g.req.numbered(e.Req.Seq), result, nil)
+			g.req.finish(g, g.req.callBySeq(e.Req.Seq), result, nil)
 		}
 		return
 	}
 	if e.Req.Client != a.session || a.session == 0 || e.Req.Kind == process.Session {
 		return
 	}
-	c := g.req.numbered(e.Req.Seq)
+	c := g.req.callBySeq(e.Req.Seq)
 	if c == nil {
 		return
 	}
@@ -236,7 +236,7 @@ func (a *applier) result(e *process.Entry, result any) {
 		// It was in a state that we took from another member, or our session is
 		// closed: we cannot tell what became of it.
 		a.session = 0
-		g.bring(func(in *inbox) { in.reopen = true })
+		g.enqueue(func(in *inbox) { in.reopen = true })
 		g.req.finish(g, c, nil, ErrLost)
 		return
 	}
@@ -248,7 +248,7 @@ func (a *applier) advance(index uint64) {
 	a.g.applied.Store(index)
 	a.mu.Lock()
 	a.applied = index
-	var ready []waiting
+	var ready []pendingRead
 	rest := a.reads[:0]
 	for _, w := range a.reads {
 		if w.index <= index {
@@ -261,7 +261,7 @@ func (a *applier) advance(index uint64) {
 	a.reads = rest
 	a.mu.Unlock()
 	for _, w := range ready {
-		w.batch.finish(barrierDone{index: w.index})
+		w.batch.finish(readResult{index: w.index})
 	}
 }
 
@@ -325,7 +325,7 @@ func (a *applier) sync(done chan struct{}) {
 			break
 		}
 	}
-	a.g.bring(func(in *inbox) { in.compact = &s })
+	a.g.enqueue(func(in *inbox) { in.compact = &s })
 }
 
 // stage takes in a state that comes from another member.
@@ -346,7 +346,7 @@ func (a *applier) close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, w := range a.reads {
-		w.batch.finish(barrierDone{err: ErrClosed})
+		w.batch.finish(readResult{err: ErrClosed})
 	}
 	a.reads = nil
 }

@@ -13,25 +13,25 @@ import (
 	"time"
 )
 
-// A memory is the file that says how far each group was committed in this and earlier
+// A commitIndexFile is the file that says how far each group was committed in this and earlier
 // lives: with it a member that starts again shows what it showed before, also when it
 // finds nobody. Entries count only once their records in the log are durable.
 //
 // The file has a slot for each group: its number, a CRC-32C of the slot with zeros in its
 // place, four bytes each, and the index, eight bytes, all little endian. A process that is
 // killed loses nothing of it; a loss of power, what was committed in the last second.
-type memory struct {
+type commitIndexFile struct {
 	file  *os.File
-	slots map[uint32]*slot // made with the memory
-	dirty atomic.Bool      // the file has changed since it was made durable
+	slots map[uint32]*commitSlot // made with the memory
+	dirty atomic.Bool            // the file has changed since it was made durable
 
 	mu        sync.Mutex
 	content   []byte // what the file is to hold
 	unwritten bool
 }
 
-// A slot is what is remembered of one group. Its loop alone writes it.
-type slot struct {
+// A commitSlot is what is remembered of one group. Its loop alone writes it.
+type commitSlot struct {
 	at    int    // in the file
 	index uint64 // 0: nothing is known
 }
@@ -41,8 +41,8 @@ const CommitFile = "committed"
 
 const (
 	slotSize = 16
-	// rememberInterval is how often the file is made durable, if it changed.
-	rememberInterval = time.Second
+	// commitSyncInterval is how often the file is made durable, if it changed.
+	commitSyncInterval = time.Second
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -56,9 +56,9 @@ func appendSlot(b []byte, group uint32, index uint64) []byte {
 	return b
 }
 
-// recall opens the memory in dir, for these groups. What makes no sense in it is not
+// openCommitIndexFile opens the memory in dir, for these groups. What makes no sense in it is not
 // known: power failed while it was written.
-func recall(dir string, groups []uint32) (*memory, error) {
+func openCommitIndexFile(dir string, groups []uint32) (*commitIndexFile, error) {
 	name := filepath.Join(dir, CommitFile)
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
@@ -72,9 +72,9 @@ func recall(dir string, groups []uint32) (*memory, error) {
 			known[group] = index
 		}
 	}
-	m := &memory{file: f, slots: make(map[uint32]*slot)}
+	m := &commitIndexFile{file: f, slots: make(map[uint32]*commitSlot)}
 	for _, g := range groups {
-		m.slots[g] = &slot{at: len(m.content), index: known[g]}
+		m.slots[g] = &commitSlot{at: len(m.content), index: known[g]}
 		m.content = appendSlot(m.content, g, known[g])
 	}
 	if err == nil {
@@ -86,8 +86,8 @@ func recall(dir string, groups []uint32) (*memory, error) {
 	return m, nil
 }
 
-// note remembers that a group is committed up to index. The file has it after the next write.
-func (m *memory) note(group uint32, index uint64) {
+// record remembers that a group is committed up to index. The file has it after the next write.
+func (m *commitIndexFile) record(group uint32, index uint64) {
 	s := m.slots[group]
 	if index <= s.index {
 		return
@@ -100,7 +100,7 @@ func (m *memory) note(group uint32, index uint64) {
 }
 
 // write writes what was noted, with one system call for all groups.
-func (m *memory) write() error {
+func (m *commitIndexFile) write() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !m.unwritten {
@@ -114,10 +114,10 @@ func (m *memory) write() error {
 	return nil
 }
 
-// keep makes the file durable now and then until the node closes.
-func (n *Node) keep() {
+// runSyncer makes the file durable now and then until the node closes.
+func (n *Node) runSyncer() {
 	defer n.done.Done()
-	tick := time.NewTicker(rememberInterval)
+	tick := time.NewTicker(commitSyncInterval)
 	defer tick.Stop()
 	told := uint64(0)
 	for {
@@ -129,35 +129,35 @@ func (n *Node) keep() {
 			return
 		}
 		if n.durable.Load() != told {
-			told = n.tellEnd()
+			told = n.broadcastWALEnd()
 		}
-		if n.memory.dirty.Swap(false) {
-			if err := n.memory.file.Sync(); err != nil {
+		if n.commitFile.dirty.Swap(false) {
+			if err := n.commitFile.file.Sync(); err != nil {
 				n.fail(fmt.Errorf("record the commit index: %w", err))
 			}
 		}
 	}
 }
 
-// committed is an entry that the process committed.
-type committed struct {
+// commitPoint is an entry that the process committed.
+type commitPoint struct {
 	index uint64
 	lsn   uint64 // of the last save before it
 }
 
-// remember notes what was committed and is durable.
-func (g *Group) remember() {
+// recordCommitIndex notes what was committed and is durable.
+func (g *Group) recordCommitIndex() {
 	durable := g.n.durable.Load()
-	for _, c := range g.news {
+	for _, c := range g.unrecorded {
 		if c.index == 0 || c.lsn > durable {
 			break
 		}
-		g.n.memory.note(g.id, c.index)
+		g.n.commitFile.record(g.id, c.index)
 	}
 	switch {
-	case g.news[1].lsn <= durable:
-		g.news = [2]committed{}
-	case g.news[0].lsn <= durable:
-		g.news[0] = g.news[1] // or a group that is always busy would never remember
+	case g.unrecorded[1].lsn <= durable:
+		g.unrecorded = [2]commitPoint{}
+	case g.unrecorded[0].lsn <= durable:
+		g.unrecorded[0] = g.unrecorded[1] // or a group that is always busy would never remember
 	}
 }

@@ -28,8 +28,8 @@ func TestWhatMayWait(t *testing.T) {
 		{1, []process.Entry{patient}, false},
 	} {
 		g := &Group{n: &Node{o: Options{Self: 1}}, proc: ledBy{leader: c.leader},
-			patient: func(r *process.Request) bool { return len(r.Cmd) > 0 }}
-		if got := g.mayWait(c.entries); got != c.want {
+			deferApply: func(r *process.Request) bool { return len(r.Cmd) > 0 }}
+		if got := g.canDeferApply(c.entries); got != c.want {
 			t.Errorf("led by %d, %v may wait: %v", c.leader, c.entries, got)
 		}
 	}
@@ -43,7 +43,7 @@ func TestHeartbeatsOfGuestsAreAligned(t *testing.T) {
 		guest      bool
 		span, want time.Duration
 	}{{true, beat, 1100}, {true, 2 * beat, now + 2*beat}, {false, beat, now + beat}} {
-		g := &Group{n: n, guest: c.guest, now: now}
+		g := &Group{n: n, dynamic: c.guest, now: now}
 		if got := g.dueAfter(process.Span{Min: c.span, Max: c.span}); got != c.want {
 			t.Errorf("%+v: the timer ends at %d", c, got)
 		}

@@ -12,21 +12,21 @@ import (
 func (n *Node) handle(from process.ID, frames []transport.Frame) error {
 	for i := range frames {
 		f := &frames[i]
-		if f.Kind == frameNews || f.Kind == frameEnd || f.Kind == frameNote {
-			if err := n.takeOwn(from, f); err != nil {
+		if f.Kind == frameNews || f.Kind == frameWALEnd || f.Kind == frameNote {
+			if err := n.handleNodeFrame(from, f); err != nil {
 				return fmt.Errorf("frame of kind %d: %w", f.Kind, err)
 			}
 			continue
 		}
-		if s := n.stores[f.Group]; s != nil {
-			if err := s.take(from, f); err != nil {
+		if s := n.leaderless[f.Group]; s != nil {
+			if err := s.handleFrame(from, f); err != nil {
 				return fmt.Errorf("store %d, frame of kind %d: %w", f.Group, f.Kind, err)
 			}
 			continue
 		}
 		var err error
 		if g := n.Group(f.Group); g != nil {
-			err = g.take(from, f)
+			err = g.handleFrame(from, f)
 		} else if f.Kind == frameQuestion { // for a group that this member does not have, or not yet
 			err = n.refuse(from, f.Group, f.Payload)
 		}
@@ -37,15 +37,15 @@ func (n *Node) handle(from process.ID, frames []transport.Frame) error {
 	for i := range frames { // one wake-up each, for most frames are of one group
 		if i == len(frames)-1 || frames[i].Group != frames[i+1].Group {
 			if g := n.Group(frames[i].Group); g != nil {
-				g.rouse()
+				g.wake()
 			}
 		}
 	}
 	return nil
 }
 
-// take decodes a frame and puts it into the inbox.
-func (g *Group) take(from process.ID, f *transport.Frame) error {
+// handleFrame decodes a frame and puts it into the inbox.
+func (g *Group) handleFrame(from process.ID, f *transport.Frame) error {
 	var put func(*inbox)
 	if g.signer != nil && f.Kind != frameMessage && f.Kind != frameQuestion && f.Kind != frameReply {
 		return errors.New("only signed messages are accepted")
@@ -68,27 +68,27 @@ func (g *Group) take(from process.ID, f *transport.Frame) error {
 			return err
 		}
 		put = func(in *inbox) { in.forwards = append(in.forwards, forward{from, rs}) }
-	case frameAnswer:
-		a, err := decodeAnswer(f.Payload)
+	case frameForwardReply:
+		a, err := decodeForwardReply(f.Payload)
 		if err != nil {
 			return err
 		}
 		put = func(in *inbox) { in.answers = append(in.answers, a) }
-	case frameServe:
-		s, err := decodeServed(f.Payload)
+	case frameReadIndex:
+		s, err := decodeReadIndexReply(f.Payload)
 		if err != nil {
 			return err
 		}
 		put = func(in *inbox) { in.served = append(in.served, s) }
 	case frameQuestion:
-		return g.inquiries.takeQuestion(from, f.Payload)
+		return g.rpc.handleQuestion(from, f.Payload)
 	case frameReply:
-		return g.inquiries.takeReply(from, f.Payload)
+		return g.rpc.handleReply(from, f.Payload)
 	default:
 		return nil // of a later release
 	}
 	g.mu.Lock()
-	if !g.over {
+	if !g.inboxClosed {
 		put(&g.in)
 	}
 	g.mu.Unlock()

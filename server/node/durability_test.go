@@ -86,7 +86,7 @@ func TestSendWaitsForTheDisk(t *testing.T) {
 	g.release()
 	expect("before the sync has ended", note(2))
 	fs.let <- struct{}{}
-	<-g.loop.wake
+	<-g.loop.wakeup
 	g.release()
 	expect("after it", note(2), note(3))
 	if err := n.log.Close(); err != nil {
@@ -118,7 +118,7 @@ func (m loadHook) Load() error {
 // A crash must not leave a state without a WAL: the next start would take the WAL for lost.
 func TestFirstStateWaitsForTheFirstRecord(t *testing.T) {
 	p := process.Protocol{New: func(process.Config) process.Process { return joiner{} }}
-	n := &Node{o: Options{Self: 1, Protocol: p}, ctx: t.Context(), grown: make(chan struct{}, 1)}
+	n := &Node{o: Options{Self: 1, Protocol: p}, ctx: t.Context(), durableChanged: make(chan struct{}, 1)}
 	var durable uint64
 	g := n.newGroup(0, loadHook{loaded: func() { durable = n.durable.Load() }}, p)
 	n.groups = map[uint32]*Group{0: g}

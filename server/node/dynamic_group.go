@@ -20,71 +20,71 @@ type DynamicGroup struct {
 	DeferApply func(*process.Request) bool
 }
 
-func (n *Node) newGuest(id uint32, guest DynamicGroup) *Group {
-	g := n.newGroup(id, guest.Machine, guest.Protocol)
-	g.guest, g.patient = true, guest.DeferApply
+func (n *Node) newDynamicGroup(id uint32, config DynamicGroup) *Group {
+	g := n.newGroup(id, config.Machine, config.Protocol)
+	g.dynamic, g.deferApply = true, config.DeferApply
 	return g
 }
 
-// mayWait reports whether committed entries need not be applied immediately.
-func (g *Group) mayWait(es []process.Entry) bool {
-	if g.patient == nil || g.proc.Status().Leader == g.n.o.Self {
+// canDeferApply reports whether committed entries need not be applied immediately.
+func (g *Group) canDeferApply(es []process.Entry) bool {
+	if g.deferApply == nil || g.proc.Status().Leader == g.n.o.Self {
 		return false
 	}
 	for i := range es {
-		if !g.patient(&es[i].Req) {
+		if !g.deferApply(&es[i].Req) {
 			return false
 		}
 	}
 	return true
 }
 
-// foretell publishes the status that a step has left, before any of its effects is carried out.
-func (g *Group) foretell() {
-	if s := g.proc.Status(); s != g.seen.foretold {
-		g.seen.Lock()
-		g.seen.foretold = s
-		g.seen.Unlock()
+// publishStatusEarly publishes the status that a step has left, before any of its effects is carried out.
+func (g *Group) publishStatusEarly() {
+	if s := g.proc.Status(); s != g.published.early {
+		g.published.Lock()
+		g.published.early = s
+		g.published.Unlock()
 	}
 }
 
 // RaftStatus returns the status of a guest. It accounts for every message that the guest has sent, whereas Status may be
 // a turn behind.
 func (g *Group) RaftStatus() process.Status {
-	g.seen.Lock()
-	defer g.seen.Unlock()
-	return g.seen.foretold
+	g.published.Lock()
+	defer g.published.Unlock()
+	return g.published.early
 }
 
 // dueAfter returns when a timer ends. The heartbeats of all guests fall on the same moments, the first one early: so
 // they share their packets and wake-ups.
 func (g *Group) dueAfter(s process.Span) time.Duration {
-	if beat := g.n.o.Config.Heartbeat; g.guest && beat > 0 && s == (process.Span{Min: beat, Max: beat}) {
+	if beat := g.n.o.Config.Heartbeat; g.dynamic && beat > 0 && s == (process.Span{Min: beat, Max: beat}) {
 		return (g.now + beat).Truncate(beat)
 	}
-	return g.now + draw(s)
+	return g.now + randomDuration(s)
 }
 
-func (n *Node) guestsNow() map[uint32]*Group {
-	if m := n.guests.Load(); m != nil {
+func (n *Node) loadDynamicGroups() map[uint32]*Group {
+	if m := n.dynamicGroups.Load(); m != nil {
 		return *m
 	}
 	return nil
 }
 
-// setGuest adds a guest, or removes it if g is nil.
-func (n *Node) setGuest(id uint32, g *Group) {
+// setDynamicGroup adds a guest, or removes it if g is nil.
+func (n *Node) setDynamicGroup(id uint32, g *Group) {
 	next := make(map[uint32]*Group)
-	maps.Copy(next, n.guestsNow())
+	maps.Copy(next, n.loadDynamicGroups())
 	if next[id] = g; g == nil {
 		delete(next, id)
 	}
-	n.guests.Store(&next)
+	n.dynamicGroups.Store(&next)
 }
 
 // all yields the groups and the guests.
 func (n *Node) all(yield func(*Group) bool) {
-	for _, groups := range [...]map[uint32]*Group{n.groups, n.guestsNow()} {
+	for _, groups := range [...]map[uint32]*Group{n.groups, n.loadDynamicGroups()} {
 		for _, g := range groups {
 			if !yield(g) {
 				return
@@ -96,25 +96,25 @@ func (n *Node) all(yield func(*Group) bool) {
 // Add starts a guest that has never run here. When its first records are durable, Add calls born, which has to record
 // durably that the guest is among Options.DynamicGroups from now on. Only then does it take part. Calls of Add, Remove and
 // Close must not overlap, and the node must have one of Options.Groups.
-func (n *Node) Add(id uint32, guest DynamicGroup, born func() error) error {
+func (n *Node) Add(id uint32, config DynamicGroup, persist func() error) error {
 	if n.Group(id) != nil || id < n.o.FirstDynamicGroup || len(n.loops) == 0 {
 		return fmt.Errorf("node: cannot add group %d", id)
 	}
-	g := n.newGuest(id, guest)
+	g := n.newDynamicGroup(id, config)
 	g.loop = n.loops[int(id)%len(n.loops)]
 	n.log.Drop(id) // what an earlier one has left
 	g.app.start(g)
-	g.begin()
-	err := n.awaitDurable(g.born)
+	g.start()
+	err := n.awaitDurable(g.startLSN)
 	if err == nil {
-		err = born()
+		err = persist()
 	}
 	if err == nil {
 		err = g.loop.do(func() {
 			g.loop.groups = append(g.loop.groups, g)
-			g.loop.left++
-			n.setGuest(id, g)
-			g.rouse()
+			g.loop.running++
+			n.setDynamicGroup(id, g)
+			g.wake()
 		})
 	}
 	if err != nil && n.Group(id) == nil {
@@ -127,7 +127,7 @@ func (n *Node) Add(id uint32, guest DynamicGroup, born func() error) error {
 func (n *Node) awaitDurable(lsn uint64) error {
 	for n.durable.Load() < lsn {
 		select {
-		case <-n.grown:
+		case <-n.durableChanged:
 		case <-n.failed:
 			return n.err
 		}
@@ -138,23 +138,23 @@ func (n *Node) awaitDurable(lsn uint64) error {
 // Remove stops a guest, which must not be among Options.DynamicGroups any more, and drops its records. Then its machine can
 // be closed.
 func (n *Node) Remove(id uint32) error {
-	g := n.guestsNow()[id]
+	g := n.loadDynamicGroups()[id]
 	if g == nil {
 		return fmt.Errorf("node: there is no guest %d", id)
 	}
 	l := g.loop
 	if err := l.do(func() {
-		n.setGuest(id, nil)
+		n.setDynamicGroup(id, nil)
 		g.ended = true
 		l.groups = slices.DeleteFunc(l.groups, func(x *Group) bool { return x == g })
-		l.left--
+		l.running--
 	}); err != nil {
 		return err
 	}
 	g.cancel()
 	g.app.close() // not on the loop: the applier may be reading a state
 	g.failAll(ErrClosed)
-	g.sending.wg.Wait()
+	g.transfers.wg.Wait()
 	n.log.Drop(id)
 	n.log.Flush()
 	return nil
@@ -166,7 +166,7 @@ func (l *loop) do(f func()) error {
 	l.mu.Lock()
 	l.tasks = append(l.tasks, func() { f(); close(done) })
 	l.mu.Unlock()
-	signal(l.wake)
+	signal(l.wakeup)
 	select {
 	case <-done:
 		return nil

@@ -12,13 +12,13 @@ import (
 
 // Followers apply patient requests unasked, and a read at a follower sees them.
 func TestPatientRequestsAreApplied(t *testing.T) {
-	const guest = 2
-	c := newCluster(t, 3, func(o *node.Options) { o.FirstDynamicGroup = guest })
+	const config = 2
+	c := newCluster(t, 3, func(o *node.Options) { o.FirstDynamicGroup = config })
 	apps := map[process.ID]*appender{}
 	for id, n := range c.nodes {
 		app, err := openAppender(t.TempDir(), c.founder)
 		if err == nil {
-			apps[id], err = app, n.Add(guest, node.DynamicGroup{Machine: app, Protocol: raft.Protocol,
+			apps[id], err = app, n.Add(config, node.DynamicGroup{Machine: app, Protocol: raft.Protocol,
 				DeferApply: func(*process.Request) bool { return true }}, func() error { return nil })
 		}
 		if err != nil {
@@ -26,13 +26,13 @@ func TestPatientRequestsAreApplied(t *testing.T) {
 		}
 	}
 	write := func(text string) {
-		if _, err := c.nodes[1].Group(guest).Do(t.Context(), process.Command, []byte(text)); err != nil {
+		if _, err := c.nodes[1].Group(config).Do(t.Context(), process.Command, []byte(text)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	write("a")
 	for id, n := range c.nodes {
-		if _, err := n.Group(guest).Barrier(t.Context()); err != nil || apps[id].text() != "a" {
+		if _, err := n.Group(config).Barrier(t.Context()); err != nil || apps[id].text() != "a" {
 			t.Errorf("member %d reads %q: %v", id, apps[id].text(), err)
 		}
 	}
@@ -76,14 +76,14 @@ func (w *watched) Step(in process.Input, out *process.Output) {
 }
 
 func TestStandingIsAheadOfMessages(t *testing.T) {
-	const guest = 2
-	c := newCluster(t, 3, func(o *node.Options) { o.FirstDynamicGroup = guest })
+	const config = 2
+	c := newCluster(t, 3, func(o *node.Options) { o.FirstDynamicGroup = config })
 	var checked atomic.Int64
 	for _, n := range c.nodes {
 		p := raft.Protocol
 		p.New = func(c process.Config) process.Process {
 			return &watched{raft.Protocol.New(c), func(was process.Status) {
-				if is := n.Group(guest).RaftStatus(); is.Epoch < was.Epoch || is.Last < was.Last {
+				if is := n.Group(config).RaftStatus(); is.Epoch < was.Epoch || is.Last < was.Last {
 					t.Errorf("a message of %+v leaves while the node shows %+v", was, is)
 				}
 				checked.Add(1)
@@ -91,13 +91,13 @@ func TestStandingIsAheadOfMessages(t *testing.T) {
 		}
 		app, err := openAppender(t.TempDir(), c.founder)
 		if err == nil {
-			err = n.Add(guest, node.DynamicGroup{Machine: app, Protocol: p}, func() error { return nil })
+			err = n.Add(config, node.DynamicGroup{Machine: app, Protocol: p}, func() error { return nil })
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	_, err := c.nodes[1].Group(guest).Do(t.Context(), process.Command, []byte("a"))
+	_, err := c.nodes[1].Group(config).Do(t.Context(), process.Command, []byte("a"))
 	if err != nil || checked.Load() == 0 {
 		t.Errorf("%d messages were checked: %v", checked.Load(), err)
 	}

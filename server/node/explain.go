@@ -7,18 +7,18 @@ import (
 )
 
 func (g *Group) accusations() []process.Proof {
-	g.seen.Lock()
-	defer g.seen.Unlock()
-	return g.seen.proofs
+	g.published.Lock()
+	defer g.published.Unlock()
+	return g.published.proofs
 }
 
-// askWhy has the loop ask the process, which nobody else may.
-func (g *Group) askWhy(ctx context.Context) (string, error) {
+// requestExplanation has the loop ask the process, which nobody else may.
+func (g *Group) requestExplanation(ctx context.Context) (string, error) {
 	if _, ok := g.proc.(process.Explainer); !ok {
 		return "", nil
 	}
 	why := make(chan string, 1)
-	if !g.bring(func(in *inbox) { in.asked = append(in.asked, why) }) {
+	if !g.enqueue(func(in *inbox) { in.explanations = append(in.explanations, why) }) {
 		return "", ErrClosed
 	}
 	select {

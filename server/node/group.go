@@ -14,66 +14,66 @@ import (
 // A Group is one replica of one application on this node. The fields below a
 // heading belong to what the heading names.
 type Group struct {
-	id      uint32
-	n       *Node
-	machine process.Machine
-	decode  func([]byte) (process.Msg, error)
-	guest   bool
-	patient func(*process.Request) bool // see Guest
-	ctx     context.Context             // ends when the group is removed, or the node closes
-	cancel  context.CancelFunc
-	applied atomic.Uint64
-	pending atomic.Int64
+	id         uint32
+	n          *Node
+	machine    process.Machine
+	decode     func([]byte) (process.Msg, error)
+	dynamic    bool
+	deferApply func(*process.Request) bool // see Guest
+	ctx        context.Context             // ends when the group is removed, or the node closes
+	cancel     context.CancelFunc
+	applied    atomic.Uint64
+	pending    atomic.Int64
 
 	replays      uint64       // see Replays
 	pendingBytes atomic.Int64 // of the commands of these
 
-	lived    bool   // its log had records when it was opened
-	blank    bool   // it joins a Byzantine fault-tolerant group, and has no state yet
-	recalled uint64 // see Recalled
+	recovered bool   // its log had records when it was opened
+	blank     bool   // it joins a Byzantine fault-tolerant group, and has no state yet
+	recalled  uint64 // see Recalled
 
 	// The inbox: all who bring something hold mu.
-	mu    sync.Mutex
-	room  sync.Cond // the loop took the inbox
-	in    inbox
-	over  bool          // nobody will take the inbox again
-	waits atomic.Uint64 // the LSN that the group waits for, 0 if none
+	mu          sync.Mutex
+	room        sync.Cond // the loop took the inbox
+	in          inbox
+	inboxClosed bool          // nobody will take the inbox again
+	awaitedLSN  atomic.Uint64 // the LSN that the group waits for, 0 if none
 
-	loop   *loop
-	roused atomic.Bool // it has a turn to come
+	loop      *loop
+	scheduled atomic.Bool // it has a turn to come
 
 	// The loop.
-	proc   process.Process
-	out    process.Output
-	spare  inbox
-	now    time.Duration
-	date   int64
-	timers [process.MaxTimer + 1]time.Duration // when each fires; 0: not set
-	due    time.Duration                       // when the group must have a turn, whatever comes
-	ended  bool
-	held   walGate[hold]
-	lsn    uint64 // of the last save
-	born   uint64 // of the last save of Start
-	saved  bool   // there are saves that the log was not told to flush
-	own    []process.Msg
-	signer *signer
-	miner  *miner       // nil until the default Sealer is first needed
-	news   [2]committed // what the node's memory does not have yet: the oldest, and the newest
+	proc       process.Process
+	out        process.Output
+	spare      inbox
+	now        time.Duration
+	date       int64
+	timers     [process.MaxTimer + 1]time.Duration // when each fires; 0: not set
+	due        time.Duration                       // when the group must have a turn, whatever comes
+	ended      bool
+	held       walGate[outgoing]
+	lsn        uint64 // of the last save
+	startLSN   uint64 // of the last save of Start
+	needsFlush bool   // there are saves that the log was not told to flush
+	loopback   []process.Msg
+	signer     *signer
+	miner      *miner         // nil until the default Sealer is first needed
+	unrecorded [2]commitPoint // what the node's memory does not have yet: the oldest, and the newest
 
-	req     requester
-	app     applier
-	sending streams
+	req       requester
+	app       applier
+	transfers snapshotTransfers
 
-	states     keptStates
+	snapshots  retainedSnapshots
 	certifying sync.WaitGroup
 
-	inquiries inquiries
+	rpc peerRPC
 
 	// What others may ask.
-	seen struct {
+	published struct {
 		sync.Mutex
 		status   process.Status
-		foretold process.Status // see foretell; only the loop changes it
+		early    process.Status // see foretell; only the loop changes it
 		changed  chan struct{}
 		progress []process.Progress
 		at       time.Duration // of progress
@@ -81,8 +81,8 @@ type Group struct {
 	}
 }
 
-// hold is a Send or SendState effect on its way out.
-type hold struct {
+// outgoing is a Send or SendState effect on its way out.
+type outgoing struct {
 	kind process.EffectKind
 	to   process.ID
 	msg  process.Msg
@@ -91,22 +91,22 @@ type hold struct {
 
 // inbox is what came since the loop looked last.
 type inbox struct {
-	msgs      []received
-	backlog   backlog // of msgs
-	calls     []*call
-	read      *readBatch // for the barriers; nil: none has begun
-	forwards  []forward
-	answers   []*answer
-	served    []*served
-	compact   *process.State
-	certified []*process.State
-	asked     []chan<- string // see Explain
-	chain     []chan<- []byte // see Headers
-	looks     []func()        // read the process
-	session   uint64          // a session was opened for us
-	reopen    bool            // ours is closed
-	met       bool            // another member was connected with
-	stop      bool
+	msgs          []received
+	usage         peerUsage // of msgs
+	calls         []*call
+	read          *readBatch // for the barriers; nil: none has begun
+	forwards      []forward
+	answers       []*forwardReply
+	served        []*readIndexReply
+	compact       *process.State
+	certified     []*process.State
+	explanations  []chan<- string // see Explain
+	headers       []chan<- []byte // see Headers
+	inspections   []func()        // read the process
+	session       uint64          // a session was opened for us
+	reopen        bool            // ours is closed
+	peerConnected bool            // another member was connected with
+	stop          bool
 }
 
 type received struct {
@@ -127,71 +127,71 @@ const maxInbox = 4096
 
 func (i *inbox) reset() {
 	clear(i.msgs)
-	clear(i.backlog)
+	clear(i.usage)
 	clear(i.calls)
 	clear(i.forwards)
 	clear(i.answers)
 	clear(i.served)
 	clear(i.certified)
-	clear(i.asked)
-	clear(i.chain)
+	clear(i.explanations)
+	clear(i.headers)
 	*i = inbox{
-		certified: i.certified[:0], asked: i.asked[:0], chain: i.chain[:0],
-		msgs: i.msgs[:0], backlog: i.backlog, calls: i.calls[:0],
+		certified: i.certified[:0], explanations: i.explanations[:0], headers: i.headers[:0],
+		msgs: i.msgs[:0], usage: i.usage, calls: i.calls[:0],
 		forwards: i.forwards[:0], answers: i.answers[:0], served: i.served[:0],
 	}
 }
 
-// bring puts something into the inbox and wakes the loop. It returns false if
+// enqueue puts something into the inbox and wakes the loop. It returns false if
 // the loop has ended.
-func (g *Group) bring(put func(*inbox)) bool {
+func (g *Group) enqueue(put func(*inbox)) bool {
 	g.mu.Lock()
-	if g.over {
+	if g.inboxClosed {
 		g.mu.Unlock()
 		return false
 	}
 	put(&g.in)
 	g.mu.Unlock()
-	g.rouse()
+	g.wake()
 	return true
 }
 
-// begin has the process start.
-func (g *Group) begin() {
-	defer g.rescue()
+// start has the process start.
+func (g *Group) start() {
+	defer g.failOnPanic()
 	state := g.machine.State()
 	g.applied.Store(state.Index)
 	g.now, g.date = g.n.clock(), g.n.wallClock().Unix()
 	decided := uint64(0)
-	if !g.guest {
-		decided = g.n.memory.slots[g.id].index
+	if !g.dynamic {
+		decided = g.n.commitFile.slots[g.id].index
 	}
-	if g.recalled = decided; !g.lived {
+	if g.recalled = decided; !g.recovered {
 		g.recalled = state.Index
 	}
 	g.step(process.Input{Kind: process.Start, State: &state, Decided: decided})
 	g.replays = g.proc.Status().Commit
 	if g.n.o.ForceNewCluster {
 		g.proc.(process.Survivor).Survive(&g.out)
-		g.flush()
-		g.stepOwn()
+		g.runEffects()
+		g.stepLoopback()
 	}
-	g.born = g.lsn
-	g.signer.pass()
+	g.startLSN = g.lsn
+	g.signer.flush()
 	g.n.log.Flush()
 }
 
-// rescue turns a broken invariant of the process into the end of the node.
-func (g *Group) rescue() {
+// failOnPanic turns a broken invariant of the process into the end of the node.
+func (g *Group) failOnPanic() {
 	if r := recover(); r != nil {
-		g.n.fail(fmt.Errorf("group %d: %w", g.id, broken(r)))
+		g.n.fail(fmt.Errorf("group %d: %w", g.id, panicError(r)))
 	}
 }
 
-// turn takes the inbox and steps all that is in it. It returns false when the
+// processInbox takes the inbox and steps all that is in it. It returns false when the
 // group is to stop.
-func (g *Group) turn() (on bool) {
-	defer g.rescue()
+func (g *Group) processInbox() (on bool) {
+	defer g.failOnPanic()
 	g.mu.Lock()
 	g.in, g.spare = g.spare, g.in
 	g.room.Broadcast()
@@ -203,7 +203,7 @@ func (g *Group) turn() (on bool) {
 	g.now = g.n.clock() // after the inbox is in hand: rule 7
 	g.date = g.n.wallClock().Unix()
 	g.release()
-	g.accompany(in)
+	g.piggybackRequests(in)
 	for i := range in.msgs {
 		m := &in.msgs[i]
 		g.step(process.Input{Kind: process.Receive, From: m.from, Msg: m.msg, State: m.state})
@@ -218,16 +218,16 @@ func (g *Group) turn() (on bool) {
 	for _, s := range in.certified {
 		g.step(process.Input{Kind: process.Certified, State: s})
 	}
-	g.takeRequests(in)
-	g.signer.pass()
-	g.remember()
+	g.processRequests(in)
+	g.signer.flush()
+	g.recordCommitIndex()
 	g.waitForDisk()
 	g.publish()
-	g.explain(in.asked)
-	for _, look := range in.looks {
+	g.explain(in.explanations)
+	for _, look := range in.inspections {
 		look()
 	}
-	for _, c := range in.chain {
+	for _, c := range in.headers {
 		c <- g.proc.(process.Chained).AppendHeaders(nil) // it has room for one
 	}
 	g.due = g.nextTimer()
@@ -240,66 +240,66 @@ func (g *Group) turn() (on bool) {
 func (g *Group) step(in process.Input) {
 	in.Now, in.Date = g.now, g.date
 	g.proc.Step(in, &g.out)
-	g.flush()
-	g.stepOwn()
+	g.runEffects()
+	g.stepLoopback()
 }
 
-// stepOwn steps the process with the messages that it sent itself.
-func (g *Group) stepOwn() {
-	for i := 0; i < len(g.own); i++ { // a step may add to them
-		m := g.own[i]
+// stepLoopback steps the process with the messages that it sent itself.
+func (g *Group) stepLoopback() {
+	for i := 0; i < len(g.loopback); i++ { // a step may add to them
+		m := g.loopback[i]
 		g.proc.Step(process.Input{Kind: process.Receive, From: g.n.o.Self, Now: g.now, Date: g.date, Msg: m}, &g.out)
-		g.flush()
+		g.runEffects()
 	}
-	clear(g.own)
-	g.own = g.own[:0]
+	clear(g.loopback)
+	g.loopback = g.loopback[:0]
 }
 
-// flush carries effects out, in order.
-func (g *Group) flush() {
-	if g.guest {
-		g.foretell()
+// runEffects carries effects out, in order.
+func (g *Group) runEffects() {
+	if g.dynamic {
+		g.publishStatusEarly()
 	}
 	for i := range g.out.Effects {
 		e := &g.out.Effects[i]
 		switch e.Kind {
 		case process.Save, process.Checkpoint:
 			g.lsn = g.n.log.Append(g.id, e.Kind == process.Checkpoint, e.Msg)
-			g.saved = true
+			g.needsFlush = true
 		case process.SendNow:
 			g.send(e.To, e.Msg)
 		case process.Send, process.SendState:
-			h := hold{e.Kind, e.To, e.Msg, e.Index}
+			h := outgoing{e.Kind, e.To, e.Msg, e.Index}
 			if g.held.pass(h, g.lsn, g.n.durable.Load()) {
 				g.deliver(&h)
 			}
 		case process.LoadState:
-			g.loadState()
+			g.loadSnapshot()
 		case process.SetTimer:
 			g.timers[e.Timer] = g.dueAfter(e.Span)
 		case process.StopTimer:
 			g.timers[e.Timer] = 0
 		case process.Commit:
-			if !g.guest {
-				g.news[1] = committed{e.Entries[len(e.Entries)-1].Index, g.lsn}
+			if !g.dynamic {
+				g.unrecorded[1] = commitPoint{e.Entries[len(e.Entries)-1].Index, g.lsn}
 			}
-			if g.news[0].index == 0 {
-				g.news[0] = g.news[1]
+			if g.unrecorded[0].index == 0 {
+				g.unrecorded[0] = g.unrecorded[1]
 			}
-			if g.mayWait(e.Entries) {
-				g.app.commitSoon(e.Entries)
+			if g.canDeferApply(e.Entries) {
+				g.app.commitDeferred(e.Entries)
 			} else {
 				g.app.commit(e.Entries)
 			}
 		case process.Certify:
 			index := e.Index // the effect is used again
-			g.app.give(task{do: func() { g.certify(index) }})
+			g.app.submit(task{do: func() { g.certify(index) }})
 		case process.Serve:
 			g.serve(e.Reqs, e.Index)
 		case process.Refuse:
 			g.refused(e.Reqs, RefusedError{Why: e.Why, Leader: e.To, Text: string(e.Data)})
 		case process.Undone:
-			g.undone(e.Entries, e.Index)
+			g.reportRollback(e.Entries, e.Index)
 		case process.Reply:
 			g.req.finish(g, g.req.find(&e.Reqs[0]), e.Data, nil)
 		}
@@ -307,8 +307,8 @@ func (g *Group) flush() {
 	g.out.Reset()
 }
 
-// loadState installs the staged snapshot, and waits for it: later saves depend on it.
-func (g *Group) loadState() {
+// loadSnapshot installs the staged snapshot, and waits for it: later saves depend on it.
+func (g *Group) loadSnapshot() {
 	if g.blank { // After a crash, a state without any record would look like a lost WAL.
 		g.blank = false
 		g.n.log.Flush()
@@ -317,10 +317,10 @@ func (g *Group) loadState() {
 		}
 	}
 	g.app.load()
-	g.loseCalls()
+	g.failCallsAsLost()
 }
 
-func draw(s process.Span) time.Duration {
+func randomDuration(s process.Span) time.Duration {
 	return s.Min + time.Duration(rand.Int64N(int64(s.Max-s.Min)+1))
 }
 
@@ -331,23 +331,23 @@ func (g *Group) send(to process.ID, m process.Msg) {
 		return
 	}
 	if g.signer != nil {
-		g.signer.sent = append(g.signer.sent, hold{kind: process.Send, to: to, msg: m})
+		g.signer.sent = append(g.signer.sent, outgoing{kind: process.Send, to: to, msg: m})
 		return
 	}
 	if to == g.n.o.Self {
-		g.own = append(g.own, m)
+		g.loopback = append(g.loopback, m)
 		return
 	}
 	g.n.transport.Send(to, frameMessage, g.id, m)
 }
 
-func (g *Group) deliver(h *hold) {
+func (g *Group) deliver(h *outgoing) {
 	_, sealed := h.msg.(process.Sealed)
 	switch {
 	case g.signer != nil && !sealed:
 		g.signer.sent = append(g.signer.sent, *h)
 	case h.kind == process.SendState:
-		g.sendState(h)
+		g.sendSnapshot(h)
 	default:
 		g.send(h.to, h.msg)
 	}
@@ -360,18 +360,18 @@ func (g *Group) release() {
 		h := g.held.release()
 		g.deliver(&h)
 	}
-	g.stepOwn()
+	g.stepLoopback()
 }
 
 // waitForDisk lets the log's writer wake the loop for the first held message.
 func (g *Group) waitForDisk() {
 	lsn := g.held.awaitedLSN()
-	if lsn == 0 && g.news[0].index != 0 {
-		lsn = g.news[0].lsn
+	if lsn == 0 && g.unrecorded[0].index != 0 {
+		lsn = g.unrecorded[0].lsn
 	}
-	g.waits.Store(lsn)
+	g.awaitedLSN.Store(lsn)
 	if lsn != 0 && lsn <= g.n.durable.Load() { // it became durable before waits was set
-		g.rouse()
+		g.wake()
 	}
 }
 
@@ -380,15 +380,15 @@ func (g *Group) fireTimers() {
 		if at := g.timers[t]; at != 0 && at <= g.now {
 			g.timers[t] = 0
 			if late, beat := g.now-at, g.n.o.Config.Heartbeat; beat > 0 && late > beat {
-				g.tellLate(late)
+				g.reportLateTimer(late)
 			}
 			g.step(process.Input{Kind: process.Timeout, Timer: process.Timer(t)})
 		}
 	}
 }
 
-// tellLate tells the surroundings of a late timer, if this member leads.
-func (g *Group) tellLate(by time.Duration) {
+// reportLateTimer tells the surroundings of a late timer, if this member leads.
+func (g *Group) reportLateTimer(by time.Duration) {
 	if hook := g.n.o.Hooks.Late; hook != nil && g.proc.Status().Leader == g.n.o.Self {
 		hook(g.id, by)
 	}
@@ -402,8 +402,8 @@ func (g *Group) nextTimer() time.Duration {
 	if !g.req.idle() {
 		next = g.now + tick
 	}
-	if r := &g.req; r.paced && len(r.unstamped) > 0 {
-		next = r.unstamped[0].began + maxPace
+	if r := &g.req; r.paced && len(r.unnumbered) > 0 {
+		next = r.unnumbered[0].began + maxPacingDelay
 	}
 	for _, at := range g.timers {
 		if at != 0 {
@@ -416,16 +416,16 @@ func (g *Group) nextTimer() time.Duration {
 // publish lets others see what the process has become.
 func (g *Group) publish() {
 	is := g.proc.Status()
-	s := &g.seen
+	s := &g.published
 	s.Lock()
 	was := s.status
 	s.status = is
-	turned := was.Role != is.Role || was.Epoch != is.Epoch || was.Leader != is.Leader || was.Electing != is.Electing
-	if turned {
+	leaderChanged := was.Role != is.Role || was.Epoch != is.Epoch || was.Leader != is.Leader || was.Electing != is.Electing
+	if leaderChanged {
 		close(s.changed)
 		s.changed = make(chan struct{})
 	}
-	if turned || g.now-s.at >= tick {
+	if leaderChanged || g.now-s.at >= tick {
 		s.at = g.now
 		s.progress = g.proc.Progress(s.progress[:0:0])
 		if a, ok := g.proc.(process.Accuser); ok {
@@ -433,23 +433,23 @@ func (g *Group) publish() {
 		}
 	}
 	s.Unlock()
-	if turned {
-		g.req.turned = true
+	if leaderChanged {
+		g.req.leaderChanged = true
 		if hook := g.n.o.Hooks.Status; hook != nil {
 			hook(g.id, was, is)
 		}
-		g.rouse() // requests that waited for a leader may go now
+		g.wake() // requests that waited for a leader may go now
 	}
 }
 
 func (g *Group) status() (process.Status, <-chan struct{}) {
-	g.seen.Lock()
-	defer g.seen.Unlock()
-	return g.seen.status, g.seen.changed
+	g.published.Lock()
+	defer g.published.Unlock()
+	return g.published.status, g.published.changed
 }
 
 func (g *Group) progress() []process.Progress {
-	g.seen.Lock()
-	defer g.seen.Unlock()
-	return g.seen.progress
+	g.published.Lock()
+	defer g.published.Unlock()
+	return g.published.progress
 }

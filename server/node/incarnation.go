@@ -15,37 +15,37 @@ import (
 // member comes back is an older copy, or has lost its end: then the others say so before it
 // takes part (package link).
 
-// end is the payload of frameEnd. Later releases may add to it.
-type end transport.DiskState
+// walEnd is the payload of frameEnd. Later releases may add to it.
+type walEnd transport.DiskState
 
-func (e end) AppendBinary(b []byte) ([]byte, error) {
+func (e walEnd) AppendBinary(b []byte) ([]byte, error) {
 	b = binary.AppendUvarint(b, e.Process)
 	return binary.AppendUvarint(b, e.End), nil
 }
 
-// end returns how far the log is durable now.
-func (n *Node) end() end { return end{Process: n.data.Process, End: n.durable.Load()} }
+// walEnd returns how far the log is durable now.
+func (n *Node) walEnd() walEnd { return walEnd{Process: n.diskState.Process, End: n.durable.Load()} }
 
-// tellEnd tells all members how far the log is durable, and returns it.
-func (n *Node) tellEnd() uint64 {
-	e := n.end()
+// broadcastWALEnd tells all members how far the log is durable, and returns it.
+func (n *Node) broadcastWALEnd() uint64 {
+	e := n.walEnd()
 	for _, p := range n.transport.Peers() {
 		if p.Connected {
-			n.transport.Send(p.ID, frameEnd, 0, e)
+			n.transport.Send(p.ID, frameWALEnd, 0, e)
 		}
 	}
 	return e.End
 }
 
-// takeOwn takes a frame that is for the node, and for no group.
-func (n *Node) takeOwn(from process.ID, f *transport.Frame) error {
+// handleNodeFrame takes a frame that is for the node, and for no group.
+func (n *Node) handleNodeFrame(from process.ID, f *transport.Frame) error {
 	switch {
 	case f.Kind == frameNews && n.o.OnNews != nil:
 		n.o.OnNews(from, f.Payload)
 	case f.Kind == frameNote && n.o.OnNote != nil:
 		return n.o.OnNote(from, f.Payload)
-	case f.Kind == frameEnd && n.o.Heard != nil:
-		c := cut(f.Payload)
+	case f.Kind == frameWALEnd && n.o.Heard != nil:
+		c := newFrameDecoder(f.Payload)
 		data := transport.DiskState{Process: c.Uint(), End: c.Uint()}
 		if c.Bad {
 			return errFrame
@@ -58,8 +58,8 @@ func (n *Node) takeOwn(from process.ID, f *transport.Frame) error {
 // firstTimeout bounds how long a new member waits for others that do not answer.
 const firstTimeout = 2 * time.Second
 
-// reachFirst tries to reach Options.First.
-func (n *Node) reachFirst() error {
+// contactFirstPeers tries to reach Options.First.
+func (n *Node) contactFirstPeers() error {
 	for id, address := range n.o.First {
 		n.transport.Add(id, address)
 	}

@@ -10,20 +10,20 @@ import (
 const (
 	// largeBytes is from which size on a command is large.
 	largeBytes = 16 << 10
-	// laneBytes bounds the large commands that are submitted and not done: enough for one flush to be
+	// largeInFlightBytes bounds the large commands that are submitted and not done: enough for one flush to be
 	// under way while the next is gathered.
-	laneBytes = 4 << 20
+	largeInFlightBytes = 4 << 20
 )
 
-// A lane holds back the large commands of this member.
-type lane struct {
+// A largeProposalQueue holds back the large commands of this member.
+type largeProposalQueue struct {
 	waiting []*call      // the loop's own
 	busy    atomic.Int64 // bytes that are submitted and not done
 	held    atomic.Bool  // some wait, so whoever makes room wakes the loop
 }
 
 // take returns those of calls, and of what waits, that are to be submitted now.
-func (l *lane) take(calls []*call) []*call {
+func (l *largeProposalQueue) take(calls []*call) []*call {
 	now := slices.DeleteFunc(calls, func(c *call) bool {
 		large := len(c.cmd) >= largeBytes
 		if large {
@@ -34,11 +34,11 @@ func (l *lane) take(calls []*call) []*call {
 	l.held.Store(true) // before room is looked for, or nobody would tell of it
 	n := 0
 	for _, c := range l.waiting {
-		if l.busy.Load() >= laneBytes {
+		if l.busy.Load() >= largeInFlightBytes {
 			break
 		}
 		l.busy.Add(int64(len(c.cmd)))
-		c.inLane = true
+		c.countsAsLarge = true
 		now = append(now, c)
 		n++
 	}
@@ -48,7 +48,7 @@ func (l *lane) take(calls []*call) []*call {
 }
 
 // done makes the room of a call free, and reports whether others wait for it.
-func (l *lane) done(c *call) bool {
+func (l *largeProposalQueue) done(c *call) bool {
 	l.busy.Add(-int64(len(c.cmd)))
 	return l.held.Load()
 }

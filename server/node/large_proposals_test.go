@@ -8,10 +8,10 @@ import (
 // TestLane: small commands pass large ones, of which no more than a lane is submitted; each that
 // is done makes room for the next, in order.
 func TestLane(t *testing.T) {
-	var l lane
+	var l largeProposalQueue
 	var calls []*call
 	for range 10 {
-		calls = append(calls, &call{cmd: make([]byte, laneBytes/4)})
+		calls = append(calls, &call{cmd: make([]byte, largeInFlightBytes/4)})
 	}
 	large := slices.Clone(calls)
 	small := &call{cmd: make([]byte, 100)}
@@ -36,8 +36,8 @@ func TestLane(t *testing.T) {
 
 // TestLaneTakesWhatIsLargerThanItself: such a command waits until it is alone, and no longer.
 func TestLaneTakesWhatIsLargerThanItself(t *testing.T) {
-	var l lane
-	huge := &call{cmd: make([]byte, 2*laneBytes)}
+	var l largeProposalQueue
+	huge := &call{cmd: make([]byte, 2*largeInFlightBytes)}
 	if got := l.take([]*call{huge, huge}); len(got) != 1 {
 		t.Fatalf("%d huge calls begin", len(got))
 	}

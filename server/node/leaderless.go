@@ -65,62 +65,62 @@ type LeaderlessReplica struct {
 	keeper process.Keeper // nil: the process has its data itself
 	keys   Keys           // nil: members trust each other
 
-	mu    sync.Mutex
-	room  sync.Cond // the loop took the inbox
-	in    storeInbox
-	over  bool
-	wake  chan struct{} // holds one wake-up
-	waits atomic.Uint64 // the LSN that the store waits for, 0 if none
-	full  atomic.Bool   // so much is under way that nothing new is taken on
-	dirty atomic.Int64  // bytes of records that the database does not have yet
+	mu          sync.Mutex
+	room        sync.Cond // the loop took the inbox
+	in          leaderlessInbox
+	inboxClosed bool
+	wakeup      chan struct{} // holds one wake-up
+	awaitedLSN  atomic.Uint64 // the LSN that the store waits for, 0 if none
+	overloaded  atomic.Bool   // so much is under way that nothing new is taken on
+	dirty       atomic.Int64  // bytes of records that the database does not have yet
 
 	// The loop.
-	out      process.Output
-	spare    storeInbox
-	entering process.Input // these three are here to save an allocation for each input
-	needed   []string
-	record   saved
-	now      time.Duration
-	date     time.Duration                       // what the process is told: the time since 1970
-	timers   [process.MaxTimer + 1]time.Duration // when each fires; 0: not set
-	held     walGate[hold]
-	lsn      uint64 // of the last save
-	saved    bool
-	own      queue[process.Msg]
-	asked    process.Msg // the last that was signed,
-	signed   process.Msg // and with its signature
-	desk     *recordcache.Cache
-	shelf    *shelf
-	marked   uint64 // LSN of the record that becomes a checkpoint when the records are durable; 0: none
-	logged   int64  // bytes of records written since the last checkpoint
-	calls    map[uint64]*storeCall
-	seq      uint64
+	out          process.Output
+	spare        leaderlessInbox
+	scratchInput process.Input // these three are here to save an allocation for each input
+	needed       []string
+	record       leaderlessRecord
+	now          time.Duration
+	date         time.Duration                       // what the process is told: the time since 1970
+	timers       [process.MaxTimer + 1]time.Duration // when each fires; 0: not set
+	held         walGate[outgoing]
+	lsn          uint64 // of the last save
+	needsFlush   bool
+	loopback     queue[process.Msg]
+	lastUnsigned process.Msg // the last that was signed,
+	lastSigned   process.Msg // and with its signature
+	cache        *recordcache.Cache
+	records      *recordIO
+	marked       uint64 // LSN of the record that becomes a checkpoint when the records are durable; 0: none
+	logged       int64  // bytes of records written since the last checkpoint
+	calls        map[uint64]*leaderlessCall
+	seq          uint64
 
 	replay      []Change // read from the log at the start, and not yet applied
 	replayBytes int
 
-	pending   atomic.Int64
-	inquiries inquiries
-	app       atomic.Pointer[Answerer] // of the application
+	pending atomic.Int64
+	rpc     peerRPC
+	app     atomic.Pointer[Answerer] // of the application
 
 	dateSource atomic.Pointer[func() time.Duration] // see SetDate
 }
 
-// storeInbox is what came since the loop looked last.
-type storeInbox struct {
-	backlog backlog // of msgs
-	msgs    []received
-	calls   []*storeCall
-	given   []*storeCall // nobody waits for them any more
-	loaded  []process.Record
-	runs    [][]process.Record // loaded, too; see leastRun
-	scanned []scanned
-	looks   []func(process.Process)
-	synced  uint64 // the records are durable that were written up to this LSN
-	stop    bool
+// leaderlessInbox is what came since the loop looked last.
+type leaderlessInbox struct {
+	usage       peerUsage // of msgs
+	msgs        []received
+	calls       []*leaderlessCall
+	abandoned   []*leaderlessCall // nobody waits for them any more
+	loaded      []process.Record
+	runs        [][]process.Record // loaded, too; see leastRun
+	scanned     []scanResult
+	inspections []func(process.Process)
+	synced      uint64 // the records are durable that were written up to this LSN
+	stop        bool
 }
 
-type storeCall struct {
+type leaderlessCall struct {
 	kind process.Kind
 	cmd  []byte
 	seq  uint64 // given by the loop
@@ -135,25 +135,25 @@ type outcome struct {
 // maxWaiting bounds the records that inputs wait for: beyond it, messages wait in their connections.
 const maxWaiting = 8192
 
-func (n *Node) newStore(id uint32, o LeaderlessOptions) *LeaderlessReplica {
+func (n *Node) newLeaderless(id uint32, o LeaderlessOptions) *LeaderlessReplica {
 	o.Config.Self, o.Config.FrameBytes = n.o.Self, n.o.Config.FrameBytes
-	s := &LeaderlessReplica{id: id, n: n, o: o, proc: o.Protocol.New(o.Config), wake: make(chan struct{}, 1),
-		calls: make(map[uint64]*storeCall), seq: rand.Uint64() >> 16, desk: recordcache.New(o.CacheBytes)}
+	s := &LeaderlessReplica{id: id, n: n, o: o, proc: o.Protocol.New(o.Config), wakeup: make(chan struct{}, 1),
+		calls: make(map[uint64]*leaderlessCall), seq: rand.Uint64() >> 16, cache: recordcache.New(o.CacheBytes)}
 	s.room.L = &s.mu
 	s.out.Chooser = rand.IntN
-	s.inquiries.n, s.inquiries.group = n, id
+	s.rpc.n, s.rpc.group = n, id
 	s.keeper, _ = s.proc.(process.Keeper)
 	if n.o.Keys != nil && o.Protocol.Facts.Faults == process.Byzantine {
 		s.keys = n.o.Keys(id)
 	}
-	s.shelf = newShelf(s)
+	s.records = newRecordIO(s)
 	answer := Answerer(s.answer)
-	s.inquiries.answerer.Store(&answer)
+	s.rpc.answerer.Store(&answer)
 	return s
 }
 
 // Leaderless returns a store, nil if the node does not have it.
-func (n *Node) Leaderless(id uint32) *LeaderlessReplica { return n.stores[id] }
+func (n *Node) Leaderless(id uint32) *LeaderlessReplica { return n.leaderless[id] }
 
 // An UnsureError says that a request was begun, and that nobody knows whether it was or will be done.
 type UnsureError struct{ Text string }
@@ -166,15 +166,15 @@ func (e *UnsureError) Is(err error) bool { return err == ErrLost }
 // Do has a request done, here or by the node that this one names. The errors are those of Group.Submit.
 func (s *LeaderlessReplica) Do(ctx context.Context, kind process.Kind, cmd []byte) ([]byte, error) {
 	data, err := s.do(ctx, kind, cmd)
-	for try := 1; try <= maxPasses; try++ {
+	for try := 1; try <= maxForwards; try++ {
 		var e *RefusedError
 		if !errors.As(err, &e) || e.Why != process.NotLeader || e.Leader == 0 || e.Leader == s.n.o.Self {
 			break
 		}
-		if data, err = s.pass(ctx, e.Leader, kind, cmd); !errors.Is(err, errNoWay) {
+		if data, err = s.forward(ctx, e.Leader, kind, cmd); !errors.Is(err, errUnreachable) {
 			continue
 		}
-		pause := time.NewTimer(repass.Delay(try+1, rand.Float64()))
+		pause := time.NewTimer(forwardBackoff.Delay(try+1, rand.Float64()))
 		select {
 		case <-pause.C: // until then the process may name another node
 			data, err = s.do(ctx, kind, cmd)
@@ -186,41 +186,41 @@ func (s *LeaderlessReplica) Do(ctx context.Context, kind process.Kind, cmd []byt
 	return data, err
 }
 
-// maxPasses bounds how often a request is passed on: for four seconds, twice as long as processes take to notice that a
+// maxForwards bounds how often a request is passed on: for four seconds, twice as long as processes take to notice that a
 // node is down. repass is the pause after each.
-const maxPasses = 20
+const maxForwards = 20
 
-var repass = retry.Policy{Initial: 10 * time.Millisecond, Max: 250 * time.Millisecond, Multiplier: 2, Jitter: 0.25}
+var forwardBackoff = retry.Policy{Initial: 10 * time.Millisecond, Max: 250 * time.Millisecond, Multiplier: 2, Jitter: 0.25}
 
-// errNoWay says that the node that a request is for cannot be reached.
-var errNoWay = &RefusedError{Why: process.TooFew, Text: "the node that the request is for cannot be reached"}
+// errUnreachable says that the node that a request is for cannot be reached.
+var errUnreachable = &RefusedError{Why: process.TooFew, Text: "the node that the request is for cannot be reached"}
 
 // do has the process of this node do a request.
 func (s *LeaderlessReplica) do(ctx context.Context, kind process.Kind, cmd []byte) ([]byte, error) {
-	if s.pending.Add(1) > int64(s.n.o.Pending) || s.full.Load() {
+	if s.pending.Add(1) > int64(s.n.o.Pending) || s.overloaded.Load() {
 		s.pending.Add(-1)
 		return nil, ErrBusy
 	}
 	defer s.pending.Add(-1)
-	c := &storeCall{kind: kind, cmd: cmd, done: make(chan outcome, 1)}
-	if !s.bring(func(in *storeInbox) { in.calls = append(in.calls, c) }) {
+	c := &leaderlessCall{kind: kind, cmd: cmd, done: make(chan outcome, 1)}
+	if !s.enqueue(func(in *leaderlessInbox) { in.calls = append(in.calls, c) }) {
 		return nil, ErrClosed
 	}
 	select {
 	case o := <-c.done:
 		return o.data, o.err
 	case <-ctx.Done():
-		s.bring(func(in *storeInbox) { in.given = append(in.given, c) })
+		s.enqueue(func(in *leaderlessInbox) { in.abandoned = append(in.abandoned, c) })
 		return nil, errors.Join(ctx.Err(), ErrLost)
 	}
 }
 
 // How the question of another node was answered.
 const (
-	passedDone byte = iota
-	passedRefused
-	passedUnsure
-	passedFailed
+	forwardDone byte = iota
+	forwardRefused
+	forwardUnsure
+	forwardFailed
 )
 
 // forApp is the first byte of a question between applications; others are the kinds of requests.
@@ -235,15 +235,15 @@ func (s *LeaderlessReplica) SetDate(f func() time.Duration) { s.dateSource.Store
 
 // Ask has the application of another member answer a question.
 func (s *LeaderlessReplica) Ask(ctx context.Context, to process.ID, text []byte) ([]byte, error) {
-	return s.inquiries.ask(ctx, to, append([]byte{forApp}, text...))
+	return s.rpc.ask(ctx, to, append([]byte{forApp}, text...))
 }
 
-// pass has another node do a request.
-func (s *LeaderlessReplica) pass(ctx context.Context, to process.ID, kind process.Kind, cmd []byte) ([]byte, error) {
-	reply, err := s.inquiries.ask(ctx, to, append([]byte{byte(kind)}, cmd...))
+// forward has another node do a request.
+func (s *LeaderlessReplica) forward(ctx context.Context, to process.ID, kind process.Kind, cmd []byte) ([]byte, error) {
+	reply, err := s.rpc.ask(ctx, to, append([]byte{byte(kind)}, cmd...))
 	switch {
 	case errors.Is(err, ErrNotAsked), errors.Is(err, ErrEarlier):
-		return nil, errNoWay
+		return nil, errUnreachable
 	case err != nil:
 		return nil, errors.Join(err, ErrLost)
 	}
@@ -252,11 +252,11 @@ func (s *LeaderlessReplica) pass(ctx context.Context, to process.ID, kind proces
 	switch {
 	case d.Bad:
 		return nil, errFrame
-	case how == passedDone:
+	case how == forwardDone:
 		return d.B, nil
-	case how == passedRefused:
+	case how == forwardRefused:
 		return nil, &RefusedError{Why: why, Leader: leader, Text: string(d.B)}
-	case how == passedUnsure:
+	case how == forwardUnsure:
 		return nil, &UnsureError{string(d.B)}
 	}
 	return nil, errors.Join(errors.New(string(d.B)), ErrLost)
@@ -274,30 +274,30 @@ func (s *LeaderlessReplica) answer(ctx context.Context, from process.ID, questio
 		return nil
 	}
 	if s.keys != nil { // the process would take it for a request of this node, and sign for it
-		return append([]byte{passedFailed, 0, 0}, "members that may lie do not pass requests on"...)
+		return append([]byte{forwardFailed, 0, 0}, "members that may lie do not pass requests on"...)
 	}
 	data, err := s.do(ctx, process.Kind(question[0]), question[1:])
 	var refused *RefusedError
 	var unsure *UnsureError
 	switch {
 	case err == nil:
-		return append([]byte{passedDone, 0, 0}, data...)
+		return append([]byte{forwardDone, 0, 0}, data...)
 	case errors.As(err, &refused):
-		b := wire.AppendUints([]byte{passedRefused, byte(refused.Why)}, uint64(refused.Leader))
+		b := wire.AppendUints([]byte{forwardRefused, byte(refused.Why)}, uint64(refused.Leader))
 		return append(b, refused.Text...)
 	case errors.Is(err, ErrBusy):
-		return []byte{passedRefused, byte(process.Busy), 0}
+		return []byte{forwardRefused, byte(process.Busy), 0}
 	case errors.As(err, &unsure):
-		return append([]byte{passedUnsure, 0, 0}, unsure.Text...)
+		return append([]byte{forwardUnsure, 0, 0}, unsure.Text...)
 	}
-	return append([]byte{passedFailed, 0, 0}, err.Error()...)
+	return append([]byte{forwardFailed, 0, 0}, err.Error()...)
 }
 
 // Look has f see the process between two steps. f must not change it, nor keep it.
 func (s *LeaderlessReplica) Look(f func(process.Process)) error {
 	done := make(chan struct{})
-	if !s.bring(func(in *storeInbox) {
-		in.looks = append(in.looks, func(p process.Process) { f(p); close(done) })
+	if !s.enqueue(func(in *leaderlessInbox) {
+		in.inspections = append(in.inspections, func(p process.Process) { f(p); close(done) })
 	}) {
 		return ErrClosed
 	}
@@ -316,8 +316,8 @@ func (s *LeaderlessReplica) Scan(ctx context.Context, r process.Range) ([]proces
 	if s.keeper == nil {
 		return nil, process.Range{}, errors.New("node: this store has no records")
 	}
-	c := make(chan scanned, 1)
-	if err := s.Look(func(process.Process) { s.scan(r, func(x scanned) { c <- x }) }); err != nil {
+	c := make(chan scanResult, 1)
+	if err := s.Look(func(process.Process) { s.scan(r, func(x scanResult) { c <- x }) }); err != nil {
 		return nil, process.Range{}, err
 	}
 	select {
@@ -341,17 +341,17 @@ func (s *LeaderlessReplica) Keeps() bool { return s.keeper != nil }
 // Pending returns the number of requests of this node that are not yet done.
 func (s *LeaderlessReplica) Pending() int { return int(s.pending.Load()) }
 
-// bring puts something into the inbox and wakes the loop. It returns false if the loop has ended.
-func (s *LeaderlessReplica) bring(put func(*storeInbox)) bool {
+// enqueue puts something into the inbox and wakes the loop. It returns false if the loop has ended.
+func (s *LeaderlessReplica) enqueue(put func(*leaderlessInbox)) bool {
 	s.mu.Lock()
-	if s.over {
+	if s.inboxClosed {
 		s.mu.Unlock()
 		return false
 	}
 	put(&s.in)
 	s.mu.Unlock()
-	s.rouse()
+	s.wake()
 	return true
 }
 
-func (s *LeaderlessReplica) rouse() { signal(s.wake) }
+func (s *LeaderlessReplica) wake() { signal(s.wakeup) }

@@ -8,32 +8,32 @@ import (
 	"althing/process"
 )
 
-// A shelf works on the records of a store: readers bring them, and one writer changes them, in the order of the
+// A recordIO works on the records of a store: readers bring them, and one writer changes them, in the order of the
 // log, once the log is durable.
-type shelf struct {
+type recordIO struct {
 	s       *LeaderlessReplica
 	applied atomic.Uint64 // the records have all changes up to this LSN
 	work    sync.WaitGroup
 
-	early walGate[errand] // of the loop: the log does not have them durably
+	gate walGate[ioTask] // of the loop: the log does not have them durably
 
-	mu      sync.Mutex
-	ready   sync.Cond // for the writer
-	asked   sync.Cond // for the readers
-	errands []errand
-	wanted  []string // keys
-	closed  bool
+	mu       sync.Mutex
+	writable sync.Cond // for the writer
+	readable sync.Cond // for the readers
+	tasks    []ioTask
+	wanted   []string // keys
+	closed   bool
 }
 
-// An errand is a change of records, a scan that sees all changes before it, or a sync of them.
-type errand struct {
+// An ioTask is a change of records, a scan that sees all changes before it, or a sync of them.
+type ioTask struct {
 	lsn    uint64
 	change Change
 	scan   func()
 	sync   bool
 }
 
-type scanned struct {
+type scanResult struct {
 	records []process.Record
 	rest    process.Range
 }
@@ -41,90 +41,90 @@ type scanned struct {
 const (
 	// readers is how many records are read simultaneously: enough to keep a solid state disk busy.
 	readers = 16
-	// readAtOnce is how many keys a reader takes: what is in memory costs less than to wake another one.
-	readAtOnce = 8
-	// leastRun ascending keys are no accident: a range is being copied. One reader takes all of them.
-	leastRun = 16
+	// keysPerReader is how many keys a reader takes: what is in memory costs less than to wake another one.
+	keysPerReader = 8
+	// minSequentialRun ascending keys are no accident: a range is being copied. One reader takes all of them.
+	minSequentialRun = 16
 	// maxUnapplied bounds the bytes of records that the database does not have yet: beyond it, messages of others wait.
 	maxUnapplied = 128 << 20
 )
 
-func newShelf(s *LeaderlessReplica) *shelf {
-	h := &shelf{s: s}
-	h.ready.L, h.asked.L = &h.mu, &h.mu
+func newRecordIO(s *LeaderlessReplica) *recordIO {
+	h := &recordIO{s: s}
+	h.writable.L, h.readable.L = &h.mu, &h.mu
 	return h
 }
 
-func (h *shelf) start() {
+func (h *recordIO) start() {
 	if h.s.keeper == nil {
 		return
 	}
-	h.work.Go(h.write)
+	h.work.Go(h.runWriter)
 	for range readers {
-		h.work.Go(h.fetch)
+		h.work.Go(h.runReader)
 	}
 }
 
-// give has an errand done once the log is durable up to its LSN.
-func (h *shelf) give(t errand) { h.early.hold(t, t.lsn) }
+// submit has an errand done once the log is durable up to its LSN.
+func (h *recordIO) submit(t ioTask) { h.gate.hold(t, t.lsn) }
 
 // release passes errands to the writer.
-func (h *shelf) release(durable uint64) {
-	if !h.early.ready(durable) {
+func (h *recordIO) release(durable uint64) {
+	if !h.gate.ready(durable) {
 		return
 	}
 	h.mu.Lock()
-	for h.early.ready(durable) {
-		h.errands = append(h.errands, h.early.release())
+	for h.gate.ready(durable) {
+		h.tasks = append(h.tasks, h.gate.release())
 	}
 	h.mu.Unlock()
-	h.ready.Signal()
+	h.writable.Signal()
 }
 
 // read has the readers bring records.
-func (h *shelf) read(keys []string) {
+func (h *recordIO) read(keys []string) {
 	if len(keys) == 0 {
 		return
 	}
 	h.mu.Lock()
 	h.wanted = append(h.wanted, keys...)
 	h.mu.Unlock()
-	h.asked.Signal()
+	h.readable.Signal()
 }
 
 // scan has the records of a range read, with all that was written before.
-func (s *LeaderlessReplica) scan(r process.Range, then func(scanned)) {
-	s.shelf.give(errand{lsn: s.lsn, scan: func() {
+func (s *LeaderlessReplica) scan(r process.Range, then func(scanResult)) {
+	s.records.submit(ioTask{lsn: s.lsn, scan: func() {
 		records, rest, err := s.o.Records.Scan(r)
 		if err != nil {
 			s.n.fail(fmt.Errorf("store %d: read its records: %w", s.id, err))
 			return
 		}
-		then(scanned{records, rest})
+		then(scanResult{records, rest})
 	}})
-	s.rouse()
+	s.wake()
 }
 
-// write is the writer.
-func (h *shelf) write() {
+// runWriter is the writer.
+func (h *recordIO) runWriter() {
 	var changes []Change
-	var errands []errand
+	var tasks []ioTask
 	for {
 		h.mu.Lock()
-		for len(h.errands) == 0 && !h.closed {
-			h.ready.Wait()
+		for len(h.tasks) == 0 && !h.closed {
+			h.writable.Wait()
 		}
-		clear(errands)
-		errands, h.errands = h.errands, errands[:0]
+		clear(tasks)
+		tasks, h.tasks = h.tasks, tasks[:0]
 		h.mu.Unlock()
-		if len(errands) == 0 {
+		if len(tasks) == 0 {
 			return
 		}
-		for i := range errands {
-			t := &errands[i]
+		for i := range tasks {
+			t := &tasks[i]
 			if t.scan == nil && !t.sync {
 				changes = append(changes, t.change)
-				if i < len(errands)-1 {
+				if i < len(tasks)-1 {
 					continue
 				}
 			}
@@ -136,8 +136,8 @@ func (h *shelf) write() {
 			}
 			clear(changes)
 			changes = changes[:0]
-			if h.applied.Store(t.lsn); h.s.full.Load() {
-				h.s.rouse()
+			if h.applied.Store(t.lsn); h.s.overloaded.Load() {
+				h.s.wake()
 			}
 			switch {
 			case t.scan != nil:
@@ -151,20 +151,20 @@ func (h *shelf) write() {
 }
 
 // sync makes the records durable, so that the log may forget what is in them.
-func (h *shelf) sync(lsn uint64) {
+func (h *recordIO) sync(lsn uint64) {
 	if err := h.s.o.Records.Sync(); err != nil {
 		h.s.n.fail(fmt.Errorf("store %d: make its records durable: %w", h.s.id, err))
 		return
 	}
-	h.s.bring(func(in *storeInbox) { in.synced = lsn })
+	h.s.enqueue(func(in *leaderlessInbox) { in.synced = lsn })
 }
 
-// fetch is a reader.
-func (h *shelf) fetch() {
+// runReader is a reader.
+func (h *recordIO) runReader() {
 	for {
 		h.mu.Lock()
 		for len(h.wanted) == 0 && !h.closed {
-			h.asked.Wait()
+			h.readable.Wait()
 		}
 		if h.closed {
 			h.mu.Unlock()
@@ -174,12 +174,12 @@ func (h *shelf) fetch() {
 		for n < len(h.wanted) && h.wanted[n-1] < h.wanted[n] {
 			n++
 		}
-		if n < leastRun {
-			n = min(len(h.wanted), readAtOnce)
+		if n < minSequentialRun {
+			n = min(len(h.wanted), keysPerReader)
 		}
 		keys := h.wanted[:n:n]
 		if h.wanted = h.wanted[n:]; len(h.wanted) > 0 {
-			h.asked.Signal()
+			h.readable.Signal()
 		}
 		h.mu.Unlock()
 		found, err := h.load(keys)
@@ -187,8 +187,8 @@ func (h *shelf) fetch() {
 			h.s.n.fail(fmt.Errorf("store %d: %w", h.s.id, err))
 			return
 		}
-		h.s.bring(func(in *storeInbox) {
-			if len(found) >= leastRun {
+		h.s.enqueue(func(in *leaderlessInbox) {
+			if len(found) >= minSequentialRun {
 				in.runs = append(in.runs, found)
 			} else {
 				in.loaded = append(in.loaded, found...)
@@ -198,8 +198,8 @@ func (h *shelf) fetch() {
 }
 
 // load reads the records that a reader has taken on.
-func (h *shelf) load(keys []string) ([]process.Record, error) {
-	if r, ok := h.s.o.Records.(RunReader); ok && len(keys) >= leastRun {
+func (h *recordIO) load(keys []string) ([]process.Record, error) {
+	if r, ok := h.s.o.Records.(RunReader); ok && len(keys) >= minSequentialRun {
 		return r.ReadRun(keys)
 	}
 	found := make([]process.Record, len(keys))
@@ -214,11 +214,11 @@ func (h *shelf) load(keys []string) ([]process.Record, error) {
 }
 
 // close waits until what the log has is in the records, and ends all goroutines.
-func (h *shelf) close() {
+func (h *recordIO) close() {
 	h.mu.Lock()
 	h.closed = true
 	h.mu.Unlock()
-	h.ready.Signal()
-	h.asked.Broadcast()
+	h.writable.Signal()
+	h.readable.Broadcast()
 	h.work.Wait()
 }

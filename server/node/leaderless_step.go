@@ -11,33 +11,33 @@ import (
 
 // input steps the process, once it has the records that it needs, and with what it sends itself.
 func (s *LeaderlessReplica) input(in process.Input) {
-	s.enter(in)
-	s.settle()
+	s.stepOrWait(in)
+	s.stepReady()
 }
 
-// settle steps the process with its own messages, and with inputs that have their records now.
-func (s *LeaderlessReplica) settle() {
+// stepReady steps the process with its own messages, and with inputs that have their records now.
+func (s *LeaderlessReplica) stepReady() {
 	for {
-		if s.own.len() > 0 {
-			s.enter(process.Input{Kind: process.Receive, From: s.n.o.Self, Msg: s.own.pop()})
+		if s.loopback.len() > 0 {
+			s.stepOrWait(process.Input{Kind: process.Receive, From: s.n.o.Self, Msg: s.loopback.pop()})
 			continue
 		}
-		it := s.desk.Next()
+		it := s.cache.Next()
 		if it == nil {
 			return
 		}
 		s.step(it.In)
-		s.desk.Done(it)
+		s.cache.Done(it)
 	}
 }
 
-func (s *LeaderlessReplica) enter(in process.Input) {
+func (s *LeaderlessReplica) stepOrWait(in process.Input) {
 	if s.keeper != nil && (in.Kind == process.Receive || in.Kind == process.Submit) {
-		s.entering = in
-		if s.needed = s.keeper.Needs(&s.entering, s.needed[:0]); len(s.needed) > 0 {
-			records, now := s.desk.Enter(in, s.needed)
+		s.scratchInput = in
+		if s.needed = s.keeper.Needs(&s.scratchInput, s.needed[:0]); len(s.needed) > 0 {
+			records, now := s.cache.Enter(in, s.needed)
 			if !now {
-				s.readQuickly()
+				s.readInline()
 				return
 			}
 			in.Records = records
@@ -46,17 +46,17 @@ func (s *LeaderlessReplica) enter(in process.Input) {
 	s.step(in)
 }
 
-// readQuickly reads records here, if that takes less than to have another goroutine do it.
-func (s *LeaderlessReplica) readQuickly() {
+// readInline reads records here, if that takes less than to have another goroutine do it.
+func (s *LeaderlessReplica) readInline() {
 	if !s.o.Records.Quick() {
 		return
 	}
-	for _, key := range s.desk.Missing() {
+	for _, key := range s.cache.Missing() {
 		value, err := s.o.Records.Read(key)
 		if err != nil {
 			panic(fmt.Errorf("read the record %q: %w", key, err))
 		}
-		s.desk.Loaded(key, value)
+		s.cache.Loaded(key, value)
 	}
 }
 
@@ -77,13 +77,13 @@ func (s *LeaderlessReplica) effect(e *process.Effect) {
 	case process.SendNow:
 		s.send(e.To, e.Msg)
 	case process.Send:
-		if s.held.pass(hold{kind: e.Kind, to: e.To, msg: e.Msg}, s.lsn, s.n.durable.Load()) {
+		if s.held.pass(outgoing{kind: e.Kind, to: e.To, msg: e.Msg}, s.lsn, s.n.durable.Load()) {
 			s.send(e.To, e.Msg)
 		}
 	case process.Scan:
-		s.scan(*e.Range, func(x scanned) { s.bring(func(in *storeInbox) { in.scanned = append(in.scanned, x) }) })
+		s.scan(*e.Range, func(x scanResult) { s.enqueue(func(in *leaderlessInbox) { in.scanned = append(in.scanned, x) }) })
 	case process.SetTimer:
-		s.timers[e.Timer] = s.now + draw(e.Span)
+		s.timers[e.Timer] = s.now + randomDuration(e.Span)
 	case process.StopTimer:
 		s.timers[e.Timer] = 0
 	case process.Reply:
@@ -102,7 +102,7 @@ func (s *LeaderlessReplica) effect(e *process.Effect) {
 func (s *LeaderlessReplica) send(to process.ID, m process.Msg) {
 	m = s.sign(m)
 	if to == s.n.o.Self {
-		s.own.push(m)
+		s.loopback.push(m)
 		return
 	}
 	s.n.transport.Send(to, frameMessage, s.id, m)
@@ -114,12 +114,12 @@ func (s *LeaderlessReplica) sign(m process.Msg) process.Msg {
 	if s.keys == nil || !ok {
 		return m
 	}
-	if m != s.asked {
+	if m != s.lastUnsigned {
 		signer, done := s.keys.Together(1)
-		s.asked, s.signed = m, x.Sign(signer)
+		s.lastUnsigned, s.lastSigned = m, x.Sign(signer)
 		done()
 	}
-	return s.signed
+	return s.lastSigned
 }
 
 // release delivers what waited for saves that are durable now.
@@ -129,16 +129,16 @@ func (s *LeaderlessReplica) release() {
 		h := s.held.release()
 		s.send(h.to, h.msg)
 	}
-	s.shelf.release(durable)
-	s.desk.Applied(s.shelf.applied.Load())
-	s.settle()
+	s.records.release(durable)
+	s.cache.Applied(s.records.applied.Load())
+	s.stepReady()
 }
 
 // save appends a record to the log.
 func (s *LeaderlessReplica) save(e *process.Effect) {
 	r := &s.record
-	*r = saved{e.Msg, Change{slices.Clone(e.Records), e.Range}}
-	s.saved = true
+	*r = leaderlessRecord{e.Msg, Change{slices.Clone(e.Records), e.Range}}
+	s.needsFlush = true
 	switch {
 	case e.Kind == process.Checkpoint && s.keeper == nil:
 		s.lsn = s.n.log.Append(s.id, true, r)
@@ -146,30 +146,30 @@ func (s *LeaderlessReplica) save(e *process.Effect) {
 	case e.Kind == process.Checkpoint && s.marked == 0:
 		s.lsn = s.n.log.Mark(s.id, r)
 		s.marked, s.logged = s.lsn, 0
-		s.shelf.give(errand{lsn: s.lsn, sync: true})
+		s.records.submit(ioTask{lsn: s.lsn, sync: true})
 		return
 	}
 	s.lsn = s.n.log.Append(s.id, false, r)
 	for _, x := range r.Records {
-		s.desk.Write(x, s.lsn)
+		s.cache.Write(x, s.lsn)
 		s.logged += int64(len(x.Key) + len(x.Value))
 	}
 	if e.Kind == process.Erase {
-		s.desk.Erase(*e.Range, s.lsn)
+		s.cache.Erase(*e.Range, s.lsn)
 	}
 	if e.Kind == process.Write || e.Kind == process.Erase {
-		s.shelf.give(errand{lsn: s.lsn, change: r.Change})
+		s.records.submit(ioTask{lsn: s.lsn, change: r.Change})
 	}
 }
 
-// saved is the record of a save: the message, and what it changes in the records.
-type saved struct {
+// leaderlessRecord is the record of a save: the message, and what it changes in the records.
+type leaderlessRecord struct {
 	msg process.Msg
 	Change
 }
 
 // AppendBinary appends the records, the range if there is one, and the message.
-func (r *saved) AppendBinary(b []byte) ([]byte, error) {
+func (r *leaderlessRecord) AppendBinary(b []byte) ([]byte, error) {
 	b = binary.AppendUvarint(b, uint64(len(r.Records)))
 	for i := range r.Records {
 		b = wire.AppendBytes(wire.AppendString(b, r.Records[i].Key), r.Records[i].Value)
@@ -181,8 +181,8 @@ func (r *saved) AppendBinary(b []byte) ([]byte, error) {
 	return r.msg.AppendBinary(b)
 }
 
-// cutSaved reads what AppendBinary wrote, and returns the message undecoded. Both share b.
-func cutSaved(b []byte) (c Change, msg []byte, err error) {
+// cutLeaderlessRecord reads what AppendBinary wrote, and returns the message undecoded. Both share b.
+func cutLeaderlessRecord(b []byte) (c Change, msg []byte, err error) {
 	d := wire.Decoder{B: b}
 	for range d.Count(2) {
 		c.Records = append(c.Records, process.Record{Key: string(d.Bytes()), Value: d.Bytes()})
@@ -198,7 +198,7 @@ func cutSaved(b []byte) (c Change, msg []byte, err error) {
 
 // recover replays one record of the log.
 func (s *LeaderlessReplica) recover(rec []byte) error {
-	c, b, err := cutSaved(slices.Clone(rec))
+	c, b, err := cutLeaderlessRecord(slices.Clone(rec))
 	if err != nil {
 		return err
 	}

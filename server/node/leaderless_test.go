@@ -13,11 +13,11 @@ func TestStoreDropsAForgedMessage(t *testing.T) {
 	k := gateKeys{signer: 2, gate: make(chan struct{})}
 	close(k.gate)
 	n := &Node{o: Options{Self: 1, Keys: func(uint32) Keys { return k }}}
-	s := n.newStore(1, LeaderlessOptions{Protocol: process.Protocol{Facts: process.Facts{Faults: process.Byzantine},
+	s := n.newLeaderless(1, LeaderlessOptions{Protocol: process.Protocol{Facts: process.Facts{Faults: process.Byzantine},
 		New:    func(process.Config) process.Process { return &writer{} },
 		Decode: func([]byte) (process.Msg, error) { return bulkNote{}, nil }}})
 	for _, from := range []process.ID{3, 2} {
-		if err := s.take(from, &transport.Frame{Kind: frameMessage}); err != nil {
+		if err := s.handleFrame(from, &transport.Frame{Kind: frameMessage}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -30,8 +30,8 @@ func TestStoreDropsAForgedMessage(t *testing.T) {
 func TestStoreSendWaitsForTheDisk(t *testing.T) {
 	fs, w := heldFS{wal.Dir(t.TempDir()), make(chan struct{}), make(chan struct{})}, &writer{}
 	n := &Node{ctx: t.Context(), o: Options{Self: 1}}
-	s := n.newStore(1, LeaderlessOptions{Protocol: process.Protocol{New: func(process.Config) process.Process { return w }}})
-	n.stores = map[uint32]*LeaderlessReplica{1: s}
+	s := n.newLeaderless(1, LeaderlessOptions{Protocol: process.Protocol{New: func(process.Config) process.Process { return w }}})
+	n.leaderless = map[uint32]*LeaderlessReplica{1: s}
 	var err error
 	n.log, err = wal.Open(fs, wal.Options{SegmentBytes: wal.MinSegmentBytes, Durable: n.onDurable}, nil)
 	if err != nil {
@@ -45,7 +45,7 @@ func TestStoreSendWaitsForTheDisk(t *testing.T) {
 		t.Fatalf("before the sync has ended, the process has received %v", w.got)
 	}
 	fs.let <- struct{}{}
-	<-s.wake
+	<-s.wakeup
 	if s.release(); !slices.Equal(w.got, []process.Msg{note(2), note(3)}) {
 		t.Errorf("after the sync, the process has received %v", w.got)
 	}

@@ -40,7 +40,7 @@ func TestAMessageIsNotOfThePast(t *testing.T) {
 	g.mu.Lock()
 	go func() {
 		defer close(done)
-		g.turn()
+		g.processInbox()
 	}()
 	stuck.AtLock("(*Group).turn")
 	arrived := n.clock()

@@ -25,7 +25,7 @@ func (g *Group) seal(m process.Sealed) {
 		sealer = g.miner.seal
 	}
 	sealer(m, func(sealed process.Msg) {
-		g.bring(func(in *inbox) { in.msgs = append(in.msgs, received{from: g.n.o.Self, msg: sealed}) })
+		g.enqueue(func(in *inbox) { in.msgs = append(in.msgs, received{from: g.n.o.Self, msg: sealed}) })
 	})
 }
 
@@ -38,7 +38,7 @@ func (g *Group) Headers(ctx context.Context) ([]byte, error) {
 		return nil, ErrNoChain
 	}
 	c := make(chan []byte, 1)
-	if !g.bring(func(in *inbox) { in.chain = append(in.chain, c) }) {
+	if !g.enqueue(func(in *inbox) { in.headers = append(in.headers, c) }) {
 		return nil, ErrClosed
 	}
 	select {
@@ -63,7 +63,7 @@ type miner struct {
 	work    process.Sealed // nil while idle
 	deliver func(process.Msg)
 	closed  bool
-	wake    chan struct{} // holds one wake-up
+	wakeup  chan struct{} // holds one wake-up
 	ended   chan struct{}
 }
 
@@ -71,7 +71,7 @@ func startMiner(share float64) *miner {
 	if share <= 0 || share > 1 {
 		share = 1
 	}
-	m := &miner{share: share, wake: make(chan struct{}, 1), ended: make(chan struct{})}
+	m := &miner{share: share, wakeup: make(chan struct{}, 1), ended: make(chan struct{})}
 	go m.run()
 	return m
 }
@@ -81,7 +81,7 @@ func (m *miner) seal(work process.Sealed, deliver func(process.Msg)) {
 	m.mu.Lock()
 	m.work, m.deliver = work, deliver
 	m.mu.Unlock()
-	signal(m.wake)
+	signal(m.wakeup)
 }
 
 // close stops the miner. Its current work is lost, as in a crash.
@@ -89,7 +89,7 @@ func (m *miner) close() {
 	m.mu.Lock()
 	m.work, m.closed = nil, true
 	m.mu.Unlock()
-	signal(m.wake)
+	signal(m.wakeup)
 	<-m.ended
 }
 
@@ -106,7 +106,7 @@ func (m *miner) run() {
 		case closed:
 			return
 		case work == nil:
-			<-m.wake
+			<-m.wakeup
 			continue
 		case work != current:
 			current, nonce = work, uint64(rand.Uint32())

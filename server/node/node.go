@@ -72,7 +72,7 @@ type Options struct {
 	// Incarnation and Meet keep out a member that lost its data; see transport.Config. What
 	// Meet learns must outlive a crash before it returns.
 	Incarnation      uint64
-	CheckIncarnation func(id process.ID, life uint64) error
+	CheckIncarnation func(id process.ID, incarnation uint64) error
 	// Heard is told, about once a second, how far another member's log has grown, and
 	// Recall returns what is known of that and of its life: so a member that comes back
 	// with an older copy of its data is found out. Both may be nil.
@@ -178,7 +178,7 @@ func (n *Node) Group(id uint32) *Group {
 	if g := n.groups[id]; g != nil {
 		return g
 	}
-	return n.guestsNow()[id]
+	return n.loadDynamicGroups()[id]
 }
 
 // SetPeer tells where another member is reached, anew if need be.
@@ -235,7 +235,7 @@ func (g *Group) Barrier(ctx context.Context) (uint64, error) { return g.barrier(
 // try each read again with a Barrier of its own then.
 func (g *Group) SharedBarrier(ctx context.Context, n int) error {
 	began := g.n.clock()
-	err := g.confirm(ctx).err
+	err := g.awaitReadIndex(ctx).err
 	if hook := g.n.o.Hooks.Done; hook != nil && err == nil {
 		took := g.n.clock() - began
 		for range n {
@@ -259,7 +259,7 @@ func (g *Group) Accusations() []process.Proof { return g.accusations() }
 
 // Explain says what the next commit waits for; see process.Explainer. It is empty if nothing waits, or the
 // protocol cannot tell.
-func (g *Group) Explain(ctx context.Context) (string, error) { return g.askWhy(ctx) }
+func (g *Group) Explain(ctx context.Context) (string, error) { return g.requestExplanation(ctx) }
 
 // Applied returns the index of the last entry that the machine holds.
 func (g *Group) Applied() uint64 { return g.applied.Load() }

@@ -2,9 +2,9 @@ package node
 
 import "althing/process"
 
-// A backlog has the bytes that each member has waiting in a queue, where members may be Byzantine. A member whose
+// A peerUsage has the bytes that each member has waiting in a queue, where members may be Byzantine. A member whose
 // quota is used up waits or is refused, so it can neither fill the memory nor keep the others out.
-type backlog map[process.ID]int
+type peerUsage map[process.ID]int
 
 // A quota bounds the backlog of one member, which may exceed it by one message.
 type quota struct{ bytes, messages int }
@@ -12,10 +12,10 @@ type quota struct{ bytes, messages int }
 var (
 	// groupQuota is for the inbox of a group: room for several batches in one turn.
 	groupQuota = quota{bytes: 16 << 20, messages: maxInbox / 4}
-	// storeQuota is for the inbox of a store, whose messages are small.
-	storeQuota = quota{bytes: 1 << 20, messages: 256}
+	// leaderlessQuota is for the inbox of a store, whose messages are small.
+	leaderlessQuota = quota{bytes: 1 << 20, messages: 256}
 	// bulkQuota is for messages that wait to be verified: twice what an honest member has in its lane.
-	bulkQuota = quota{bytes: 2 * laneBytes, messages: 32}
+	bulkQuota = quota{bytes: 2 * largeInFlightBytes, messages: 32}
 	// questionQuota is for the questions that are being answered.
 	questionQuota = quota{bytes: 16 << 20, messages: maxQuestions / 16}
 )
@@ -24,15 +24,15 @@ var (
 func (q quota) cost(size int) int { return max(size, q.bytes/q.messages) }
 
 // full reports whether a member has used up its quota.
-func (b backlog) full(from process.ID, q quota) bool { return b[from] >= q.bytes }
+func (b peerUsage) full(from process.ID, q quota) bool { return b[from] >= q.bytes }
 
 // add counts a message of a member.
-func (b *backlog) add(from process.ID, size int, q quota) {
+func (b *peerUsage) add(from process.ID, size int, q quota) {
 	if *b == nil {
-		*b = backlog{}
+		*b = peerUsage{}
 	}
 	(*b)[from] += q.cost(size)
 }
 
 // remove undoes add.
-func (b backlog) remove(from process.ID, size int, q quota) { b[from] -= q.cost(size) }
+func (b peerUsage) remove(from process.ID, size int, q quota) { b[from] -= q.cost(size) }

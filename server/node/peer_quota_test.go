@@ -54,7 +54,7 @@ func TestBacklogOfOneMemberIsBounded(t *testing.T) {
 			g.signer.bulkOf(2).slow = true
 			go func() {
 				for range cap(taken) {
-					taken <- g.take(2, frame)
+					taken <- g.handleFrame(2, frame)
 				}
 			}()
 			synctest.Wait()
@@ -63,7 +63,7 @@ func TestBacklogOfOneMemberIsBounded(t *testing.T) {
 			}
 			g.accept(3, note(2), 1) // synctest reports a deadlock if this waits
 			g.mu.Lock()
-			g.over = true
+			g.inboxClosed = true
 			g.room.Broadcast()
 			g.mu.Unlock()
 			close(k.gate)
@@ -72,7 +72,7 @@ func TestBacklogOfOneMemberIsBounded(t *testing.T) {
 }
 
 func TestQuestionsOfOneMemberAreBounded(t *testing.T) {
-	in := &idleGroup(t, gateKeys{}, nil).inquiries
+	in := &idleGroup(t, gateKeys{}, nil).rpc
 	const size = 4 << 20
 	taken := 0
 	for taken < maxQuestions && in.enter(2, size) {
@@ -88,10 +88,10 @@ func TestQuestionsOfOneMemberAreBounded(t *testing.T) {
 
 func TestOnlyTheMemberThatWasAskedAnswers(t *testing.T) {
 	g, answer := idleGroup(t, gateKeys{}, nil), make(chan reply, 1)
-	g.inquiries.waiting = map[uint64]inquiry{7: {to: 2, answer: answer}}
+	g.rpc.waiting = map[uint64]pendingRPC{7: {to: 2, answer: answer}}
 	for _, from := range []process.ID{3, 2} {
 		payload, _ := (&reply{id: 7, text: []byte{byte(from)}}).AppendBinary(nil)
-		if err := g.take(from, &transport.Frame{Kind: frameReply, Payload: payload}); err != nil {
+		if err := g.handleFrame(from, &transport.Frame{Kind: frameReply, Payload: payload}); err != nil {
 			t.Fatal(err)
 		}
 	}

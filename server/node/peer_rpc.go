@@ -17,8 +17,8 @@ import (
 // not hold.
 
 const (
-	// answerLevel is the first level of members that answer questions.
-	answerLevel = 1
+	// rpcWireVersion is the first level of members that answer questions.
+	rpcWireVersion = 1
 	// maxQuestions bounds the questions that a group answers simultaneously: clients
 	// of all other members may wait for it.
 	maxQuestions = 1 << 14
@@ -41,14 +41,14 @@ var (
 // it does when the asker waits no longer.
 type Answerer func(ctx context.Context, from process.ID, question []byte) (answer []byte)
 
-// An inquiry is a question that waits for its answer.
-type inquiry struct {
+// An pendingRPC is a question that waits for its answer.
+type pendingRPC struct {
 	to     process.ID
 	answer chan reply // holds one
 }
 
-// inquiries are the questions of a group, its own and those of others.
-type inquiries struct {
+// peerRPC are the questions of a group, its own and those of others.
+type peerRPC struct {
 	n        *Node
 	group    uint32
 	answerer atomic.Pointer[Answerer]
@@ -56,20 +56,20 @@ type inquiries struct {
 
 	mu      sync.Mutex
 	last    uint64
-	waiting map[uint64]inquiry
-	backlog backlog // of the questions that are being answered
+	waiting map[uint64]pendingRPC
+	usage   peerUsage // of the questions that are being answered
 }
 
 // question is the payload of frameQuestion.
 type question struct {
-	id   uint64
-	left time.Duration // that the asker waits; 0: for ever
-	text []byte
+	id      uint64
+	timeout time.Duration // that the asker waits; 0: for ever
+	text    []byte
 }
 
 func (q *question) AppendBinary(b []byte) ([]byte, error) {
 	b = binary.AppendUvarint(b, q.id)
-	b = binary.AppendUvarint(b, uint64(q.left))
+	b = binary.AppendUvarint(b, uint64(q.timeout))
 	return append(b, q.text...), nil
 }
 
@@ -86,28 +86,28 @@ func (r *reply) AppendBinary(b []byte) ([]byte, error) {
 }
 
 // Answer has f answer the questions of other members from now on.
-func (g *Group) Answer(f Answerer) { g.inquiries.answerer.Store(&f) }
+func (g *Group) Answer(f Answerer) { g.rpc.answerer.Store(&f) }
 
 // Ask has the application of another member answer a question.
 func (g *Group) Ask(ctx context.Context, to process.ID, text []byte) ([]byte, error) {
-	return g.inquiries.ask(ctx, to, text)
+	return g.rpc.ask(ctx, to, text)
 }
 
-func (in *inquiries) ask(ctx context.Context, to process.ID, text []byte) ([]byte, error) {
-	switch level := in.n.transport.WireVersion(to); {
-	case level < 0:
+func (in *peerRPC) ask(ctx context.Context, to process.ID, text []byte) ([]byte, error) {
+	switch version := in.n.transport.WireVersion(to); {
+	case version < 0:
 		return nil, ErrNotAsked
-	case level < answerLevel:
+	case version < rpcWireVersion:
 		return nil, ErrEarlier
 	}
 	q := question{text: text}
 	if at, ok := ctx.Deadline(); ok {
-		q.left = max(time.Until(at), 1)
+		q.timeout = max(time.Until(at), 1)
 	}
-	one := inquiry{to, make(chan reply, 1)}
+	one := pendingRPC{to, make(chan reply, 1)}
 	in.mu.Lock()
 	if in.waiting == nil {
-		in.waiting = make(map[uint64]inquiry)
+		in.waiting = make(map[uint64]pendingRPC)
 	}
 	in.last++
 	q.id = in.last
@@ -139,16 +139,16 @@ func (in *inquiries) ask(ctx context.Context, to process.ID, text []byte) ([]byt
 
 func decodeQuestion(payload []byte) (question, error) {
 	d := wire.Decoder{B: payload}
-	q := question{id: d.Uint(), left: time.Duration(d.Uint())}
-	if d.Bad || q.left < 0 {
+	q := question{id: d.Uint(), timeout: time.Duration(d.Uint())}
+	if d.Bad || q.timeout < 0 {
 		return q, errFrame
 	}
 	q.text = append(q.text, d.B...) // or it would keep all that came with it
 	return q, nil
 }
 
-// takeQuestion answers a question of another member, beside everything else.
-func (in *inquiries) takeQuestion(from process.ID, payload []byte) error {
+// handleQuestion answers a question of another member, beside everything else.
+func (in *peerRPC) handleQuestion(from process.ID, payload []byte) error {
 	f := in.answerer.Load()
 	if f == nil || in.running.Load() >= maxQuestions {
 		return in.n.refuse(from, in.group, payload)
@@ -171,33 +171,33 @@ func (in *inquiries) takeQuestion(from process.ID, payload []byte) error {
 }
 
 // enter counts a question that is to be answered, unless members may be Byzantine and this one has used up its quota.
-func (in *inquiries) enter(from process.ID, size int) bool {
+func (in *peerRPC) enter(from process.ID, size int) bool {
 	if in.n.o.Keys != nil {
 		in.mu.Lock()
 		defer in.mu.Unlock()
-		if in.backlog.full(from, questionQuota) {
+		if in.usage.full(from, questionQuota) {
 			return false
 		}
-		in.backlog.add(from, size, questionQuota)
+		in.usage.add(from, size, questionQuota)
 	}
 	in.running.Add(1)
 	return true
 }
 
 // leave undoes enter.
-func (in *inquiries) leave(from process.ID, size int) {
+func (in *peerRPC) leave(from process.ID, size int) {
 	in.running.Add(-1)
 	if in.n.o.Keys != nil {
 		in.mu.Lock()
 		defer in.mu.Unlock()
-		in.backlog.remove(from, size, questionQuota)
+		in.usage.remove(from, size, questionQuota)
 	}
 }
 
 // context returns a context that ends when the asker waits no longer.
 func (q *question) context(parent context.Context) (context.Context, context.CancelFunc) {
-	if q.left > 0 {
-		return context.WithTimeout(parent, q.left)
+	if q.timeout > 0 {
+		return context.WithTimeout(parent, q.timeout)
 	}
 	return parent, func() {}
 }
@@ -236,8 +236,8 @@ func (n *Node) reply(ctx context.Context, to process.ID, group uint32, r *reply)
 	}
 }
 
-// takeReply passes an answer to the waiting call of Ask. Only the member that was asked may answer.
-func (in *inquiries) takeReply(from process.ID, payload []byte) error {
+// handleReply passes an answer to the waiting call of Ask. Only the member that was asked may answer.
+func (in *peerRPC) handleReply(from process.ID, payload []byte) error {
 	d := wire.Decoder{B: payload}
 	r := reply{id: d.Uint(), refused: d.Flags(1) != 0}
 	if d.Bad {
@@ -253,8 +253,8 @@ func (in *inquiries) takeReply(from process.ID, payload []byte) error {
 	return nil
 }
 
-// lost ends the questions to a member when a connection to it or from it has ended.
-func (in *inquiries) lost(to process.ID) {
+// failAllTo ends the questions to a member when a connection to it or from it has ended.
+func (in *peerRPC) failAllTo(to process.ID) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	for id, one := range in.waiting {

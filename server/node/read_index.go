@@ -17,27 +17,27 @@ type readBatch struct {
 	attempt
 
 	once   sync.Once
-	result barrierDone
+	result readResult
 	done   chan struct{} // closed when result is set
 	woken  chan struct{} // closed with done, or by alarm
 	alarm  *time.Timer   // nil: nobody waits
 	then   []func(error)
 }
 
-// deafTime is how long a barrier may wait without a look at its context. To wait for a context takes timers and several
+// contextCheckDelay is how long a barrier may wait without a look at its context. To wait for a context takes timers and several
 // allocations, which is more than all else that a read costs here, and nearly all reads are done sooner.
-const deafTime = 50 * time.Millisecond
+const contextCheckDelay = 50 * time.Millisecond
 
 // awaited prepares a batch for a goroutine that waits for it.
 func (b *readBatch) awaited() {
 	if b.alarm == nil {
 		b.done, b.woken = make(chan struct{}), make(chan struct{})
-		b.alarm = time.AfterFunc(deafTime, func() { close(b.woken) })
+		b.alarm = time.AfterFunc(contextCheckDelay, func() { close(b.woken) })
 	}
 }
 
 // finish answers the barriers. Only the first call counts.
-func (b *readBatch) finish(d barrierDone) {
+func (b *readBatch) finish(d readResult) {
 	b.once.Do(func() {
 		for _, then := range b.then {
 			then(d.err)
@@ -52,7 +52,7 @@ func (b *readBatch) finish(d barrierDone) {
 	})
 }
 
-func (b *readBatch) wait(ctx context.Context) barrierDone {
+func (b *readBatch) wait(ctx context.Context) readResult {
 	<-b.woken
 	select {
 	case <-b.done:
@@ -63,22 +63,22 @@ func (b *readBatch) wait(ctx context.Context) barrierDone {
 	case <-b.done:
 		return b.result
 	case <-ctx.Done():
-		return barrierDone{err: ctx.Err()}
+		return readResult{err: ctx.Err()}
 	}
 }
 
-type barrierDone struct {
+type readResult struct {
 	index uint64
 	err   error
 }
 
-// rereads is when a read that got no answer is sent again: it costs little and
+// readRetry is when a read that got no answer is sent again: it costs little and
 // changes nothing.
-var rereads = retry.Policy{Initial: 200 * time.Millisecond, Max: 2 * time.Second, Multiplier: 2, Jitter: 0.25}
+var readRetry = retry.Policy{Initial: 200 * time.Millisecond, Max: 2 * time.Second, Multiplier: 2, Jitter: 0.25}
 
 func (g *Group) barrier(ctx context.Context) (uint64, error) {
 	began := g.n.clock()
-	d := g.confirm(ctx)
+	d := g.awaitReadIndex(ctx)
 	if hook := g.n.o.Hooks.Done; hook != nil && d.err != ErrClosed {
 		hook(g.id, process.Read, g.n.clock()-began, d.err)
 	}
@@ -91,7 +91,7 @@ func (g *Group) ReadIndex(done func(error)) {
 		b := in.nextRead()
 		b.then = append(b.then, done)
 	}
-	if g.n.closing.Load() || !g.bring(join) {
+	if g.n.closing.Load() || !g.enqueue(join) {
 		done(ErrClosed)
 	}
 }
@@ -104,22 +104,22 @@ func (in *inbox) nextRead() *readBatch {
 	return in.read
 }
 
-// confirm joins the next read of the protocol, and waits for it.
-func (g *Group) confirm(ctx context.Context) barrierDone {
+// awaitReadIndex joins the next read of the protocol, and waits for it.
+func (g *Group) awaitReadIndex(ctx context.Context) readResult {
 	var b *readBatch
 	join := func(in *inbox) {
 		b = in.nextRead()
 		b.awaited()
 	}
-	if g.n.closing.Load() || !g.bring(join) {
-		return barrierDone{err: ErrClosed}
+	if g.n.closing.Load() || !g.enqueue(join) {
+		return readResult{err: ErrClosed}
 	}
 	return b.wait(ctx)
 }
 
-// takeReads takes in what the inbox has of reads: barriers, which become one
+// processReads takes in what the inbox has of reads: barriers, which become one
 // read, and answers to earlier ones.
-func (g *Group) takeReads(in *inbox) {
+func (g *Group) processReads(in *inbox) {
 	r := &g.req
 	for _, s := range in.served {
 		for _, id := range s.ids {
@@ -142,7 +142,7 @@ func (g *Group) serve(reqs []process.Request, index uint64) {
 	for i := range reqs {
 		q := &reqs[i]
 		if process.ID(q.Client) != g.n.o.Self {
-			g.n.transport.Send(process.ID(q.Client), frameServe, g.id, &served{index, []uint64{q.Seq}})
+			g.n.transport.Send(process.ID(q.Client), frameReadIndex, g.id, &readIndexReply{index, []uint64{q.Seq}})
 		} else if b := g.req.reads[q.Seq]; b != nil {
 			delete(g.req.reads, q.Seq)
 			g.app.await(index, b)
@@ -153,16 +153,16 @@ func (g *Group) serve(reqs []process.Request, index uint64) {
 func (g *Group) submitReads(bs []*readBatch) {
 	reqs := make([]process.Request, len(bs))
 	for i, b := range bs {
-		b.begin(g.now, rereads)
+		b.begin(g.now, readRetry)
 		reqs[i] = process.Request{Kind: process.Read, Client: uint64(g.n.o.Self), Seq: b.id}
 	}
 	g.submitAll(reqs)
 }
 
-func (g *Group) sweepReads(turned bool) {
+func (g *Group) retryReads(leaderChanged bool) {
 	var due []*readBatch
 	for _, b := range g.req.reads {
-		if turned || b.next <= g.now {
+		if leaderChanged || b.next <= g.now {
 			due = append(due, b)
 		}
 	}

@@ -160,12 +160,12 @@ func TestFickleGroup(t *testing.T) {
 		}
 	})
 	said := map[string]error{}
-	for life := range 3 {
-		if life > 0 {
+	for incarnation := range 3 {
+		if incarnation > 0 {
 			c.close(1)
 			c.open(1, c.founder)
 		}
-		f.ask(c.group(1), life, said)
+		f.ask(c.group(1), incarnation, said)
 	}
 	f.mu.Lock()
 	f.calm = true
@@ -204,10 +204,10 @@ func TestFickleGroup(t *testing.T) {
 }
 
 // ask lets clients ask for all kinds of things at once, most with little patience.
-func (f *fate) ask(g *node.Group, life int, said map[string]error) {
+func (f *fate) ask(g *node.Group, incarnation int, said map[string]error) {
 	var clients sync.WaitGroup
 	for client := range 8 {
-		rng := rand.New(rand.NewPCG(uint64(life), uint64(client)))
+		rng := rand.New(rand.NewPCG(uint64(incarnation), uint64(client)))
 		clients.Go(func() {
 			for i := range 25 {
 				patience := time.Duration(1+rng.IntN(40)) * time.Millisecond
@@ -216,11 +216,11 @@ func (f *fate) ask(g *node.Group, life int, said map[string]error) {
 				case 0:
 					_, _ = g.Barrier(ctx)
 				case 1:
-					learner := process.ID(10 + 1000*life + 100*client + i)
+					learner := process.ID(10 + 1000*incarnation + 100*client + i)
 					group := process.Group{Voters: []process.ID{1}, Learners: []process.ID{learner}}
 					_, _ = g.Do(ctx, process.Members, process.AppendGroup(nil, group))
 				default:
-					cmd := fmt.Sprintf("<%d.%d.%d>", life, client, i)
+					cmd := fmt.Sprintf("<%d.%d.%d>", incarnation, client, i)
 					_, err := g.Do(ctx, process.Command, []byte(cmd))
 					f.mu.Lock()
 					said[cmd] = err

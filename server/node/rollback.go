@@ -17,22 +17,22 @@ const (
 	maxName  = 200
 )
 
-// undone reports requests that this member had applied, or may have applied, and that were
+// reportRollback reports requests that this member had applied, or may have applied, and that were
 // rolled back. It waits until the lines are written, because the process then forgets them.
-func (g *Group) undone(es []process.Entry, sure uint64) {
+func (g *Group) reportRollback(es []process.Entry, sure uint64) {
 	n := 0
 	for n < len(es) && es[n].Index <= sure {
 		n++
 	}
-	certain, possible := g.report(es[:n], true), g.report(es[n:], false)
+	certain, possible := g.logRolledBack(es[:n], true), g.logRolledBack(es[n:], false)
 	if hook := g.n.o.Hooks.Undone; hook != nil {
 		hook(g.id, certain, possible)
 	}
 }
 
-// report logs the commands in es, and returns their number. The first line has the
+// logRolledBack logs the commands in es, and returns their number. The first line has the
 // number, and the lines after it the keys.
-func (g *Group) report(es []process.Entry, certain bool) (count int) {
+func (g *Group) logRolledBack(es []process.Entry, certain bool) (count int) {
 	es = slices.DeleteFunc(slices.Clone(es), func(e process.Entry) bool { return e.Req.Kind != process.Command })
 	if len(es) == 0 {
 		return 0
@@ -45,7 +45,7 @@ func (g *Group) report(es []process.Entry, certain bool) (count int) {
 			break
 		}
 		for _, name := range toucher.Touches(es[i].Req.Cmd) {
-			if name = printed(name); !known[name] {
+			if name = quoteKey(name); !known[name] {
 				known[name], names = true, append(names, name)
 			}
 		}
@@ -63,8 +63,8 @@ func (g *Group) report(es []process.Entry, certain bool) (count int) {
 	return len(es)
 }
 
-// printed is a name as a line has it: quoted unless it is a plain word.
-func printed(name string) string {
+// quoteKey is a name as a line has it: quoted unless it is a plain word.
+func quoteKey(name string) string {
 	tail := ""
 	if len(name) > maxName {
 		name, tail = name[:maxName], "…"

@@ -29,7 +29,7 @@ type signer struct {
 	keys    Keys
 	mu      sync.Mutex
 	more    sync.Cond
-	waiting []hold
+	waiting []outgoing
 	closed  bool
 	ended   chan struct{}
 	forged  map[process.ID]uint64 // messages dropped, by sender
@@ -37,9 +37,9 @@ type signer struct {
 	ring      keyring               // nil: keys has all
 	unchecked map[process.ID]uint64 // messages dropped for lack of a key, by sender
 
-	sent []hold // in this turn of the group; the loop's own
+	sent []outgoing // in this turn of the group; the loop's own
 
-	bulk      map[process.ID]*bulk // by sender
+	bulk      map[process.ID]*verifyQueue // by sender
 	verifying sync.WaitGroup
 }
 
@@ -49,15 +49,15 @@ func (g *Group) startSigner(k Keys) {
 		k = checker{k, c}
 	}
 	s := &signer{keys: k, ended: make(chan struct{}), forged: make(map[process.ID]uint64),
-		ring: ring, unchecked: make(map[process.ID]uint64), bulk: make(map[process.ID]*bulk)}
+		ring: ring, unchecked: make(map[process.ID]uint64), bulk: make(map[process.ID]*verifyQueue)}
 	s.more.L = &s.mu
 	g.signer = s
 	go s.run(g)
 }
 
-// pass gives the signer what the group has sent in this turn: one signature is for all of that. It does nothing in a
+// flush gives the signer what the group has sent in this turn: one signature is for all of that. It does nothing in a
 // group without a signer.
-func (s *signer) pass() {
+func (s *signer) flush() {
 	if s == nil || len(s.sent) == 0 {
 		return
 	}
@@ -80,7 +80,7 @@ func (s *signer) close() {
 
 func (s *signer) run(g *Group) {
 	defer close(s.ended)
-	var batch []hold
+	var batch []outgoing
 	for {
 		s.mu.Lock()
 		for len(s.waiting) == 0 && !s.closed {
@@ -98,13 +98,13 @@ func (s *signer) run(g *Group) {
 }
 
 // send signs each message once, however many members it goes to: they follow one another.
-func (s *signer) send(g *Group, batch []hold) {
+func (s *signer) send(g *Group, batch []outgoing) {
 	sign(s.keys, batch)
 	var own []received
 	for i := range batch {
 		switch h := &batch[i]; {
 		case h.kind == process.SendState:
-			g.sendState(h)
+			g.sendSnapshot(h)
 		case h.to == g.n.o.Self:
 			own = append(own, received{from: h.to, msg: h.msg})
 		default:
@@ -112,12 +112,12 @@ func (s *signer) send(g *Group, batch []hold) {
 		}
 	}
 	if len(own) > 0 {
-		g.bring(func(in *inbox) { in.msgs = append(in.msgs, own...) })
+		g.enqueue(func(in *inbox) { in.msgs = append(in.msgs, own...) })
 	}
 }
 
 // sign puts the signed messages in the place of the others.
-func sign(k Keys, batch []hold) {
+func sign(k Keys, batch []outgoing) {
 	different := 0
 	for i := range batch {
 		if i == 0 || batch[i].msg != batch[i-1].msg {

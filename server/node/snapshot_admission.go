@@ -9,9 +9,9 @@ import (
 	"althing/process"
 )
 
-// A voucher is a process that can tell from a message alone whether enough members have signed the state that comes
+// A snapshotVerifier is a process that can tell from a message alone whether enough members have signed the state that comes
 // with it. The state of any other message is not read.
-type voucher interface {
+type snapshotVerifier interface {
 	Vouched(m process.Msg, index uint64) bool
 }
 
@@ -26,16 +26,16 @@ const (
 	maxStageDoublings = 8
 )
 
-var errSlowState = errors.New("the state took too long; the next one gets twice the time")
+var errSlowSnapshot = errors.New("the state took too long; the next one gets twice the time")
 
 // admit decides whether the state of a member that may lie is read. The caller calls leave when it is done with it.
 func (g *Group) admit(from process.ID, m process.Msg, index uint64) (leave func(), err error) {
-	if err := g.lacks(index); err != nil {
+	if err := g.checkSnapshotIsNeeded(index); err != nil {
 		return nil, err
 	}
-	if v, ok := g.proc.(voucher); ok {
+	if v, ok := g.proc.(snapshotVerifier); ok {
 		vouched := make(chan bool, 1)
-		if !g.bring(func(in *inbox) { in.looks = append(in.looks, func() { vouched <- v.Vouched(m, index) }) }) {
+		if !g.enqueue(func(in *inbox) { in.inspections = append(in.inspections, func() { vouched <- v.Vouched(m, index) }) }) {
 			return nil, ErrClosed
 		}
 		select {
@@ -47,15 +47,15 @@ func (g *Group) admit(from process.ID, m process.Msg, index uint64) (leave func(
 			return nil, fmt.Errorf("too few members have signed a state at %d", index)
 		}
 	}
-	if _, busy := g.sending.in.LoadOrStore(from, true); busy {
+	if _, busy := g.transfers.in.LoadOrStore(from, true); busy {
 		return nil, errors.New("another state of this member is on its way")
 	}
-	return func() { g.sending.in.Delete(from) }, nil
+	return func() { g.transfers.in.Delete(from) }, nil
 }
 
-// lacks returns an error unless a state at index is ahead of this member, or a chain with more work may have
+// checkSnapshotIsNeeded returns an error unless a state at index is ahead of this member, or a chain with more work may have
 // fewer entries.
-func (g *Group) lacks(index uint64) error {
+func (g *Group) checkSnapshotIsNeeded(index uint64) error {
 	if applied := g.applied.Load(); index <= applied && !g.n.o.Protocol.Facts.Seals {
 		return fmt.Errorf("a state at %d is of no use to this member, which is at %d", index, applied)
 	}
@@ -71,26 +71,26 @@ func (g *Group) stage(body io.Reader, index uint64) (process.State, error) {
 	if _, ok := g.machine.(ConcurrentStager); ok {
 		stage = g.machine.Stage
 	}
-	s, err := stage(&timedState{body, g, index, g.n.clock() + stageTime<<g.sending.doublings})
-	if errors.Is(err, errSlowState) {
-		g.sending.doublings = min(g.sending.doublings+1, maxStageDoublings)
+	s, err := stage(&deadlineReader{body, g, index, g.n.clock() + stageTime<<g.transfers.doublings})
+	if errors.Is(err, errSlowSnapshot) {
+		g.transfers.doublings = min(g.transfers.doublings+1, maxStageDoublings)
 	}
 	return s, err
 }
 
-// A timedState ends when its time is up, or when this member has applied as much by itself.
-type timedState struct {
+// A deadlineReader ends when its time is up, or when this member has applied as much by itself.
+type deadlineReader struct {
 	body     io.Reader
 	g        *Group
 	index    uint64
 	deadline time.Duration
 }
 
-func (t *timedState) Read(b []byte) (int, error) {
+func (t *deadlineReader) Read(b []byte) (int, error) {
 	if t.g.n.clock() > t.deadline {
-		return 0, errSlowState
+		return 0, errSlowSnapshot
 	}
-	if err := t.g.lacks(t.index); err != nil {
+	if err := t.g.checkSnapshotIsNeeded(t.index); err != nil {
 		return 0, err
 	}
 	return t.body.Read(b)

@@ -36,7 +36,7 @@ func TestStateOfALiar(t *testing.T) {
 		return err
 	}
 	late := func() { g.n.origin = g.n.origin.Add(-stageTime - time.Second) }
-	if err := stage(late); !errors.Is(err, errSlowState) {
+	if err := stage(late); !errors.Is(err, errSlowSnapshot) {
 		t.Errorf("a slow state: %v", err)
 	}
 	if err := stage(late); err != nil {

@@ -8,19 +8,19 @@ import (
 	"althing/process"
 )
 
-// A kept is an application state that the process had certified, for members that are far behind.
-type kept struct {
+// A retainedSnapshot is an application state that the process had certified, for members that are far behind.
+type retainedSnapshot struct {
 	process.Image
 	users atomic.Int64 // it is closed when there are none
 }
 
-// keptStates are the last of them.
-type keptStates struct {
+// retainedSnapshots are the last of them.
+type retainedSnapshots struct {
 	mu  sync.Mutex
-	all []*kept
+	all []*retainedSnapshot
 }
 
-func (k *kept) release(g *Group) {
+func (k *retainedSnapshot) release(g *Group) {
 	if k.users.Add(-1) > 0 {
 		return
 	}
@@ -40,16 +40,16 @@ func (g *Group) certify(index uint64) {
 		g.n.o.Log.Warn("could not take an image of the state for others", "group", g.id, "error", err)
 		return
 	}
-	k := &kept{Image: image}
+	k := &retainedSnapshot{Image: image}
 	k.users.Store(1)
-	g.states.mu.Lock()
-	g.states.all = append(g.states.all, k)
-	var old *kept
-	if len(g.states.all) > process.CertifiedStates {
-		old = g.states.all[0] // in a statement of its own: Delete moves the others to its place
-		g.states.all = slices.Delete(g.states.all, 0, 1)
+	g.snapshots.mu.Lock()
+	g.snapshots.all = append(g.snapshots.all, k)
+	var old *retainedSnapshot
+	if len(g.snapshots.all) > process.CertifiedStates {
+		old = g.snapshots.all[0] // in a statement of its own: Delete moves the others to its place
+		g.snapshots.all = slices.Delete(g.snapshots.all, 0, 1)
 	}
-	g.states.mu.Unlock()
+	g.snapshots.mu.Unlock()
 	if old != nil {
 		old.release(g)
 	}
@@ -63,13 +63,13 @@ func (g *Group) certify(index uint64) {
 				return
 			}
 		}
-		g.bring(func(in *inbox) { in.certified = append(in.certified, &s) })
+		g.enqueue(func(in *inbox) { in.certified = append(in.certified, &s) })
 	})
 }
 
-// image returns the application's state at an index, or as it is now if that is 0; nil if it is not
+// openSnapshot returns the application's state at an index, or as it is now if that is 0; nil if it is not
 // there any more. done closes it.
-func (g *Group) image(at uint64) (image process.Image, done func() error, err error) {
+func (g *Group) openSnapshot(at uint64) (image process.Image, done func() error, err error) {
 	if at == 0 {
 		image, err = g.machine.Image()
 		if err != nil {
@@ -77,9 +77,9 @@ func (g *Group) image(at uint64) (image process.Image, done func() error, err er
 		}
 		return image, image.Close, nil
 	}
-	g.states.mu.Lock()
-	defer g.states.mu.Unlock()
-	for _, k := range slices.Backward(g.states.all) { // a state that was undone may have had the same index
+	g.snapshots.mu.Lock()
+	defer g.snapshots.mu.Unlock()
+	for _, k := range slices.Backward(g.snapshots.all) { // a state that was undone may have had the same index
 		if k.State().Index == at {
 			k.users.Add(1)
 			return k, func() error { k.release(g); return nil }, nil
@@ -88,13 +88,13 @@ func (g *Group) image(at uint64) (image process.Image, done func() error, err er
 	return nil, nil, nil
 }
 
-// closeStates lets go of all images, before the machine is closed.
-func (g *Group) closeStates() {
+// closeSnapshots lets go of all images, before the machine is closed.
+func (g *Group) closeSnapshots() {
 	g.certifying.Wait()
-	g.states.mu.Lock()
-	defer g.states.mu.Unlock()
-	for _, k := range g.states.all {
+	g.snapshots.mu.Lock()
+	defer g.snapshots.mu.Unlock()
+	for _, k := range g.snapshots.all {
 		k.release(g)
 	}
-	g.states.all = nil
+	g.snapshots.all = nil
 }

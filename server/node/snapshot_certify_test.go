@@ -33,14 +33,14 @@ func (i *photo) Close() error {
 // TestKeptStates: the last states are there for others, the rest are closed, and in the end each was closed once.
 func TestKeptStates(t *testing.T) {
 	m := &photographed{closed: make(map[uint64]int)}
-	g := &Group{machine: m, over: true}
+	g := &Group{machine: m, inboxClosed: true}
 	const n = 3 * process.CertifiedStates
 	for m.index = 1; m.index <= n; m.index++ {
 		g.certify(m.index)
 		g.certifying.Wait()
 	}
 	for at := uint64(1); at <= n; at++ {
-		i, done, err := g.image(at)
+		i, done, err := g.openSnapshot(at)
 		if err != nil || (i != nil) != (at > n-process.CertifiedStates) || (i == nil) != (m.closed[at] == 1) {
 			t.Errorf("state %d of %d: %v, %v, closed %d times", at, n, i, err, m.closed[at])
 		}
@@ -50,7 +50,7 @@ func TestKeptStates(t *testing.T) {
 			}
 		}
 	}
-	g.closeStates()
+	g.closeSnapshots()
 	for at := uint64(1); at <= n; at++ {
 		if m.closed[at] != 1 {
 			t.Errorf("state %d was closed %d times", at, m.closed[at])

@@ -10,9 +10,9 @@ import (
 	"althing/process"
 )
 
-// streams are the application states on their way: one to each member, and
+// snapshotTransfers are the application states on their way: one to each member, and
 // one in.
-type streams struct {
+type snapshotTransfers struct {
 	mu      sync.Mutex
 	out     map[process.ID]bool
 	staging sync.Mutex // one state at a time comes in
@@ -23,10 +23,10 @@ type streams struct {
 	doublings int      // of stageTime; guarded by staging
 }
 
-// sendState sends a message with an image of the machine's state. If one is on its way to that
+// sendSnapshot sends a message with an image of the machine's state. If one is on its way to that
 // member already, that one serves.
-func (g *Group) sendState(h *hold) {
-	s, to, m, at := &g.sending, h.to, h.msg, h.at
+func (g *Group) sendSnapshot(h *outgoing) {
+	s, to, m, at := &g.transfers, h.to, h.msg, h.at
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.out[to] || g.n.closing.Load() {
@@ -51,7 +51,7 @@ func (g *Group) sendState(h *hold) {
 }
 
 func (g *Group) stream(to process.ID, m process.Msg, at uint64) (n int64, err error) {
-	image, done, err := g.image(at)
+	image, done, err := g.openSnapshot(at)
 	if err != nil {
 		return 0, fmt.Errorf("take an image: %w", err)
 	}
@@ -59,12 +59,12 @@ func (g *Group) stream(to process.ID, m process.Msg, at uint64) (n int64, err er
 		return 0, fmt.Errorf("the state at %d is not kept any more", at)
 	}
 	defer func() { err = errors.Join(err, done()) }()
-	h := &stateHeader{state: image.State()}
+	h := &snapshotHeader{state: image.State()}
 	if h.msg, err = m.AppendBinary(nil); err != nil {
 		return 0, fmt.Errorf("encode %s: %w", m.Kind(), err)
 	}
 	if to == g.n.o.Self {
-		return g.takeOwn(h, image)
+		return g.loadOwnSnapshot(h, image)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -80,8 +80,8 @@ func (g *Group) stream(to process.ID, m process.Msg, at uint64) (n int64, err er
 	return n, w.Close()
 }
 
-// takeOwn gives the process a state that this member has kept: it goes back there when entries were undone.
-func (g *Group) takeOwn(h *stateHeader, image process.Image) (n int64, err error) {
+// loadOwnSnapshot gives the process a state that this member has kept: it goes back there when entries were undone.
+func (g *Group) loadOwnSnapshot(h *snapshotHeader, image process.Image) (n int64, err error) {
 	header, _ := h.AppendBinary(nil) // never fails
 	r, w := io.Pipe()
 	var writer sync.WaitGroup
@@ -90,20 +90,20 @@ func (g *Group) takeOwn(h *stateHeader, image process.Image) (n int64, err error
 		n, err = image.WriteTo(w)
 		w.CloseWithError(err)
 	})
-	err = g.n.takeState(g.n.o.Self, g.id, header, r)
+	err = g.n.receiveSnapshot(g.n.o.Self, g.id, header, r)
 	r.Close()
 	writer.Wait()
 	return n, err
 }
 
-// takeState takes in a state from another member and steps the process with
+// receiveSnapshot takes in a state from another member and steps the process with
 // it. The next one has to wait until the process has decided about this one.
-func (n *Node) takeState(from process.ID, group uint32, header []byte, body io.Reader) error {
+func (n *Node) receiveSnapshot(from process.ID, group uint32, header []byte, body io.Reader) error {
 	g := n.Group(group)
 	if g == nil {
 		return fmt.Errorf("no group %d", group)
 	}
-	h, err := decodeStateHeader(header)
+	h, err := decodeSnapshotHeader(header)
 	if err != nil {
 		return err
 	}
@@ -121,8 +121,8 @@ func (n *Node) takeState(from process.ID, group uint32, header []byte, body io.R
 		}
 		defer leave()
 	}
-	g.sending.staging.Lock()
-	defer g.sending.staging.Unlock()
+	g.transfers.staging.Lock()
+	defer g.transfers.staging.Unlock()
 	s, err := g.stage(body, h.state.Index)
 	if err != nil {
 		return fmt.Errorf("stage: %w", err)
@@ -131,7 +131,7 @@ func (n *Node) takeState(from process.ID, group uint32, header []byte, body io.R
 		return fmt.Errorf("the state has index %d, but %d was announced", s.Index, h.state.Index)
 	}
 	done := make(chan struct{})
-	g.bring(func(in *inbox) {
+	g.enqueue(func(in *inbox) {
 		in.msgs = append(in.msgs, received{from: from, msg: m, state: &s, done: done})
 	})
 	select {

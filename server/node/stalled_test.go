@@ -23,15 +23,15 @@ func (s stalled) Apply(es []process.Entry, result func(int, any)) {
 
 // The leader cannot open a session, which other requests wait for.
 func TestStalledLeaderHandsOver(t *testing.T) {
-	const guest = 2
-	c := newCluster(t, 3, func(o *node.Options) { o.FirstDynamicGroup = guest })
+	const config = 2
+	c := newCluster(t, 3, func(o *node.Options) { o.FirstDynamicGroup = config })
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for _, n := range c.nodes {
 		app, err := openAppender(t.TempDir(), c.founder)
 		if err == nil {
 			g := node.DynamicGroup{Machine: stalled{app, ctx.Done()}, Protocol: raft.Protocol}
-			err = n.Add(guest, g, func() error { return nil })
+			err = n.Add(config, g, func() error { return nil })
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -39,10 +39,10 @@ func TestStalledLeaderHandsOver(t *testing.T) {
 	}
 	for look := time.Tick(10 * time.Millisecond); ctx.Err() == nil; <-look {
 		for id, n := range c.nodes {
-			if s, _ := n.Group(guest).Status(); s.Leader != id {
+			if s, _ := n.Group(config).Status(); s.Leader != id {
 				continue
 			}
-			if _, err := n.Group(guest).Do(ctx, process.Transfer, []byte{byte(id%3 + 1)}); err == nil {
+			if _, err := n.Group(config).Do(ctx, process.Transfer, []byte{byte(id%3 + 1)}); err == nil {
 				return
 			}
 		}

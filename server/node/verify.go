@@ -8,9 +8,9 @@ import (
 	"althing/process"
 )
 
-// bulk has the messages of one sender that bring requests, until they are verified. Each request may have a signature
+// verifyQueue has the messages of one sender that bring requests, until they are verified. Each request may have a signature
 // of its client, so that may take long; votes must not wait for it, or a leader is suspected that does its work.
-type bulk struct {
+type verifyQueue struct {
 	mu      sync.Mutex
 	room    sync.Cond
 	waiting []unverified
@@ -25,16 +25,16 @@ type unverified struct {
 	size int
 }
 
-// patience is how long votes may wait for one message with requests. As long as none takes longer, a goroutine for
+// maxInlineVerify is how long votes may wait for one message with requests. As long as none takes longer, a goroutine for
 // them costs more than it saves.
-const patience = time.Millisecond
+const maxInlineVerify = time.Millisecond
 
-func (s *signer) bulkOf(from process.ID) *bulk {
+func (s *signer) bulkOf(from process.ID) *verifyQueue {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	b := s.bulk[from]
 	if b == nil {
-		b = new(bulk)
+		b = new(verifyQueue)
 		b.room.L = &b.mu
 		s.bulk[from] = b
 	}
@@ -43,11 +43,11 @@ func (s *signer) bulkOf(from process.ID) *bulk {
 
 // take has a message verified and given to the process, after those that came before it. Beyond bulkQuota the
 // connection waits, and so, by TCP, does the sender.
-func (b *bulk) take(g *Group, from process.ID, m process.Bulk, size int) {
+func (b *verifyQueue) take(g *Group, from process.ID, m process.Bulk, size int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !b.busy && !b.slow {
-		b.slow = g.accept(from, m, size) > patience
+		b.slow = g.accept(from, m, size) > maxInlineVerify
 		return
 	}
 	for b.bytes >= bulkQuota.bytes {
@@ -61,7 +61,7 @@ func (b *bulk) take(g *Group, from process.ID, m process.Bulk, size int) {
 }
 
 // run ends when nothing waits.
-func (b *bulk) run(g *Group, from process.ID) {
+func (b *verifyQueue) run(g *Group, from process.ID) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for len(b.waiting) > 0 {
@@ -71,9 +71,9 @@ func (b *bulk) run(g *Group, from process.ID) {
 		b.room.Signal()
 		b.mu.Unlock()
 		took := g.accept(from, m.msg, m.size)
-		g.rouse()
+		g.wake()
 		b.mu.Lock()
-		b.slow = took > patience
+		b.slow = took > maxInlineVerify
 	}
 	b.waiting, b.busy = nil, false
 }
@@ -87,13 +87,13 @@ func (g *Group) accept(from process.ID, m process.Msg, size int) (took time.Dura
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for (len(g.in.msgs) >= maxInbox || g.in.backlog.full(from, groupQuota)) && !g.n.closing.Load() && !g.over {
-		g.rouse()
+	for (len(g.in.msgs) >= maxInbox || g.in.usage.full(from, groupQuota)) && !g.n.closing.Load() && !g.inboxClosed {
+		g.wake()
 		g.room.Wait()
 	}
 	g.in.msgs = append(g.in.msgs, received{from: from, msg: m})
 	if g.signer != nil {
-		g.in.backlog.add(from, size, groupQuota)
+		g.in.usage.add(from, size, groupQuota)
 	}
 	return took
 }

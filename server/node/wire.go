@@ -11,15 +11,15 @@ import (
 // Kinds of frames between nodes. Numbers are never reused: members of two
 // releases may talk.
 const (
-	frameMessage  byte = iota + 1 // a process.Msg of the protocol
-	frameForward                  // requests, for the receiver to submit
-	frameAnswer                   // results of forwarded requests that will not appear in the log
-	frameServe                    // forwarded reads may be answered from an index on
-	frameNews                     // Options.News of the sender; of group 0, which is none
-	frameQuestion                 // of Group.Ask
-	frameReply                    // to it
-	frameEnd                      // how far the sender's log is durable; of group 0
-	frameNote                     // of Node.Note; of group 0
+	frameMessage      byte = iota + 1 // a process.Msg of the protocol
+	frameForward                      // requests, for the receiver to submit
+	frameForwardReply                 // results of forwarded requests that will not appear in the log
+	frameReadIndex                    // forwarded reads may be answered from an index on
+	frameNews                         // Options.News of the sender; of group 0, which is none
+	frameQuestion                     // of Group.Ask
+	frameReply                        // to it
+	frameWALEnd                       // how far the sender's log is durable; of group 0
+	frameNote                         // of Node.Note; of group 0
 )
 
 // news is the payload of frameNews.
@@ -42,15 +42,15 @@ func (rs requests) AppendBinary(b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// answer is the payload of frameAnswer: requests are named by kind, client
+// forwardReply is the payload of frameAnswer: requests are named by kind, client
 // and number. Why is 0 for a Transfer that was taken on.
-type answer struct {
+type forwardReply struct {
 	why    process.Reason
 	leader process.ID
 	reqs   requests // without Cmd
 }
 
-func (a *answer) AppendBinary(b []byte) ([]byte, error) {
+func (a *forwardReply) AppendBinary(b []byte) ([]byte, error) {
 	b = append(b, byte(a.why))
 	b = binary.AppendUvarint(b, uint64(a.leader))
 	b = binary.AppendUvarint(b, uint64(len(a.reqs)))
@@ -64,13 +64,13 @@ func (a *answer) AppendBinary(b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// served is the payload of frameServe.
-type served struct {
+// readIndexReply is the payload of frameServe.
+type readIndexReply struct {
 	index uint64
 	ids   []uint64
 }
 
-func (s *served) AppendBinary(b []byte) ([]byte, error) {
+func (s *readIndexReply) AppendBinary(b []byte) ([]byte, error) {
 	b = binary.AppendUvarint(b, s.index)
 	b = binary.AppendUvarint(b, uint64(len(s.ids)))
 	for _, id := range s.ids {
@@ -79,13 +79,13 @@ func (s *served) AppendBinary(b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// stateHeader goes before an application state on its way.
-type stateHeader struct {
+// snapshotHeader goes before an application state on its way.
+type snapshotHeader struct {
 	state process.State
 	msg   []byte
 }
 
-func (h *stateHeader) AppendBinary(b []byte) ([]byte, error) {
+func (h *snapshotHeader) AppendBinary(b []byte) ([]byte, error) {
 	b = binary.AppendUvarint(b, h.state.Index)
 	b = binary.AppendUvarint(b, h.state.Epoch)
 	b = process.AppendGroup(b, h.state.Group)
@@ -94,19 +94,19 @@ func (h *stateHeader) AppendBinary(b []byte) ([]byte, error) {
 
 var errFrame = errors.New("malformed frame")
 
-// A cutter decodes the parts of frames.
-type cutter struct{ wire.Decoder }
+// A frameDecoder decodes the parts of frames.
+type frameDecoder struct{ wire.Decoder }
 
-func cut(b []byte) *cutter { return &cutter{wire.Decoder{B: b}} }
+func newFrameDecoder(b []byte) *frameDecoder { return &frameDecoder{wire.Decoder{B: b}} }
 
-func (c *cutter) id() process.ID {
+func (c *frameDecoder) id() process.ID {
 	v := c.Uint()
 	c.Require(v < 1<<16)
 	return process.ID(v)
 }
 
 // requests reads what requests.AppendBinary wrote; commands share c.B.
-func (c *cutter) requests() requests {
+func (c *frameDecoder) requests() requests {
 	rs := make(requests, c.Count(4)) // the least a request takes
 	for i := range rs {
 		rs[i] = process.Request{Kind: process.Kind(c.Byte()), Client: c.Uint(), Seq: c.Uint(), Cmd: c.Bytes()}
@@ -115,21 +115,21 @@ func (c *cutter) requests() requests {
 }
 
 func decodeForward(b []byte) (requests, error) {
-	c := cut(b)
+	c := newFrameDecoder(b)
 	rs := c.requests()
 	return rs, c.end()
 }
 
-func decodeAnswer(b []byte) (*answer, error) {
-	c := cut(b)
-	a := &answer{why: process.Reason(c.Byte()), leader: c.id()}
+func decodeForwardReply(b []byte) (*forwardReply, error) {
+	c := newFrameDecoder(b)
+	a := &forwardReply{why: process.Reason(c.Byte()), leader: c.id()}
 	a.reqs = c.requests()
 	return a, c.end()
 }
 
-func decodeServed(b []byte) (*served, error) {
-	c := cut(b)
-	s := &served{index: c.Uint()}
+func decodeReadIndexReply(b []byte) (*readIndexReply, error) {
+	c := newFrameDecoder(b)
+	s := &readIndexReply{index: c.Uint()}
 	s.ids = make([]uint64, c.Count(1))
 	for i := range s.ids {
 		s.ids[i] = c.Uint()
@@ -137,9 +137,9 @@ func decodeServed(b []byte) (*served, error) {
 	return s, c.end()
 }
 
-func decodeStateHeader(b []byte) (*stateHeader, error) {
-	c := cut(b)
-	h := &stateHeader{state: process.State{Index: c.Uint(), Epoch: c.Uint()}}
+func decodeSnapshotHeader(b []byte) (*snapshotHeader, error) {
+	c := newFrameDecoder(b)
+	h := &snapshotHeader{state: process.State{Index: c.Uint(), Epoch: c.Uint()}}
 	if c.Bad {
 		return nil, errFrame
 	}
@@ -151,7 +151,7 @@ func decodeStateHeader(b []byte) (*stateHeader, error) {
 	return h, nil
 }
 
-func (c *cutter) end() error {
+func (c *frameDecoder) end() error {
 	if !c.Done() {
 		return errFrame
 	}

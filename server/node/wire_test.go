@@ -15,11 +15,11 @@ func FuzzFrames(f *testing.F) {
 	}
 	b, _ := reqs.AppendBinary(nil)
 	f.Add(b)
-	b, _ = (&answer{why: process.Busy, leader: 3, reqs: reqs}).AppendBinary(nil)
+	b, _ = (&forwardReply{why: process.Busy, leader: 3, reqs: reqs}).AppendBinary(nil)
 	f.Add(b)
-	b, _ = (&served{index: 5, ids: []uint64{1, 1 << 40}}).AppendBinary(nil)
+	b, _ = (&readIndexReply{index: 5, ids: []uint64{1, 1 << 40}}).AppendBinary(nil)
 	f.Add(b)
-	h := &stateHeader{state: process.State{Index: 4, Group: process.Group{Voters: []process.ID{1}}}}
+	h := &snapshotHeader{state: process.State{Index: 4, Group: process.Group{Voters: []process.ID{1}}}}
 	b, _ = h.AppendBinary(nil)
 	f.Add(b)
 	f.Add([]byte{0xff, 0xff, 0xff, 0xff, 0xff, 1})
@@ -30,21 +30,21 @@ func FuzzFrames(f *testing.F) {
 				t.Fatalf("%+v became %+v, %v", rs, again, err)
 			}
 		}
-		if a, err := decodeAnswer(b); err == nil {
+		if a, err := decodeForwardReply(b); err == nil {
 			one, _ := a.AppendBinary(nil)
-			if again, err := decodeAnswer(one); err != nil || again.why != a.why || len(again.reqs) != len(a.reqs) {
+			if again, err := decodeForwardReply(one); err != nil || again.why != a.why || len(again.reqs) != len(a.reqs) {
 				t.Fatalf("%+v became %+v, %v", a, again, err)
 			}
 		}
-		if s, err := decodeServed(b); err == nil {
+		if s, err := decodeReadIndexReply(b); err == nil {
 			one, _ := s.AppendBinary(nil)
-			if again, err := decodeServed(one); err != nil || !reflect.DeepEqual(s, again) {
+			if again, err := decodeReadIndexReply(one); err != nil || !reflect.DeepEqual(s, again) {
 				t.Fatalf("%+v became %+v, %v", s, again, err)
 			}
 		}
-		if h, err := decodeStateHeader(b); err == nil {
+		if h, err := decodeSnapshotHeader(b); err == nil {
 			one, _ := h.AppendBinary(nil)
-			if again, err := decodeStateHeader(one); err != nil || again.state.Index != h.state.Index {
+			if again, err := decodeSnapshotHeader(one); err != nil || again.state.Index != h.state.Index {
 				t.Fatalf("%+v became %+v, %v", h, again, err)
 			}
 		}

@@ -13,14 +13,14 @@ import (
 
 // A Report is what the leader of a group tells all members.
 type Report struct {
-	Group     uint32
-	Leader    process.ID // the member that reports
-	Reign     uint64
-	Epoch     uint64
-	Settled   bool // the group has the replicas of its epoch
-	Compacted int64
-	Bytes     int64 // less than 0: not measured yet
-	Rate      int64 // requests a second
+	Group       uint32
+	Leader      process.ID // the member that reports
+	LeaderEpoch uint64
+	Epoch       uint64
+	Settled     bool // the group has the replicas of its epoch
+	Compacted   int64
+	Bytes       int64 // less than 0: not measured yet
+	Rate        int64 // requests a second
 	// Middle halves the bytes, and Busy the load; each only if there is reason for a split.
 	Middle, Busy []byte
 	Indivisible  bool // the search for Middle has found none
@@ -67,7 +67,7 @@ func Balance(d *Directory, s *Survey) *Directory {
 	})
 	b.complete()
 	b.repair()
-	b.relieve()
+	b.evacuateFullDisks()
 	b.split()
 	b.spreadReplicas()
 	b.spreadLeaders()
@@ -170,9 +170,9 @@ func (b *balancer) repair() {
 	}
 }
 
-// relieve moves a replica off a full disk if its group cannot commit without such a one. Other replicas stay: moving
+// evacuateFullDisks moves a replica off a full disk if its group cannot commit without such a one. Other replicas stay: moving
 // all of them could fill the remaining disks.
-func (b *balancer) relieve() {
+func (b *balancer) evacuateFullDisks() {
 	for i := range b.Groups {
 		r := &b.Groups[i]
 		if !r.lacksSpace(b.Full) || r.Placed || !b.idle(r) || b.moves() >= maxMoves {
@@ -243,8 +243,8 @@ func (b *balancer) spreadReplicas() {
 		r := &b.Groups[i]
 		on := r.Nodes()
 		at := slices.Index(on, from)
-		unwell := slices.ContainsFunc(on, func(id process.ID) bool { return !slices.Contains(b.Well, id) })
-		if at < 0 || slices.Contains(on, to) || r.Placed || unwell || !b.idle(r) {
+		unhealthy := slices.ContainsFunc(on, func(id process.ID) bool { return !slices.Contains(b.Well, id) })
+		if at < 0 || slices.Contains(on, to) || r.Placed || unhealthy || !b.idle(r) {
 			continue
 		}
 		if on[at] = to; r.assign(on) == nil {

@@ -19,19 +19,19 @@ func TestWhenAWaveBegins(t *testing.T) {
 		{"nothing waits", 0, 0, 0, false},
 		{"nothing is under way", 0, 1, 0, true},
 		{"few are under way", fewJobs, 1, 0, true},
-		{"many are under way", 50, 99, waveEvery - 1, false},
+		{"many are under way", 50, 99, maxBatchDelay - 1, false},
 		{"twice as many wait", 50, 100, 0, true},
-		{"the wave before takes long", 50, 1, waveEvery, true},
+		{"the wave before takes long", 50, 1, maxBatchDelay, true},
 	} {
 		n := &Node{leading: []*leader{{queue: make([]job, c.waiting/2)}, {queue: make([]job, c.waiting-c.waiting/2)}}}
 		if c.underWay > 0 {
-			n.waves.begin(n, &batch{jobs: make([]job, c.underWay)})
+			n.scheduler.begin(n, &batch{jobs: make([]job, c.underWay)})
 		}
 		n.now += c.after
-		if got := n.waves.ready(n); got != c.want {
+		if got := n.scheduler.ready(n); got != c.want {
 			t.Errorf("%s: ready is %v", c.name, got)
 		}
-		if held := c.waiting > 0 && !c.want; held && (len(n.timers) != 1 || n.timers[0].at != waveEvery) {
+		if held := c.waiting > 0 && !c.want; held && (len(n.timers) != 1 || n.timers[0].at != maxBatchDelay) {
 			t.Errorf("%s: the node has the timers %v", c.name, n.timers)
 		}
 	}

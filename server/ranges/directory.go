@@ -46,8 +46,8 @@ func DefaultSettings(ranges int) Settings {
 	return Settings{Ranges: ranges, Copies: 3, SplitBytes: int64(p.SplitBytes), SplitRate: p.SplitRate}
 }
 
-// leastSplitBytes keeps a mistyped unit from making all the ranges there can be.
-const leastSplitBytes = 64 << 10
+// minSplitBytes keeps a mistyped unit from making all the ranges there can be.
+const minSplitBytes = 64 << 10
 
 // Check returns what is wrong with the settings.
 func (s *Settings) Check() error {
@@ -56,7 +56,7 @@ func (s *Settings) Check() error {
 		return fmt.Errorf("%d ranges: expected from 1 to %d", s.Ranges, MaxRanges)
 	case s.Copies < 1 || s.Copies > MaxCopies:
 		return fmt.Errorf("%d copies of a range: expected from 1 to %d", s.Copies, MaxCopies)
-	case s.SplitBytes < leastSplitBytes:
+	case s.SplitBytes < minSplitBytes:
 		return fmt.Errorf("ranges of %d bytes: expected at least 64KiB", s.SplitBytes)
 	case !(s.SplitRate >= 1 && s.SplitRate <= 1e12):
 		return fmt.Errorf("a split at %v requests a second: expected from 1 to 1e12", s.SplitRate)

@@ -105,12 +105,12 @@ func (r *Range) assign(nodes []process.ID) error {
 		id := r.On(node)
 		if id == 0 {
 			last := replicaOn(used, node)
-			if node > MaxNode || last > math.MaxUint16-lifeStep {
+			if node > MaxNode || last > math.MaxUint16-incarnationStep {
 				return fmt.Errorf("range %d has been on this member too often, or %d members were added before it: "+
 					"choose another", r.Group, MaxNode)
 			}
 			if id = node; last != 0 {
-				id = last + lifeStep
+				id = last + incarnationStep
 			}
 			used = append(slices.DeleteFunc(used, func(u process.ID) bool { return u == last }), id)
 		}

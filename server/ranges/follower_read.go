@@ -8,15 +8,15 @@ import (
 )
 
 const (
-	// manyQueries to one range at one moment share a question to its leader, and are then answered by this member's
+	// minFollowerQueries to one range at one moment share a question to its leader, and are then answered by this member's
 	// replica. Fewer go to the leader themselves: a replica that is behind would cost them another round trip.
-	manyQueries = 8
-	// farBehind is how many entries a replica may lack for queries to wait for it.
-	farBehind = 256
+	minFollowerQueries = 8
+	// maxFollowerLag is how many entries a replica may lack for queries to wait for it.
+	maxFollowerLag = 256
 )
 
-// A closure is a leader's word: a replica that has applied index is closed up to through.
-type closure struct {
+// A closedTimestamp is a leader's word: a replica that has applied index is closed up to through.
+type closedTimestamp struct {
 	through int64
 	index   uint64
 }
@@ -46,10 +46,10 @@ func (n *Node) beginQueries() bool {
 		r.queries = nil
 		rep, held := n.host.Replica(r.group)
 		if held && rep.Index >= r.closed.index {
-			qs = n.readHere(r, qs, r.closed.through)
+			qs = n.readLocally(r, qs, r.closed.through)
 		}
-		if held && len(qs) >= manyQueries {
-			n.closeFor(r, qs)
+		if held && len(qs) >= minFollowerQueries {
+			n.closeAndReadLocally(r, qs)
 		} else {
 			n.askLeader(r, qs...)
 		}
@@ -57,8 +57,8 @@ func (n *Node) beginQueries() bool {
 	return len(routes) > 0
 }
 
-// readHere has this member's replica answer the queries up to a revision, and returns the others.
-func (n *Node) readHere(r *route, qs []query, through int64) (later []query) {
+// readLocally has this member's replica answer the queries up to a revision, and returns the others.
+func (n *Node) readLocally(r *route, qs []query, through int64) (later []query) {
 	later = qs[:0]
 	for _, q := range qs {
 		if q.At > through {
@@ -84,7 +84,7 @@ func (n *Node) askLeader(r *route, qs ...query) {
 		n.ask(request{kind: askQuery, group: r.group, query: q.Query}, q.until, func(result *kv.Result) {
 			a, ok := result.Reply.(*kv.Answer)
 			if result.Index > 0 && q.At > r.closed.through {
-				r.closed = closure{q.At, result.Index}
+				r.closed = closedTimestamp{q.At, result.Index}
 			}
 			if !ok && result.Err == nil {
 				result.Err = kv.ErrCommand
@@ -94,9 +94,9 @@ func (n *Node) askLeader(r *route, qs ...query) {
 	}
 }
 
-// closeFor has the leader close the range for all queries, and reads when this member's replica has come that far. The
+// closeAndReadLocally has the leader close the range for all queries, and reads when this member's replica has come that far. The
 // queries go to the leader after all if that fails or takes long.
-func (n *Node) closeFor(r *route, qs []query) {
+func (n *Node) closeAndReadLocally(r *route, qs []query) {
 	nothing := &kv.Query{Kind: kv.QueryEvents, From: kv.NoLimit} // no lock and no disk holds it up
 	for _, q := range qs {
 		nothing.At = max(nothing.At, q.At)
@@ -109,12 +109,12 @@ func (n *Node) closeFor(r *route, qs []query) {
 		c := r.closed
 		finish := func(error) {
 			if rep, _ := n.host.Replica(r.group); rep.Index >= c.index {
-				qs = n.readHere(r, qs, c.through)
+				qs = n.readLocally(r, qs, c.through)
 			}
 			giveUp()
 		}
 		rep, _ := n.host.Replica(r.group)
-		if c.through < nothing.At || rep.Index >= c.index || rep.Index+farBehind < c.index {
+		if c.through < nothing.At || rep.Index >= c.index || rep.Index+maxFollowerLag < c.index {
 			finish(nil)
 			return
 		}

@@ -20,10 +20,10 @@ const (
 
 // A leader orders the steps of one group, for one reign.
 type leader struct {
-	n     *Node
-	group uint32
-	reign uint64 // 0: its entry is not applied yet
-	over  bool
+	n           *Node
+	group       uint32
+	leaderEpoch uint64 // 0: its entry is not applied yet
+	resigned    bool
 
 	queue   []job
 	batches []*batch // under way, oldest first
@@ -34,20 +34,20 @@ type leader struct {
 	reads      []job // wait until the range is closed
 	locked     []job // reads that wait for a transaction
 	ends       int   // counts the transactions that ended
-	confirms   rounds
+	confirms   roundLimiter
 	confirming int64 // like confirmed, for the last round that has begun
 	confirmed  int64 // a number that had passed when the reign was last confirmed
 
 	sequencer sequencer
-	upkeep
+	maintenance
 }
 
 // A batch is the jobs of one entry.
 type batch struct {
-	jobs     []job
-	above    int64 // its writes have higher numbers
-	proposed bool
-	inWave   bool // it has writes
+	jobs      []job
+	above     int64 // its writes have higher numbers
+	proposed  bool
+	scheduled bool // it has writes
 }
 
 func (n *Node) leader(group uint32) *leader {
@@ -59,24 +59,24 @@ func (n *Node) leader(group uint32) *leader {
 
 // lead begins or ends the reign over a group, and does its upkeep.
 func (n *Node) lead(r *Range, rep Replica, elected bool) {
-	l, fit := n.leader(r.Group), n.keeper.handicap != unfit
-	if l != nil && (!elected || !fit || l.reign != 0 && l.reign != rep.Reign) {
+	l, fit := n.leader(r.Group), n.placement.health != unavailable
+	if l != nil && (!elected || !fit || l.leaderEpoch != 0 && l.leaderEpoch != rep.LeaderEpoch) {
 		l.resign()
 		l = nil
 	}
-	if elected && n.keeper.handicap != healthy {
-		n.abdicate(r.Group, rep)
+	if elected && n.placement.health != healthy {
+		n.transferLeadership(r.Group, rep)
 	}
 	switch {
 	case !elected || !fit:
 	case l == nil:
-		n.reignOver(r.Group)
-	case l.reign != 0:
-		l.look(r, rep)
+		n.becomeLeader(r.Group)
+	case l.leaderEpoch != 0:
+		l.maintain(r, rep)
 	}
 }
 
-func (n *Node) reignOver(group uint32) {
+func (n *Node) becomeLeader(group uint32) {
 	l := &leader{n: n, group: group}
 	n.leaders[group-SequencerGroup], n.leading = l, append(n.leading, l)
 	n.host.Propose(group, process.Command, kv.Encode(&kv.LeasePromote{}), func(r *kv.Result, err error) {
@@ -84,26 +84,26 @@ func (n *Node) reignOver(group uint32) {
 			l.resign()
 			return
 		}
-		l.reign = r.Index
+		l.leaderEpoch = r.Index
 		l.sequencer.last, l.sequencer.ceiling = r.Revision, r.Revision
 		n.observe(r.Revision)
-		n.lookAt = n.now
+		n.refreshAt = n.now
 	})
 }
 
 // resign ends the reign here. Its steps that are under way are applied before the next reign, or never.
 func (l *leader) resign() {
-	if l.over {
+	if l.resigned {
 		return
 	}
-	l.over = true
+	l.resigned = true
 	n := l.n
 	n.leaders[l.group-SequencerGroup] = nil
 	n.leading = slices.DeleteFunc(slices.Clone(n.leading), func(x *leader) bool { return x == l })
 	jobs := slices.Concat(l.queue, l.parked, l.held, l.reads, l.locked, l.sequencer.arrived, l.sequencer.confirmed)
 	for _, b := range l.batches {
 		jobs = append(jobs, b.jobs...)
-		n.waves.end(b)
+		n.scheduler.end(b)
 	}
 	for _, x := range l.sequencer.listeners {
 		jobs = append(jobs, x.job)
@@ -113,7 +113,7 @@ func (l *leader) resign() {
 	}
 }
 
-func (l *leader) take(j job) {
+func (l *leader) accept(j job) {
 	s := &l.sequencer
 	switch numbers := j.kind == askNumbers || j.kind == askPassed; {
 	case len(l.queue)+len(l.parked)+len(l.held)+len(l.reads)+len(l.locked)+len(s.arrived) >= maxJobs,
@@ -138,14 +138,14 @@ func (l *leader) take(j job) {
 	}
 }
 
-// own queues a step of the leader itself.
-func (l *leader) own(c kv.Command, then func(*kv.Result)) {
+// queueOwnStep queues a step of the leader itself.
+func (l *leader) queueOwnStep(c kv.Command, then func(*kv.Result)) {
 	l.queue = append(l.queue, job{request: request{kind: askStep, group: l.group, command: kv.Encode(c)}, then: then})
 }
 
 // begin starts all that can be started now; writes only in a wave.
-func (l *leader) begin(wave bool) {
-	if l.reign == 0 || l.over {
+func (l *leader) begin(startWrites bool) {
+	if l.leaderEpoch == 0 || l.resigned {
 		return
 	}
 	if l.group == SequencerGroup {
@@ -155,11 +155,11 @@ func (l *leader) begin(wave bool) {
 	if len(l.held) > 0 && l.waiting == 0 && !l.splitting {
 		l.queue, l.held = append(l.queue, l.held...), nil
 	}
-	l.beginBatch(wave)
+	l.beginBatch(startWrites)
 	l.serveReads()
 }
 
-func (l *leader) beginBatch(wave bool) {
+func (l *leader) beginBatch(startWrites bool) {
 	if n := len(l.batches); len(l.queue) == 0 || n >= maxBatches || n > 0 && !l.batches[n-1].proposed {
 		return
 	}
@@ -170,22 +170,22 @@ func (l *leader) beginBatch(wave bool) {
 		}
 		size++
 	}
-	if writes > 0 && !wave {
+	if writes > 0 && !startWrites {
 		return
 	}
-	b := &batch{jobs: l.queue[:size:size], above: l.n.order.known}
+	b := &batch{jobs: l.queue[:size:size], above: l.n.timestamps.known}
 	l.batches, l.queue = append(l.batches, b), append(make([]job, 0, size), l.queue[size:]...)
 	if writes == 0 {
 		b.above = kv.NoLimit
 		l.propose(b, 0, 0)
 		return
 	}
-	l.n.waves.begin(l.n, b)
-	l.n.want(writes, never, func(first, step int64, err error) {
+	l.n.scheduler.begin(l.n, b)
+	l.n.requestTimestamps(writes, never, func(first, step int64, err error) {
 		if err != nil {
 			l.resign()
 		}
-		if !l.over {
+		if !l.resigned {
 			b.above = first - 1
 			l.propose(b, first, step)
 		}
@@ -194,21 +194,21 @@ func (l *leader) beginBatch(wave bool) {
 
 func (l *leader) propose(b *batch, next, step int64) {
 	b.proposed = true
-	c := &kv.Steps{Reign: l.reign, Steps: make([]kv.Step, len(b.jobs))}
+	c := &kv.Steps{LeaderEpoch: l.leaderEpoch, Steps: make([]kv.Step, len(b.jobs))}
 	for i := range b.jobs {
 		s := &c.Steps[i]
 		switch s.Command = b.jobs[i].command; b.jobs[i].kind {
 		case askWrite:
 			s.Number, next = next, next+step
 		case askPrepare:
-			s.Number = l.n.order.known
+			s.Number = l.n.timestamps.known
 		}
 	}
 	l.n.host.Propose(l.group, process.Command, kv.Encode(c), func(r *kv.Result, err error) {
 		if err != nil || r.Err != nil { // it may still be applied, and only a new reign rules that out
 			l.resign()
 		}
-		if !l.over {
+		if !l.resigned {
 			l.applied(b, r.Reply.(*kv.BatchReply).Results)
 		}
 	})
@@ -217,7 +217,7 @@ func (l *leader) propose(b *batch, next, step int64) {
 // applied answers the jobs of a batch, or tries them again.
 func (l *leader) applied(b *batch, results []*kv.Result) {
 	l.batches = slices.DeleteFunc(l.batches, func(x *batch) bool { return x == b })
-	l.n.waves.end(b)
+	l.n.scheduler.end(b)
 	ended := false
 	for i, r := range results {
 		j := &b.jobs[i]
@@ -245,7 +245,7 @@ func (l *leader) applied(b *batch, results []*kv.Result) {
 		l.queue, l.reads = append(l.parked, l.queue...), append(l.locked, l.reads...)
 		l.parked, l.locked = nil, nil
 		if l.splitting {
-			l.n.lookAt = l.n.now
+			l.n.refreshAt = l.n.now
 		}
 	}
 }
@@ -274,7 +274,7 @@ func (l *leader) serveReads() {
 		return true
 	})
 	if unconfirmed && l.confirms.ready(l.n) {
-		passed := l.n.order.known
+		passed := l.n.timestamps.known
 		l.confirming = passed
 		l.confirm(nil, func() { l.confirmed = max(l.confirmed, passed) })
 	}
@@ -285,10 +285,10 @@ func (l *leader) confirm(jobs []job, then func()) {
 	l.confirms.begin(l.n)
 	l.n.host.ReadIndex(l.group, func(err error) {
 		l.confirms.end()
-		if rep, ok := l.n.host.Replica(l.group); err != nil || !ok || rep.Reign != l.reign {
+		if rep, ok := l.n.host.Replica(l.group); err != nil || !ok || rep.LeaderEpoch != l.leaderEpoch {
 			l.resign()
 		}
-		if !l.over {
+		if !l.resigned {
 			then()
 			return
 		}
@@ -305,7 +305,7 @@ func (l *leader) read(j job, index uint64) {
 		switch locked := errors.Is(err, kv.ErrLocked); {
 		case err == nil:
 			l.n.answer(&j, &kv.Result{Reply: a, Index: index})
-		case locked && l.over || errors.Is(err, kv.ErrClosed):
+		case locked && l.resigned || errors.Is(err, kv.ErrClosed):
 			l.n.refuse(&j)
 		case locked && ends == l.ends:
 			l.locked = append(l.locked, j)

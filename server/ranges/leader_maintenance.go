@@ -11,12 +11,12 @@ import (
 	"althing/server/kv"
 )
 
-// upkeep is what a leader does unasked: it ends transactions that were left behind, follows the directory, and reports.
-type upkeep struct {
-	prepared  map[kv.TxnID]time.Duration // when each is to be ended from here
-	following bool                       // a step that the directory asks for is under way
-	splitting bool                       // no transaction may prepare
-	handOver  time.Duration              // no transfer of the leadership before then
+// maintenance is what a leader does unasked: it ends transactions that were left behind, follows the directory, and reports.
+type maintenance struct {
+	prepared       map[kv.TxnID]time.Duration // when each is to be ended from here
+	following      bool                       // a step that the directory asks for is under way
+	splitting      bool                       // no transaction may prepare
+	nextTransferAt time.Duration              // no transfer of the leadership before then
 
 	epoch    uint64 // of the fields below
 	meter    *partition.Meter
@@ -42,16 +42,16 @@ func (l *leader) measure(j *job) {
 	}
 }
 
-func (l *leader) look(r *Range, rep Replica) {
-	l.endLeftBehind(rep)
+func (l *leader) maintain(r *Range, rep Replica) {
+	l.resolveAbandoned(rep)
 	if l.splitting = r.SplitTo != 0 && rep.Epoch == r.Epoch; !l.following {
 		l.follow(r, rep)
 	}
-	l.survey(r, rep)
+	l.updateReport(r, rep)
 }
 
-// endLeftBehind ends the transactions whose gateway takes too long, or is gone.
-func (l *leader) endLeftBehind(rep Replica) {
+// resolveAbandoned ends the transactions whose gateway takes too long, or is gone.
+func (l *leader) resolveAbandoned(rep Replica) {
 	n := l.n
 	if len(rep.Prepared)+len(l.prepared) == 0 {
 		return
@@ -77,21 +77,21 @@ func (l *leader) endLeftBehind(rep Replica) {
 
 // follow makes the next step towards what the directory and the home group say.
 func (l *leader) follow(r *Range, rep Replica) {
-	d, compacted := l.n.home.Directory, l.n.home.Compacted
-	done := func(*kv.Result) { l.following, l.n.lookAt = false, l.n.now }
+	d, compacted := l.n.meta.Directory, l.n.meta.Compacted
+	done := func(*kv.Result) { l.following, l.n.refreshAt = false, l.n.now }
 	l.following = true
 	switch {
 	case r.Epoch > rep.Epoch:
-		l.own(&kv.Assign{Epoch: r.Epoch, Wanted: r.Replicas}, done)
+		l.queueOwnStep(&kv.Assign{Epoch: r.Epoch, Wanted: r.Replicas}, done)
 	case l.splitting && len(rep.Prepared) == 0:
 		left, right := r.halves()
 		l.submit(process.Command, kv.Encode(&kv.Split{Epoch: r.Epoch + 1, Keep: left,
 			Children: []kv.Child{{Group: r.SplitTo, Span: right, Voters: r.Replicas}}}))
 	case l.group != SequencerGroup && (compacted > rep.Compacted || d.Compacted > rep.Forgotten):
-		l.own(&kv.Trim{Revision: compacted, Forget: d.Compacted}, done)
+		l.queueOwnStep(&kv.Trim{Revision: compacted, Forget: d.Compacted}, done)
 	default:
 		l.following = false
-		l.steer(r, rep)
+		l.reconfigure(r, rep)
 	}
 }
 
@@ -100,97 +100,97 @@ func (l *leader) submit(kind process.Kind, cmd []byte) {
 	l.following = true
 	l.n.host.Propose(l.group, kind, cmd, func(r *kv.Result, err error) {
 		if l.following = false; err == nil && r.Err == nil {
-			l.n.lookAt = l.n.now
+			l.n.refreshAt = l.n.now
 		}
 	})
 }
 
-// steer makes one change of the group towards the replicas that its store wants, or hands the leadership over.
-func (l *leader) steer(r *Range, rep Replica) {
-	g, well := rep.Members.Clone(), l.n.wellReplicas(l.group, rep)
+// reconfigure makes one change of the group towards the replicas that its store wants, or hands the leadership over.
+func (l *leader) reconfigure(r *Range, rep Replica) {
+	g, caughtUp := rep.Members.Clone(), l.n.healthyReplicas(l.group, rep)
 	wanted := func(id process.ID) bool { return slices.Contains(rep.Wanted, id) }
 	missing := slices.IndexFunc(rep.Wanted, func(id process.ID) bool { return !g.Has(id) })
-	ripe := slices.IndexFunc(g.Learners, func(id process.ID) bool { return slices.Contains(well, id) })
-	switch extra := leaver(&g, rep, well); {
+	promotable := slices.IndexFunc(g.Learners, func(id process.ID) bool { return slices.Contains(caughtUp, id) })
+	switch extra := voterToRemove(&g, rep, caughtUp); {
 	case g.Joint():
 		return
 	case slices.ContainsFunc(g.Learners, func(id process.ID) bool { return !wanted(id) }):
 		g.Learners = slices.DeleteFunc(g.Learners, func(id process.ID) bool { return !wanted(id) })
 	case missing >= 0:
 		g.Learners = slices.Sorted(slices.Values(append(g.Learners, rep.Wanted[missing])))
-	case ripe >= 0:
-		g.Voters = slices.Sorted(slices.Values(append(g.Voters, g.Learners[ripe])))
-		g.Learners = slices.Delete(g.Learners, ripe, ripe+1)
+	case promotable >= 0:
+		g.Voters = slices.Sorted(slices.Values(append(g.Voters, g.Learners[promotable])))
+		g.Learners = slices.Delete(g.Learners, promotable, promotable+1)
 	case extra != 0:
 		g.Voters = slices.DeleteFunc(g.Voters, func(id process.ID) bool { return id == extra })
 	default:
-		l.yield(r, rep, well)
+		l.transferIfNeeded(r, rep, caughtUp)
 		return
 	}
 	l.submit(process.Members, kv.EncodeMembers(g, kv.MemberChange{}))
 }
 
-// leaver returns a voter other than the leader that is not wanted, and without which a quorum is well; 0: none. The
+// voterToRemove returns a voter other than the leader that is not wanted, and without which a quorum is well; 0: none. The
 // new replicas vote first.
-func leaver(g *process.Group, rep Replica, well []process.ID) (id process.ID) {
-	wellVoters := 0
+func voterToRemove(g *process.Group, rep Replica, caughtUp []process.ID) (id process.ID) {
+	healthyVoters := 0
 	for _, v := range g.Voters {
-		isWell := slices.Contains(well, v)
-		if isWell {
-			wellVoters++
+		isHealthy := slices.Contains(caughtUp, v)
+		if isHealthy {
+			healthyVoters++
 		}
-		if v != rep.ID && !slices.Contains(rep.Wanted, v) && (id == 0 || !isWell) {
+		if v != rep.ID && !slices.Contains(rep.Wanted, v) && (id == 0 || !isHealthy) {
 			id = v
 		}
 	}
-	if slices.Contains(well, id) {
-		wellVoters--
+	if slices.Contains(caughtUp, id) {
+		healthyVoters--
 	}
-	if len(g.Learners) > 0 || wellVoters < quorum.Majority(len(g.Voters)-1) {
+	if len(g.Learners) > 0 || healthyVoters < quorum.Majority(len(g.Voters)-1) {
 		return 0
 	}
 	return id
 }
 
-// yield hands the leadership to the member that the directory names, or to any if this replica is to leave.
-func (l *leader) yield(r *Range, rep Replica, well []process.ID) {
-	heirs := l.n.heirs(rep, well, unfit)
-	to := replicaOn(heirs, r.Leader)
-	if !l.n.well(r.Leader) {
+// transferIfNeeded hands the leadership to the member that the directory names, or to any if this replica is to leave.
+func (l *leader) transferIfNeeded(r *Range, rep Replica, caughtUp []process.ID) {
+	targets := l.n.transferTargets(rep, caughtUp, unavailable)
+	to := replicaOn(targets, r.Leader)
+	if !l.n.isHealthy(r.Leader) {
 		to = 0
 	}
-	if to == 0 && len(heirs) > 0 && len(rep.Members.Learners) == 0 && !slices.Contains(rep.Wanted, rep.ID) {
-		to = heirs[0]
+	if to == 0 && len(targets) > 0 && len(rep.Members.Learners) == 0 && !slices.Contains(rep.Wanted, rep.ID) {
+		to = targets[0]
 	}
-	if to != 0 && !l.splitting && l.n.now >= l.handOver {
-		l.handOver = l.n.now + 5*l.n.Patience // a transfer that fails stops the writes for a while
+	if to != 0 && !l.splitting && l.n.now >= l.nextTransferAt {
+		l.nextTransferAt = l.n.now + 5*l.n.Patience // a transfer that fails stops the writes for a while
 		l.submit(process.Transfer, binary.AppendUvarint(nil, uint64(to)))
 	}
 }
 
-// wellLag is how many entries a replica may lack and count as well.
-const wellLag = 64
+// maxHealthyLag is how many entries a replica may lack and count as well.
+const maxHealthyLag = 64
 
-// wellReplicas returns the leader, and the replicas that answer it and have nearly all of its log.
-func (n *Node) wellReplicas(group uint32, rep Replica) []process.ID {
+// healthyReplicas returns the leader, and the replicas that answer it and have nearly all of its log.
+func (n *Node) healthyReplicas(group uint32, rep Replica) []process.ID {
 	all := n.host.Progress(group)
 	var best process.Progress
 	for _, p := range all {
 		best.Heard, best.Match = max(best.Heard, p.Heard), max(best.Match, p.Match)
 	}
-	well := []process.ID{rep.ID}
+	caughtUp := []process.ID{rep.ID}
 	for _, p := range all {
-		if p.Match > 0 && p.Match+wellLag >= best.Match && best.Heard-p.Heard < n.Patience/4 &&
+		if p.Match > 0 && p.Match+maxHealthyLag >= best.Match && best.Heard-p.Heard < n.Patience/4 &&
 			n.reaches(NodeOf(p.ID)) {
-			well = append(well, p.ID)
+			caughtUp = append(caughtUp, p.ID)
 		}
 	}
-	return well
+	return caughtUp
 }
 
-// survey brings the report up to date, and sends it if the directory has to know.
-func (l *leader) survey(r *Range, rep Replica) {
-	n, d, was := l.n, l.n.home.Directory, l.report
+// updateReport brings the report up to date, and sends it if the directory has to know.
+func (l *leader) updateReport(r *Range, rep Replica) {
+	n, d, was := l.n, l.n.meta.Directory, l.report
 	if l.epoch != rep.Epoch || l.rate != d.SplitRate {
 		p := partition.DefaultPolicy()
 		p.SplitRate, p.MergeRate = d.SplitRate/sampleEvery, 0
@@ -198,7 +198,7 @@ func (l *leader) survey(r *Range, rep Replica) {
 		l.epoch, l.rate, l.searchAt, l.report = rep.Epoch, d.SplitRate, 0, Report{}
 	}
 	now := &l.report
-	now.Group, now.Leader, now.Reign, now.Epoch = l.group, n.Self, l.reign, rep.Epoch
+	now.Group, now.Leader, now.LeaderEpoch, now.Epoch = l.group, n.Self, l.leaderEpoch, rep.Epoch
 	now.Settled = !l.following && rep.Members.Equal(&process.Group{Voters: rep.Wanted})
 	now.Compacted, now.Bytes = rep.Compacted, rep.Bytes
 	if passed := n.now - l.counted; passed >= time.Second {
@@ -212,23 +212,23 @@ func (l *leader) survey(r *Range, rep Replica) {
 	if !d.halves(r, rep.Bytes) {
 		now.Middle, now.Indivisible = nil, false
 	} else if now.Middle == nil && rep.Bytes > 0 && n.now >= l.searchAt {
-		l.search(rep)
+		l.findSplitKey(rep)
 	}
 	if was.Epoch != now.Epoch || !was.Settled && now.Settled || was.Compacted != now.Compacted || was.Bytes < 0 &&
 		now.Bytes >= 0 {
-		n.keeper.tellAt = n.now
+		n.placement.reportAt = n.now
 	}
 }
 
-// search looks for the middle of the range. That reads all of it.
-func (l *leader) search(rep Replica) {
+// findSplitKey looks for the middle of the range. That reads all of it.
+func (l *leader) findSplitKey(rep Replica) {
 	l.searchAt = never
 	l.n.host.Query(l.group, &kv.Query{Kind: kv.QueryMiddle, Span: rep.Span}, func(a *kv.Answer, err error) {
 		if l.epoch != rep.Epoch {
 			return
 		}
 		if l.searchAt = l.n.now + 10*l.n.Patience; err == nil {
-			l.report.Middle, l.report.Indivisible, l.n.keeper.tellAt = a.Rest, len(a.Rest) == 0, l.n.now
+			l.report.Middle, l.report.Indivisible, l.n.placement.reportAt = a.Rest, len(a.Rest) == 0, l.n.now
 		}
 	})
 }

@@ -7,22 +7,22 @@ import (
 	"althing/server/kv"
 )
 
-// prove gives a write the proofs that the home group has noted its ranges for its leases, and reports whether this
+// attachLeaseProofs gives a write the proofs that the home group has noted its ranges for its leases, and reports whether this
 // member's replica has them all. That may be behind: a range refuses a lease that has ended there. Every end has a
 // higher number than a compaction that came before it in the home group's log, so the range has not forgotten it.
-func (n *Node) prove(w *write) bool {
+func (n *Node) attachLeaseProofs(w *write) bool {
 	ids := leasesOf(nil, w.op)
 	if len(ids) == 0 {
 		return true
 	}
-	keys := w.hull(n.home.Directory)
+	keys := w.hull(n.meta.Directory)
 	for _, id := range ids {
 		t, ok := n.host.Tenancy(id)
 		i := slices.IndexFunc(t.Spans, func(s kv.Span) bool { return s.Covers(keys) })
 		if !ok || t.Ending || i < 0 {
 			return false
 		}
-		w.leases = append(w.leases, kv.Enlisted{Expiry: t.Expiry, Span: keys, Known: n.home.Compacted})
+		w.leases = append(w.leases, kv.LeaseProof{Expiry: t.Expiry, Span: keys, Known: n.meta.Compacted})
 	}
 	return true
 }
@@ -30,10 +30,10 @@ func (n *Node) prove(w *write) bool {
 // hull returns the keys from the first range of a write to its last.
 func (w *write) hull(d *Directory) kv.Span { return hull(w.ranges(d)) }
 
-// enlist has the home group note the ranges of a write for its leases, and tries again with the proof.
-func (n *Node) enlist(w *write) {
-	c := &kv.RegisterLeaseSpan{IDs: leasesOf(nil, w.op), Span: w.hull(n.home.Directory)}
-	known := n.order.known
+// registerLeaseSpans has the home group note the ranges of a write for its leases, and tries again with the proof.
+func (n *Node) registerLeaseSpans(w *write) {
+	c := &kv.RegisterLeaseSpan{IDs: leasesOf(nil, w.op), Span: w.hull(n.meta.Directory)}
+	known := n.timestamps.known
 	n.host.Propose(kv.MetaGroup, process.Command, kv.Encode(c), func(r *kv.Result, err error) {
 		if n.now >= w.until {
 			w.done(&kv.Result{Err: ErrTimeout})
@@ -41,15 +41,15 @@ func (n *Node) enlist(w *write) {
 		}
 		// A lease does not count as missing while its keys can still be read.
 		if err != nil || r.Err != nil || r.Reply.(*kv.RegisterLeaseSpanReply).Ending {
-			n.later(w, func() { n.enlist(w) })
+			n.backOff(w, func() { n.registerLeaseSpans(w) })
 			return
 		}
 		alive := r.Reply.(*kv.RegisterLeaseSpanReply).Alive
-		w.leases, w.lacks = nil, len(alive) < len(c.IDs) // the branch that is chosen may not need it
+		w.leases, w.leaseMissing = nil, len(alive) < len(c.IDs) // the branch that is chosen may not need it
 		for _, e := range alive {
-			w.leases = append(w.leases, kv.Enlisted{Expiry: e, Span: c.Span, Known: known})
+			w.leases = append(w.leases, kv.LeaseProof{Expiry: e, Span: c.Span, Known: known})
 		}
-		n.later(w, func() { n.write(w) })
+		n.backOff(w, func() { n.write(w) })
 	})
 }
 
@@ -71,16 +71,16 @@ func leasesOf(ids []int64, op kv.Op) []int64 {
 
 // endLease deletes the keys of a lease in one revision, and then the lease.
 func (n *Node) endLease(t kv.LeaseSpans) {
-	n.keeper.ending[t.ID] = true
+	n.placement.ending[t.ID] = true
 	n.write(&write{ends: &t, until: n.now + n.Timeout, done: func(r *kv.Result) {
 		if r.Err != nil { // the next look tries again
-			delete(n.keeper.ending, t.ID)
+			delete(n.placement.ending, t.ID)
 			return
 		}
 		n.host.Propose(kv.MetaGroup, process.Command, kv.Encode(&kv.LeaseGone{Expiry: t.Expiry}),
 			func(*kv.Result, error) {
-				delete(n.keeper.ending, t.ID)
-				n.lookAt = n.now
+				delete(n.placement.ending, t.ID)
+				n.refreshAt = n.now
 			})
 	}})
 }

@@ -48,31 +48,31 @@ type Packet struct {
 	requests []request
 	replies  []reply
 	reports  []Report
-	handicap handicap // of the sender
-	bytes    int      // of commands and answers, about
+	health   health // of the sender
+	bytes    int    // of commands and answers, about
 
-	beacon         *beacon
+	links          *linkReport
 	origin, target process.ID // of a packet that goes through a relay; otherwise 0
 }
 
 // The flags of a packet. Release 0.2 knows only the first; see Host.Relays. Each other one announces fields.
 const (
-	flagUnfit byte = 1 << iota
-	flagHandicap
-	flagBeacon
+	flagUnavailable byte = 1 << iota
+	flagHealth
+	flagLinkReport
 	flagRelayed
 )
 
 func (p *Packet) appendHeader(b []byte) []byte {
-	lesser := p.handicap != healthy && p.handicap != unfit
-	b = append(b, wire.Flag(p.handicap == unfit, flagUnfit)|wire.Flag(lesser, flagHandicap)|
-		wire.Flag(p.beacon != nil, flagBeacon)|wire.Flag(p.target != 0, flagRelayed))
+	lesser := p.health != healthy && p.health != unavailable
+	b = append(b, wire.Flag(p.health == unavailable, flagUnavailable)|wire.Flag(lesser, flagHealth)|
+		wire.Flag(p.links != nil, flagLinkReport)|wire.Flag(p.target != 0, flagRelayed))
 	if lesser {
-		b = append(b, byte(p.handicap))
+		b = append(b, byte(p.health))
 	}
-	if p.beacon != nil {
-		b = binary.AppendUvarint(append(b, wire.Flag(p.beacon.deaf, 1)), uint64(len(p.beacon.neighbors)))
-		for _, id := range p.beacon.neighbors {
+	if p.links != nil {
+		b = binary.AppendUvarint(append(b, wire.Flag(p.links.unheard, 1)), uint64(len(p.links.neighbors)))
+		for _, id := range p.links.neighbors {
 			b = binary.AppendUvarint(b, uint64(id))
 		}
 	}
@@ -83,18 +83,18 @@ func (p *Packet) appendHeader(b []byte) []byte {
 }
 
 func (p *Packet) cutHeader(d *wire.Decoder) {
-	flags := d.Flags(flagUnfit | flagHandicap | flagBeacon | flagRelayed)
-	if flags&flagHandicap != 0 {
-		p.handicap = handicap(d.Byte())
-		d.Require(p.handicap < unfit)
+	flags := d.Flags(flagUnavailable | flagHealth | flagLinkReport | flagRelayed)
+	if flags&flagHealth != 0 {
+		p.health = health(d.Byte())
+		d.Require(p.health < unavailable)
 	}
-	if flags&flagUnfit != 0 {
-		p.handicap = unfit
+	if flags&flagUnavailable != 0 {
+		p.health = unavailable
 	}
-	if flags&flagBeacon != 0 {
-		p.beacon = &beacon{deaf: d.Flags(1) != 0}
+	if flags&flagLinkReport != 0 {
+		p.links = &linkReport{unheard: d.Flags(1) != 0}
 		for range d.Count(1) {
-			p.beacon.neighbors = append(p.beacon.neighbors, kv.CutID(d))
+			p.links.neighbors = append(p.links.neighbors, kv.CutID(d))
 		}
 	}
 	if flags&flagRelayed != 0 {
@@ -135,7 +135,7 @@ func (p *Packet) AppendBinary(b []byte) ([]byte, error) {
 	for i := range p.reports {
 		r := &p.reports[i]
 		b = append(b, wire.Flag(r.Settled, 1), wire.Flag(r.Indivisible, 1))
-		b = wire.AppendUints(b, uint64(r.Group), uint64(r.Leader), r.Reign, r.Epoch)
+		b = wire.AppendUints(b, uint64(r.Group), uint64(r.Leader), r.LeaderEpoch, r.Epoch)
 		b = binary.AppendVarint(binary.AppendVarint(binary.AppendVarint(b, r.Compacted), r.Bytes), r.Rate)
 		b = wire.AppendBytes(wire.AppendBytes(b, r.Middle), r.Busy)
 	}
@@ -171,7 +171,7 @@ func DecodePacket(b []byte) (*Packet, error) {
 	}
 	for range d.Count(10) {
 		p.reports = append(p.reports, Report{Settled: d.Flags(1) != 0, Indivisible: d.Flags(1) != 0,
-			Group: kv.CutGroupNumber(d), Leader: kv.CutID(d), Reign: d.Uint(), Epoch: d.Uint(), Compacted: d.Int(),
+			Group: kv.CutGroupNumber(d), Leader: kv.CutID(d), LeaderEpoch: d.Uint(), Epoch: d.Uint(), Compacted: d.Int(),
 			Bytes: d.Int(), Rate: d.Int(), Middle: d.Bytes(), Busy: d.Bytes()})
 	}
 	if !d.Done() {

@@ -93,24 +93,24 @@ type Node struct {
 	Config
 	host Host
 	now  time.Duration
-	home MetaGroup
+	meta MetaGroup
 
-	timers []timer    // by time
-	outbox []outgoing // by member; that of this one too
-	lookAt time.Duration
+	timers    []timer    // by time
+	outbox    []outgoing // by member; that of this one too
+	refreshAt time.Duration
 
-	routes   []*route // by group, from SequencerGroup on
-	queried  []*route // those that have queries
-	sweeping bool     // a timer for the calls is set
-	newer    []timer  // operations that wait for the next directory
-	serial   uint64   // of the last transaction
-	order    order
+	routes            []*route // by group, from SequencerGroup on
+	queried           []*route // those that have queries
+	retryScheduled    bool     // a timer for the calls is set
+	awaitingDirectory []timer  // operations that wait for the next directory
+	serial            uint64   // of the last transaction
+	timestamps        timestampSource
 
-	leaders []*leader // by group, like routes; nil: this member does not lead it
-	leading []*leader // those that are not nil
-	waves   waves
-	keeper  keeper
-	links   links
+	leaders   []*leader // by group, like routes; nil: this member does not lead it
+	leading   []*leader // those that are not nil
+	scheduler batchScheduler
+	placement placementDriver
+	links     links
 }
 
 type timer struct {
@@ -123,14 +123,14 @@ type outgoing struct {
 	Packet
 }
 
-// lookEvery is how often a node looks at its replicas without being told to.
-const lookEvery = 100 * time.Millisecond
+// refreshInterval is how often a node looks at its replicas without being told to.
+const refreshInterval = 100 * time.Millisecond
 
 // New returns a node whose home group is divided.
 func New(c Config, h Host, now time.Duration) *Node {
 	n := &Node{Config: c, host: h, now: now, serial: c.Incarnation >> 1}
-	n.keeper.begin()
-	n.links.homeSeenAt = now
+	n.placement.begin()
+	n.links.metaLeaderSeenAt = now
 	n.Look()
 	return n
 }
@@ -143,7 +143,7 @@ func (n *Node) Advance(now time.Duration) {
 		n.timers[0], n.timers = timer{}, n.timers[1:]
 		do()
 	}
-	if now >= n.lookAt {
+	if now >= n.refreshAt {
 		n.Look()
 	}
 }
@@ -151,9 +151,9 @@ func (n *Node) Advance(now time.Duration) {
 // Due returns when the node needs an Advance at the latest.
 func (n *Node) Due() time.Duration {
 	if len(n.timers) > 0 {
-		return min(n.lookAt, n.timers[0].at)
+		return min(n.refreshAt, n.timers[0].at)
 	}
-	return n.lookAt
+	return n.refreshAt
 }
 
 func (n *Node) after(d time.Duration, do func()) {
@@ -164,45 +164,45 @@ func (n *Node) after(d time.Duration, do func()) {
 
 // Look takes in what has changed at the member: the home group, or the leader of a replica.
 func (n *Node) Look() {
-	n.lookAt = n.now + lookEvery
-	was := n.home.Directory
-	n.home = n.host.Home()
-	n.learn(n.home.Compacted)
-	n.assess()
-	for i := range n.home.Directory.Groups {
-		r := &n.home.Directory.Groups[i]
+	n.refreshAt = n.now + refreshInterval
+	was := n.meta.Directory
+	n.meta = n.host.Home()
+	n.learn(n.meta.Compacted)
+	n.updateHealth()
+	for i := range n.meta.Directory.Groups {
+		r := &n.meta.Directory.Groups[i]
 		rep, ok := n.host.Replica(r.Group)
 		if route := n.route(r.Group); rep.Leader != route.seen {
 			route.seen = rep.Leader
-			n.found(route, rep.Leader)
+			n.setLeader(route, rep.Leader)
 		}
 		n.lead(r, rep, ok && rep.Leader == n.Self)
 	}
-	waiting := n.newer
-	n.newer = nil
+	waiting := n.awaitingDirectory
+	n.awaitingDirectory = nil
 	for _, t := range waiting {
-		if was == n.home.Directory && t.at > n.now {
-			n.newer = append(n.newer, t)
+		if was == n.meta.Directory && t.at > n.now {
+			n.awaitingDirectory = append(n.awaitingDirectory, t)
 		} else {
 			t.do()
 		}
 	}
-	n.keep()
+	n.runPlacement()
 }
 
-// withNewer does something when the directory is not d any more, or after a while.
-func (n *Node) withNewer(d *Directory, do func()) {
-	if n.home.Directory != d {
+// onNewDirectory does something when the directory is not d any more, or after a while.
+func (n *Node) onNewDirectory(d *Directory, do func()) {
+	if n.meta.Directory != d {
 		n.after(0, do)
 	} else {
-		n.newer = append(n.newer, timer{n.now + n.Patience/2, do})
+		n.awaitingDirectory = append(n.awaitingDirectory, timer{n.now + n.Patience/2, do})
 	}
 }
 
 // Receive takes a packet of another member.
 func (n *Node) Receive(from process.ID, p *Packet) {
 	if from != n.Self {
-		n.noteLink(from, p.beacon)
+		n.noteLink(from, p.links)
 	}
 	if p.target != 0 {
 		if p.target != n.Self {
@@ -214,7 +214,7 @@ func (n *Node) Receive(from process.ID, p *Packet) {
 	for i := range p.requests {
 		j := job{request: p.requests[i], from: from}
 		if l := n.leader(j.group); l != nil {
-			l.take(j)
+			l.accept(j)
 		} else {
 			n.refuse(&j)
 		}
@@ -223,16 +223,16 @@ func (n *Node) Receive(from process.ID, p *Packet) {
 		n.onReply(from, &p.replies[i])
 	}
 	if from != n.Self || len(p.reports) > 0 {
-		n.hear(from, p)
+		n.receiveReports(from, p)
 	}
 }
 
 // Flush begins all that the inputs so far have made possible, and sends the packets.
 func (n *Node) Flush() {
 	for {
-		wave := n.waves.ready(n)
+		startWrites := n.scheduler.ready(n)
 		for _, l := range n.leading {
-			l.begin(wave)
+			l.begin(startWrites)
 		}
 		progress := n.beginQueries()
 		progress = n.fetch() || progress
@@ -270,8 +270,8 @@ func (n *Node) packet(to process.ID) *Packet {
 }
 
 func (n *Node) post(to process.ID, p *Packet) {
-	if p.handicap = n.keeper.handicap; p.handicap != healthy && !n.host.Relays(to) {
-		p.handicap = unfit // Release 0.2 knows no other, and would hand the groups back without it.
+	if p.health = n.placement.health; p.health != healthy && !n.host.Relays(to) {
+		p.health = unavailable // Release 0.2 knows no other, and would hand the groups back without it.
 	}
 	n.transmit(to, p)
 	clear(p.requests)

@@ -153,7 +153,7 @@ func TestReplicaComesBack(t *testing.T) {
 		ChildOn(kv.Child{Group: group, Voters: members(3)}, 1, false, gone) != 0 {
 		t.Error("an old directory, or an old split, starts the replica again")
 	}
-	if err := move(1, 2, 3); err != nil || d.Group(group).On(1) != 1+lifeStep {
+	if err := move(1, 2, 3); err != nil || d.Group(group).On(1) != 1+incarnationStep {
 		t.Errorf("it is back as %d: %v", d.Group(group).On(1), err)
 	}
 	times := 1
@@ -181,7 +181,7 @@ func TestMergeChanges(t *testing.T) {
 		c.Revision = revision
 		return c
 	}
-	got, through := mergeChanges([]piece{
+	got, through := mergeChanges([]partialAnswer{
 		{[]byte("m"), &kv.Answer{Changes: []kv.Change{change(2, "x"), change(5, "y"), change(8, "z")}, Through: 9}},
 		{nil, &kv.Answer{Changes: []kv.Change{change(5, "a"), change(7, "b")}, Through: 7}},
 	}, 9)
@@ -208,7 +208,7 @@ func TestNotSettledBeforeTheMiddleIsFound(t *testing.T) {
 }
 
 func FuzzPacket(f *testing.F) {
-	p := &Packet{handicap: unfit, reports: []Report{{Group: 3, Leader: 2, Indivisible: true, Middle: []byte("m")}},
+	p := &Packet{health: unavailable, reports: []Report{{Group: 3, Leader: 2, Indivisible: true, Middle: []byte("m")}},
 		requests: []request{{kind: askQuery, group: 3, id: 9, query: &kv.Query{Span: kv.AllKeys, At: 4}}},
 		replies: []reply{{kind: askWrite, group: 3, result: kv.Result{Err: kv.ErrMoved}},
 			{kind: askQuery, group: 3, result: kv.Result{Index: 7}}}}
@@ -217,11 +217,11 @@ func FuzzPacket(f *testing.F) {
 		f.Errorf("%+v: %v", got, err)
 	}
 	f.Add(b)
-	for _, p := range []*Packet{{handicap: diskFull, beacon: &beacon{deaf: true, neighbors: []process.ID{2, 300}}},
-		{handicap: stranded, origin: 1, target: 2}} {
+	for _, p := range []*Packet{{health: diskFull, links: &linkReport{unheard: true, neighbors: []process.ID{2, 300}}},
+		{health: partitioned, origin: 1, target: 2}} {
 		b, _ := p.AppendBinary(nil)
 		got, err := DecodePacket(b)
-		if err != nil || got.handicap != p.handicap || !reflect.DeepEqual(got.beacon, p.beacon) ||
+		if err != nil || got.health != p.health || !reflect.DeepEqual(got.links, p.links) ||
 			got.origin != p.origin || got.target != p.target {
 			f.Errorf("%+v, want %+v: %v", got, p, err)
 		}

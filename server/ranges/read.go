@@ -10,8 +10,8 @@ import (
 	"althing/server/kv"
 )
 
-// A gathering is queries to several ranges. It calls then when all are answered, or at the first error.
-type gathering struct {
+// A scatterGather is queries to several ranges. It calls then when all are answered, or at the first error.
+type scatterGather struct {
 	n     *Node
 	until time.Duration
 	open  int
@@ -19,12 +19,12 @@ type gathering struct {
 }
 
 // gather returns a gathering that waits for one call of end.
-func (n *Node) gather(until time.Duration, then func(error)) *gathering {
-	return &gathering{n: n, until: until, open: 1, then: then}
+func (n *Node) gather(until time.Duration, then func(error)) *scatterGather {
+	return &scatterGather{n: n, until: until, open: 1, then: then}
 }
 
 // end ends one part of a gathering.
-func (g *gathering) end(err error) {
+func (g *scatterGather) end(err error) {
 	if g.open--; g.then != nil && (g.open == 0 || err != nil) {
 		then := g.then
 		g.then = nil
@@ -32,23 +32,23 @@ func (g *gathering) end(err error) {
 	}
 }
 
-// A piece is the answer for some keys.
-type piece struct {
+// A partialAnswer is the answer for some keys.
+type partialAnswer struct {
 	first []byte
 	*kv.Answer
 }
 
-func inOrder(pieces []piece) []piece {
-	slices.SortFunc(pieces, func(a, b piece) int { return bytes.Compare(a.first, b.first) })
+func inOrder(pieces []partialAnswer) []partialAnswer {
+	slices.SortFunc(pieces, func(a, b partialAnswer) int { return bytes.Compare(a.first, b.first) })
 	return pieces
 }
 
 // all asks every range that has keys of q's span, and calls got with each answer.
-func (g *gathering) all(q kv.Query, got func(piece)) {
-	for _, r := range g.n.home.Directory.Meeting(q.Span) {
+func (g *scatterGather) all(q kv.Query, got func(partialAnswer)) {
+	for _, r := range g.n.meta.Directory.Meeting(q.Span) {
 		part := q
 		part.Span = q.Span.Clip(r.Span)
-		g.first(part, func(p piece, rest kv.Span) {
+		g.first(part, func(p partialAnswer, rest kv.Span) {
 			got(p)
 			part.Span = rest
 			g.all(part, got)
@@ -57,8 +57,8 @@ func (g *gathering) all(q kv.Query, got func(piece)) {
 }
 
 // first asks the range that has the first key of q's span. got gets the answer, and the keys that it leaves open.
-func (g *gathering) first(q kv.Query, got func(p piece, rest kv.Span)) {
-	d := g.n.home.Directory
+func (g *scatterGather) first(q kv.Query, got func(p partialAnswer, rest kv.Span)) {
+	d := g.n.meta.Directory
 	r, part := d.Find(q.Span.First), q
 	part.Span = q.Span.Clip(r.Span)
 	g.open++
@@ -68,7 +68,7 @@ func (g *gathering) first(q kv.Query, got func(p piece, rest kv.Span)) {
 		case errors.Is(err, kv.ErrMoved) && g.n.now >= g.until:
 			g.end(ErrTimeout)
 		case errors.Is(err, kv.ErrMoved):
-			g.n.withNewer(d, func() {
+			g.n.onNewDirectory(d, func() {
 				g.first(q, got)
 				g.end(nil)
 			})
@@ -82,19 +82,19 @@ func (g *gathering) first(q kv.Query, got func(p piece, rest kv.Span)) {
 			if a.Rest == nil && part.Span.Open {
 				rest = kv.Span{}
 			}
-			got(piece{q.Span.First, a}, rest)
+			got(partialAnswer{q.Span.First, a}, rest)
 			g.end(nil)
 		}
 	}})
 }
 
 // some is all for a query with a limit: each range is asked for what those before it have left.
-func (g *gathering) some(q kv.Query, got func(piece)) {
+func (g *scatterGather) some(q kv.Query, got func(partialAnswer)) {
 	if q.Limit == 0 || q.Limit == kv.NoLimit || q.Span.Empty() {
 		g.all(q, got)
 		return
 	}
-	g.first(q, func(p piece, rest kv.Span) {
+	g.first(q, func(p partialAnswer, rest kv.Span) {
 		got(p)
 		q.Span, q.Limit = rest, q.Limit-int64(len(p.KVs))
 		g.some(q, got)
@@ -105,7 +105,7 @@ func (g *gathering) some(q kv.Query, got func(piece)) {
 func (n *Node) Read(op kv.Op, done func(*kv.Result)) { n.read(op, n.now+n.Timeout, done) }
 
 func (n *Node) read(op kv.Op, until time.Duration, done func(*kv.Result)) {
-	n.want(0, until, func(at, _ int64, err error) {
+	n.requestTimestamps(0, until, func(at, _ int64, err error) {
 		if err != nil {
 			done(&kv.Result{Err: err})
 			return
@@ -121,7 +121,7 @@ func (n *Node) read(op kv.Op, until time.Duration, done func(*kv.Result)) {
 // get reads one key as it is now. That is nearly every read, and needs no program unless the range refuses it.
 func (n *Node) get(r *kv.Range, at int64, until time.Duration, done func(*kv.Result)) {
 	q := &kv.Query{Span: kv.SpanOf(r.Key, nil), At: at, Limit: 1}
-	n.query(n.home.Directory.Find(r.Key).Group, query{q, until, func(a *kv.Answer, err error) {
+	n.query(n.meta.Directory.Find(r.Key).Group, query{q, until, func(a *kv.Answer, err error) {
 		switch {
 		case err == nil:
 			done(&kv.Result{Revision: at, Reply: &kv.RangeReply{Revision: at, KVs: a.KVs, Count: a.Count}})
@@ -134,14 +134,14 @@ func (n *Node) get(r *kv.Range, at int64, until time.Duration, done func(*kv.Res
 }
 
 func (n *Node) readAt(op kv.Op, at int64, until time.Duration, done func(*kv.Result)) {
-	p := compile(op)
+	p := planTxn(op)
 	n.run(p, at, until, func(err error) {
 		switch {
 		case err == nil:
 			done(p.result(at))
-		case errors.Is(err, kv.ErrCompacted) && !p.asksBefore(n.home.Compacted) && n.now < until:
+		case errors.Is(err, kv.ErrCompacted) && !p.asksBefore(n.meta.Compacted) && n.now < until:
 			// A compaction has overtaken the read, or this member has not heard of it yet.
-			n.after(sweepEvery, func() { n.read(op, until, done) })
+			n.after(retryInterval, func() { n.read(op, until, done) })
 		default:
 			done(&kv.Result{Err: err})
 		}
@@ -149,7 +149,7 @@ func (n *Node) readAt(op kv.Op, at int64, until time.Duration, done func(*kv.Res
 }
 
 // asksBefore reports whether a chosen operation names a revision below some other.
-func (p *program) asksBefore(revision int64) bool {
+func (p *txnPlan) asksBefore(revision int64) bool {
 	return slices.ContainsFunc(p.choose(nil, &p.root), func(i int) bool {
 		r := p.ops[i].(*kv.Range)
 		return r.Revision > 0 && r.Revision < revision
@@ -157,9 +157,9 @@ func (p *program) asksBefore(revision int64) bool {
 }
 
 // run makes the comparisons of a program as of a revision, and then the reads that they choose.
-func (n *Node) run(p *program, at int64, until time.Duration, then func(error)) {
+func (n *Node) run(p *txnPlan, at int64, until time.Duration, then func(error)) {
 	g := n.gather(until, func(err error) {
-		if err == nil && p.asksBefore(n.home.Compacted) {
+		if err == nil && p.asksBefore(n.meta.Compacted) {
 			err = kv.ErrCompacted
 		}
 		if err != nil {
@@ -169,7 +169,7 @@ func (n *Node) run(p *program, at int64, until time.Duration, then func(error)) 
 		n.readChosen(p, at, until, then)
 	})
 	for i, c := range p.compares {
-		g.all(kv.Query{Kind: kv.QueryCompare, Span: kv.SpanOf(c.Key, c.End), At: at, Compare: c}, func(x piece) {
+		g.all(kv.Query{Kind: kv.QueryCompare, Span: kv.SpanOf(c.Key, c.End), At: at, Compare: c}, func(x partialAnswer) {
 			p.outcomes[i] = max(p.outcomes[i], x.Outcome)
 		})
 	}
@@ -180,7 +180,7 @@ func (n *Node) run(p *program, at int64, until time.Duration, then func(error)) 
 // simultaneously, and the gateway can check the size only when they arrive.
 const readWindow = 32
 
-func (n *Node) readChosen(p *program, at int64, until time.Duration, then func(error)) {
+func (n *Node) readChosen(p *txnPlan, at int64, until time.Duration, then func(error)) {
 	waiting := p.choose(nil, &p.root)
 	if slices.ContainsFunc(waiting, func(i int) bool { return p.ops[i].(*kv.Range).Revision > at }) {
 		then(kv.ErrFutureRev)
@@ -209,7 +209,7 @@ func (n *Node) readChosen(p *program, at int64, until time.Duration, then func(e
 }
 
 // readRange does one read of a transaction. It stops when the transaction has failed.
-func (g *gathering) readRange(r *kv.Range, at int64, budget *kv.ReadBudget, done func(*kv.RangeReply, error)) {
+func (g *scatterGather) readRange(r *kv.Range, at int64, budget *kv.ReadBudget, done func(*kv.RangeReply, error)) {
 	q := kv.Query{Span: kv.SpanOf(r.Key, r.End), At: at, Limit: kv.NoLimit, KeysOnly: !needsValues(r)}
 	if r.Revision > 0 {
 		q.At = r.Revision
@@ -219,7 +219,7 @@ func (g *gathering) readRange(r *kv.Range, at int64, budget *kv.ReadBudget, done
 	} else if r.Streams() {
 		q.Limit = r.Most()
 	}
-	var pieces []piece
+	var pieces []partialAnswer
 	size := int64(0)
 	one := g.n.gather(g.until, func(err error) {
 		if err != nil {
@@ -228,7 +228,7 @@ func (g *gathering) readRange(r *kv.Range, at int64, budget *kv.ReadBudget, done
 			done(joinKeys(r, pieces), nil)
 		}
 	})
-	one.some(q, func(x piece) {
+	one.some(q, func(x partialAnswer) {
 		more := kv.PairsSize(x.KVs...)
 		pieces, size = append(pieces, x), size+more
 		if err := budget.Charge(more, size); err != nil || g.then == nil {
@@ -239,7 +239,7 @@ func (g *gathering) readRange(r *kv.Range, at int64, budget *kv.ReadBudget, done
 	one.end(nil)
 }
 
-func joinKeys(r *kv.Range, pieces []piece) *kv.RangeReply {
+func joinKeys(r *kv.Range, pieces []partialAnswer) *kv.RangeReply {
 	reply := new(kv.RangeReply)
 	for _, x := range inOrder(pieces) {
 		if reply.Count += x.Count; reply.KVs == nil {
@@ -256,7 +256,7 @@ func joinKeys(r *kv.Range, pieces []piece) *kv.RangeReply {
 func (n *Node) Page(s kv.Span, at int64, done func(kvs []kv.KeyValue, rest kv.Span, err error)) {
 	var kvs []kv.KeyValue
 	g := n.gather(n.now+n.Timeout, func(err error) { done(kvs, s, err) })
-	g.first(kv.Query{Kind: kv.QueryPage, Span: s, At: at, Limit: kv.NoLimit}, func(p piece, rest kv.Span) {
+	g.first(kv.Query{Kind: kv.QueryPage, Span: s, At: at, Limit: kv.NoLimit}, func(p partialAnswer, rest kv.Span) {
 		kvs, s = p.KVs, rest
 	})
 	g.end(nil)
@@ -265,14 +265,14 @@ func (n *Node) Page(s kv.Span, at int64, done func(kvs []kv.KeyValue, rest kv.Sp
 // LeaseKeys reads the keys that are attached to a lease, ascending.
 func (n *Node) LeaseKeys(t kv.LeaseSpans, done func(keys [][]byte, err error)) {
 	until := n.now + n.Timeout
-	n.want(0, until, func(at, _ int64, err error) {
+	n.requestTimestamps(0, until, func(at, _ int64, err error) {
 		var keys [][]byte
 		g := n.gather(until, func(err error) {
 			slices.SortFunc(keys, bytes.Compare)
 			done(slices.CompactFunc(keys, bytes.Equal), err) // spans may overlap
 		})
 		for i := 0; err == nil && i < len(t.Spans); i++ {
-			g.all(kv.Query{Kind: kv.QueryLease, Span: t.Spans[i], At: at, Lease: t.ID}, func(p piece) {
+			g.all(kv.Query{Kind: kv.QueryLease, Span: t.Spans[i], At: at, Lease: t.ID}, func(p partialAnswer) {
 				for _, x := range p.KVs {
 					keys = append(keys, x.Key)
 				}

@@ -10,10 +10,10 @@ import (
 // links is what a node knows about the network. Raft keeps a leader that reaches a quorum of its own group, so two
 // leaders may be partitioned from each other indefinitely. Their packets then go through a common neighbor.
 type links struct {
-	peers      []peerLink   // by ID
-	heard      []process.ID // members whose packets arrived directly, as of the last beacons
-	neighbors  []process.ID // members with a link that works in both directions, likewise
-	homeSeenAt time.Duration
+	peers            []peerLink   // by ID
+	heard            []process.ID // members whose packets arrived directly, as of the last beacons
+	neighbors        []process.ID // members with a link that works in both directions, likewise
+	metaLeaderSeenAt time.Duration
 }
 
 // A peerLink is the state of the direct link to another member.
@@ -21,38 +21,38 @@ type peerLink struct {
 	id    process.ID
 	until time.Duration // when it counts as silent
 	// The peer's last beacon. A peer of release 0.2 sends none: it is assumed to hear this member, and relays nothing.
-	beacon
+	linkReport
 }
 
-// A beacon tells a member about the links of its sender. It is never relayed.
-type beacon struct {
-	deaf      bool // the sender receives nothing directly from the recipient
+// A linkReport tells a member about the links of its sender. It is never relayed.
+type linkReport struct {
+	unheard   bool // the sender receives nothing directly from the recipient
 	neighbors []process.ID
 }
 
-// silence is how long a link may carry nothing before it counts as cut. One lost beacon does not exceed it.
-func (n *Node) silence() time.Duration { return 5 * n.Patience / 2 }
+// linkTimeout is how long a link may carry nothing before it counts as cut. One lost beacon does not exceed it.
+func (n *Node) linkTimeout() time.Duration { return 5 * n.Patience / 2 }
 
 func (l *links) find(id process.ID) (int, bool) {
 	return slices.BinarySearchFunc(l.peers, id, func(p peerLink, id process.ID) int { return int(p.id) - int(id) })
 }
 
 // noteLink records that a packet has arrived directly from a member.
-func (n *Node) noteLink(from process.ID, b *beacon) {
+func (n *Node) noteLink(from process.ID, b *linkReport) {
 	l := &n.links
 	i, ok := l.find(from)
 	if !ok {
 		l.peers = slices.Insert(l.peers, i, peerLink{id: from})
 	}
-	if l.peers[i].until = n.now + n.silence(); b != nil {
-		l.peers[i].beacon = *b
+	if l.peers[i].until = n.now + n.linkTimeout(); b != nil {
+		l.peers[i].linkReport = *b
 	}
 }
 
 // linked reports whether the direct link to a member works in both directions.
 func (n *Node) linked(id process.ID) bool {
 	i, ok := n.links.find(id)
-	return ok && n.links.peers[i].until > n.now && !n.links.peers[i].deaf && n.host.Connected(id)
+	return ok && n.links.peers[i].until > n.now && !n.links.peers[i].unheard && n.host.Connected(id)
 }
 
 // nextHop returns the member to which a packet for another is sent; 0 if there is no path. One relay is enough: a
@@ -84,10 +84,10 @@ func (n *Node) transmit(to process.ID, p *Packet) {
 		n.host.Send(to, p)
 		return
 	}
-	if p.beacon != nil { // It probes the direct link, which would otherwise stay silent after it has healed.
-		n.host.Send(to, &Packet{handicap: p.handicap, beacon: p.beacon})
+	if p.links != nil { // It probes the direct link, which would otherwise stay silent after it has healed.
+		n.host.Send(to, &Packet{health: p.health, links: p.links})
 	}
-	p.beacon, p.origin, p.target = nil, n.Self, to
+	p.links, p.origin, p.target = nil, n.Self, to
 	n.host.Send(hop, p)
 }
 
@@ -113,16 +113,16 @@ func (n *Node) surveyLinks() (changed bool) {
 	}
 	changed = !slices.Equal(heard, l.heard) || !slices.Equal(neighbors, l.neighbors)
 	l.heard, l.neighbors = heard, neighbors
-	if leader := n.home.Leader; leader == n.Self || n.linked(leader) {
-		l.homeSeenAt = n.now
+	if leader := n.meta.Leader; leader == n.Self || n.linked(leader) {
+		l.metaLeaderSeenAt = n.now
 	}
 	return changed
 }
 
-// beaconFor returns the beacon for a member; nil if that could not decode one.
-func (n *Node) beaconFor(to process.ID) *beacon {
+// linkReportFor returns the beacon for a member; nil if that could not decode one.
+func (n *Node) linkReportFor(to process.ID) *linkReport {
 	if !n.host.Relays(to) {
 		return nil
 	}
-	return &beacon{deaf: !slices.Contains(n.links.heard, to), neighbors: n.links.neighbors}
+	return &linkReport{unheard: !slices.Contains(n.links.heard, to), neighbors: n.links.neighbors}
 }

@@ -14,13 +14,13 @@ import (
 // A range may leave a member and come back. The replica is a new one then, and needs a new ID: with the old one it
 // could vote twice. So the ID of a replica is the member's, plus lifeStep for each earlier replica on that member.
 const (
-	lifeStep = 1 << 10
+	incarnationStep = 1 << 10
 	// MaxNode is the highest member that can have replicas.
-	MaxNode = lifeStep - 1
+	MaxNode = incarnationStep - 1
 )
 
 // NodeOf returns the member of a replica.
-func NodeOf(replica process.ID) process.ID { return replica % lifeStep }
+func NodeOf(replica process.ID) process.ID { return replica % incarnationStep }
 
 // An envelope is a message or a record of a replica.
 type envelope struct {

@@ -32,7 +32,7 @@ func (l *leader) skip(j job) bool {
 	if !ok {
 		return false
 	}
-	l.own(reserve, func(r *kv.Result) {
+	l.queueOwnStep(reserve, func(r *kv.Result) {
 		s := &l.sequencer
 		s.last, s.ceiling = max(s.last, reserve.Revision), max(s.ceiling, r.Revision)
 		l.n.answer(&j, &kv.Result{Revision: s.last})

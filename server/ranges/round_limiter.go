@@ -2,19 +2,19 @@ package ranges
 
 import "time"
 
-// roundEvery is how long a request waits for the end of the round before its own. Near members answer sooner, so that
+// maxRoundDelay is how long a request waits for the end of the round before its own. Near members answer sooner, so that
 // rounds follow one another and are shared by many; between distant ones, nothing waits for two round trips.
-const roundEvery = 10 * time.Millisecond
+const maxRoundDelay = 10 * time.Millisecond
 
-// rounds paces something that serves all who wait for it: a fetch of numbers, a confirmation, or a wave.
-type rounds struct {
+// roundLimiter paces something that serves all who wait for it: a fetch of numbers, a confirmation, or a wave.
+type roundLimiter struct {
 	open  int
 	next  time.Duration // from then on another may begin although some are open
 	woken bool          // the node has a timer for then
 }
 
 // ready reports whether a round may begin. If not, the node is flushed again when one may.
-func (r *rounds) ready(n *Node) bool {
+func (r *roundLimiter) ready(n *Node) bool {
 	if r.open == 0 || n.now >= r.next {
 		return true
 	}
@@ -25,9 +25,9 @@ func (r *rounds) ready(n *Node) bool {
 	return false
 }
 
-func (r *rounds) begin(n *Node) { r.beginFor(n, roundEvery) }
+func (r *roundLimiter) begin(n *Node) { r.beginFor(n, maxRoundDelay) }
 
 // beginFor begins a round that the next one waits for at most so long.
-func (r *rounds) beginFor(n *Node, d time.Duration) { r.open, r.next = r.open+1, n.now+d }
+func (r *roundLimiter) beginFor(n *Node, d time.Duration) { r.open, r.next = r.open+1, n.now+d }
 
-func (r *rounds) end() { r.open-- }
+func (r *roundLimiter) end() { r.open-- }

@@ -20,32 +20,32 @@ type call struct {
 	hops  int           // refusals since it last waited
 }
 
-// A line has the open calls of one kind to one group, by their numbers.
-type line struct {
+// A callWindow has the open calls of one kind to one group, by their numbers.
+type callWindow struct {
 	done  uint64  // all up to this one are over
 	calls []*call // from done+1 on; nil: over
 }
 
 // next returns the number of the next call.
-func (l *line) next() uint64 { return l.done + uint64(len(l.calls)) + 1 }
+func (l *callWindow) next() uint64 { return l.done + uint64(len(l.calls)) + 1 }
 
 // A route is the way to the leader of a group.
 type route struct {
 	group  uint32
 	target process.ID // the likely leader
 	seen   process.ID // the leader that the replica here knows; 0: none
-	// abdicateAt is the earliest time of the next transfer; see Node.abdicate.
-	abdicateAt time.Duration
+	// nextTransferAt is the earliest time of the next transfer; see Node.transferLeadership.
+	nextTransferAt time.Duration
 	// Writes are numbered by themselves, so that the session of this node has no gaps.
-	writes, others line
+	writes, others callWindow
 
-	queries []query // wait for Flush
-	closed  closure // the highest that a leader has told
+	queries []query         // wait for Flush
+	closed  closedTimestamp // the highest that a leader has told
 }
 
 const (
-	// sweepEvery is how often open calls are looked at. A refused call waits as long.
-	sweepEvery = 20 * time.Millisecond
+	// retryInterval is how often open calls are looked at. A refused call waits as long.
+	retryInterval = 20 * time.Millisecond
 	// maxHops bounds the members that a call is sent on to without a pause.
 	maxHops = 2
 )
@@ -66,7 +66,7 @@ func (n *Node) route(group uint32) *route {
 	return n.knownRoute(group)
 }
 
-func (r *route) line(k kind) *line {
+func (r *route) window(k kind) *callWindow {
 	if k == askWrite {
 		return &r.writes
 	}
@@ -79,7 +79,7 @@ func (n *Node) firstID() uint64 { return n.Incarnation >> 16 }
 // ask makes a call. Without an answer in time, the result has ErrTimeout.
 func (n *Node) ask(r request, until time.Duration, done func(*kv.Result)) {
 	route := n.route(r.group)
-	l := route.line(r.kind)
+	l := route.window(r.kind)
 	r.id = n.firstID() + l.next()
 	c := &call{request: r, until: until, done: done}
 	l.calls = append(l.calls, c)
@@ -87,7 +87,7 @@ func (n *Node) ask(r request, until time.Duration, done func(*kv.Result)) {
 		route.target = n.candidate(r.group, route.target)
 	}
 	n.send(c, route.target)
-	n.sweepSoon()
+	n.scheduleRetry()
 }
 
 // step calls with a command that needs no number.
@@ -110,7 +110,7 @@ func (n *Node) send(c *call, to process.ID) {
 // candidate returns a member with a replica of a group that can be reached, the next after one that did not answer;
 // 0 if there is none.
 func (n *Node) candidate(group uint32, after process.ID) process.ID {
-	r := n.home.Directory.Group(group)
+	r := n.meta.Directory.Group(group)
 	if r == nil {
 		return 0
 	}
@@ -127,8 +127,8 @@ func (n *Node) candidate(group uint32, after process.ID) process.ID {
 	return 0
 }
 
-// found notes the leader of a group. Calls that went elsewhere are sent to it.
-func (n *Node) found(r *route, leader process.ID) {
+// setLeader notes the leader of a group. Calls that went elsewhere are sent to it.
+func (n *Node) setLeader(r *route, leader process.ID) {
 	if leader == 0 || leader == r.target {
 		return
 	}
@@ -145,7 +145,7 @@ func (n *Node) onReply(from process.ID, r *reply) {
 	if route == nil {
 		return
 	}
-	l := route.line(r.kind)
+	l := route.window(r.kind)
 	i := r.id - n.firstID() - l.done - 1
 	if i >= uint64(len(l.calls)) || l.calls[i] == nil || l.calls[i].kind != r.kind {
 		return
@@ -154,7 +154,7 @@ func (n *Node) onReply(from process.ID, r *reply) {
 	switch {
 	case !r.refused:
 		l.end(int(i))
-		n.found(route, from)
+		n.setLeader(route, from)
 		c.done(&r.result)
 	case from != c.to: // it was sent elsewhere since
 	case n.reaches(r.leader) && c.hops < maxHops:
@@ -167,26 +167,26 @@ func (n *Node) onReply(from process.ID, r *reply) {
 	}
 }
 
-func (l *line) end(i int) {
+func (l *callWindow) end(i int) {
 	l.calls[i] = nil
 	for len(l.calls) > 0 && l.calls[0] == nil {
 		l.calls, l.done = l.calls[1:], l.done+1
 	}
 }
 
-func (n *Node) sweepSoon() {
-	if !n.sweeping {
-		n.sweeping = true
-		n.after(sweepEvery, n.sweep)
+func (n *Node) scheduleRetry() {
+	if !n.retryScheduled {
+		n.retryScheduled = true
+		n.after(retryInterval, n.retryCalls)
 	}
 }
 
-// sweep ends the calls whose time is over, and tries another member for those that are due.
-func (n *Node) sweep() {
-	n.sweeping = false
+// retryCalls ends the calls whose time is over, and tries another member for those that are due.
+func (n *Node) retryCalls() {
+	n.retryScheduled = false
 	var over []*call
 	for _, r := range n.routes {
-		for _, l := range [...]*line{&r.writes, &r.others} {
+		for _, l := range [...]*callWindow{&r.writes, &r.others} {
 			checked, reached := process.ID(0), false
 			for i, c := range l.calls {
 				if c == nil {
@@ -206,7 +206,7 @@ func (n *Node) sweep() {
 				l.end(0)
 			}
 			if len(l.calls) > 0 {
-				n.sweepSoon()
+				n.scheduleRetry()
 			}
 		}
 	}

@@ -55,15 +55,15 @@ func (l *leader) sequence() {
 	short := len(s.confirmed) > 0 || s.ceiling > s.last && s.ceiling-s.last < reserveBlock/2
 	if short && !s.reserving {
 		s.reserving = true
-		l.own(&kv.Reserve{Revision: s.ceiling + reserveBlock}, func(r *kv.Result) {
+		l.queueOwnStep(&kv.Reserve{Revision: s.ceiling + reserveBlock}, func(r *kv.Result) {
 			s.ceiling, s.reserving = r.Revision, false
 		})
 	}
 }
 
-// testify returns the ID and the term of this member's replica of the sequencer; nil if it has none. They go with a
+// witnessClaim returns the ID and the term of this member's replica of the sequencer; nil if it has none. They go with a
 // request for numbers, and say that the replica had voted in no later term after the writes had arrived.
-func (n *Node) testify() []byte {
+func (n *Node) witnessClaim() []byte {
 	term := n.host.RaftStatus(SequencerGroup).Epoch // first: a replica that takes this one's place has not voted yet
 	rep, ok := n.host.Replica(SequencerGroup)
 	if !ok {
@@ -85,7 +85,7 @@ func (l *leader) witnessed(j *job) bool {
 	if !ok || own.Leader != l.n.Self || term > own.Epoch {
 		return false
 	}
-	if rep.Index != own.Last || rep.Reign != l.reign { // the log may have other members, or another reign
+	if rep.Index != own.Last || rep.LeaderEpoch != l.leaderEpoch { // the log may have other members, or another reign
 		return false
 	}
 	g := &rep.Members

@@ -7,18 +7,18 @@ import (
 	"althing/server/kv"
 )
 
-// order is a node's source of revisions: the sequencer, or its clock.
-type order struct {
+// timestampSource is a node's source of revisions: the sequencer, or its clock.
+type timestampSource struct {
 	known    int64 // the highest number that is known to have passed
 	floor    int64 // numbers of the clock are above this one
-	fetches  rounds
-	wants    []want
+	fetches  roundLimiter
+	requests []timestampRequest
 	awaiting bool     // an askPassed is under way
 	awaiters []func() // wait for its answer
 }
 
-// A want waits for numbers that are fetched after it was made.
-type want struct {
+// A timestampRequest waits for numbers that are fetched after it was made.
+type timestampRequest struct {
 	count int64
 	until time.Duration
 	// then gets the first number and the distance between two. Without a count it gets a number that has passed, and
@@ -30,66 +30,66 @@ const (
 	// maxNumbers bounds one request to the sequencer: a full batch for each range, and as many transactions.
 	maxNumbers = 2 * MaxRanges * batchJobs
 	// clockStep is the distance between two numbers of one clock: a number is a microsecond and a member.
-	clockStep = lifeStep
+	clockStep = incarnationStep
 	// never is the deadline of what is tried for ever.
 	never = time.Duration(1<<63 - 1)
 )
 
-func (n *Node) byClock() bool { return n.home.Directory.Clock }
+func (n *Node) byClock() bool { return n.meta.Directory.Clock }
 
 // Known returns a revision that has passed, and is at least that of every answer of this node.
-func (n *Node) Known() int64 { return n.order.known }
+func (n *Node) Known() int64 { return n.timestamps.known }
 
 // learn notes that a number has passed.
 func (n *Node) learn(passed int64) {
-	n.order.known = max(n.order.known, passed)
+	n.timestamps.known = max(n.timestamps.known, passed)
 	n.observe(passed)
 }
 
 // observe notes a revision that was given to something. With clocks it may lie ahead, and this node's numbers go on
 // above it: hybrid time.
-func (n *Node) observe(revision int64) { n.order.floor = max(n.order.floor, revision) }
+func (n *Node) observe(revision int64) { n.timestamps.floor = max(n.timestamps.floor, revision) }
 
 // Present calls done with a revision that has passed, and is at least that of every write that was answered anywhere.
 func (n *Node) Present(done func(revision int64, err error)) {
-	n.want(0, n.now+n.Timeout, func(last, _ int64, err error) { done(last, err) })
+	n.requestTimestamps(0, n.now+n.Timeout, func(last, _ int64, err error) { done(last, err) })
 }
 
-func (n *Node) want(count int64, until time.Duration, then func(first, step int64, err error)) {
-	n.order.wants = append(n.order.wants, want{count, until, then})
+func (n *Node) requestTimestamps(count int64, until time.Duration, then func(first, step int64, err error)) {
+	n.timestamps.requests = append(n.timestamps.requests, timestampRequest{count, until, then})
 }
 
 // fetch asks for the numbers of all wants, unless an earlier request has just left. It reports whether it did.
 func (n *Node) fetch() bool {
-	o := &n.order
-	if len(o.wants) == 0 || !o.fetches.ready(n) {
+	o := &n.timestamps
+	if len(o.requests) == 0 || !o.fetches.ready(n) {
 		return false
 	}
-	wants, total := o.wants, int64(0)
-	o.wants = nil
+	requests, total := o.requests, int64(0)
+	o.requests = nil
 	if n.byClock() {
-		n.readClock(wants)
+		n.readClock(requests)
 		return true
 	}
-	for i, w := range wants {
+	for i, w := range requests {
 		if total+w.count > maxNumbers {
-			wants, o.wants = wants[:i:i], wants[i:]
+			requests, o.requests = requests[:i:i], requests[i:]
 			break
 		}
 		total += w.count
 	}
 	o.fetches.begin(n)
-	q := request{kind: askNumbers, group: SequencerGroup, number: total, command: n.testify()}
+	q := request{kind: askNumbers, group: SequencerGroup, number: total, command: n.witnessClaim()}
 	n.ask(q, n.now+2*n.Patience, func(r *kv.Result) {
 		o.fetches.end()
 		if r.Err != nil {
-			n.fetchAgain(wants)
+			n.fetchAgain(requests)
 			return
 		}
 		n.learn(r.Revision)
 		before := r.Revision - total
 		next := before + 1
-		for _, w := range wants {
+		for _, w := range requests {
 			if w.count == 0 {
 				w.then(before, 0, nil)
 			} else {
@@ -102,9 +102,9 @@ func (n *Node) fetch() bool {
 }
 
 // fetchAgain ends the wants whose time is over. The others go with the next request.
-func (n *Node) fetchAgain(wants []want) {
-	all := slices.Concat(wants, n.order.wants)
-	n.order.wants = slices.DeleteFunc(slices.Clone(all), func(w want) bool { return w.until <= n.now })
+func (n *Node) fetchAgain(requests []timestampRequest) {
+	all := slices.Concat(requests, n.timestamps.requests)
+	n.timestamps.requests = slices.DeleteFunc(slices.Clone(all), func(w timestampRequest) bool { return w.until <= n.now })
 	for _, w := range all {
 		if w.until <= n.now {
 			w.then(0, 0, ErrTimeout)
@@ -115,32 +115,32 @@ func (n *Node) fetchAgain(wants []want) {
 // clock returns the highest number that has passed by the clock, and the lowest that may not have.
 func (n *Node) clock() (passed, ahead int64, ok bool) {
 	earliest, latest, ok := n.host.Time()
-	offset := n.home.Directory.ClockOffset
+	offset := n.meta.Directory.ClockOffset
 	if ok {
 		n.learn((earliest.Microseconds()+offset)*clockStep - 1)
 	}
-	return n.order.known, (latest.Microseconds() + offset + 1) * clockStep, ok
+	return n.timestamps.known, (latest.Microseconds() + offset + 1) * clockStep, ok
 }
 
 // readClock serves wants with numbers that are above the true time.
-func (n *Node) readClock(wants []want) {
+func (n *Node) readClock(requests []timestampRequest) {
 	_, ahead, ok := n.clock()
-	for _, w := range wants {
+	for _, w := range requests {
 		switch {
 		case !ok:
 			w.then(0, 0, ErrClock)
 		case w.count == 0:
-			n.whenPassed(ahead, w.until, func(err error) { w.then(ahead, 0, err) })
+			n.commitWait(ahead, w.until, func(err error) { w.then(ahead, 0, err) })
 		default:
-			first := max(ahead, (n.order.floor/clockStep+1)*clockStep) + int64(NodeOf(n.Self))
+			first := max(ahead, (n.timestamps.floor/clockStep+1)*clockStep) + int64(NodeOf(n.Self))
 			n.observe(first + (w.count-1)*clockStep)
 			w.then(first, clockStep, nil)
 		}
 	}
 }
 
-// whenPassed waits until a number that was handed out has passed: the commit wait. Those of the sequencer have.
-func (n *Node) whenPassed(number int64, until time.Duration, then func(error)) {
+// commitWait waits until a number that was handed out has passed: the commit wait. Those of the sequencer have.
+func (n *Node) commitWait(number int64, until time.Duration, then func(error)) {
 	if !n.byClock() {
 		n.learn(number)
 		then(nil)
@@ -154,7 +154,7 @@ func (n *Node) whenPassed(number int64, until time.Duration, then func(error)) {
 	case !ok || wait > until-n.now:
 		then(ErrTimeout)
 	default:
-		n.after(wait, func() { n.whenPassed(number, until, then) })
+		n.after(wait, func() { n.commitWait(number, until, then) })
 	}
 }
 
@@ -163,7 +163,7 @@ const clockPoll = 10 * time.Millisecond
 
 // Await calls then when a number above some other is known to have passed, or after a while.
 func (n *Node) Await(above int64, then func()) {
-	o := &n.order
+	o := &n.timestamps
 	if o.known > above {
 		then()
 		return

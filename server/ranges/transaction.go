@@ -13,7 +13,7 @@ type transaction struct {
 	n *Node
 	d *Directory
 	w *write
-	*program
+	*txnPlan
 
 	id     kv.TxnID
 	parts  []participant // in the order of their keys; the first is the anchor
@@ -32,11 +32,11 @@ type participant struct {
 
 func (n *Node) transact(d *Directory, rs []Range, w *write) {
 	n.serial++
-	t := &transaction{n: n, d: d, w: w, id: kv.TxnID{Began: n.order.known, Node: n.Self, Serial: n.serial}}
+	t := &transaction{n: n, d: d, w: w, id: kv.TxnID{Began: n.timestamps.known, Node: n.Self, Serial: n.serial}}
 	if w.ends != nil {
-		t.program = compile(&kv.DeleteRange{}) // one operation, which each range has in a form of its own
+		t.txnPlan = planTxn(&kv.DeleteRange{}) // one operation, which each range has in a form of its own
 	} else {
-		t.program = compile(w.op)
+		t.txnPlan = planTxn(w.op)
 	}
 	t.errors = make([]error, len(t.ops))
 	for i := range rs {
@@ -45,10 +45,10 @@ func (n *Node) transact(d *Directory, rs []Range, w *write) {
 	t.prepare(0)
 }
 
-func (t *transaction) partOf(r *Range, anchor uint32) participant {
-	p := participant{group: r.Group, prepare: kv.Prepare{ID: t.id, Primary: anchor, Leases: t.w.leases}}
+func (t *transaction) partOf(r *Range, primary uint32) participant {
+	p := participant{group: r.Group, prepare: kv.Prepare{ID: t.id, Primary: primary, Leases: t.w.leases}}
 	if e := t.w.ends; e != nil {
-		p.prepare.Ops = []kv.Numbered{{Command: &kv.EndLease{Expiry: e.Expiry, Span: r.Span}}}
+		p.prepare.Ops = []kv.NumberedOp{{Command: &kv.EndLease{Expiry: e.Expiry, Span: r.Span}}}
 		return p
 	}
 	for i, c := range t.compares {
@@ -60,7 +60,7 @@ func (t *transaction) partOf(r *Range, anchor uint32) participant {
 	}
 	for i, op := range t.ops {
 		if part := clip(op, r.Span); part != nil {
-			p.prepare.Ops = append(p.prepare.Ops, kv.Numbered{Position: i, Command: part})
+			p.prepare.Ops = append(p.prepare.Ops, kv.NumberedOp{Position: i, Command: part})
 		}
 	}
 	return p
@@ -69,7 +69,7 @@ func (t *transaction) partOf(r *Range, anchor uint32) participant {
 // prepare has the parts from i on lock their keys, one after the other.
 func (t *transaction) prepare(i int) {
 	if i == len(t.parts) {
-		t.n.want(1, t.w.until, t.decide)
+		t.n.requestTimestamps(1, t.w.until, t.decide)
 		return
 	}
 	p := &t.parts[i]
@@ -96,7 +96,7 @@ func (t *transaction) abort(parts []participant, why error) {
 	for _, p := range parts {
 		t.n.step(p.group, &kv.Finish{ID: t.id}, t.n.now+t.n.Timeout, func(*kv.Result) {})
 	}
-	t.n.written(t.d, t.w, &kv.Result{Err: why})
+	t.n.onWriteResult(t.d, t.w, &kv.Result{Err: why})
 }
 
 // decide has the anchor record the decision. An operation that fails makes the whole fail. That too is committed, with
@@ -140,9 +140,9 @@ func (t *transaction) finish(decision kv.Decision, failure error) {
 				return
 			}
 			if failure != nil {
-				t.n.written(t.d, t.w, &kv.Result{Revision: decision.Revision, Err: failure})
+				t.n.onWriteResult(t.d, t.w, &kv.Result{Revision: decision.Revision, Err: failure})
 			} else {
-				t.n.written(t.d, t.w, t.gather(decision))
+				t.n.onWriteResult(t.d, t.w, t.gather(decision))
 			}
 		})
 	}

@@ -6,9 +6,9 @@ import (
 	"althing/server/kv"
 )
 
-// A program is a transaction taken apart: its comparisons and operations are numbered, so that each range can be given
+// A txnPlan is a transaction taken apart: its comparisons and operations are numbered, so that each range can be given
 // those of its keys, and the reply can be put together from theirs.
-type program struct {
+type txnPlan struct {
 	compares []*kv.Compare
 	ops      []kv.Op // none is a *kv.Txn
 	root     branch
@@ -25,18 +25,18 @@ type branch struct {
 	then, els []branch
 }
 
-func compile(op kv.Op) *program {
+func planTxn(op kv.Op) *txnPlan {
 	t, ok := op.(*kv.Txn)
 	if !ok {
 		t = &kv.Txn{Then: []kv.Op{op}}
 	}
-	p := &program{bare: !ok}
+	p := &txnPlan{bare: !ok}
 	p.root = p.add(t)
 	p.outcomes, p.replies = make([]kv.Outcome, len(p.compares)), make([]kv.Reply, len(p.ops))
 	return p
 }
 
-func (p *program) add(op kv.Op) branch {
+func (p *txnPlan) add(op kv.Op) branch {
 	t, ok := op.(*kv.Txn)
 	if !ok {
 		p.ops = append(p.ops, op)
@@ -56,7 +56,7 @@ func (p *program) add(op kv.Op) branch {
 }
 
 // taken returns the branches that the outcomes choose, and whether all comparisons hold.
-func (p *program) taken(b *branch) ([]branch, bool) {
+func (p *txnPlan) taken(b *branch) ([]branch, bool) {
 	if slices.ContainsFunc(b.compares, func(i int) bool { return !p.outcomes[i].Decides(p.compares[i]) }) {
 		return b.els, false
 	}
@@ -64,7 +64,7 @@ func (p *program) taken(b *branch) ([]branch, bool) {
 }
 
 // choose appends the positions of the operations that are done, ascending.
-func (p *program) choose(positions []int, b *branch) []int {
+func (p *txnPlan) choose(positions []int, b *branch) []int {
 	if b.op >= 0 {
 		return append(positions, b.op)
 	}
@@ -76,7 +76,7 @@ func (p *program) choose(positions []int, b *branch) []int {
 }
 
 // merge adds what one range replies to an operation. Ranges come in the order of their keys.
-func (p *program) merge(position int, r kv.Reply) {
+func (p *txnPlan) merge(position int, r kv.Reply) {
 	switch sum := p.replies[position].(type) {
 	case *kv.DeleteReply:
 		r := r.(*kv.DeleteReply)
@@ -91,7 +91,7 @@ func (p *program) merge(position int, r kv.Reply) {
 }
 
 // result returns the result of the whole, as of a revision.
-func (p *program) result(revision int64) *kv.Result {
+func (p *txnPlan) result(revision int64) *kv.Result {
 	reply := p.reply(&p.root, revision)
 	if p.bare {
 		reply = reply.(*kv.TxnReply).Replies[0]
@@ -99,7 +99,7 @@ func (p *program) result(revision int64) *kv.Result {
 	return &kv.Result{Revision: revision, Reply: reply}
 }
 
-func (p *program) reply(b *branch, revision int64) kv.Reply {
+func (p *txnPlan) reply(b *branch, revision int64) kv.Reply {
 	if b.op < 0 {
 		taken, holds := p.taken(b)
 		reply := &kv.TxnReply{Revision: revision, Succeeded: holds}
@@ -120,13 +120,13 @@ func (p *program) reply(b *branch, revision int64) kv.Reply {
 		if r, ok := p.replies[b.op].(*kv.RangeReply); ok {
 			reply = *r
 		}
-		return arrange(op, reply, revision)
+		return finishRangeReply(op, reply, revision)
 	}
 	return p.replies[b.op]
 }
 
-// arrange filters, sorts and limits the keys of all ranges as a Range asks for. It leaves those of reply as they are.
-func arrange(r *kv.Range, reply kv.RangeReply, revision int64) *kv.RangeReply {
+// finishRangeReply filters, sorts and limits the keys of all ranges as a Range asks for. It leaves those of reply as they are.
+func finishRangeReply(r *kv.Range, reply kv.RangeReply, revision int64) *kv.RangeReply {
 	reply.Revision = revision
 	if !r.Streams() {
 		reply.KVs = slices.DeleteFunc(slices.Clone(reply.KVs), func(x kv.KeyValue) bool { return !r.Keeps(&x) })

@@ -21,16 +21,16 @@ func (n *Node) Events(f Feed, done func(changes []kv.Change, through int64, err 
 }
 
 func (n *Node) events(f Feed, done func([]kv.Change, int64, error)) {
-	at := min(f.To, n.order.known)
+	at := min(f.To, n.timestamps.known)
 	switch {
-	case f.From < n.home.Compacted:
+	case f.From < n.meta.Compacted:
 		done(nil, 0, kv.ErrCompacted)
 		return
 	case f.From > at:
 		done(nil, at, nil)
 		return
 	}
-	var pieces []piece
+	var pieces []partialAnswer
 	g := n.gather(n.now+n.Timeout, func(err error) {
 		if err != nil {
 			done(nil, 0, err)
@@ -39,7 +39,7 @@ func (n *Node) events(f Feed, done func([]kv.Change, int64, error)) {
 		changes, through := mergeChanges(pieces, at)
 		done(changes, through, nil)
 	})
-	g.all(kv.Query{Kind: kv.QueryEvents, Span: f.Span, At: at, From: f.From, Prev: f.Prev}, func(p piece) {
+	g.all(kv.Query{Kind: kv.QueryEvents, Span: f.Span, At: at, From: f.From, Prev: f.Prev}, func(p partialAnswer) {
 		pieces = append(pieces, p)
 	})
 	g.end(nil)
@@ -47,7 +47,7 @@ func (n *Node) events(f Feed, done func([]kv.Change, int64, error)) {
 
 // mergeChanges returns the changes of several ranges in one order, as far as all of them have answered. The events of
 // one revision are in the order of the ranges.
-func mergeChanges(pieces []piece, at int64) (merged []kv.Change, through int64) {
+func mergeChanges(pieces []partialAnswer, at int64) (merged []kv.Change, through int64) {
 	through = at
 	var all []kv.Change
 	for _, p := range inOrder(pieces) {

@@ -16,9 +16,9 @@ type write struct {
 	until time.Duration
 	done  func(*kv.Result)
 
-	leases []kv.Enlisted
-	lacks  bool // one of its leases does not exist
-	tries  int
+	leases       []kv.LeaseProof
+	leaseMissing bool // one of its leases does not exist
+	tries        int
 }
 
 // Write does a valid operation that may change keys, and calls done once.
@@ -27,10 +27,10 @@ func (n *Node) Write(op kv.Op, done func(*kv.Result)) {
 		done(&kv.Result{Err: ErrClock})
 		return
 	}
-	if w := (&write{op: op, until: n.now + n.Timeout, done: done}); n.prove(w) {
+	if w := (&write{op: op, until: n.now + n.Timeout, done: done}); n.attachLeaseProofs(w) {
 		n.write(w)
 	} else {
-		n.enlist(w)
+		n.registerLeaseSpans(w)
 	}
 }
 
@@ -41,7 +41,7 @@ func (n *Node) clockKnown() bool {
 
 // write makes one try, with the directory of now.
 func (n *Node) write(w *write) {
-	d := n.home.Directory
+	d := n.meta.Directory
 	if n.now >= w.until {
 		w.done(&kv.Result{Err: ErrTimeout})
 		return
@@ -109,23 +109,23 @@ func (n *Node) writeTo(d *Directory, r *Range, w *write, key []byte) {
 	if c.Seq%sampleEvery == 0 {
 		q.sample = key
 	}
-	n.ask(q, w.until, func(r *kv.Result) { n.written(d, w, r) })
+	n.ask(q, w.until, func(r *kv.Result) { n.onWriteResult(d, w, r) })
 }
 
-// written handles the result of one try. Another follows only if this one has changed nothing, and never will.
-func (n *Node) written(d *Directory, w *write, r *kv.Result) {
+// onWriteResult handles the result of one try. Another follows only if this one has changed nothing, and never will.
+func (n *Node) onWriteResult(d *Directory, w *write, r *kv.Result) {
 	switch {
 	case r.Err == nil && !d.Clock: // nearly always
 		n.learn(r.Revision)
 		w.done(r)
 	case errors.Is(r.Err, kv.ErrMoved):
-		n.withNewer(d, func() { n.write(w) })
+		n.onNewDirectory(d, func() { n.write(w) })
 	case errors.Is(r.Err, kv.ErrAborted):
-		n.later(w, func() { n.write(w) })
-	case errors.Is(r.Err, kv.ErrLeaseNotFound) && !w.lacks:
-		n.enlist(w)
+		n.backOff(w, func() { n.write(w) })
+	case errors.Is(r.Err, kv.ErrLeaseNotFound) && !w.leaseMissing:
+		n.registerLeaseSpans(w)
 	default:
-		n.whenPassed(r.Revision, w.until, func(err error) {
+		n.commitWait(r.Revision, w.until, func(err error) {
 			if err != nil {
 				r = &kv.Result{Err: err}
 			}
@@ -134,8 +134,8 @@ func (n *Node) written(d *Directory, w *write, r *kv.Result) {
 	}
 }
 
-// later does the next step of a write: the first time immediately, and then after longer and longer pauses.
-func (n *Node) later(w *write, do func()) {
+// backOff does the next step of a write: the first time immediately, and then after longer and longer pauses.
+func (n *Node) backOff(w *write, do func()) {
 	if w.tries++; w.tries == 1 {
 		do()
 	} else {

@@ -18,18 +18,18 @@ import (
 	"althing/server/ranges"
 )
 
-// judge checks the history twice. Package txn judges the lists, and knows nothing of revisions. Then each answer must
+// check checks the history twice. Package txn judges the lists, and knows nothing of revisions. Then each answer must
 // be the one that a single store gives at its revision, after the changes that the watcher of all keys has seen.
-func (c *clients) judge(r *Result) error {
+func (c *clients) check(r *Result) error {
 	if report := txn.Check(c.txns, txn.ListAppend, txn.StrictSerializable, time.Minute); report.Verdict != history.OK {
 		return fmt.Errorf("Strict serializability: %s %s\n%s", report.Anomaly, report.Reason,
 			strings.Join(txn.Tell(c.txns, report.Cycle), "\n"))
 	}
-	t := &truth{changes: c.watchers[0].changes, written: make(map[string]int64)}
-	err := cmp.Or(t.replay(), c.judgeOrder(), t.judgeWatcher(c.watchers[1]), t.judgeLeases(c.ended, r))
-	d := c.w.any().directory
+	t := &referenceHistory{changes: c.watchers[0].changes, written: make(map[string]int64)}
+	err := cmp.Or(t.replay(), c.checkOrder(), t.checkWatcher(c.watchers[1]), t.checkLeases(c.ended, r))
+	d := c.w.anyMember().directory
 	for _, o := range c.operations {
-		err = cmp.Or(err, t.judge(o))
+		err = cmp.Or(err, t.check(o))
 		switch {
 		case reads(o.op) && o.done():
 			r.Reads++
@@ -48,8 +48,8 @@ func (c *clients) judge(r *Result) error {
 	return err
 }
 
-// judgeOrder checks that revisions follow real time.
-func (c *clients) judgeOrder() error {
+// checkOrder checks that revisions follow real time.
+func (c *clients) checkOrder() error {
 	done := slices.DeleteFunc(slices.Clone(c.operations), func(o *operation) bool { return !o.done() })
 	returns := slices.SortedFunc(slices.Values(done), func(a, b *operation) int {
 		return cmp.Compare(a.returned, b.returned)
@@ -70,14 +70,14 @@ func (c *clients) judgeOrder() error {
 
 type state map[string]kv.KeyValue
 
-// truth is the one history of the store.
-type truth struct {
+// referenceHistory is the one history of the store.
+type referenceHistory struct {
 	changes []kv.Change
 	states  []state          // after each change
 	written map[string]int64 // the revision of each value
 }
 
-func (t *truth) replay() error {
+func (t *referenceHistory) replay() error {
 	now := state{}
 	for i, c := range t.changes {
 		if i > 0 && c.Revision <= t.changes[i-1].Revision {
@@ -106,14 +106,14 @@ func (t *truth) replay() error {
 }
 
 // at returns the keys as of a revision.
-func (t *truth) at(revision int64) state {
+func (t *referenceHistory) at(revision int64) state {
 	if i := sort.Search(len(t.changes), func(i int) bool { return t.changes[i].Revision > revision }); i > 0 {
 		return t.states[i-1]
 	}
 	return state{}
 }
 
-func (t *truth) judgeWatcher(x *watcher) error {
+func (t *referenceHistory) checkWatcher(x *watcher) error {
 	describe := func(all []kv.Change) (lines []string) {
 		for _, c := range all {
 			for _, e := range c.Events {
@@ -131,8 +131,8 @@ func (t *truth) judgeWatcher(x *watcher) error {
 	return nil
 }
 
-// judgeLeases checks that each lease that was revoked has lost all its keys, the last ones in one revision.
-func (t *truth) judgeLeases(revoked []int64, r *Result) error {
+// checkLeases checks that each lease that was revoked has lost all its keys, the last ones in one revision.
+func (t *referenceHistory) checkLeases(revoked []int64, r *Result) error {
 	for _, id := range revoked {
 		had := 0
 		for i, s := range t.states {
@@ -158,10 +158,10 @@ func (t *truth) judgeLeases(revoked []int64, r *Result) error {
 	return nil
 }
 
-// judge compares an operation with what a single store does at its revision.
-func (t *truth) judge(o *operation) error {
+// check compares an operation with what a single store does at its revision.
+func (t *referenceHistory) check(o *operation) error {
 	if !o.done() {
-		return t.judgeUnanswered(o)
+		return t.checkUnanswered(o)
 	}
 	m := model{revision: o.result.Revision, keys: maps.Clone(t.at(o.result.Revision))}
 	if !reads(o.op) {
@@ -180,8 +180,8 @@ func (t *truth) judge(o *operation) error {
 	return nil
 }
 
-// judgeUnanswered checks that an operation without a result has put all its values or none, and none if it failed.
-func (t *truth) judgeUnanswered(o *operation) error {
+// checkUnanswered checks that an operation without a result has put all its values or none, and none if it failed.
+func (t *referenceHistory) checkUnanswered(o *operation) error {
 	ops := []kv.Op{o.op}
 	if in, ok := o.op.(*kv.Txn); ok {
 		ops = in.Then

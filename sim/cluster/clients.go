@@ -48,7 +48,7 @@ type clients struct {
 	ended      []int64 // those that were revoked before the cluster came to rest
 	values     int     // counts the values, so that each is written once
 	active     int
-	over       bool
+	stopped    bool
 }
 
 func (c *clients) begin(n int) {
@@ -65,25 +65,25 @@ func (c *clients) begin(n int) {
 
 // ask does something at any member, and calls otherwise if that crashes before it calls its argument.
 func (c *clients) ask(do func(m *member, answered func()), otherwise func()) {
-	m, answered := c.w.any(), false
+	m, answered := c.w.anyMember(), false
 	if m.node != nil {
 		m.post(func() { do(m, func() { answered = true }) })
 	}
-	life := m.life
+	life := m.incarnation
 	var look func()
 	look = func() {
 		switch {
 		case answered:
-		case m.life != life || m.node == nil:
+		case m.incarnation != life || m.node == nil:
 			otherwise()
 		default:
-			c.w.after(c.w.patience()/4, look)
+			c.w.after(c.w.electionTimeout()/4, look)
 		}
 	}
 	if m.node == nil {
 		life++ // it was not asked
 	}
-	c.w.after(c.w.patience()/4, look)
+	c.w.after(c.w.electionTimeout()/4, look)
 }
 
 // do asks for an operation.
@@ -111,12 +111,12 @@ func reads(op kv.Op) bool {
 
 // next begins the next operation of a client.
 func (c *clients) next(id int) {
-	if c.over {
+	if c.stopped {
 		c.active--
 		return
 	}
-	d := &c.w.dice
-	again := func(*operation) { c.w.after(d.Around(c.w.patience()/16), func() { c.next(id) }) }
+	d := &c.w.rand
+	again := func(*operation) { c.w.after(d.Around(c.w.electionTimeout()/16), func() { c.next(id) }) }
 	switch d.Below(10) {
 	case 0, 1, 2:
 		c.appendTo(id, c.some(listKeys), again)
@@ -144,7 +144,7 @@ func (c *clients) next(id int) {
 
 // burst asks one member for so many reads simultaneously that its own replicas answer them.
 func (c *clients) burst() {
-	m := c.w.any()
+	m := c.w.anyMember()
 	for i := 0; m.node != nil && i < 12; i++ {
 		o := &operation{op: c.anyRange(), call: c.w.now}
 		c.operations = append(c.operations, o)
@@ -154,8 +154,8 @@ func (c *clients) burst() {
 
 // some returns one to three keys.
 func (c *clients) some(keys [][]byte) (some [][]byte) {
-	for range 1 + c.w.dice.Below(3) {
-		some = append(some, rng.Pick(&c.w.dice, keys))
+	for range 1 + c.w.rand.Below(3) {
+		some = append(some, rng.Pick(&c.w.rand, keys))
 	}
 	slices.SortFunc(some, bytes.Compare)
 	return slices.CompactFunc(some, bytes.Equal)
@@ -167,15 +167,15 @@ func (c *clients) value() string {
 }
 
 func (c *clients) put(key []byte) *kv.Put {
-	p := &kv.Put{Key: key, Value: []byte(c.value()), PrevKV: c.w.dice.Below(2) == 0}
-	if n := len(c.leases); n > 0 && c.w.dice.Below(2) == 0 {
-		p.Lease = c.leases[max(0, n-1-c.w.dice.Below(3))]
+	p := &kv.Put{Key: key, Value: []byte(c.value()), PrevKV: c.w.rand.Below(2) == 0}
+	if n := len(c.leases); n > 0 && c.w.rand.Below(2) == 0 {
+		p.Lease = c.leases[max(0, n-1-c.w.rand.Below(3))]
 	}
 	return p
 }
 
 func (c *clients) anyRange() *kv.Range {
-	d := &c.w.dice
+	d := &c.w.rand
 	if d.Below(3) == 0 {
 		return &kv.Range{Key: rng.Pick(d, allKeys)}
 	}
@@ -224,7 +224,7 @@ func (c *clients) appendTo(id int, keys [][]byte, then func(*operation)) {
 			then(read)
 			return
 		}
-		other := rng.Pick(&c.w.dice, listKeys)
+		other := rng.Pick(&c.w.rand, listKeys)
 		op, t := &kv.Txn{Then: gets([][]byte{other})}, txn.Txn{Process: id}
 		for i, key := range keys {
 			was, v := got(read, i), c.value()
@@ -248,7 +248,7 @@ func (c *clients) appendTo(id int, keys [][]byte, then func(*operation)) {
 
 // lease grants a lease now and then, and revokes the one before the last.
 func (c *clients) lease() {
-	if c.over {
+	if c.stopped {
 		return
 	}
 	id := int64(len(c.leases) + 1)
@@ -261,11 +261,11 @@ func (c *clients) lease() {
 			}
 		})
 	}
-	c.w.after(c.w.dice.Around(c.w.patience()), c.lease)
+	c.w.after(c.w.rand.Around(c.w.electionTimeout()), c.lease)
 }
 
 func (c *clients) atHome(cmd kv.Command, then func(done bool)) {
-	m := c.w.any()
+	m := c.w.anyMember()
 	m.post(func() {
 		m.Propose(kv.MetaGroup, process.Command, kv.Encode(cmd), func(r *kv.Result, err error) {
 			then(err == nil && r.Err == nil)
@@ -275,7 +275,7 @@ func (c *clients) atHome(cmd kv.Command, then func(done bool)) {
 
 // watch asks any member for the next changes, for ever.
 func (c *clients) watch(x *watcher) {
-	again := func() { c.w.after(c.w.dice.Around(c.w.patience()/20), func() { c.watch(x) }) }
+	again := func() { c.w.after(c.w.rand.Around(c.w.electionTimeout()/20), func() { c.watch(x) }) }
 	c.ask(func(m *member, answered func()) {
 		m.node.Events(x.Feed, func(changes []kv.Change, through int64, err error) {
 			answered()
@@ -294,8 +294,8 @@ func (c *clients) watched() int64 { return min(c.watchers[0].From, c.watchers[1]
 
 // end waits for the clients.
 func (c *clients) end() {
-	c.over = true
-	if !c.w.until(100*c.w.patience(), func() bool { return c.active == 0 }) {
+	c.stopped = true
+	if !c.w.until(100*c.w.electionTimeout(), func() bool { return c.active == 0 }) {
 		c.w.fail("Liveness: a client has no answer")
 	}
 	c.ended = c.revoked
@@ -306,7 +306,7 @@ func (c *clients) finish() {
 	w := c.w
 	for range 10 {
 		if last := c.await(c.everywhere()); last != nil {
-			if !w.until(20*w.patience(), func() bool { return c.watched() >= last.Revision }) {
+			if !w.until(20*w.electionTimeout(), func() bool { return c.watched() >= last.Revision }) {
 				w.fail("Liveness: a watcher does not reach revision %d", last.Revision)
 			}
 			return

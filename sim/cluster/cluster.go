@@ -63,10 +63,10 @@ type world struct {
 	rate     int       // of each fault of a message, in a million
 
 	now     time.Duration
-	agenda  eventqueue.Agenda
+	queue   eventqueue.Agenda
 	events  []func()
 	free    []uint64 // places in events
-	dice    rng.Source
+	rand    rng.Source
 	members []*member // by ID-1
 	noRelay bool      // members do not relay packets, like those of release 0.2
 	avoided []*member // clients do not ask these
@@ -87,7 +87,7 @@ func newWorld(p process.Protocol, s Shape) *world {
 		s.Error = s.Uncertainty
 	}
 	beat := max(20*time.Millisecond, 2*s.Delay)
-	w := &world{Shape: s, protocol: p, dice: rng.New(s.Seed, 0), cut: make(map[[2]process.ID]bool),
+	w := &world{Shape: s, protocol: p, rand: rng.New(s.Seed, 0), cut: make(map[[2]process.ID]bool),
 		arrival: make(map[[2]process.ID]time.Duration),
 		config:  process.Config{Heartbeat: beat, Election: process.Span{Min: 5 * beat, Max: 10 * beat}, Trailing: 8}}
 	for id := range process.ID(s.Nodes) {
@@ -96,8 +96,8 @@ func newWorld(p process.Protocol, s Shape) *world {
 	return w
 }
 
-// patience is that of the nodes.
-func (w *world) patience() time.Duration { return w.config.Election.Max + 2*w.Uncertainty }
+// electionTimeout is that of the nodes.
+func (w *world) electionTimeout() time.Duration { return w.config.Election.Max + 2*w.Uncertainty }
 
 func (w *world) after(d time.Duration, f func()) {
 	at := uint64(len(w.events))
@@ -107,7 +107,7 @@ func (w *world) after(d time.Duration, f func()) {
 	} else {
 		w.events = append(w.events, f)
 	}
-	w.agenda.Push(eventqueue.Event{At: w.now + max(d, 0), Arg: at})
+	w.queue.Push(eventqueue.Event{At: w.now + max(d, 0), Arg: at})
 }
 
 // until lets events happen until done reports true, for a time at most. It returns whether done did.
@@ -118,7 +118,7 @@ func (w *world) until(limit time.Duration, done func() bool) bool {
 		if done() {
 			return true
 		}
-		e := w.agenda.Pop()
+		e := w.queue.Pop()
 		f := w.events[e.Arg]
 		w.now, w.events[e.Arg], w.free = e.At, nil, append(w.free, e.Arg)
 		f()
@@ -141,7 +141,7 @@ func (w *world) must(err error) {
 	}
 }
 
-func (w *world) strikes(f fault.Set) bool { return w.faults&f != 0 && w.dice.Chance(w.rate) }
+func (w *world) strikes(f fault.Set) bool { return w.faults&f != 0 && w.rand.Chance(w.rate) }
 
 // send carries a message. It leaves when its sender has done the work so far.
 func (w *world) send(from *member, to process.ID, deliver func(*member)) {
@@ -149,12 +149,12 @@ func (w *world) send(from *member, to process.ID, deliver func(*member)) {
 	if from.spent += w.costs.Message / 2; w.cut[link] || w.strikes(fault.Loss) {
 		return
 	}
-	at := w.now + from.spent + w.Delay + w.dice.Around(w.Delay/10)
+	at := w.now + from.spent + w.Delay + w.rand.Around(w.Delay/10)
 	switch {
 	case w.strikes(fault.Delay):
-		at += w.dice.Span(w.Delay, 10*w.patience())
+		at += w.rand.Span(w.Delay, 10*w.electionTimeout())
 	case w.strikes(fault.Reorder):
-		at += w.dice.Around(5 * w.Delay)
+		at += w.rand.Around(5 * w.Delay)
 	default:
 		at = max(at, w.arrival[link])
 		w.arrival[link] = at
@@ -162,19 +162,19 @@ func (w *world) send(from *member, to process.ID, deliver func(*member)) {
 	m := w.members[to-1]
 	arrive := func() { m.post(func() { m.spent += w.costs.Message / 2; deliver(m) }) }
 	if w.after(at-w.now, arrive); w.strikes(fault.Duplicate) {
-		w.after(at-w.now+w.dice.Span(w.Delay, 10*w.patience()), arrive)
+		w.after(at-w.now+w.rand.Span(w.Delay, 10*w.electionTimeout()), arrive)
 	}
 }
 
-// found starts the members, divides their store, and waits until every range has a leader.
-func (w *world) found() {
+// bootstrap starts the members, divides their store, and waits until every range has a leader.
+func (w *world) bootstrap() {
 	for _, m := range w.members {
 		m.start()
 	}
 	c, err := ranges.Shard(*w.settings(), w.ids(), true)
 	w.must(err)
 	w.repeat(func() (*member, kv.Command) { return w.members[0], c }, func() bool { return w.members[0].node != nil })
-	if !w.until(100*w.patience(), w.settled) {
+	if !w.until(100*w.electionTimeout(), w.settled) {
 		w.fail("Liveness: the ranges have no leaders")
 	}
 }
@@ -187,7 +187,7 @@ func (w *world) repeat(next func() (*member, kv.Command), done func() bool) {
 	if m, c := next(); c != nil {
 		m.post(func() { m.Propose(kv.MetaGroup, process.Command, kv.Encode(c), func(*kv.Result, error) {}) })
 	}
-	w.after(w.patience(), func() { w.repeat(next, done) })
+	w.after(w.electionTimeout(), func() { w.repeat(next, done) })
 }
 
 func (w *world) ids() (ids []process.ID) {

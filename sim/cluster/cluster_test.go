@@ -65,8 +65,8 @@ func TestClockThatLies(t *testing.T) {
 func TestUnknownUncertaintyDoesNotLead(t *testing.T) {
 	w := newWorld(raft.Protocol, Shape{Seed: 1, Nodes: 3, Ranges: 6, Uncertainty: time.Millisecond, Lost: 2})
 	defer w.close()
-	w.found()
-	w.pass(10 * w.patience())
+	w.bootstrap()
+	w.pass(10 * w.electionTimeout())
 	reports := w.members[0].node.Survey().Reports
 	for group, r := range reports {
 		if r.Leader == 2 {

@@ -49,7 +49,7 @@ func Measure(p process.Protocol, l Load) (Speed, error) {
 	}
 	w := newWorld(p, l.Shape)
 	defer w.close()
-	w.found()
+	w.bootstrap()
 	w.costs = l.Costs
 	var took []time.Duration
 	for _, m := range w.members {
@@ -83,9 +83,9 @@ func (l *Load) client(m *member, done func(took time.Duration)) {
 	m.post(func() {
 		m.spent += l.Costs.Client
 		rs, t := m.directory.WithKeys(), new(kv.Txn)
-		first := w.dice.Below(len(rs))
+		first := w.rand.Below(len(rs))
 		for i := range l.Keys {
-			key := fmt.Appendf(slices.Clip(rs[(first+i)%len(rs)].Span.First), "/%d/%d", i, w.dice.Below(1000))
+			key := fmt.Appendf(slices.Clip(rs[(first+i)%len(rs)].Span.First), "/%d/%d", i, w.rand.Below(1000))
 			if l.Reads {
 				t.Then = append(t.Then, &kv.Range{Key: key})
 			} else {

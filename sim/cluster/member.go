@@ -21,27 +21,27 @@ type member struct {
 	id process.ID
 
 	// What outlives a crash.
-	fs    vfs.FS
-	ids   map[uint32]process.ID // of the replicas that it runs
-	gone  map[uint32]process.ID
-	logs  map[uint32][]process.Msg // durable
-	lost  bool                     // its disk is gone
-	error time.Duration            // of its date
-	ppm   time.Duration            // by which its timers are fast
+	fs         vfs.FS
+	ids        map[uint32]process.ID // of the replicas that it runs
+	gone       map[uint32]process.ID
+	logs       map[uint32][]process.Msg // durable
+	lost       bool                     // its disk is gone
+	clockError time.Duration            // of its date
+	ppm        time.Duration            // by which its timers are fast
 
 	full          bool // its disk is nearly full, and all members know that
 	storesStalled bool // they apply nothing
 	walStalled    bool // it makes nothing durable
 
-	up        bool
-	life      uint64
-	replicas  map[uint32]*replica
-	inOrder   []*replica   // see sorted; nil after a change
-	node      *ranges.Node // nil until its store is divided
-	directory *ranges.Directory
-	surveyed  int           // groups of which the node has a report
-	changed   bool          // the node has to look
-	due       time.Duration // when the node is woken
+	up          bool
+	incarnation uint64
+	replicas    map[uint32]*replica
+	inOrder     []*replica   // see sorted; nil after a change
+	node        *ranges.Node // nil until its store is divided
+	directory   *ranges.Directory
+	surveyed    int           // groups of which the node has a report
+	changed     bool          // the node has to look
+	due         time.Duration // when the node is woken
 
 	inbox   []func()
 	running bool          // a turn is on the agenda
@@ -58,7 +58,7 @@ func newMember(w *world, id process.ID) *member {
 	m := &member{w: w, id: id, fs: vfs.NewMem(), ids: map[uint32]process.ID{kv.MetaGroup: id},
 		gone: make(map[uint32]process.ID), logs: make(map[uint32][]process.Msg)}
 	// The clocks are as far apart as they may be.
-	m.error = w.Error * time.Duration(int(id)%3-1)
+	m.clockError = w.Error * time.Duration(int(id)%3-1)
 	return m
 }
 
@@ -67,9 +67,9 @@ func (m *member) clock() time.Duration { return m.w.now + m.w.now/1_000_000*m.pp
 
 // after posts an input later, unless the member crashes before.
 func (m *member) after(d time.Duration, f func()) {
-	life := m.life
+	life := m.incarnation
 	m.w.after(d, func() {
-		if m.life == life {
+		if m.incarnation == life {
 			m.post(f)
 		}
 	})
@@ -82,14 +82,14 @@ func (m *member) post(f func()) {
 	}
 	if m.inbox = append(m.inbox, f); !m.running {
 		m.running = true
-		m.w.after(m.busy-m.w.now, m.turn)
+		m.w.after(m.busy-m.w.now, m.processInputs)
 	}
 }
 
-// turn handles all inputs that wait.
-func (m *member) turn() {
+// processInputs handles all inputs that wait.
+func (m *member) processInputs() {
 	if m.busy > m.w.now { // it was paused meanwhile
-		m.w.after(m.busy-m.w.now, m.turn)
+		m.w.after(m.busy-m.w.now, m.processInputs)
 		return
 	}
 	m.spent = 0
@@ -102,14 +102,14 @@ func (m *member) turn() {
 		}
 		clear(m.inbox)
 		m.inbox = m.inbox[:0]
-		m.tend()
+		m.runNode()
 	}
 	m.sync()
 	m.running, m.busy, m.worked = false, m.w.now+m.spent, m.worked+m.spent
 }
 
-// tend lets the node act on the inputs so far.
-func (m *member) tend() {
+// runNode lets the node act on the inputs so far.
+func (m *member) runNode() {
 	if m.changed {
 		m.changed = false
 		m.arrange()
@@ -144,9 +144,9 @@ func (m *member) sync() {
 	if m.syncing || m.walStalled || len(m.unsynced) == 0 {
 		return
 	}
-	n, took := len(m.unsynced), flushTime/2+m.w.dice.Around(flushTime/2)
+	n, took := len(m.unsynced), flushTime/2+m.w.rand.Around(flushTime/2)
 	if m.w.now < m.slow {
-		took += m.w.dice.Around(m.w.patience() / 2)
+		took += m.w.rand.Around(m.w.electionTimeout() / 2)
 	}
 	m.syncing = true
 	m.spent += m.w.costs.Flush
@@ -178,7 +178,7 @@ func (m *member) crash() {
 	for _, r := range slices.Backward(m.sorted()) {
 		r.close()
 	}
-	m.life++
+	m.incarnation++
 	m.up, m.replicas, m.node, m.directory, m.surveyed, m.due = false, nil, nil, nil, 0, 0
 	m.inbox, m.unsynced, m.syncing, m.busy, m.inOrder = nil, nil, false, 0, nil
 }
@@ -240,8 +240,8 @@ func (m *member) arrange() {
 		m.open(group, r.Leader == m.id)
 	}
 	if m.node == nil {
-		m.node = ranges.New(ranges.Config{Self: m.id, Incarnation: m.w.dice.Uint64(), Patience: m.w.patience(),
-			Timeout: 7 * m.w.patience()}, m, m.clock())
+		m.node = ranges.New(ranges.Config{Self: m.id, Incarnation: m.w.rand.Uint64(), Patience: m.w.electionTimeout(),
+			Timeout: 7 * m.w.electionTimeout()}, m, m.clock())
 	} else {
 		m.node.Look()
 	}
@@ -318,12 +318,12 @@ func (m *member) request(group uint32, q process.Request, done func(*kv.Result, 
 	m.w.serial++
 	q.Seq = m.w.serial
 	r.calls[q.Seq], r.queue = done, append(r.queue, q)
-	m.after(3*m.w.patience(), func() { r.finish(q.Seq, nil, ranges.ErrTimeout) })
+	m.after(3*m.w.electionTimeout(), func() { r.finish(q.Seq, nil, ranges.ErrTimeout) })
 }
 
 // ReadCached has an answer only at times, for a live store has not every key in memory.
 func (m *member) ReadCached(group uint32, q *kv.Query) (*kv.Answer, bool) {
-	if r := m.replicas[group]; r != nil && m.w.dice.Below(2) == 0 {
+	if r := m.replicas[group]; r != nil && m.w.rand.Below(2) == 0 {
 		return r.store.ReadCached(q)
 	}
 	return nil, false
@@ -332,7 +332,7 @@ func (m *member) ReadCached(group uint32, q *kv.Query) (*kv.Answer, bool) {
 // Query reads a little later, and answers later still: the store changes meanwhile.
 func (m *member) Query(group uint32, q *kv.Query, done func(*kv.Answer, error)) {
 	r := m.replicas[group]
-	m.after(m.w.dice.Around(flushTime/10), func() {
+	m.after(m.w.rand.Around(flushTime/10), func() {
 		a, err := (*kv.Answer)(nil), kv.ErrClosed
 		if r != nil {
 			if glanced, ok := r.store.ReadCached(q); ok {
@@ -341,7 +341,7 @@ func (m *member) Query(group uint32, q *kv.Query, done func(*kv.Answer, error)) 
 				a, err = r.store.Query(q)
 			}
 		}
-		m.after(m.w.dice.Around(flushTime/10), func() { done(a, err) })
+		m.after(m.w.rand.Around(flushTime/10), func() { done(a, err) })
 	})
 }
 
@@ -349,6 +349,6 @@ func (m *member) Query(group uint32, q *kv.Query, done func(*kv.Answer, error)) 
 const epoch = 56 * 365 * 24 * time.Hour
 
 func (m *member) Time() (earliest, latest time.Duration, ok bool) {
-	now := epoch + m.w.now + m.error
+	now := epoch + m.w.now + m.clockError
 	return now - m.w.Uncertainty, now + m.w.Uncertainty, m.id != m.w.Lost
 }

@@ -18,14 +18,14 @@ type nemesis struct {
 	w       *world
 	clients *clients
 	result  *Result
-	over    bool
+	stopped bool
 }
 
 func (n *nemesis) begin() {
 	w := n.w
 	for _, m := range w.members {
 		if w.faults&(fault.Drift|fault.Skew) != 0 { // the date keeps within its uncertainty
-			m.ppm = time.Duration(w.dice.Below(100_000))
+			m.ppm = time.Duration(w.rand.Below(100_000))
 		}
 	}
 	for _, f := range []struct {
@@ -37,38 +37,40 @@ func (n *nemesis) begin() {
 		{fault.Compact, n.compact}, {fault.Members, n.split}, {fault.Members, n.move}, {fault.Transfer, n.transfer},
 	} {
 		if w.faults&f.kinds != 0 {
-			n.every(w.dice.Span(w.patience(), 16*w.patience()), f.do)
+			n.every(w.rand.Span(w.electionTimeout(), 16*w.electionTimeout()), f.do)
 		}
 	}
 }
 
 func (n *nemesis) every(mean time.Duration, do func()) {
-	n.w.after(n.w.dice.Around(mean), func() {
-		if !n.over {
+	n.w.after(n.w.rand.Around(mean), func() {
+		if !n.stopped {
 			do()
 			n.every(mean, do)
 		}
 	})
 }
 
-// while returns how long a fault lasts.
-func (n *nemesis) while() time.Duration { return n.w.dice.Span(n.w.patience()/20, 3*n.w.patience()) }
+// faultDuration returns how long a fault lasts.
+func (n *nemesis) faultDuration() time.Duration {
+	return n.w.rand.Span(n.w.electionTimeout()/20, 3*n.w.electionTimeout())
+}
 
 func (n *nemesis) crash() {
-	if m := rng.Pick(&n.w.dice, n.w.members); m.up {
+	if m := rng.Pick(&n.w.rand, n.w.members); m.up {
 		n.result.Crashes++
 		m.crash()
-		n.w.after(n.while(), m.start)
+		n.w.after(n.faultDuration(), m.start)
 	}
 }
 
 // partition cuts a member off from some others, in one direction or both.
 func (n *nemesis) partition() {
 	w := n.w
-	one, both, some := rng.Pick(&w.dice, w.members).id, w.dice.Below(3) > 0, w.dice.Below(2) == 0
+	one, both, some := rng.Pick(&w.rand, w.members).id, w.rand.Below(3) > 0, w.rand.Below(2) == 0
 	var links [][2]process.ID
 	for _, id := range w.ids() {
-		if some && w.dice.Below(2) == 0 {
+		if some && w.rand.Below(2) == 0 {
 			continue
 		}
 		if links = append(links, [2]process.ID{id, one}); both {
@@ -78,15 +80,15 @@ func (n *nemesis) partition() {
 	for _, l := range links {
 		w.cut[l] = true
 	}
-	w.after(n.while(), func() {
+	w.after(n.faultDuration(), func() {
 		for _, l := range links {
 			delete(w.cut, l)
 		}
 	})
 }
 
-func (n *nemesis) pause()    { rng.Pick(&n.w.dice, n.w.members).busy = n.w.now + n.while() }
-func (n *nemesis) slowDisk() { rng.Pick(&n.w.dice, n.w.members).slow = n.w.now + n.while() }
+func (n *nemesis) pause()    { rng.Pick(&n.w.rand, n.w.members).busy = n.w.now + n.faultDuration() }
+func (n *nemesis) slowDisk() { rng.Pick(&n.w.rand, n.w.members).slow = n.w.now + n.faultDuration() }
 
 // loseDisk ends one member for good, if the others can take its replicas.
 func (n *nemesis) loseDisk() {
@@ -95,20 +97,20 @@ func (n *nemesis) loseDisk() {
 	if len(w.members) < 4 || w.settings().Copies < 3 || w.Lost != 0 || lost {
 		return
 	}
-	m := rng.Pick(&w.dice, w.members)
+	m := rng.Pick(&w.rand, w.members)
 	m.crash()
 	m.lost = true
 	w.repeat(func() (*member, kv.Command) {
 		return n.change(func(d *ranges.Directory) error { d.Drain(m.id, true); return nil })
 	}, func() bool {
-		d := w.any().directory
+		d := w.anyMember().directory
 		return d != nil && slices.Contains(d.Draining, m.id)
 	})
 }
 
 // change returns a member, and the command that changes the directory as it knows it; nil if that is not possible.
 func (n *nemesis) change(f func(*ranges.Directory) error) (*member, kv.Command) {
-	m := n.w.any()
+	m := n.w.anyMember()
 	if m.directory == nil {
 		return m, nil
 	}
@@ -126,7 +128,7 @@ func (n *nemesis) propose(m *member, c kv.Command) {
 }
 
 func (n *nemesis) split() {
-	n.propose(n.change(func(d *ranges.Directory) error { return d.Cut(rng.Pick(&n.w.dice, allKeys)) }))
+	n.propose(n.change(func(d *ranges.Directory) error { return d.Cut(rng.Pick(&n.w.rand, allKeys)) }))
 }
 
 func (n *nemesis) move() {
@@ -134,18 +136,18 @@ func (n *nemesis) move() {
 	n.propose(n.change(func(d *ranges.Directory) error {
 		nodes := w.ids()
 		for i := range nodes {
-			j := i + w.dice.Below(len(nodes)-i)
+			j := i + w.rand.Below(len(nodes)-i)
 			nodes[i], nodes[j] = nodes[j], nodes[i]
 		}
 		n.result.Moves++
-		return d.Move(rng.Pick(&w.dice, d.Groups).Group, nodes[:min(w.settings().Copies, len(nodes))])
+		return d.Move(rng.Pick(&w.rand, d.Groups).Group, nodes[:min(w.settings().Copies, len(nodes))])
 	}))
 }
 
 // replica returns any replica that runs; nil if it draws a member that does not.
 func (n *nemesis) replica() *replica {
-	if m := rng.Pick(&n.w.dice, n.w.members); m.up {
-		return rng.Pick(&n.w.dice, m.sorted())
+	if m := rng.Pick(&n.w.rand, n.w.members); m.up {
+		return rng.Pick(&n.w.rand, m.sorted())
 	}
 	return nil
 }
@@ -160,7 +162,7 @@ func (n *nemesis) checkpoint() {
 
 // compact compacts the revisions that all watchers have seen.
 func (n *nemesis) compact() {
-	n.propose(n.w.any(), &kv.Trim{Revision: n.clients.watched()})
+	n.propose(n.w.anyMember(), &kv.Trim{Revision: n.clients.watched()})
 }
 
 func (n *nemesis) transfer() {
@@ -169,27 +171,27 @@ func (n *nemesis) transfer() {
 		return
 	}
 	if voters := r.store.State().Group.Voters; len(voters) > 0 {
-		to := binary.AppendUvarint(nil, uint64(rng.Pick(&n.w.dice, voters)))
+		to := binary.AppendUvarint(nil, uint64(rng.Pick(&n.w.rand, voters)))
 		r.m.post(func() { r.m.Propose(r.group, process.Transfer, to, func(*kv.Result, error) {}) })
 	}
 }
 
 func (n *nemesis) end() {
-	n.over, n.w.faults = true, fault.None
+	n.stopped, n.w.faults = true, fault.None
 	clear(n.w.cut)
 	for _, m := range n.w.members {
 		m.start()
 	}
 }
 
-// awaitRest waits until no split, move, transaction or end of a lease is under way.
-func (n *nemesis) awaitRest() {
+// awaitQuiescence waits until no split, move, transaction or end of a lease is under way.
+func (n *nemesis) awaitQuiescence() {
 	w, open := n.w, ""
 	for range 100 {
 		if open = w.unfinished(); open == "" {
 			return
 		}
-		w.pass(w.patience())
+		w.pass(w.electionTimeout())
 	}
 	w.fail("Liveness: %s", open)
 }
@@ -197,10 +199,10 @@ func (n *nemesis) awaitRest() {
 // unfinished names something that is under way; "" if nothing is.
 func (w *world) unfinished() string {
 	if !w.settled() {
-		return "a group has no leader, or a split or a move does not end: " + string(w.any().directory.Encode())
+		return "a group has no leader, or a split or a move does not end: " + string(w.anyMember().directory.Encode())
 	}
 	for _, m := range w.members {
-		if m.lost && w.any().directory.Holds(m.id) > 0 {
+		if m.lost && w.anyMember().directory.Holds(m.id) > 0 {
 			return "a member that is lost keeps its replicas"
 		}
 		for _, r := range m.sorted() {

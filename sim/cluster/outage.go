@@ -26,10 +26,10 @@ func (n *nemesis) lastingFaults(faults fault.Set) {
 	if faults.Has(fault.Partition) && w.err == nil {
 		a, b := n.leader(), n.leader()
 		for b == a {
-			b = rng.Pick(&w.dice, w.members)
+			b = rng.Pick(&w.rand, w.members)
 		}
 		what := fmt.Sprintf("member %d cannot send to member %d", a.id, b.id)
-		if w.cut[[2]process.ID{a.id, b.id}] = true; w.dice.Below(3) > 0 {
+		if w.cut[[2]process.ID{a.id, b.id}] = true; w.rand.Below(3) > 0 {
 			w.cutLink(a.id, b.id)
 			what = fmt.Sprintf("the link between members %d and %d is cut", a.id, b.id)
 		}
@@ -38,7 +38,7 @@ func (n *nemesis) lastingFaults(faults fault.Set) {
 	}
 	if faults.Has(fault.SlowDisk) && w.err == nil {
 		m := n.leader()
-		m.fillDisk(w.dice.Below(2) == 0)
+		m.fillDisk(w.rand.Below(2) == 0)
 		n.clients.expectService(fmt.Sprintf("the disk of member %d is full", m.id), m)
 		m.freeDisk()
 	}
@@ -49,7 +49,7 @@ func (n *nemesis) leader() *member {
 	if r := n.replica(); r != nil && r.leader != 0 {
 		return n.w.members[r.leader-1]
 	}
-	return n.w.any()
+	return n.w.anyMember()
 }
 
 // cutLink drops all messages between two members.
@@ -63,7 +63,7 @@ func (c *clients) expectService(fault string, faulty ...*member) {
 	w := c.w
 	w.avoided = faulty
 	defer func() { w.avoided = nil }()
-	end := w.now + recoveryTime*w.patience()
+	end := w.now + recoveryTime*w.electionTimeout()
 	expect := func(what string, op func() kv.Op) {
 		for w.err == nil && c.await(op()) == nil {
 			if w.now >= end {
@@ -71,7 +71,7 @@ func (c *clients) expectService(fault string, faulty ...*member) {
 			}
 		}
 	}
-	for _, r := range w.any().directory.WithKeys() {
+	for _, r := range w.anyMember().directory.WithKeys() {
 		expect(fmt.Sprintf("a put to range %d", r.Group), func() kv.Op {
 			return &kv.Put{Key: append(slices.Clone(r.Span.First), 0), Value: []byte(c.value())}
 		})
@@ -89,7 +89,7 @@ func (c *clients) everywhere() kv.Op {
 func (c *clients) await(op kv.Op) *kv.Result {
 	var last *operation
 	c.do(op, func(o *operation) { last = o })
-	if c.w.until(10*c.w.patience(), func() bool { return last != nil }) && last.done() {
+	if c.w.until(10*c.w.electionTimeout(), func() bool { return last != nil }) && last.done() {
 		return last.result
 	}
 	return nil

@@ -26,8 +26,8 @@ func eachShape(t *testing.T, test func(*testing.T, Shape)) {
 
 func founded(t *testing.T, s Shape) *world {
 	w := newWorld(raft.Protocol, s)
-	w.found()
-	w.pass(2 * w.patience())
+	w.bootstrap()
+	w.pass(2 * w.electionTimeout())
 	t.Cleanup(func() {
 		if w.close(); w.err != nil {
 			t.Error(w.err)
@@ -70,10 +70,10 @@ func TestEveryCutLinkIsTolerated(t *testing.T) {
 				if w.cut[[2]process.ID{a, b}] = true; (a+b)%3 > 0 { // The others are cut in one direction.
 					w.cutLink(a, b)
 				}
-				w.pass(4 * w.patience())
+				w.pass(4 * w.electionTimeout())
 				w.expectWrites(t, fmt.Sprintf("link %d-%d is cut", a, b))
 				clear(w.cut)
-				w.pass(2 * w.patience())
+				w.pass(2 * w.electionTimeout())
 			}
 		}
 	})
@@ -89,7 +89,7 @@ func TestStrandedLeaderHandsOver(t *testing.T) {
 	w.avoided = []*member{w.members[r.Leader-1]}
 	n, key := &nemesis{w: w}, putInto(&r).Key
 	n.propose(n.change(func(d *ranges.Directory) error { return d.Cut(key) }))
-	if !w.until(2*recoveryTime*w.patience(), func() bool { return home.directory.Begins(key) }) {
+	if !w.until(2*recoveryTime*w.electionTimeout(), func() bool { return home.directory.Begins(key) }) {
 		t.Errorf("range %d is not split; leaders: %v", r.Group, w.leadersSeenBy(home.id))
 	}
 }
@@ -102,9 +102,9 @@ func TestEveryFullDiskIsTolerated(t *testing.T) {
 			m.fillDisk(m.id%2 == 0)
 			w.expectWrites(t, fmt.Sprintf("disk %d is full", m.id), m.id)
 			m.freeDisk()
-			w.pass(3 * w.patience())
+			w.pass(3 * w.electionTimeout())
 		}
-		if !w.until(recoveryTime*w.patience(), func() bool { return slices.Equal(w.leadersSeenBy(1), before) }) {
+		if !w.until(recoveryTime*w.electionTimeout(), func() bool { return slices.Equal(w.leadersSeenBy(1), before) }) {
 			t.Errorf("the leaders are %v, and were %v before the disks were full", w.leadersSeenBy(1), before)
 		}
 	})
@@ -117,14 +117,14 @@ func TestRangeWithoutSpaceRefusesPutsAndMoves(t *testing.T) {
 	nodes, put := r.Nodes(), putInto(&r)
 	w.members[nodes[0]-1].full, w.members[nodes[1]-1].full = true, true
 	w.members[nodes[2]-1].changed = true
-	w.members[nodes[2]-1].tend()
+	w.members[nodes[2]-1].runNode()
 	if result := w.await(nodes[2], put); !errors.Is(result.Err, kv.ErrNoSpace) {
 		t.Errorf("a put: %v, want %v", result.Err, kv.ErrNoSpace)
 	}
 	if result := w.await(nodes[2], &kv.DeleteRange{Key: put.Key}); result.Err != nil {
 		t.Errorf("a deletion: %v", result.Err)
 	}
-	w.pass(recoveryTime * w.patience())
+	w.pass(recoveryTime * w.electionTimeout())
 	w.members[nodes[0]-1].fillDisk(true)
 	w.members[nodes[1]-1].fillDisk(true)
 	w.expectWrites(t, "two disks are full", nodes[0], nodes[1])
@@ -135,12 +135,12 @@ func TestLeadersServeWhenAllDisksAreNearlyFull(t *testing.T) {
 	for _, m := range w.members {
 		m.full = true
 	}
-	w.pass(2 * w.patience())
+	w.pass(2 * w.electionTimeout())
 	if r := w.await(1, &kv.DeleteRange{Key: []byte{0}, End: []byte{0}}); r.Err != nil {
 		t.Errorf("a deletion: %v", r.Err)
 	}
 	w.members[0].post(w.members[0].node.Retire)
-	if w.pass(3 * w.patience()); slices.Contains(w.leadersSeenBy(2), 1) || slices.Contains(w.leadersSeenBy(2), 0) {
+	if w.pass(3 * w.electionTimeout()); slices.Contains(w.leadersSeenBy(2), 1) || slices.Contains(w.leadersSeenBy(2), 0) {
 		t.Errorf("member 1 stops, and the leaders are %v", w.leadersSeenBy(2))
 	}
 }

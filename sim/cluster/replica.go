@@ -54,22 +54,22 @@ func (r *replica) step(in process.Input) {
 	if r.closed {
 		return
 	}
-	out := process.Output{Chooser: r.m.w.dice.Below}
+	out := process.Output{Chooser: r.m.w.rand.Below}
 	in.Now = r.m.clock()
 	r.proc.Step(in, &out)
 	for i := range out.Effects {
-		r.carryOut(&out.Effects[i])
+		r.runEffect(&out.Effects[i])
 	}
 	if leader := r.proc.Status().Leader; leader != r.leader {
 		r.leader, r.m.changed = leader, true
 	}
 }
 
-func (r *replica) carryOut(e *process.Effect) {
+func (r *replica) runEffect(e *process.Effect) {
 	m := r.m
 	switch e.Kind {
 	case process.Save, process.Checkpoint:
-		record := r.reread(e.Msg)
+		record := r.roundTrip(e.Msg)
 		m.unsynced = append(m.unsynced, func() {
 			if e.Kind == process.Checkpoint && !r.closed {
 				m.logs[r.group] = nil
@@ -94,7 +94,7 @@ func (r *replica) carryOut(e *process.Effect) {
 	case process.SetTimer:
 		r.timers[e.Timer]++
 		set := r.timers[e.Timer]
-		m.after(m.w.dice.Between(e.Span.Min, e.Span.Max), func() {
+		m.after(m.w.rand.Between(e.Span.Min, e.Span.Max), func() {
 			if r.timers[e.Timer] == set {
 				r.step(process.Input{Kind: process.Timeout, Timer: e.Timer})
 			}
@@ -117,8 +117,8 @@ func (r *replica) carryOut(e *process.Effect) {
 	}
 }
 
-// reread returns a message as it is read from its bytes.
-func (r *replica) reread(msg process.Msg) process.Msg {
+// roundTrip returns a message as it is read from its bytes.
+func (r *replica) roundTrip(msg process.Msg) process.Msg {
 	b, err := msg.AppendBinary(nil)
 	msg, decodeErr := r.protocol.Decode(b)
 	r.m.w.must(errors.Join(err, decodeErr))

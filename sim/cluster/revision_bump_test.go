@@ -14,11 +14,11 @@ func TestRaiseOutlastsTheSequencersLeader(t *testing.T) {
 	w.await(4, &kv.Put{Key: key, Value: []byte("old")})
 	m, raised := w.members[5], false
 	m.post(func() { m.node.Raise(revision, func(err error) { raised = err == nil }) })
-	if w.until(100*w.patience(), func() bool { return raised }); !raised {
+	if w.until(100*w.electionTimeout(), func() bool { return raised }); !raised {
 		t.Fatal("the revision was not raised")
 	}
 	w.deceive(t, ranges.SequencerGroup, 1, 2, 3)
-	w.pass(5 * w.patience())
+	w.pass(5 * w.electionTimeout())
 	if r := w.await(2, &kv.Put{Key: key, Value: []byte("new")}); r.Err != nil || r.Revision <= revision {
 		t.Errorf("a write has revision %d: %v", r.Revision, r.Err)
 	}

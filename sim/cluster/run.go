@@ -64,7 +64,7 @@ func Run(p process.Protocol, o Options) (result Result, err error) {
 			err = fmt.Errorf("at %v: Panic: %v", w.now, r)
 		}
 	}()
-	w.found()
+	w.bootstrap()
 	c := &clients{w: w}
 	n := &nemesis{w: w, clients: c, result: &result}
 	some, more := d.Uint64(), d.Uint64() // so each fault is in three runs of four
@@ -76,23 +76,23 @@ func Run(p process.Protocol, o Options) (result Result, err error) {
 		w.pass(cmp.Or(o.Duration, 3*time.Second))
 		n.end()
 		c.end()
-		n.awaitRest()
+		n.awaitQuiescence()
 		n.lastingFaults(result.Faults)
-		n.awaitRest()
+		n.awaitQuiescence()
 		c.finish()
 	}
 	if w.err == nil {
-		result.Ranges = len(w.any().directory.WithKeys())
+		result.Ranges = len(w.anyMember().directory.WithKeys())
 		result.Splits = result.Ranges - o.Ranges
-		err = c.judge(&result)
+		err = c.check(&result)
 	}
 	w.close()
 	return result, cmp.Or(w.err, err)
 }
 
-// any returns a member that can serve clients, or the first if none can.
-func (w *world) any() *member {
-	first := w.dice.Below(len(w.members))
+// anyMember returns a member that can serve clients, or the first if none can.
+func (w *world) anyMember() *member {
+	first := w.rand.Below(len(w.members))
 	for i := range w.members {
 		if m := w.members[(first+i)%len(w.members)]; m.node != nil && m.id != w.Lost &&
 			!slices.Contains(w.avoided, m) {

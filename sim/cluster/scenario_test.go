@@ -19,13 +19,13 @@ const (
 
 func sixMembers(t *testing.T) *world {
 	w := newWorld(raft.Protocol, Shape{Seed: 1, Nodes: 6, Ranges: 3})
-	w.found()
+	w.bootstrap()
 	n := &nemesis{w: w}
 	n.propose(n.change(func(d *ranges.Directory) error {
 		return errors.Join(d.Move(ranges.SequencerGroup, []process.ID{1, 2, 3}),
 			d.Move(middleRange, []process.ID{3, 4, 5}), d.Move(lastRange, []process.ID{4, 5, 6}))
 	}))
-	w.pass(20 * w.patience())
+	w.pass(20 * w.electionTimeout())
 	t.Cleanup(func() {
 		if w.close(); w.err != nil {
 			t.Error(w.err)
@@ -49,7 +49,7 @@ func (w *world) begin(at process.ID, op kv.Op) *kv.Result {
 
 func (w *world) await(at process.ID, op kv.Op) *kv.Result {
 	r := w.begin(at, op)
-	w.until(100*w.patience(), func() bool { return r.Reply != nil || r.Err != nil })
+	w.until(100*w.electionTimeout(), func() bool { return r.Reply != nil || r.Err != nil })
 	return r
 }
 
@@ -83,7 +83,7 @@ func TestDeposedLeadersAnswerNothingOld(t *testing.T) {
 		w, key := sixMembers(t), []byte("z")
 		w.await(c.leader, &kv.Put{Key: key, Value: []byte("old")})
 		w.deceive(t, c.group, c.leader, c.second, c.third)
-		w.pass(5 * w.patience())
+		w.pass(5 * w.electionTimeout())
 		if r := w.await(c.second, &kv.Put{Key: key, Value: []byte("new")}); r.Err != nil {
 			t.Fatalf("group %d has no new leader: %v", c.group, r.Err)
 		}
@@ -97,7 +97,7 @@ func TestDeposedLeadersAnswerNothingOld(t *testing.T) {
 func TestSenderAndSequencerAreAQuorum(t *testing.T) {
 	w, key := sixMembers(t), []byte("z")
 	w.await(4, &kv.Put{Key: key, Value: []byte("old")})
-	w.pass(w.patience())
+	w.pass(w.electionTimeout())
 	for _, m := range w.members[:3] {
 		m.replicas[ranges.SequencerGroup].closed = true // it has no more steps
 	}
@@ -114,13 +114,13 @@ func TestOldProofAttachesNoKey(t *testing.T) {
 	w, leased := sixMembers(t), &kv.Put{Key: []byte("z"), Value: []byte("leased"), Lease: 7}
 	atHome := func(c kv.Command) {
 		(&nemesis{w: w}).propose(w.members[0], c)
-		w.pass(5 * w.patience())
+		w.pass(5 * w.electionTimeout())
 	}
 	atHome(&kv.LeaseGrant{ID: 7, TTL: 100})
 	if r := w.await(1, leased); r.Err != nil {
 		t.Fatal(r.Err)
 	}
-	w.pass(w.patience())
+	w.pass(w.electionTimeout())
 	w.members[5].replicas[kv.MetaGroup].closed = true // it has no more steps
 	if r := w.await(6, leased); r.Err != nil {
 		t.Fatalf("a proof that is still good: %v", r.Err)
@@ -144,7 +144,7 @@ func (w *world) readMany(t *testing.T, at process.ID, key []byte, want string) {
 		all = append(all, w.begin(at, &kv.Range{Key: key}))
 	}
 	for _, r := range all {
-		if w.until(100*w.patience(), func() bool { return r.Reply != nil || r.Err != nil }); valueOf(r) != want {
+		if w.until(100*w.electionTimeout(), func() bool { return r.Reply != nil || r.Err != nil }); valueOf(r) != want {
 			t.Fatalf("member %d reads %q, want %q: %v", at, valueOf(r), want, r.Err)
 		}
 	}
@@ -183,7 +183,7 @@ func TestGatewayDies(t *testing.T) {
 		w.begin(2, &kv.Txn{Then: []kv.Op{&kv.Put{Key: keys[0], Value: []byte("both")},
 			&kv.Put{Key: keys[1], Value: []byte("both")}}})
 		ripe := func() bool { return prepared(4, lastRange) && prepared(3, middleRange) != decided }
-		if !w.until(w.patience(), ripe) {
+		if !w.until(w.electionTimeout(), ripe) {
 			t.Fatal("the transaction is not prepared")
 		}
 		w.members[1].crash()

@@ -84,7 +84,7 @@ func (t *Table) withUser(c *Change) (*Table, Diff, error) {
 		return t, Diff{}, err
 	}
 	next := t.clone()
-	u := &User{Name: c.User, reach: new(reach)}
+	u := &User{Name: c.User, permissions: new(permissions)}
 	if old != nil {
 		*u = *old
 	}
@@ -104,10 +104,10 @@ func (t *Table) withUser(c *Change) (*Table, Diff, error) {
 		}
 		u.Roles = append(slices.Clone(old.Roles), c.Role)
 		slices.Sort(u.Roles)
-		u.reach = next.reachOf(u.Roles)
+		u.permissions = next.permissionsOf(u.Roles)
 	case RevokeRole:
 		u.Roles = without(old.Roles, c.Role)
-		u.reach = next.reachOf(u.Roles)
+		u.permissions = next.permissionsOf(u.Roles)
 	}
 	next.users[c.User] = u
 	return next, Diff{Users: []string{c.User}}, nil
@@ -172,7 +172,7 @@ func (t *Table) withRole(c *Change) (*Table, Diff, error) {
 			changed.Roles = without(u.Roles, c.Role)
 			diff.Users = append(diff.Users, name)
 		}
-		changed.reach = next.reachOf(changed.Roles)
+		changed.permissions = next.permissionsOf(changed.Roles)
 		next.users[name] = &changed
 	}
 	slices.Sort(diff.Users) // every replica writes the same in the same order

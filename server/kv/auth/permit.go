@@ -45,7 +45,7 @@ func (t *Table) Permit(who Identity, right Right, key, end []byte) error {
 	if err != nil {
 		return err
 	}
-	if u.Has(Root) || u.reach.covers(right, spanOf(key, end)) {
+	if u.Has(Root) || u.permissions.covers(right, spanOf(key, end)) {
 		return nil
 	}
 	return ErrDenied
@@ -79,12 +79,12 @@ func spanOf(key, end []byte) span {
 	return span{from: key, to: end}
 }
 
-// A reach is what a user may read, and may write: spans in order that do not touch.
-type reach [2][]span
+// A permissions is what a user may read, and may write: spans in order that do not touch.
+type permissions [2][]span
 
-// reachOf merges what roles allow.
-func (t *Table) reachOf(roles []string) *reach {
-	r := new(reach)
+// permissionsOf merges what roles allow.
+func (t *Table) permissionsOf(roles []string) *permissions {
+	r := new(permissions)
 	for _, name := range roles {
 		role := t.roles[name]
 		if role == nil {
@@ -121,7 +121,7 @@ func merge(spans []span) []span {
 }
 
 // covers reports whether all of s is allowed.
-func (r *reach) covers(right Right, s span) bool {
+func (r *permissions) covers(right Right, s span) bool {
 	spans := r[right]
 	i, _ := slices.BinarySearchFunc(spans, s.from, func(x span, from []byte) int {
 		if bytes.Compare(x.from, from) <= 0 {

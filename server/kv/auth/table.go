@@ -50,7 +50,7 @@ type User struct {
 	Roles      []string
 	Since      uint64 // revision of the table that gave the user this password
 
-	reach *reach // what the roles allow; of the Table that holds the user
+	permissions *permissions // what the roles allow; of the Table that holds the user
 }
 
 // A Role is a set of grants.
@@ -97,7 +97,7 @@ func (t *Table) Fill(users []*User, roles []*Role) {
 	}
 	for _, u := range users {
 		slices.Sort(u.Roles)
-		u.reach = t.reachOf(u.Roles)
+		u.permissions = t.permissionsOf(u.Roles)
 		t.users[u.Name] = u
 	}
 }

@@ -33,7 +33,7 @@ type backlog struct {
 	timer *time.Timer // hands over what is held
 
 	deferred atomic.Uint64 // batches so far; changes under mu
-	given    atomic.Uint64 // those that the engine has
+	drained  atomic.Uint64 // those that the engine has
 
 	// Under State.commits: memory that is used again.
 	spare  records
@@ -62,7 +62,7 @@ func (r *records) add(b *pebble.Batch) {
 	}
 	for from := b.Reader(); ; {
 		kind, key, value, ok, err := from.Next()
-		if mustWork(err); !ok {
+		if must(err); !ok {
 			return
 		}
 		x := record{key: uint32(len(r.keys)), value: uint32(len(r.values)),
@@ -90,9 +90,9 @@ func (r *records) moveTo(b *pebble.Batch) {
 			switch x := &table[i]; {
 			case i+1 < len(table) && bytes.Equal(key(x), key(&table[i+1])):
 			case x.deletes:
-				mustWork(b.Delete(key(x), nil))
+				must(b.Delete(key(x), nil))
 			default:
-				mustWork(b.Set(key(x), r.values[x.value:x.valueEnd], nil))
+				must(b.Set(key(x), r.values[x.value:x.valueEnd], nil))
 			}
 		}
 		r.byTable[t] = table[:0]
@@ -100,9 +100,9 @@ func (r *records) moveTo(b *pebble.Batch) {
 	r.keys, r.values = r.keys[:0], r.values[:0]
 }
 
-// mustWork stops at an error of a batch in memory, which is a mistake of the program. The engine reports what is wrong
+// must stops at an error of a batch in memory, which is a mistake of the program. The engine reports what is wrong
 // with the disk to the Fault.
-func mustWork(err error) {
+func must(err error) {
 	if err != nil {
 		panic(fmt.Errorf("disk: write a backlog: %w", err))
 	}
@@ -110,10 +110,10 @@ func mustWork(err error) {
 
 // DB returns the engine, which has all batches that were committed or deferred before the call.
 func (s *State) DB() *pebble.DB {
-	if n := s.backlog.deferred.Load(); s.backlog.given.Load() < n {
+	if n := s.backlog.deferred.Load(); s.backlog.drained.Load() < n {
 		s.commits.Lock()
 		defer s.commits.Unlock()
-		s.handOver(n)
+		s.drainBacklog(n)
 	}
 	return s.db
 }
@@ -126,7 +126,7 @@ func (s *State) Lagging() *pebble.DB { return s.db }
 func (s *State) Defer(b *pebble.Batch) error {
 	l := &s.backlog
 	// On a full disk the engine soon takes no more writes, and readers must not wait for it.
-	if b.Len() > l.limitBytes/2 || b.Len() > int(b.Count())*largeRecordBytes || s.starves() {
+	if b.Len() > l.limitBytes/2 || b.Len() > int(b.Count())*largeRecordBytes || s.lacksSpace() {
 		return s.Commit(b)
 	}
 	s.pace.arrive(b, s.db)
@@ -150,7 +150,7 @@ func (s *State) Defer(b *pebble.Batch) error {
 	return nil
 }
 
-func (s *State) starves() bool {
+func (s *State) lacksSpace() bool {
 	p, ok := s.fs.(*WaitForSpaceFS)
 	return ok && p.waiting.Load() > 0
 }
@@ -163,10 +163,10 @@ func (s *State) catchUp() {
 	}
 }
 
-// handOver gives the backlog to the engine, unless that has the first n deferred batches. s.commits is held.
-func (s *State) handOver(n uint64) {
+// drainBacklog gives the backlog to the engine, unless that has the first n deferred batches. s.commits is held.
+func (s *State) drainBacklog(n uint64) {
 	l := &s.backlog
-	if l.given.Load() >= n {
+	if l.drained.Load() >= n {
 		return
 	}
 	l.mu.Lock()
@@ -177,7 +177,7 @@ func (s *State) handOver(n uint64) {
 		l.sorted = s.db.NewBatch(pebble.WithMaxRetainedSizeBytes(2 * l.limitBytes))
 	}
 	l.spare.moveTo(l.sorted)
-	mustWork(s.write(l.sorted))
+	must(s.write(l.sorted))
 	l.sorted.Reset()
-	l.given.Store(n)
+	l.drained.Store(n)
 }

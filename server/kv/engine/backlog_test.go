@@ -51,22 +51,22 @@ func TestBacklogKeepsOrder(t *testing.T) {
 		for j := range rnd.IntN(8) {
 			key := fmt.Sprintf("%c%d", 'a'+rnd.IntN(3), rnd.IntN(10))
 			if rnd.IntN(3) == 0 {
-				mustWork(b.Delete([]byte(key), nil))
+				must(b.Delete([]byte(key), nil))
 				delete(model, key)
 				continue
 			}
 			model[key] = fmt.Sprintf("%d.%0*d", i, rnd.IntN(400), j)
-			mustWork(b.Set([]byte(key), []byte(model[key]), nil))
+			must(b.Set([]byte(key), []byte(model[key]), nil))
 		}
 		model["last"] = name
-		mustWork(b.Set([]byte("last"), []byte(name), nil))
+		must(b.Set([]byte("last"), []byte(name), nil))
 		after[name] = maps.Clone(model)
 		write := s.Defer
 		if rnd.IntN(100) == 0 {
 			write = s.Commit
 		}
-		mustWork(write(b))
-		mustWork(b.Close())
+		must(write(b))
+		must(b.Close())
 		if got := contentOf(t, s.Lagging()); !maps.Equal(got, after[got["last"]]) {
 			t.Fatalf("after batch %d the engine has %v, which is not the content after batch %q", i, got, got["last"])
 		}
@@ -79,8 +79,8 @@ func TestBacklogKeepsOrder(t *testing.T) {
 func deferKey(s *State, key string) {
 	b := s.Lagging().NewBatch()
 	defer b.Close()
-	mustWork(b.Set([]byte(key), make([]byte, 100), nil))
-	mustWork(s.Defer(b))
+	must(b.Set([]byte(key), make([]byte, 100), nil))
+	must(s.Defer(b))
 }
 
 // A backlog reaches the engine although nobody reads, and its size is bounded.

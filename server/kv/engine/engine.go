@@ -76,12 +76,12 @@ type State struct {
 	closed chan struct{} // after the last release
 	err    error         // of closing; read after closed
 
-	commits  sync.Mutex
-	life     context.Context // ends with End
-	end      context.CancelFunc
-	compare  pebble.Compare
-	reclaims chan struct{} // holds one: Reclaim is at work
-	thorough atomic.Bool   // files with little garbage are written anew too
+	commits    sync.Mutex
+	ctx        context.Context // ends with End
+	cancel     context.CancelFunc
+	compare    pebble.Compare
+	reclaims   chan struct{} // holds one: Reclaim is at work
+	aggressive atomic.Bool   // files with little garbage are written anew too
 }
 
 // WriteBuffers is how many write buffers a state has at most: more than the two that are needed, so
@@ -97,7 +97,7 @@ func Open(c Config, dir string) (*State, error) {
 		compare: c.Comparer.Compare, reclaims: make(chan struct{}, 1)}
 	s.refs.Store(1)
 	s.backlog.limitBytes = min(backlogBytes, c.MemTableBytes/16) // twice that is no large batch to the engine
-	s.life, s.end = context.WithCancel(context.Background())
+	s.ctx, s.cancel = context.WithCancel(context.Background())
 	opts := &pebble.Options{
 		FS:                          c.FS,
 		Comparer:                    c.Comparer,
@@ -114,7 +114,7 @@ func Open(c Config, dir string) (*State, error) {
 		L0StopWritesThreshold: 128,
 		LBaseMaxBytes:         256 << 20,
 		FormatMajorVersion:    engineFormat,
-		Logger:                logger{c.Log, c.Fault, new(complaints)},
+		Logger:                logger{c.Log, c.Fault, new(logLimiter)},
 		EventListener:         c.Fault.listen(),
 	}
 	if c.Paced {
@@ -128,12 +128,12 @@ func Open(c Config, dir string) (*State, error) {
 		opts.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
 		opts.Levels[i].BlockSize = blockBytes
 	}
-	err := c.Fault.unless(func() error { return s.openEngine(opts) })
+	err := c.Fault.race(func() error { return s.openEngine(opts) })
 	if isDamage(err) && !errors.Is(err, ErrDamaged) {
 		err = fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	if err != nil {
-		s.end()
+		s.cancel()
 		return nil, fmt.Errorf("open state %s: %w", dir, err)
 	}
 	return s, nil
@@ -144,7 +144,7 @@ func (s *State) Commit(b *pebble.Batch) error {
 	s.pace.arrive(b, s.db)
 	s.commits.Lock()
 	defer s.commits.Unlock()
-	s.handOver(s.backlog.deferred.Load())
+	s.drainBacklog(s.backlog.deferred.Load())
 	return s.write(b)
 }
 
@@ -176,8 +176,8 @@ func (s *State) Release() {
 	if s.refs.Add(-1) > 0 {
 		return
 	}
-	s.end()
-	s.err = s.fault.unless(s.closeEngine)
+	s.cancel()
+	s.err = s.fault.race(s.closeEngine)
 	if s.doomed.Load() {
 		// What is left over is removed by the next Open.
 		s.err = errors.Join(s.err, s.fs.RemoveAll(s.dir))
@@ -186,7 +186,7 @@ func (s *State) Release() {
 }
 
 // End stops Reclaim and Flush, which would hold s open.
-func (s *State) End() { s.end() }
+func (s *State) End() { s.cancel() }
 
 // Doom makes the last Release remove the state from the disk.
 func (s *State) Doom() {

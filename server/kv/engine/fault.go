@@ -43,8 +43,8 @@ func (f *Fault) set(err error) {
 	})
 }
 
-// unless does f, which may never return if there is a fault; then the fault is returned.
-func (f *Fault) unless(do func() error) error {
+// race does f, which may never return if there is a fault; then the fault is returned.
+func (f *Fault) race(do func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- do() }()
 	select {
@@ -67,16 +67,16 @@ func isDamage(err error) bool {
 
 // logger passes on what the storage engine complains of.
 type logger struct {
-	to    *slog.Logger
-	fault *Fault
-	said  *complaints
+	to      *slog.Logger
+	fault   *Fault
+	limiter *logLimiter
 }
 
 func (l logger) Infof(string, ...any) {}
 
 func (l logger) Errorf(format string, args ...any) {
-	ended := func(a any) bool { err, ok := a.(error); return ok && errors.Is(err, errEnded) }
-	if !slices.ContainsFunc(args, ended) && l.said.isNew(format) {
+	ended := func(a any) bool { err, ok := a.(error); return ok && errors.Is(err, errClosing) }
+	if !slices.ContainsFunc(args, ended) && l.limiter.isNew(format) {
 		l.to.Error("storage engine", "error", fmt.Sprintf(format, args...))
 	}
 }
@@ -103,19 +103,19 @@ type fatal struct {
 func (f *fatal) Error() string   { return f.text }
 func (f *fatal) Unwrap() []error { return f.causes }
 
-// complaintInterval is how often the same complaint is passed on.
-const complaintInterval = time.Minute
+// logInterval is how often the same complaint is passed on.
+const logInterval = time.Minute
 
-// complaints are when the engine last complained, by the format of its words.
-type complaints struct {
+// logLimiter are when the engine last complained, by the format of its words.
+type logLimiter struct {
 	mu   sync.Mutex
 	last map[string]time.Time
 }
 
-func (c *complaints) isNew(format string) bool {
+func (c *logLimiter) isNew(format string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if at, ok := c.last[format]; ok && time.Since(at) < complaintInterval {
+	if at, ok := c.last[format]; ok && time.Since(at) < logInterval {
 		return false
 	}
 	if c.last == nil {

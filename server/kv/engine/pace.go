@@ -13,9 +13,9 @@ const (
 	paceSlice = 2 * time.Millisecond
 	// longestPause leaves it an eighth of the time.
 	longestPause = 7 * paceSlice
-	// hurriedLayers is the number of unmerged layers of files from which a merge makes no pauses: three times the
+	// unpacedLayers is the number of unmerged layers of files from which a merge makes no pauses: three times the
 	// number at which it begins.
-	hurriedLayers = 3 * mergedLayers
+	unpacedLayers = 3 * mergedLayers
 	// recordOverhead is about what a record takes in a write buffer besides its bytes.
 	recordOverhead = 48
 
@@ -50,7 +50,7 @@ func (p *pace) beginFlush(pebble.FlushInfo) { p.flushFrom.Store(p.arrived.Load()
 
 // pause returns how long a flush or a merge is to wait now. A flush is to end before the next buffer is full.
 func (p *pace) pause(category vfs.DiskWriteCategory) time.Duration {
-	behind := float64(p.layers.Load()-mergedLayers) / (hurriedLayers - mergedLayers)
+	behind := float64(p.layers.Load()-mergedLayers) / (unpacedLayers - mergedLayers)
 	if category == flushes {
 		behind = float64(p.arrived.Load()-p.flushFrom.Load()) / float64(p.bufferBytes)
 	}

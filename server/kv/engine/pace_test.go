@@ -16,12 +16,12 @@ func TestPausesShrink(t *testing.T) {
 		layers   int32
 		want     time.Duration
 	}{
-		{flushes, 0, hurriedLayers, longestPause},
+		{flushes, 0, unpacedLayers, longestPause},
 		{flushes, 500, 0, longestPause / 2},
 		{flushes, 1000, 0, 0},
 		{flushes, 5000, 0, 0},
 		{"pebble-compaction", 5000, 0, longestPause},
-		{"pebble-compaction", 0, (mergedLayers + hurriedLayers) / 2, longestPause / 2},
+		{"pebble-compaction", 0, (mergedLayers + unpacedLayers) / 2, longestPause / 2},
 		{"pebble-compaction", 0, 100, 0},
 	} {
 		p := pace{bufferBytes: 1000}
@@ -68,9 +68,9 @@ func TestFlushesArePaced(t *testing.T) {
 	var created []vfs.DiskWriteCategory
 	s.pace.FS = creations{s.pace.FS, &created}
 	b := s.DB().NewBatch()
-	mustWork(b.Set([]byte("k"), []byte("v"), nil))
-	mustWork(s.Defer(b))
-	mustWork(s.DB().Flush())
+	must(b.Set([]byte("k"), []byte("v"), nil))
+	must(s.Defer(b))
+	must(s.DB().Flush())
 	if len(created) == 0 || created[0] != flushes || s.pace.flushFrom.Load() == 0 {
 		t.Errorf("a flush created %q, and began after %d bytes", created, s.pace.flushFrom.Load())
 	}

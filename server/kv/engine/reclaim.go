@@ -12,11 +12,11 @@ const (
 	// pieceBytes is about how much of the lowest level is merged at a time: between two pieces
 	// the engine gets to the merges that writes wait for.
 	pieceBytes = 32 << 20
-	// leastGarbage is the part of the values in files of their own that Reclaim leaves as garbage:
+	// minGarbageRatio is the part of the values in files of their own that Reclaim leaves as garbage:
 	// values are written anew for it.
-	leastGarbage = 0.05
-	// mergeLook is how often the merges that Reclaim began are looked at.
-	mergeLook = 20 * time.Millisecond
+	minGarbageRatio = 0.05
+	// mergePollInterval is how often the merges that Reclaim began are looked at.
+	mergePollInterval = 20 * time.Millisecond
 )
 
 // Reclaim has the engine write anew what holds garbage, and returns when the space is free. Reads
@@ -42,15 +42,15 @@ func (s *State) Reclaim(ctx context.Context) error {
 			return fmt.Errorf("merge the files of %s: %w", s.dir, err)
 		}
 	}
-	s.thorough.Store(true)
-	defer s.thorough.Store(false)
-	return s.settle(ctx)
+	s.aggressive.Store(true)
+	defer s.aggressive.Store(false)
+	return s.awaitRewrites(ctx)
 }
 
 // unlessEnded returns a context that ends with ctx or with End.
 func (s *State) unlessEnded(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
-	stop := context.AfterFunc(s.life, cancel)
+	stop := context.AfterFunc(s.ctx, cancel)
 	return ctx, func() { stop(); cancel() }
 }
 
@@ -104,17 +104,17 @@ func (s *State) pieces() (bounds [][]byte, err error) {
 	return bounds, nil
 }
 
-// settle waits until the engine has written anew the files of values that hold garbage, and has
+// awaitRewrites waits until the engine has written anew the files of values that hold garbage, and has
 // removed what it replaced. Garbage that comes meanwhile does not hold it up for ever.
-func (s *State) settle(ctx context.Context) error {
-	tick := time.NewTicker(mergeLook)
+func (s *State) awaitRewrites(ctx context.Context) error {
+	tick := time.NewTicker(mergePollInterval)
 	defer tick.Stop()
 	m := s.db.Metrics()
 	begun, most := m.Compact.BlobFileRewriteCount, int64(m.BlobFiles.LiveCount)
 	looked := int64(-1) // rewrites when the engine was last told to look for more
 	for {
 		values, rewrites := &m.BlobFiles, m.Compact.BlobFileRewriteCount
-		garbage := float64(values.ValueSize-values.ReferencedValueSize) > leastGarbage*float64(values.ValueSize)
+		garbage := float64(values.ValueSize-values.ReferencedValueSize) > minGarbageRatio*float64(values.ValueSize)
 		idle := m.Compact.NumInProgress == 0
 		switch {
 		case garbage && rewrites-begun < most && (!idle || rewrites != looked):
@@ -143,8 +143,8 @@ func (s *State) separation() pebble.ValueSeparationPolicy {
 	p := pebble.ValueSeparationPolicy{
 		Enabled: true, MinimumSize: separateBytes, MaxBlobReferenceDepth: 10, TargetGarbageRatio: 0.25,
 	}
-	if s.thorough.Load() {
-		p.TargetGarbageRatio = leastGarbage
+	if s.aggressive.Load() {
+		p.TargetGarbageRatio = minGarbageRatio
 	}
 	return p
 }

@@ -49,7 +49,7 @@ func reread(ctx context.Context, c Config, dir string, f func(context.Context, p
 	defer files.Unref()
 	db, err := pebble.Open(dir, &pebble.Options{
 		FormatMajorVersion: engineFormat, FileCache: files,
-		FS: c.FS, Comparer: c.Comparer, Cache: cache, ReadOnly: true, DisableWAL: true, Logger: quiet{},
+		FS: c.FS, Comparer: c.Comparer, Cache: cache, ReadOnly: true, DisableWAL: true, Logger: silentLogger{},
 		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}}, // also an error
 	})
 	if err != nil {
@@ -58,14 +58,14 @@ func reread(ctx context.Context, c Config, dir string, f func(context.Context, p
 	return errors.Join(f(ctx, db), db.Close())
 }
 
-// quiet drops what an engine says of itself that has an error to return, too.
-type quiet struct{}
+// silentLogger drops what an engine says of itself that has an error to return, too.
+type silentLogger struct{}
 
-func (quiet) Infof(string, ...any)  {}
-func (quiet) Errorf(string, ...any) {}
+func (silentLogger) Infof(string, ...any)  {}
+func (silentLogger) Errorf(string, ...any) {}
 
 // Fatalf is for what only a program's mistake can cause in an engine that writes nothing.
-func (quiet) Fatalf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
+func (silentLogger) Fatalf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
 
 // A Pace holds up whoever reads more than so many bytes a second. 0: nobody.
 type Pace struct {

@@ -24,8 +24,8 @@ type WaitForSpaceFS struct {
 }
 
 const (
-	// lookInterval is how often a write that waits is tried again.
-	lookInterval = 100 * time.Millisecond
+	// spaceRetryInterval is how often a write that waits is tried again.
+	spaceRetryInterval = 100 * time.Millisecond
 	// mergePause is how long a merge of files waits for room before it begins. Then it fails, and
 	// the engine begins it anew. One that runs out of room fails immediately, which gives back
 	// what it has written.
@@ -53,8 +53,8 @@ func (p *WaitForSpaceFS) HasRoom(bytes uint64) bool {
 	return p.waiting.Load() == 0 && (err != nil || u.AvailBytes >= bytes)
 }
 
-// errEnded fails a merge of files after End.
-var errEnded = errors.New("the store is closing")
+// errClosing fails a merge of files after End.
+var errClosing = errors.New("the store is closing")
 
 // End has all writes that wait fail, and those to come. Merges fail, too: the engine closes only when they have ended,
 // and one of gigabytes takes longer than a member may take to stop. It is called once.
@@ -86,7 +86,7 @@ func (p *WaitForSpaceFS) try(category vfs.DiskWriteCategory, f func() error) err
 	if merges[category] {
 		select {
 		case <-p.ended:
-			return errEnded
+			return errClosing
 		default:
 		}
 		if u, err := p.FS.GetDiskUsage(p.dir); err == nil && u.AvailBytes < p.keep && p.waits.Load() {
@@ -108,7 +108,7 @@ func (p *WaitForSpaceFS) try(category vfs.DiskWriteCategory, f func() error) err
 
 func (p *WaitForSpaceFS) pause() {
 	select {
-	case <-time.After(lookInterval):
+	case <-time.After(spaceRetryInterval):
 	case <-p.ended:
 	}
 }
@@ -118,7 +118,7 @@ func (p *WaitForSpaceFS) Create(name string, category vfs.DiskWriteCategory) (f 
 	if err != nil {
 		return nil, err
 	}
-	return p.gather(&patientFile{f, p, category}), nil
+	return p.coalesce(&waitingFile{f, p, category}), nil
 }
 
 func (p *WaitForSpaceFS) OpenReadWrite(
@@ -147,23 +147,23 @@ func (p *WaitForSpaceFS) file(f vfs.File, category vfs.DiskWriteCategory, err er
 	if err != nil {
 		return nil, err
 	}
-	return &patientFile{f, p, category}, nil
+	return &waitingFile{f, p, category}, nil
 }
 
-type patientFile struct {
+type waitingFile struct {
 	vfs.File
 	p        *WaitForSpaceFS
 	category vfs.DiskWriteCategory
 }
 
-func (f *patientFile) Write(b []byte) (int, error) {
+func (f *waitingFile) Write(b []byte) (int, error) {
 	if len(b) <= tailBytes {
 		return f.write("", b)
 	}
 	return f.write(f.category, b)
 }
 
-func (f *patientFile) write(category vfs.DiskWriteCategory, b []byte) (n int, err error) {
+func (f *waitingFile) write(category vfs.DiskWriteCategory, b []byte) (n int, err error) {
 	err = f.p.try(category, func() error {
 		k, err := f.File.Write(b[n:])
 		n += k
@@ -172,7 +172,7 @@ func (f *patientFile) write(category vfs.DiskWriteCategory, b []byte) (n int, er
 	return n, err
 }
 
-func (f *patientFile) WriteAt(b []byte, at int64) (n int, err error) {
+func (f *waitingFile) WriteAt(b []byte, at int64) (n int, err error) {
 	err = f.p.try(f.category, func() error {
 		k, err := f.File.WriteAt(b[n:], at+int64(n))
 		n += k

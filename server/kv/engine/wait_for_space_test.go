@@ -31,7 +31,7 @@ func TestEndStopsMerges(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := s.DB().Compact(t.Context(), []byte{0}, []byte{0xff}, false); !errors.Is(err, errEnded) {
+	if err := s.DB().Compact(t.Context(), []byte{0}, []byte{0xff}, false); !errors.Is(err, errClosing) {
 		t.Errorf("a merge after End: %v", err)
 	}
 	if s.Release(); s.Wait() != nil || said.Len() > 0 {

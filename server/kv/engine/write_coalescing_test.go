@@ -43,7 +43,7 @@ func TestGather(t *testing.T) {
 	ends := map[string]func(vfs.File) error{"Sync": vfs.File.Sync, "SyncData": vfs.File.SyncData,
 		"Close": vfs.File.Close, "SyncTo": func(f vfs.File) error { _, err := f.SyncTo(1); return err }}
 	for name, end := range ends {
-		for _, avail := range []uint64{gatherRoom, gatherRoom - 1} {
+		for _, avail := range []uint64{coalesceFreeBytes, coalesceFreeBytes - 1} {
 			fs, dice := &roomy{FS: vfs.NewMem(), availBytes: avail}, rand.New(rand.NewPCG(1, 2))
 			f, err := NewWaitForSpaceFS(fs, "", 0).Create("table", flushes)
 			var want []byte
@@ -59,7 +59,7 @@ func TestGather(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got, _ := io.ReadAll(r); !bytes.Equal(got, want) || (fs.writes < writes/10) != (avail == gatherRoom) {
+			if got, _ := io.ReadAll(r); !bytes.Equal(got, want) || (fs.writes < writes/10) != (avail == coalesceFreeBytes) {
 				t.Errorf("%s, %d bytes free: %d of %d bytes, %d writes", name, avail, len(got), len(want), fs.writes)
 			}
 		}
@@ -68,12 +68,12 @@ func TestGather(t *testing.T) {
 
 // A merge that began with much room still leaves the last of it to others, and its file is never called durable.
 func TestGatheredMergeRunsOutOfRoom(t *testing.T) {
-	fs := &roomy{FS: vfs.NewMem(), availBytes: 2 * gatherRoom}
+	fs := &roomy{FS: vfs.NewMem(), availBytes: 2 * coalesceFreeBytes}
 	p := NewWaitForSpaceFS(fs, "", 1<<20)
 	p.Wait()
 	f, err := p.Create("table", "pebble-compaction")
 	fs.availBytes = 1 << 10
-	for size := 0; err == nil && size <= gatherBytes; size += blockBytes {
+	for size := 0; err == nil && size <= coalesceBytes; size += blockBytes {
 		_, err = f.Write(make([]byte, blockBytes))
 	}
 	if !errors.Is(err, syscall.ENOSPC) || f.Sync() == nil || fs.writes > 0 {

@@ -19,8 +19,8 @@ type change struct {
 // changeBytes is about what a change costs beside its key and its value.
 const changeBytes = 160
 
-func newCache(most int64) cache {
-	return cache{changed: make(map[string]change), stored: newPages(most)}
+func newCache(maxBytes int64) cache {
+	return cache{changed: make(map[string]change), stored: newPages(maxBytes)}
 }
 
 func (c *change) size() int64 { return int64(len(c.Key) + len(c.Value) + changeBytes) }

@@ -18,22 +18,22 @@ type pages struct {
 	seed      maphash.Seed
 	sizeBytes int64 // of list
 	liveBytes int64 // of the records in index
-	mostBytes int64
+	maxBytes  int64
 }
 
 type position struct{ page, offset, size uint32 }
 
 const (
 	// pageBytes is the size of a page, unless it is for one large record or fewer than leastPages would have room.
-	pageBytes, leastPages = 64 << 10, 8
+	pageBytes, minPages = 64 << 10, 8
 	// headBytes precede a record: the lengths of its key and of its value.
 	headBytes = 8
 	// indexBytes is about what a record costs in the index.
 	indexBytes = 40
 )
 
-func newPages(most int64) pages {
-	return pages{index: make(map[uint64]position), seed: maphash.MakeSeed(), mostBytes: most}
+func newPages(maxBytes int64) pages {
+	return pages{index: make(map[uint64]position), seed: maphash.MakeSeed(), maxBytes: maxBytes}
 }
 
 // cut returns the record at the beginning of b.
@@ -56,7 +56,7 @@ func (p *pages) get(key string) (value []byte, ok bool) {
 	if string(found) != key {
 		return nil, false
 	}
-	if i < len(p.list)/2 && p.used() > p.mostBytes/2 && !p.sparse() {
+	if i < len(p.list)/2 && p.used() > p.maxBytes/2 && !p.sparse() {
 		p.put(key, value)
 	}
 	return value, true
@@ -69,10 +69,10 @@ func (p *pages) sparse() bool { return p.liveBytes < p.sizeBytes*2/3 }
 
 func (p *pages) put(key string, value []byte) {
 	add(p, maphash.String(p.seed, key), key, value)
-	if p.used() > p.mostBytes && p.sparse() || p.liveBytes < p.sizeBytes/2 && len(p.list) > leastPages {
+	if p.used() > p.maxBytes && p.sparse() || p.liveBytes < p.sizeBytes/2 && len(p.list) > minPages {
 		p.dropOldest(true)
 	}
-	for p.used() > p.mostBytes+p.mostBytes/32 && len(p.list) > 0 { // the margin gives the moves time to make room
+	for p.used() > p.maxBytes+p.maxBytes/32 && len(p.list) > 0 { // the margin gives the moves time to make room
 		p.dropOldest(false)
 	}
 }
@@ -81,7 +81,7 @@ func (p *pages) put(key string, value []byte) {
 func add[Key string | []byte](p *pages, hash uint64, key Key, value []byte) {
 	size, last := headBytes+len(key)+len(value), len(p.list)-1
 	if last < 0 || cap(p.list[last])-len(p.list[last]) < size {
-		room := min(pageBytes, p.mostBytes/leastPages)
+		room := min(pageBytes, p.maxBytes/minPages)
 		if int64(size) > room/4 {
 			room = int64(size)
 		}

@@ -10,34 +10,34 @@ import "althing/process"
 
 // An Item is an input that waits.
 type Item struct {
-	In    process.Input
-	lines []*line
-	left  int      // lines in which it is not first, or whose record is not here
-	room  [1]*line // for lines: most inputs need one record
+	In     process.Input
+	queues []*waitQueue
+	left   int           // lines in which it is not first, or whose record is not here
+	inline [1]*waitQueue // for lines: most inputs need one record
 }
 
-// A line is the inputs that need one record, in the order in which they came.
-type line struct {
-	key   string
-	items []*Item
-	value []byte
-	here  bool     // the value is that of the record
-	gone  bool     // the record was erased while it was read
-	room  [1]*Item // for items
+// A waitQueue is the inputs that need one record, in the order in which they came.
+type waitQueue struct {
+	key    string
+	items  []*Item
+	value  []byte
+	loaded bool     // the value is that of the record
+	erased bool     // the record was erased while it was read
+	inline [1]*Item // for items
 }
 
 // A Cache belongs to one goroutine.
 type Cache struct {
 	cache  cache
-	lines  map[string]*line
-	wiped  []wiped
+	queues map[string]*waitQueue
+	erased []erasedRange
 	ready  []*Item
 	absent []string         // to be read
 	lent   []process.Record // what Enter has returned last
 }
 
-// wiped is a range whose records the database may still have.
-type wiped struct {
+// erasedRange is a range whose records the database may still have.
+type erasedRange struct {
 	process.Range
 	lsn uint64
 }
@@ -45,7 +45,7 @@ type wiped struct {
 // New returns a desk that keeps about so many bytes of records, and in addition all that the database does not
 // have yet.
 func New(bytes int64) *Cache {
-	return &Cache{cache: newCache(bytes), lines: make(map[string]*line)}
+	return &Cache{cache: newCache(bytes), queues: make(map[string]*waitQueue)}
 }
 
 // Enter returns the records that an input needs, if it may step now. Otherwise it waits. The slice is valid until the
@@ -55,7 +55,7 @@ func (d *Cache) Enter(in process.Input, keys []string) (records []process.Record
 	d.lent = d.lent[:0]
 	for _, key := range keys {
 		value, here := d.find(key)
-		if !here || d.lines[key] != nil {
+		if !here || d.queues[key] != nil {
 			break
 		}
 		d.lent = append(d.lent, process.Record{Key: key, Value: value})
@@ -64,21 +64,21 @@ func (d *Cache) Enter(in process.Input, keys []string) (records []process.Record
 		return d.lent, true
 	}
 	it := &Item{In: in}
-	it.lines, it.In.Records = it.room[:0], make([]process.Record, 0, len(keys))
+	it.queues, it.In.Records = it.inline[:0], make([]process.Record, 0, len(keys))
 	for _, key := range keys {
-		l := d.lines[key]
+		l := d.queues[key]
 		if l == nil {
-			l = &line{key: key}
-			l.items = l.room[:0]
-			if l.value, l.here = d.find(key); !l.here {
+			l = &waitQueue{key: key}
+			l.items = l.inline[:0]
+			if l.value, l.loaded = d.find(key); !l.loaded {
 				d.absent = append(d.absent, key)
 			}
-			d.lines[key] = l
+			d.queues[key] = l
 		}
-		if l.items = append(l.items, it); len(l.items) > 1 || !l.here {
+		if l.items = append(l.items, it); len(l.items) > 1 || !l.loaded {
 			it.left++
 		}
-		it.lines = append(it.lines, l)
+		it.queues = append(it.queues, l)
 	}
 	return nil, false
 }
@@ -88,8 +88,8 @@ func (d *Cache) find(key string) (value []byte, here bool) {
 	if value, here = d.cache.get(key); here {
 		return value, true
 	}
-	for i := range d.wiped {
-		if d.wiped[i].Has(key) {
+	for i := range d.erased {
+		if d.erased[i].Has(key) {
 			return nil, true
 		}
 	}
@@ -110,11 +110,11 @@ func (d *Cache) Loaded(key string, value []byte) { d.load(key, value, true) }
 func (d *Cache) LoadedOnce(key string, value []byte) { d.load(key, value, false) }
 
 func (d *Cache) load(key string, value []byte, keep bool) {
-	l := d.lines[key]
-	if l == nil || l.here {
+	l := d.queues[key]
+	if l == nil || l.loaded {
 		return
 	}
-	if l.here = true; !l.gone {
+	if l.loaded = true; !l.erased {
 		l.value = value
 	}
 	if keep {
@@ -124,7 +124,7 @@ func (d *Cache) load(key string, value []byte, keep bool) {
 }
 
 // advance lets the first input of a line go on.
-func (d *Cache) advance(l *line) {
+func (d *Cache) advance(l *waitQueue) {
 	it := l.items[0]
 	if it.left--; it.left == 0 {
 		d.ready = append(d.ready, it)
@@ -141,7 +141,7 @@ func (d *Cache) Next() *Item {
 	if d.ready = d.ready[1:]; len(d.ready) == 0 {
 		d.ready = nil
 	}
-	for _, l := range it.lines {
+	for _, l := range it.queues {
 		it.In.Records = append(it.In.Records, process.Record{Key: l.key, Value: l.value})
 	}
 	return it
@@ -149,9 +149,9 @@ func (d *Cache) Next() *Item {
 
 // Done lets those go on that waited behind an input.
 func (d *Cache) Done(it *Item) {
-	for _, l := range it.lines {
+	for _, l := range it.queues {
 		if l.items = l.items[1:]; len(l.items) == 0 {
-			delete(d.lines, l.key)
+			delete(d.queues, l.key)
 			continue
 		}
 		d.advance(l)
@@ -159,11 +159,11 @@ func (d *Cache) Done(it *Item) {
 }
 
 // Waiting returns how many records inputs wait for.
-func (d *Cache) Waiting() int { return len(d.lines) }
+func (d *Cache) Waiting() int { return len(d.queues) }
 
 // Write takes in a change of a record that the log has at lsn.
 func (d *Cache) Write(r process.Record, lsn uint64) {
-	if l := d.lines[r.Key]; l != nil {
+	if l := d.queues[r.Key]; l != nil {
 		l.value = r.Value
 	}
 	d.cache.put(r.Key, r.Value, lsn)
@@ -171,10 +171,10 @@ func (d *Cache) Write(r process.Record, lsn uint64) {
 
 // Erase takes in that all records of a range are removed.
 func (d *Cache) Erase(r process.Range, lsn uint64) {
-	d.wiped = append(d.wiped, wiped{r, lsn})
-	for key, l := range d.lines {
+	d.erased = append(d.erased, erasedRange{r, lsn})
+	for key, l := range d.queues {
 		if r.Has(key) {
-			l.value, l.gone = nil, true
+			l.value, l.erased = nil, true
 		}
 	}
 	d.cache.erase(r)
@@ -182,8 +182,8 @@ func (d *Cache) Erase(r process.Range, lsn uint64) {
 
 // Applied says that the database has all changes up to lsn.
 func (d *Cache) Applied(lsn uint64) {
-	for len(d.wiped) > 0 && d.wiped[0].lsn <= lsn {
-		d.wiped = d.wiped[1:]
+	for len(d.erased) > 0 && d.erased[0].lsn <= lsn {
+		d.erased = d.erased[1:]
 	}
 	d.cache.clean(lsn)
 }

@@ -6,15 +6,15 @@ import (
 	"sync"
 )
 
-// present has hashes of all keys, as long as there are few: to look up a new key in the database takes as long as all
+// keyFilter has hashes of all keys, as long as there are few: to look up a new key in the database takes as long as all
 // else that a node does for it.
-type present struct {
+type keyFilter struct {
 	mu   sync.RWMutex
 	all  map[uint64]struct{} // nil: unknown
 	seed maphash.Seed
 }
 
-func (p *present) add(key string) {
+func (p *keyFilter) add(key string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.all != nil {
@@ -23,7 +23,7 @@ func (p *present) add(key string) {
 }
 
 // lacks reports whether there is certainly no such key.
-func (p *present) lacks(key string) bool {
+func (p *keyFilter) lacks(key string) bool {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	if p.all == nil {
@@ -33,21 +33,21 @@ func (p *present) lacks(key string) bool {
 	return !maybe
 }
 
-func (p *present) forget() {
+func (p *keyFilter) forget() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.all = nil
 }
 
-// note fills present from the database, before anything else uses it.
-func (d *DB) note() (err error) {
-	d.present.all, d.present.seed = make(map[uint64]struct{}), maphash.MakeSeed()
+// loadKeyFilter fills present from the database, before anything else uses it.
+func (d *DB) loadKeyFilter() (err error) {
+	d.keys.all, d.keys.seed = make(map[uint64]struct{}), maphash.MakeSeed()
 	it, err := d.state.DB().NewIter(nil)
 	if err != nil {
 		return err
 	}
 	for ok := it.First(); ok; ok = it.Next() {
-		d.present.add(string(it.Key()))
+		d.keys.add(string(it.Key()))
 	}
 	return errors.Join(it.Error(), it.Close())
 }

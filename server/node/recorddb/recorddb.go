@@ -37,7 +37,7 @@ type Options struct {
 // A DB has the records. It implements node.Records.
 type DB struct {
 	files *engine.WaitForSpaceFS
-	place *engine.DataDir
+	dir   *engine.DataDir
 	state *engine.State
 	cache *pebble.Cache
 	fault *engine.Fault
@@ -45,7 +45,7 @@ type DB struct {
 	cacheBytes int64
 	unmeasured atomic.Int64 // bytes written since measure
 	quick      atomic.Bool
-	present    present
+	keys       keyFilter
 }
 
 // measureEvery is how many bytes of changes lie between two looks at the size.
@@ -58,7 +58,7 @@ func (d *DB) Quick() bool { return d.quick.Load() }
 func (d *DB) measure() {
 	quick := int64(d.Size()) < d.cacheBytes
 	if d.quick.Store(quick); !quick {
-		d.present.forget()
+		d.keys.forget()
 	}
 }
 
@@ -82,7 +82,7 @@ func Open(o Options) (*DB, error) {
 		return nil, fmt.Errorf("open the records: %w", err)
 	}
 	cache := pebble.NewCache(o.CacheBytes + 2*int64(o.MemTableBytes)) // the engine takes its write buffers off it
-	d := &DB{files: files, place: p, cache: cache, fault: engine.NewFault(),
+	d := &DB{files: files, dir: p, cache: cache, fault: engine.NewFault(),
 		cacheBytes: o.CacheBytes}
 	number := max(1, p.Number())
 	d.state, err = engine.Open(engine.Config{FS: files, Comparer: pebble.DefaultComparer, Cache: d.cache,
@@ -97,7 +97,7 @@ func Open(o Options) (*DB, error) {
 		}
 	}
 	if d.measure(); d.Quick() {
-		if err := d.note(); err != nil {
+		if err := d.loadKeyFilter(); err != nil {
 			return nil, errors.Join(err, d.Close())
 		}
 	}
@@ -116,7 +116,7 @@ func (d *DB) Size() uint64 { return d.state.Lagging().Metrics().DiskSpaceUsage()
 
 // Read implements node.Records.
 func (d *DB) Read(key string) ([]byte, error) {
-	if d.present.lacks(key) {
+	if d.keys.lacks(key) {
 		return nil, nil
 	}
 	// Get would not use the filters of the lowest level, and so read a block for each key that is new.
@@ -176,7 +176,7 @@ func (d *DB) Apply(changes []node.Change) error {
 			if len(r.Value) == 0 {
 				err = errors.Join(err, b.Delete([]byte(r.Key), nil))
 			} else {
-				d.present.add(r.Key)
+				d.keys.add(r.Key)
 				err = errors.Join(err, b.Set([]byte(r.Key), r.Value, nil))
 			}
 		}
@@ -226,7 +226,7 @@ func (d *DB) Close() error {
 	d.files.End()
 	d.state.End()
 	d.state.Release()
-	err := errors.Join(d.state.Wait(), d.place.Close())
+	err := errors.Join(d.state.Wait(), d.dir.Close())
 	d.cache.Unref()
 	return err
 }

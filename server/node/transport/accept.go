@@ -66,7 +66,7 @@ func (t *Transport) admit(raw net.Conn) {
 	}
 	t.all.Go(func() {
 		log := t.c.Log.With("remote", raw.RemoteAddr().String())
-		h, err := t.welcome(conn)
+		h, err := t.acceptHandshake(conn)
 		if err == nil {
 			log = log.With("peer", h.from)
 			err = t.receive(conn, h)
@@ -76,32 +76,32 @@ func (t *Transport) admit(raw net.Conn) {
 		t.accepted--
 		t.mu.Unlock()
 		if err != nil && t.ctx.Err() == nil {
-			level := slog.LevelWarn
-			if !t.isNew(h.from, err) {
-				level = slog.LevelDebug // once, not once a second
+			wireVersion := slog.LevelWarn
+			if !t.isNewCloseReason(h.from, err) {
+				wireVersion = slog.LevelDebug // once, not once a second
 			}
 			said := "lost the connection of another member"
 			if h.from == 0 {
 				said = "rejected connection on peer endpoint" // as etcd says it
 			}
-			log.Log(t.ctx, level, said, "error", err)
+			log.Log(t.ctx, wireVersion, said, "error", err)
 		}
 	})
 }
 
-// welcome is the handshake of the side that accepts, but for its answer if
+// acceptHandshake is the handshake of the side that accepts, but for its answer if
 // that is good.
-func (t *Transport) welcome(conn net.Conn) (hello, error) {
+func (t *Transport) acceptHandshake(conn net.Conn) (hello, error) {
 	if err := conn.SetDeadline(time.Now().Add(t.c.Timeout)); err != nil {
 		return hello{}, err
 	}
 	var b [helloSize]byte
 	if _, err := io.ReadFull(conn, b[:]); err != nil {
-		return hello{}, fmt.Errorf("read the hello: %w", cutOff(err))
+		return hello{}, fmt.Errorf("read the hello: %w", unexpectedEOF(err))
 	}
 	h, err := parseHello(b[:])
 	if err == nil {
-		err = t.judge(&h)
+		err = t.checkHello(&h)
 	}
 	if err == nil && h.purpose != forIntroduction { // whoever joins has no ID yet
 		err = t.verify(conn, h.from)
@@ -120,7 +120,7 @@ func (t *Transport) refuse(conn net.Conn, why error) error {
 	return fmt.Errorf("refused: %w", why)
 }
 
-func (t *Transport) judge(h *hello) error {
+func (t *Transport) checkHello(h *hello) error {
 	switch {
 	case h.purpose == forIntroduction && t.c.Introduce == nil:
 		return errors.New("this member does not answer questions about the cluster")
@@ -134,8 +134,8 @@ func (t *Transport) judge(h *hello) error {
 		return fmt.Errorf("it wants node %d, and this is node %d", h.to, t.c.Self)
 	case h.from == 0 || h.from == t.c.Self:
 		return fmt.Errorf("it claims to be node %d", h.from)
-	case t.c.CheckIncarnation != nil && !t.inTwoParts(h.purpose, h.level):
-		return t.c.CheckIncarnation(h.from, h.life)
+	case t.c.CheckIncarnation != nil && !t.exchangesDiskState(h.purpose, h.wireVersion):
+		return t.c.CheckIncarnation(h.from, h.incarnation)
 	}
 	return nil
 }
@@ -149,10 +149,10 @@ func (t *Transport) receive(conn net.Conn, h hello) error {
 	}
 	in := &inbound{conn: conn, done: make(chan struct{})}
 	defer close(in.done)
-	t.setLevel(h.from, h.level)
+	t.setWireVersion(h.from, h.wireVersion)
 	answer := appendWelcome(nil, t.c.WireVersion)
-	if t.inTwoParts(h.purpose, h.level) {
-		theirs, err := t.acquaint(conn, &h)
+	if t.exchangesDiskState(h.purpose, h.wireVersion) {
+		theirs, err := t.checkDiskState(conn, &h)
 		if err != nil {
 			return t.refuse(conn, err)
 		}
@@ -165,7 +165,7 @@ func (t *Transport) receive(conn net.Conn, h hello) error {
 		}
 		t.mu.Unlock()
 	}()
-	err := t.enter(h.from, in)
+	err := t.registerInbound(h.from, in)
 	if e := conn.SetDeadline(time.Now().Add(t.c.Timeout)); e != nil { // entering may have taken long
 		return e
 	}
@@ -197,7 +197,7 @@ func (t *Transport) readFrames(in *inbound, from process.ID) error {
 		if err != nil {
 			return fmt.Errorf("read: %w", err)
 		}
-		s.took(n)
+		s.advance(n)
 		count.receivedBytes.Add(uint64(n))
 		bad := error(nil)
 		frames, pongs, bad = s.split(frames[:0], pongs[:0])
@@ -223,16 +223,16 @@ func (t *Transport) readFrames(in *inbound, from process.ID) error {
 	}
 }
 
-// isNew reports whether err is another reason than the last for which a connection of
+// isNewCloseReason reports whether err is another reason than the last for which a connection of
 // from was closed.
-func (t *Transport) isNew(from process.ID, err error) bool {
+func (t *Transport) isNewCloseReason(from process.ID, err error) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(t.closings) > 1000 { // strangers may call themselves anything
-		clear(t.closings)
+	if len(t.closeReasons) > 1000 { // strangers may call themselves anything
+		clear(t.closeReasons)
 	}
-	was := t.closings[from]
-	t.closings[from] = err.Error()
+	was := t.closeReasons[from]
+	t.closeReasons[from] = err.Error()
 	return was != err.Error()
 }
 

@@ -62,7 +62,7 @@ func (p *peer) send(kind uint8, group uint32, m encoding.BinaryAppender) bool {
 		return false
 	}
 	if first {
-		p.poke()
+		p.notify()
 	}
 	return true
 }
@@ -84,7 +84,7 @@ func (p *peer) sendBulk(kind uint8, group uint32, m encoding.BinaryAppender) boo
 		p.count.dropped.Add(1)
 		return false
 	}
-	p.poke()
+	p.notify()
 	return true
 }
 
@@ -103,12 +103,12 @@ func (p *peer) take(spare []byte) (buf []byte, frames uint64) {
 		p.bulk[0], p.bulk = nil, p.bulk[1:]
 	}
 	if len(p.bulk) > 0 {
-		p.poke()
+		p.notify()
 	}
 	return buf, frames
 }
 
-func (p *peer) poke() {
+func (p *peer) notify() {
 	select {
 	case p.wake <- struct{}{}:
 	default:
@@ -125,7 +125,7 @@ func (p *peer) run() {
 		if err = p.hinted(err); err == nil {
 			log.Info("connected to another member")
 			since := time.Now()
-			p.try(nil)
+			p.recordFirstDial(nil)
 			if err = p.serve(conn); time.Since(since) > p.t.c.Timeout/10 {
 				try, said = 2, "" // it worked: begin with short pauses again
 			}
@@ -140,7 +140,7 @@ func (p *peer) run() {
 				p.t.c.Refused(p.id, err)
 			}
 		}
-		p.try(err)
+		p.recordFirstDial(err)
 		pause := time.NewTimer(p.t.c.Retry.Delay(try, rand.Float64()))
 		select {
 		case <-pause.C:
@@ -151,8 +151,8 @@ func (p *peer) run() {
 	}
 }
 
-// try records the result of the first dial.
-func (p *peer) try(err error) {
+// recordFirstDial records the result of the first dial.
+func (p *peer) recordFirstDial(err error) {
 	select {
 	case p.tried <- err:
 	default:
@@ -168,7 +168,7 @@ func (t *Transport) Tried(ctx context.Context, id process.ID) error {
 	}
 	select {
 	case err := <-p.tried:
-		p.try(err) // for the next caller
+		p.recordFirstDial(err) // for the next caller
 		return err
 	case <-ctx.Done():
 		return ctx.Err()
@@ -194,7 +194,7 @@ func connect(ctx context.Context, dial Dial, addresses string, config *tls.Confi
 		case err != nil:
 			failed = errors.Join(failed, fmt.Errorf("dial: %w", err))
 		case config != nil:
-			return secured(conn, addr, config), nil
+			return tlsClient(conn, addr, config), nil
 		default:
 			return conn, nil
 		}
@@ -202,8 +202,8 @@ func connect(ctx context.Context, dial Dial, addresses string, config *tls.Confi
 	return nil, failed
 }
 
-// errGreeting marks a failure after the connection was established.
-var errGreeting = errors.New("greet")
+// errHandshake marks a failure after the connection was established.
+var errHandshake = errors.New("greet")
 
 // dial makes a connection for a purpose. The caller untracks it.
 func (t *Transport) dial(ctx context.Context, to process.ID, addr string, purpose byte) (
@@ -220,13 +220,13 @@ func (t *Transport) dial(ctx context.Context, to process.ID, addr string, purpos
 		return nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
-	err = t.greet(conn, to, purpose)
+	err = t.dialHandshake(conn, to, purpose)
 	if !stop() && err == nil {
 		err = ctx.Err()
 	}
 	if err != nil {
 		t.untrack(conn)
-		return nil, fmt.Errorf("%w: %w", errGreeting, err)
+		return nil, fmt.Errorf("%w: %w", errHandshake, err)
 	}
 	return conn, nil
 }
@@ -238,27 +238,27 @@ func (t *Transport) keepAlive() net.KeepAliveConfig {
 	return net.KeepAliveConfig{Enable: true, Idle: d / 2, Interval: d / 8, Count: 4}
 }
 
-// greet is the handshake of the side that dials.
-func (t *Transport) greet(conn net.Conn, to process.ID, purpose byte) error {
+// dialHandshake is the handshake of the side that dials.
+func (t *Transport) dialHandshake(conn net.Conn, to process.ID, purpose byte) error {
 	if err := conn.SetDeadline(time.Now().Add(t.c.Timeout)); err != nil {
 		return err
 	}
-	h := hello{purpose: purpose, cluster: t.c.Cluster, from: t.c.Self, to: to, life: t.c.Data.Incarnation, level: t.c.WireVersion}
+	h := hello{purpose: purpose, cluster: t.c.Cluster, from: t.c.Self, to: to, incarnation: t.c.Data.Incarnation, wireVersion: t.c.WireVersion}
 	if _, err := conn.Write(h.append(nil)); err != nil {
 		return fmt.Errorf("write the hello: %w", err)
 	}
 	if err := t.verify(conn, to); err != nil { // the write has done TLS's handshake
 		return err
 	}
-	level, err := readWelcome(conn)
+	wireVersion, err := readWelcome(conn)
 	if err != nil {
 		return err
 	}
 	if purpose == forFrames { // what answers a stream says no level
-		t.setLevel(to, level)
+		t.setWireVersion(to, wireVersion)
 	}
-	if t.inTwoParts(purpose, level) {
-		if err := t.present(conn, to); err != nil {
+	if t.exchangesDiskState(purpose, wireVersion) {
+		if err := t.sendDiskState(conn, to); err != nil {
 			return err
 		}
 	}
@@ -279,7 +279,7 @@ func (t *Transport) verify(conn net.Conn, id process.ID) error {
 // serve writes what waits until the connection breaks or the peer is removed.
 func (p *peer) serve(conn net.Conn) error {
 	gone := make(chan error, 1)
-	go func() { gone <- p.pongs(conn) }()
+	go func() { gone <- p.readPongs(conn) }()
 	p.mu.Lock()
 	p.up, p.pingAt = true, time.Time{}
 	p.mu.Unlock()
@@ -323,7 +323,7 @@ func (p *peer) write(conn net.Conn, gone <-chan error) (err error, heard bool) {
 		case err := <-gone:
 			return err, true
 		case <-p.ctx.Done():
-			p.farewell(conn, spare)
+			p.drain(conn, spare)
 			return p.ctx.Err(), false
 		}
 		buf, frames := p.take(spare)
@@ -352,10 +352,10 @@ func (p *peer) writeBuf(conn net.Conn, buf []byte, frames uint64) error {
 	return nil
 }
 
-// farewell writes what waits, if that takes no time.
-func (p *peer) farewell(conn net.Conn, spare []byte) {
+// drain writes what waits, if that takes no time.
+func (p *peer) drain(conn net.Conn, spare []byte) {
 	buf, frames := p.take(spare)
-	err := conn.SetWriteDeadline(time.Now().Add(farewell))
+	err := conn.SetWriteDeadline(time.Now().Add(drainTimeout))
 	if err == nil {
 		_, err = conn.Write(buf)
 	}
@@ -380,12 +380,12 @@ func (p *peer) addPing() error {
 	return nil
 }
 
-// pongs reads the answers to pings, and so notices the end of the connection.
-func (p *peer) pongs(conn net.Conn) error {
+// readPongs reads the answers to pings, and so notices the end of the connection.
+func (p *peer) readPongs(conn net.Conn) error {
 	var b [frameHeader]byte
 	for {
 		if _, err := io.ReadFull(conn, b[:]); err != nil {
-			return fmt.Errorf("read: %w", cutOff(err))
+			return fmt.Errorf("read: %w", unexpectedEOF(err))
 		}
 		p.mu.Lock()
 		at, ok := p.pingAt, !p.pingAt.IsZero() && isPing(b[:]) && pingNumber(b[:]) == p.ping

@@ -33,8 +33,8 @@ var (
 	ErrCopied = errors.New("runs already")
 )
 
-// unfit returns what is wrong with the data of id, of which it is known what they were.
-func unfit(id process.ID, is, was DiskState) error {
+// compareDiskStates returns what is wrong with the data of id, of which it is known what they were.
+func compareDiskStates(id process.ID, is, was DiskState) error {
 	switch {
 	case was.Incarnation != 0 && is.Incarnation != was.Incarnation:
 		return fmt.Errorf("replica %d %w", id, ErrLost)
@@ -65,24 +65,24 @@ func readRecord(r io.Reader) (theirs, ours DiskState, err error) {
 		_, err = io.ReadFull(r, b[1:1+int(b[0])])
 	}
 	if err != nil {
-		return theirs, ours, fmt.Errorf("read the second part: %w", cutOff(err))
+		return theirs, ours, fmt.Errorf("read the second part: %w", unexpectedEOF(err))
 	}
 	le, v := binary.LittleEndian, b[1:]
 	if b[0] < recordSize || crc32.Checksum(v[:recordSize-4], castagnoli) != le.Uint32(v[recordSize-4:]) {
-		return theirs, ours, fmt.Errorf("read the second part: %w", errSum)
+		return theirs, ours, fmt.Errorf("read the second part: %w", errChecksum)
 	}
 	theirs = DiskState{Process: le.Uint64(v), End: le.Uint64(v[8:])}
 	ours = DiskState{Incarnation: le.Uint64(v[16:]), Process: le.Uint64(v[24:]), End: le.Uint64(v[32:])}
 	return theirs, ours, nil
 }
 
-// inTwoParts reports whether a connection for a purpose begins with both parts.
-func (t *Transport) inTwoParts(purpose byte, level uint8) bool {
-	return purpose == forFrames && level > 0 && t.c.WireVersion > 0
+// exchangesDiskState reports whether a connection for a purpose begins with both parts.
+func (t *Transport) exchangesDiskState(purpose byte, wireVersion uint8) bool {
+	return purpose == forFrames && wireVersion > 0 && t.c.WireVersion > 0
 }
 
-// present is the second part at the side that dials.
-func (t *Transport) present(conn net.Conn, to process.ID) error {
+// sendDiskState is the second part at the side that dials.
+func (t *Transport) sendDiskState(conn net.Conn, to process.ID) error {
 	if _, err := conn.Write(appendRecord(nil, t.c.Data, t.c.Recall(to))); err != nil {
 		return fmt.Errorf("write the second part: %w", err)
 	}
@@ -93,8 +93,8 @@ func (t *Transport) present(conn net.Conn, to process.ID) error {
 	return readAnswer(conn)
 }
 
-// acquaint is the second part at the side that accepts, but for its answer.
-func (t *Transport) acquaint(conn net.Conn, h *hello) (theirs DiskState, err error) {
+// checkDiskState is the second part at the side that accepts, but for its answer.
+func (t *Transport) checkDiskState(conn net.Conn, h *hello) (theirs DiskState, err error) {
 	if _, err := conn.Write(appendWelcome(nil, t.c.WireVersion)); err != nil {
 		return theirs, fmt.Errorf("write the answer: %w", err)
 	}
@@ -102,8 +102,8 @@ func (t *Transport) acquaint(conn net.Conn, h *hello) (theirs DiskState, err err
 	if err != nil {
 		return theirs, err
 	}
-	theirs.Incarnation = h.life
-	here, there := unfit(t.c.Self, t.c.Data, ours), unfit(h.from, theirs, t.c.Recall(h.from))
+	theirs.Incarnation = h.incarnation
+	here, there := compareDiskStates(t.c.Self, t.c.Data, ours), compareDiskStates(h.from, theirs, t.c.Recall(h.from))
 	if here != nil && there == nil {
 		t.c.Refused(h.from, here)
 	}
@@ -111,7 +111,7 @@ func (t *Transport) acquaint(conn net.Conn, h *hello) (theirs DiskState, err err
 		return theirs, fmt.Errorf("the data of replica %d are not those that replica %d remembers", t.c.Self, h.from)
 	}
 	if t.c.CheckIncarnation != nil {
-		err = t.c.CheckIncarnation(h.from, h.life)
+		err = t.c.CheckIncarnation(h.from, h.incarnation)
 	}
 	if err == nil {
 		err = there
@@ -127,10 +127,10 @@ type inbound struct {
 	pings   atomic.Uint64 // received
 }
 
-// enter makes in the connection that frames of a peer come by. An older one is closed, for
+// registerInbound makes in the connection that frames of a peer come by. An older one is closed, for
 // the peer has given it up; nothing may come by it after the new one. But if another
 // process uses it, that must have ended: two with the same data are never let in.
-func (t *Transport) enter(from process.ID, in *inbound) error {
+func (t *Transport) registerInbound(from process.ID, in *inbound) error {
 	for {
 		t.mu.Lock()
 		old := t.inbound[from]

@@ -137,9 +137,9 @@ func TestSecondPart(t *testing.T) {
 		conn := dialRaw(t, b)
 		h := hello{forFrames, 7, 1, 2, 5, 200}
 		write(t, conn, h.append(nil))
-		level, err := readWelcome(conn)
-		if must(t, err); level != 1 {
-			t.Fatalf("level %d", level)
+		wireVersion, err := readWelcome(conn)
+		if must(t, err); wireVersion != 1 {
+			t.Fatalf("level %d", wireVersion)
 		}
 		write(t, conn, c.record)
 		if err := readAnswer(conn); (err == nil) != c.ok {

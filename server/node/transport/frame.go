@@ -30,9 +30,9 @@ type Frame struct {
 }
 
 var (
-	errLength = errors.New("the frame has an impossible length")
-	errSum    = errors.New("the frame's checksum is wrong")
-	errGroup  = errors.New("the frame's group is not a number")
+	errLength   = errors.New("the frame has an impossible length")
+	errChecksum = errors.New("the frame's checksum is wrong")
+	errGroup    = errors.New("the frame's group is not a number")
 )
 
 // appendFrame appends m as a frame. After an error b is as it was.
@@ -72,7 +72,7 @@ func frameSize(b []byte, limit int) (int, error) {
 func parseFrame(b []byte, limit int) (f Frame, err error) {
 	body := b[frameHeader:]
 	if crc32.Checksum(body, castagnoli) != binary.LittleEndian.Uint32(b[4:]) {
-		return Frame{}, errSum
+		return Frame{}, errChecksum
 	}
 	group, n := binary.Uvarint(body[1:])
 	if n <= 0 || group > 1<<32-1 {
@@ -100,9 +100,9 @@ const (
 	// minRead is the least room for a read, or the end of a chunk would be read
 	// in crumbs.
 	minRead = 16 << 10
-	// promisedBytes is the memory that a frame gets for its length alone: room for
+	// maxPreallocBytes is the memory that a frame gets for its length alone: room for
 	// a message with the largest request that servers take in by default.
-	promisedBytes = 4 << 20
+	maxPreallocBytes = 4 << 20
 )
 
 // A splitter cuts what arrives into frames. Bytes are never written twice: a
@@ -123,7 +123,7 @@ func (s *splitter) room() []byte {
 	size, err := frameSize(rest, s.limit)
 	switch {
 	case err == nil && size > chunkBytes:
-		size = min(size, max(promisedBytes, 2*len(rest)))
+		size = min(size, max(maxPreallocBytes, 2*len(rest)))
 		if len(s.chunk)-s.r < size {
 			s.begin(size, rest)
 		}
@@ -140,8 +140,8 @@ func (s *splitter) begin(size int, rest []byte) {
 	s.r, s.w = 0, copy(s.chunk, rest)
 }
 
-// took says that n bytes have been read into room.
-func (s *splitter) took(n int) { s.w += n }
+// advance says that n bytes have been read into room.
+func (s *splitter) advance(n int) { s.w += n }
 
 // next returns the next whole frame, ping or not, or nil.
 func (s *splitter) next() ([]byte, error) {

@@ -33,11 +33,11 @@ const (
 )
 
 type hello struct {
-	purpose  byte
-	cluster  uint64
-	from, to process.ID
-	life     uint64 // of from
-	level    uint8  // of from
+	purpose     byte
+	cluster     uint64
+	from, to    process.ID
+	incarnation uint64 // of from
+	wireVersion uint8  // of from
 }
 
 func (h *hello) append(b []byte) []byte {
@@ -45,11 +45,11 @@ func (h *hello) append(b []byte) []byte {
 	le := binary.LittleEndian
 	b = le.AppendUint32(b, magic)
 	b = le.AppendUint16(b, version)
-	b = append(b, h.purpose, h.level)
+	b = append(b, h.purpose, h.wireVersion)
 	b = le.AppendUint64(b, h.cluster)
 	b = le.AppendUint16(b, uint16(h.from))
 	b = le.AppendUint16(b, uint16(h.to))
-	b = le.AppendUint64(b, h.life)
+	b = le.AppendUint64(b, h.incarnation)
 	return le.AppendUint32(b, crc32.Checksum(b[start:], castagnoli))
 }
 
@@ -59,17 +59,17 @@ var errMagic = errors.New("the other side does not speak this protocol")
 func parseHello(b []byte) (h hello, err error) {
 	le := binary.LittleEndian
 	if le.Uint32(b) != magic {
-		return hello{}, foreign(b)
+		return hello{}, foreignProtocolError(b)
 	}
 	if v := le.Uint16(b[4:]); v != version {
 		return hello{}, fmt.Errorf("protocol version %d, want %d", v, version)
 	}
 	if crc32.Checksum(b[:28], castagnoli) != le.Uint32(b[28:]) {
-		return hello{}, errSum
+		return hello{}, errChecksum
 	}
-	h.purpose, h.level, h.cluster = b[6], b[7], le.Uint64(b[8:])
+	h.purpose, h.wireVersion, h.cluster = b[6], b[7], le.Uint64(b[8:])
 	h.from, h.to = process.ID(le.Uint16(b[16:])), process.ID(le.Uint16(b[18:]))
-	h.life = le.Uint64(b[20:])
+	h.incarnation = le.Uint64(b[20:])
 	if h.purpose < forFrames || h.purpose > forIntroduction {
 		return hello{}, fmt.Errorf("the connection has an unknown purpose %d", h.purpose)
 	}
@@ -126,10 +126,10 @@ func appendAnswer(b []byte, why error) []byte {
 }
 
 // appendWelcome appends a welcome that says what more there is to say.
-func appendWelcome(b []byte, level uint8) []byte {
+func appendWelcome(b []byte, wireVersion uint8) []byte {
 	b = appendAnswer(b, nil)
 	b[len(b)-1] = 1
-	return append(b, level)
+	return append(b, wireVersion)
 }
 
 // readAnswer reads what appendAnswer wrote; a refusal is a *RefusedError.
@@ -139,17 +139,17 @@ func readAnswer(r io.Reader) error {
 }
 
 // readWelcome is readAnswer, and returns the level of the side that answers.
-func readWelcome(r io.Reader) (level uint8, err error) {
+func readWelcome(r io.Reader) (wireVersion uint8, err error) {
 	var head [answerHead]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
-		return 0, fmt.Errorf("read the answer: %w", cutOff(err))
+		return 0, fmt.Errorf("read the answer: %w", unexpectedEOF(err))
 	}
 	if binary.LittleEndian.Uint32(head[:]) != magic {
-		return 0, foreign(head[:])
+		return 0, foreignProtocolError(head[:])
 	}
 	more := make([]byte, head[7])
 	if _, err := io.ReadFull(r, more); err != nil {
-		return 0, fmt.Errorf("read the answer: %w", cutOff(err))
+		return 0, fmt.Errorf("read the answer: %w", unexpectedEOF(err))
 	}
 	if head[6] != 0 { // in all versions, so that a refusal for the version is understood
 		return 0, &RefusedError{string(more), head[6]}
@@ -158,13 +158,13 @@ func readWelcome(r io.Reader) (level uint8, err error) {
 		return 0, fmt.Errorf("protocol version %d, want %d", v, version)
 	}
 	if len(more) > 0 {
-		level = more[0]
+		wireVersion = more[0]
 	}
-	return level, nil
+	return wireVersion, nil
 }
 
-// cutOff tells the end of a connection from the end of what it carries.
-func cutOff(err error) error {
+// unexpectedEOF tells the end of a connection from the end of what it carries.
+func unexpectedEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF
 	}

@@ -21,8 +21,8 @@ var (
 		proxyAdvice)
 )
 
-// foreign returns the error for the first bytes of a connection that speaks another protocol.
-func foreign(first []byte) error {
+// foreignProtocolError returns the error for the first bytes of a connection that speaks another protocol.
+func foreignProtocolError(first []byte) error {
 	if bytes.HasPrefix(first, []byte("HTTP/")) {
 		return errHTTPAnswer
 	}
@@ -40,9 +40,9 @@ func foreign(first []byte) error {
 func diagnose(err error, answered bool) error {
 	var record tls.RecordHeaderError
 	switch {
-	case errors.Is(err, errHTTPAnswer), errors.As(err, &record) && foreign(record.RecordHeader[:]) == errHTTPAnswer:
+	case errors.Is(err, errHTTPAnswer), errors.As(err, &record) && foreignProtocolError(record.RecordHeader[:]) == errHTTPAnswer:
 		return errHTTPAnswer
-	case answered || !errors.Is(err, errGreeting):
+	case answered || !errors.Is(err, errHandshake):
 		return nil
 	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, io.ErrUnexpectedEOF):
 		return errNoAnswer

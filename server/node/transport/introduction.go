@@ -47,7 +47,7 @@ func ask(conn net.Conn) ([]byte, error) {
 	}
 	var head [8]byte // length 4, CRC-32C 4
 	if _, err := io.ReadFull(conn, head[:]); err != nil {
-		return nil, fmt.Errorf("read the introduction: %w", cutOff(err))
+		return nil, fmt.Errorf("read the introduction: %w", unexpectedEOF(err))
 	}
 	n := binary.LittleEndian.Uint32(head[:])
 	if n > maxIntroduction {
@@ -55,17 +55,17 @@ func ask(conn net.Conn) ([]byte, error) {
 	}
 	b := make([]byte, n)
 	if _, err := io.ReadFull(conn, b); err != nil {
-		return nil, fmt.Errorf("read the introduction: %w", cutOff(err))
+		return nil, fmt.Errorf("read the introduction: %w", unexpectedEOF(err))
 	}
 	if crc32.Checksum(b, castagnoli) != binary.LittleEndian.Uint32(head[4:]) {
-		return nil, fmt.Errorf("read the introduction: %w", errSum)
+		return nil, fmt.Errorf("read the introduction: %w", errChecksum)
 	}
 	return b, nil
 }
 
-// secured returns the side of TLS that calls addr. The certificate of a member at a socket's file has to
+// tlsClient returns the side of TLS that calls addr. The certificate of a member at a socket's file has to
 // be for localhost.
-func secured(conn net.Conn, addr string, config *tls.Config) net.Conn {
+func tlsClient(conn net.Conn, addr string, config *tls.Config) net.Conn {
 	config = config.Clone()
 	if config.ServerName == "" {
 		if host, _, err := net.SplitHostPort(addr); err == nil {

@@ -107,15 +107,15 @@ func (w *streamWriter) flush() error {
 		_, err = w.conn.Write(w.buf)
 	}
 	if err != nil {
-		w.err = w.why("write to the stream", err)
+		w.err = w.explain("write to the stream", err)
 	}
 	w.buf = w.buf[:frameHeader]
 	return w.err
 }
 
-// why prefers the reason of whoever gave up, us or the receiver, to the noise
+// explain prefers the reason of whoever gave up, us or the receiver, to the noise
 // of the connection that broke for it.
-func (w *streamWriter) why(verb string, err error) error {
+func (w *streamWriter) explain(verb string, err error) error {
 	if w.ctx.Err() != nil {
 		return fmt.Errorf("%s: %w", verb, context.Cause(w.ctx))
 	}
@@ -150,7 +150,7 @@ func (w *streamWriter) Close() error {
 		if errors.As(err, &refused) {
 			return fmt.Errorf("close the stream: %w", err)
 		}
-		return w.why("close the stream", err)
+		return w.explain("close the stream", err)
 	}
 	return nil
 }
@@ -224,7 +224,7 @@ type body struct {
 // header reads what precedes the chunks.
 func (b *body) header(limit int) (group uint32, header []byte, err error) {
 	if err := b.fill(limit + 4); err != nil {
-		return 0, nil, fmt.Errorf("read the header: %w", cutOff(err))
+		return 0, nil, fmt.Errorf("read the header: %w", unexpectedEOF(err))
 	}
 	if b.chunk.Len() < 4 {
 		return 0, nil, fmt.Errorf("read the header: %w", errLength)
@@ -257,7 +257,7 @@ func (b *body) fill(limit int) error {
 	}
 	var head [frameHeader]byte
 	if _, err := io.ReadFull(b.conn, head[:]); err != nil {
-		return cutOff(err)
+		return unexpectedEOF(err)
 	}
 	n := binary.LittleEndian.Uint32(head[:])
 	if uint64(n) > uint64(limit) {
@@ -266,12 +266,12 @@ func (b *body) fill(limit int) error {
 	b.chunk.Reset()
 	if _, err := io.CopyN(&b.chunk, b.conn, int64(n)); err != nil { // grows as bytes arrive
 		b.chunk.Reset()
-		return cutOff(err)
+		return unexpectedEOF(err)
 	}
 	b.sum = crc32.Update(b.sum, castagnoli, b.chunk.Bytes())
 	if b.sum != binary.LittleEndian.Uint32(head[4:]) {
 		b.chunk.Reset()
-		return errSum
+		return errChecksum
 	}
 	if n == 0 {
 		return io.EOF

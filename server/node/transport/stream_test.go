@@ -276,25 +276,25 @@ func FuzzFrames(f *testing.F) {
 	f.Add([]byte{0xff, 0xff, 0xff, 0x7f, 0, 0, 0, 0, 0, 0}, 100)
 	f.Fuzz(func(t *testing.T, b []byte, step int) {
 		step = max(1, min(step, 1<<16))
-		s := splitter{limit: 4 * promisedBytes}
+		s := splitter{limit: 4 * maxPreallocBytes}
 		var frames []Frame
 		var again []byte
 		for rest := b; len(rest) > 0; {
 			n := copy(s.room(), rest[:min(step, len(rest))])
-			s.took(n)
+			s.advance(n)
 			rest = rest[n:]
 			fs, _, err := s.split(nil, nil)
 			frames = append(frames, fs...)
 			if err != nil {
 				break
 			}
-			if len(s.chunk) > max(promisedBytes, chunkBytes+2*len(b)) {
+			if len(s.chunk) > max(maxPreallocBytes, chunkBytes+2*len(b)) {
 				t.Fatal("the memory is out of proportion")
 			}
 		}
 		for _, f := range frames { // all of them still as they were
 			var err error
-			if again, err = appendFrame(again, f.Kind, f.Group, text(f.Payload), 4*promisedBytes); err != nil {
+			if again, err = appendFrame(again, f.Kind, f.Group, text(f.Payload), 4*maxPreallocBytes); err != nil {
 				t.Fatal(err)
 			}
 		}

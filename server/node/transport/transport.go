@@ -79,8 +79,8 @@ const (
 	// bulkBytes is how much that was sent by SendBulk is written at a time: what Send
 	// brings meanwhile waits for a few milliseconds.
 	bulkBytes = 256 << 10
-	// farewell bounds how long a transport that is closed still writes what waits.
-	farewell = 100 * time.Millisecond
+	// drainTimeout bounds how long a transport that is closed still writes what waits.
+	drainTimeout = 100 * time.Millisecond
 )
 
 // DefaultRetry is how a peer is dialled again: after 20 ms first, since most
@@ -205,14 +205,14 @@ type Transport struct {
 
 	peers atomic.Pointer[map[process.ID]*peer] // replaced, never changed, under mu
 
-	mu       sync.Mutex
-	counters map[process.ID]*counters
-	conns    map[net.Conn]struct{}   // all that are open
-	inbound  map[process.ID]*inbound // the connection that a peer's frames come by
-	closings map[process.ID]string   // why the last connection that a peer made ended
-	accepted int
-	streams  int
-	closed   bool
+	mu           sync.Mutex
+	counters     map[process.ID]*counters
+	conns        map[net.Conn]struct{}   // all that are open
+	inbound      map[process.ID]*inbound // the connection that a peer's frames come by
+	closeReasons map[process.ID]string   // why the last connection that a peer made ended
+	accepted     int
+	streams      int
+	closed       bool
 }
 
 // counters outlive the connections that they count.
@@ -221,7 +221,7 @@ type counters struct {
 	rtt                                atomic.Int64
 	heard                              atomic.Pointer[time.Time] // see Peer.Heard
 	hint                               atomic.Pointer[error]     // see Peer.Hint
-	level                              atomic.Int32              // one more than Peer.Level
+	wireVersion                        atomic.Int32              // one more than Peer.Level
 	sent, sentBytes, dropped, connects atomic.Uint64
 	received, receivedBytes            atomic.Uint64
 }
@@ -237,10 +237,10 @@ func New(ln net.Listener, c Config) (*Transport, error) {
 	}
 	t := &Transport{
 		c: c, ln: ln,
-		counters: make(map[process.ID]*counters),
-		conns:    make(map[net.Conn]struct{}),
-		inbound:  make(map[process.ID]*inbound),
-		closings: make(map[process.ID]string),
+		counters:     make(map[process.ID]*counters),
+		conns:        make(map[net.Conn]struct{}),
+		inbound:      make(map[process.ID]*inbound),
+		closeReasons: make(map[process.ID]string),
 	}
 	t.ctx, t.end = context.WithCancel(context.Background())
 	t.peers.Store(&map[process.ID]*peer{})
@@ -339,7 +339,7 @@ func (t *Transport) Peers() []Peer {
 		c := t.counters[id]
 		p := Peer{
 			ID: id, Connected: c.connected.Load(), RTT: time.Duration(c.rtt.Load()),
-			Connects: c.connects.Load(), WireVersion: int(c.level.Load()) - 1,
+			Connects: c.connects.Load(), WireVersion: int(c.wireVersion.Load()) - 1,
 			Sent: c.sent.Load(), SentBytes: c.sentBytes.Load(), Dropped: c.dropped.Load(),
 			Received: c.received.Load(), ReceivedBytes: c.receivedBytes.Load(),
 		}
@@ -363,16 +363,16 @@ func (t *Transport) WireVersion(id process.ID) int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if c := t.counters[id]; c != nil {
-		return int(c.level.Load()) - 1
+		return int(c.wireVersion.Load()) - 1
 	}
 	return -1
 }
 
-// setLevel notes the level that a peer has said.
-func (t *Transport) setLevel(id process.ID, level uint8) {
+// setWireVersion notes the level that a peer has said.
+func (t *Transport) setWireVersion(id process.ID, wireVersion uint8) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.count(id).level.Store(int32(level) + 1)
+	t.count(id).wireVersion.Store(int32(wireVersion) + 1)
 }
 
 // count returns the counters of id. The caller holds mu.
@@ -398,7 +398,7 @@ func (t *Transport) Close() error {
 	t.end()
 	err := t.ln.Close()
 	t.mu.Unlock()
-	late, cancel := context.WithTimeout(context.Background(), farewell)
+	late, cancel := context.WithTimeout(context.Background(), drainTimeout)
 	defer cancel()
 	for _, p := range *t.peers.Load() {
 		select {

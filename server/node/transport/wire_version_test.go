@@ -59,8 +59,8 @@ func TestLevelZeroDials(t *testing.T) {
 	if !isPing(pong) || pingNumber(pong) != 3 {
 		t.Fatalf("%x answers ping 3", pong)
 	}
-	if level := levelOf(b, 1); level != 0 {
-		t.Errorf("level %d", level)
+	if wireVersion := levelOf(b, 1); wireVersion != 0 {
+		t.Errorf("level %d", wireVersion)
 	}
 }
 
@@ -72,8 +72,8 @@ func TestLevelZeroAccepts(t *testing.T) {
 	defer ln.Close()
 	a := start(t, 1, "127.0.0.1:0", levelOne)
 	a.Add(2, ln.Addr().String())
-	if level := levelOf(a, 2); level != -1 {
-		t.Errorf("level %d before they met", level)
+	if wireVersion := levelOf(a, 2); wireVersion != -1 {
+		t.Errorf("level %d before they met", wireVersion)
 	}
 	conn, err := ln.Accept()
 	must(t, err)
@@ -95,8 +95,8 @@ func TestLevelZeroAccepts(t *testing.T) {
 	if string(b) != string(want) {
 		t.Fatalf("got %q after the handshake", b)
 	}
-	if level := levelOf(a, 2); level != 0 {
-		t.Errorf("level %d", level)
+	if wireVersion := levelOf(a, 2); wireVersion != 0 {
+		t.Errorf("level %d", wireVersion)
 	}
 }
 

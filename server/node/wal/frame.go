@@ -50,21 +50,21 @@ func (h *header) put(b []byte) {
 	le.PutUint32(b[52:], crc32.Checksum(b[:52], castagnoli))
 }
 
-// A sight is what a place in a file looks like.
-type sight uint8
+// A headerStatus is what a place in a file looks like.
+type headerStatus uint8
 
 const (
-	nothing sight = iota // no header that holds: zeros, records, or damage
-	ours                 // a sound header of this log
-	foreign              // a sound header of another log
-	newer                // a header of a version that this program does not know
+	noHeader headerStatus = iota // no header that holds: zeros, records, or damage
+	ours                         // a sound header of this log
+	foreign                      // a sound header of another log
+	newer                        // a header of a version that this program does not know
 )
 
 // parseHeader reads the header at the start of b. Nonce 0 stands for any log.
-func parseHeader(b []byte, nonce uint64) (h header, s sight) {
+func parseHeader(b []byte, nonce uint64) (h header, s headerStatus) {
 	le := binary.LittleEndian
 	if len(b) < batchHeader || le.Uint32(b) != magic {
-		return header{}, nothing
+		return header{}, noHeader
 	}
 	h.nonce = le.Uint64(b[8:])
 	mine := nonce == 0 || h.nonce == nonce
@@ -72,10 +72,10 @@ func parseHeader(b []byte, nonce uint64) (h header, s sight) {
 		if mine { // else any record with the right bytes in it would count
 			return header{}, newer
 		}
-		return header{}, nothing
+		return header{}, noHeader
 	}
 	if le.Uint32(b[52:]) != crc32.Checksum(b[:52], castagnoli) {
-		return header{}, nothing
+		return header{}, noHeader
 	}
 	h.seq, h.lsn, h.floor = le.Uint64(b[16:]), le.Uint64(b[24:]), le.Uint64(b[32:])
 	h.length, h.count, h.sum = le.Uint32(b[40:]), le.Uint32(b[44:]), le.Uint32(b[48:])
@@ -151,21 +151,21 @@ func eachRecord(h *header, body []byte, f func(lsn uint64, r record) error) erro
 	return nil
 }
 
-// A pin is where the records that a group still needs begin.
-type pin struct {
+// A retentionPoint is where the records that a group still needs begin.
+type retentionPoint struct {
 	seq, lsn uint64
-	bytes    int64 // of the checkpoint there, 0 if it is none
-	mark     *pin  // the latest one that was not released
+	bytes    int64           // of the checkpoint there, 0 if it is none
+	mark     *retentionPoint // the latest one that was not released
 }
 
-// pins knows the pin of each group that has any record. What it says follows
+// retention knows the pin of each group that has any record. What it says follows
 // from the batches noted alone, so that a running log and a recovered one
 // agree.
-type pins map[uint32]pin
+type retention map[uint32]retentionPoint
 
 // note takes in a durable batch and reports whether older ones may have become
 // needless by it.
-func (p pins) note(h *header, body []byte) (moved bool, err error) {
+func (p retention) note(h *header, body []byte) (moved bool, err error) {
 	err = eachRecord(h, body, func(lsn uint64, r record) error {
 		at, known := p[r.group]
 		switch {
@@ -179,15 +179,15 @@ func (p pins) note(h *header, body []byte) (moved bool, err error) {
 			}
 		case r.kind == mark:
 			if !known {
-				at = pin{seq: h.seq, lsn: lsn}
+				at = retentionPoint{seq: h.seq, lsn: lsn}
 			}
-			at.mark = &pin{seq: h.seq, lsn: lsn, bytes: int64(len(r.body))}
+			at.mark = &retentionPoint{seq: h.seq, lsn: lsn, bytes: int64(len(r.body))}
 			p[r.group] = at
 		case r.kind == checkpoint:
-			p[r.group] = pin{seq: h.seq, lsn: lsn, bytes: int64(len(r.body))}
+			p[r.group] = retentionPoint{seq: h.seq, lsn: lsn, bytes: int64(len(r.body))}
 			moved = true
 		case !known:
-			p[r.group] = pin{seq: h.seq, lsn: lsn}
+			p[r.group] = retentionPoint{seq: h.seq, lsn: lsn}
 		}
 		return nil
 	})
@@ -196,7 +196,7 @@ func (p pins) note(h *header, body []byte) (moved bool, err error) {
 
 // before returns the groups whose records begin before a batch, and the bytes
 // of all groups' checkpoints.
-func (p pins) before(seq uint64) (groups []uint32, bytes int64) {
+func (p retention) before(seq uint64) (groups []uint32, bytes int64) {
 	for g, at := range p {
 		if at.seq < seq {
 			groups = append(groups, g)
@@ -209,8 +209,8 @@ func (p pins) before(seq uint64) (groups []uint32, bytes int64) {
 
 // oldest returns the group whose records begin first, and in which batch; ok
 // is false when no group has any.
-func (p pins) oldest() (group uint32, seq uint64, ok bool) {
-	least := pin{seq: ^uint64(0), lsn: ^uint64(0)}
+func (p retention) oldest() (group uint32, seq uint64, ok bool) {
+	least := retentionPoint{seq: ^uint64(0), lsn: ^uint64(0)}
 	for g, at := range p { // no two groups have one LSN, so the order is all one
 		if at.lsn < least.lsn {
 			group, least, ok = g, at, true

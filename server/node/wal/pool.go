@@ -33,9 +33,9 @@ func cutName(name, ext string) (n uint64, ok bool) {
 // write to them changes no metadata. That saves a small batch half of its time; a
 // large one it would cost twice its bytes, so large ones go to files with holes.
 type pool struct {
-	fs    FS
-	bytes int64 // of a file
-	most  int   // files kept
+	fs       FS
+	bytes    int64 // of a file
+	maxFiles int   // files kept
 
 	usedBytes atomic.Int64 // of the segment that is being written; see pause
 
@@ -71,13 +71,13 @@ func (p *pool) take(size int64, large bool) (string, error) {
 		}
 	}
 	if p.usedBytes.Store(0); !large {
-		p.ahead()
+		p.preallocate()
 	}
 	return name, nil
 }
 
-// ahead has a file made if none is left.
-func (p *pool) ahead() {
+// preallocate has a file made if none is left.
+func (p *pool) preallocate() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.filling || len(p.free) > 0 {
@@ -139,7 +139,7 @@ func (p *pool) create(size int64, holes bool) (name string, err error) {
 		}
 	}
 	err = f.Sync()
-	if err := closed(f, err); err != nil {
+	if err := closeFile(f, err); err != nil {
 		return "", fmt.Errorf("sync %s: %w", temp, err)
 	}
 	if err := p.fs.Rename(temp, name); err != nil {
@@ -172,20 +172,20 @@ func (p *pool) pause(f File, filledBytes int64, began time.Time) error {
 	return nil
 }
 
-// closed closes f and returns err, or else why f did not close.
-func closed(f File, err error) error {
+// closeFile closes f and returns err, or else why f did not close.
+func closeFile(f File, err error) error {
 	if e := f.Close(); err == nil {
 		err = e
 	}
 	return err
 }
 
-// give takes over a segment that is not needed any more. The directory is
+// recycle takes over a segment that is not needed any more. The directory is
 // synced each time, so that a crash never leaves an older segment than one
 // that is gone.
-func (p *pool) give(name string, size int64) error {
+func (p *pool) recycle(name string, size int64) error {
 	p.mu.Lock()
-	full := len(p.free) >= p.most
+	full := len(p.free) >= p.maxFiles
 	p.mu.Unlock()
 	if full || size != p.bytes {
 		if err := p.fs.Remove(name); err != nil {

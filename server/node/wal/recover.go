@@ -31,7 +31,7 @@ func Open(fs FS, o Options, replay func(group uint32, rec []byte) error) (*Log, 
 	}
 	l := &Log{
 		o: o, fs: fs, lock: lock, done: make(chan struct{}),
-		pool: pool{fs: fs, bytes: o.SegmentBytes, most: o.Spares},
+		pool: pool{fs: fs, bytes: o.SegmentBytes, maxFiles: o.Spares},
 	}
 	l.work.L, l.room.L, l.pool.idle.L = &l.mu, &l.mu, &l.pool.mu
 	if err := l.open(replay); err != nil {
@@ -51,7 +51,7 @@ func (l *Log) open(replay func(group uint32, rec []byte) error) error {
 	if err != nil {
 		return err
 	}
-	r := reader{fs: l.fs, segs: l.segs, pins: pins{}}
+	r := reader{fs: l.fs, segs: l.segs, pins: retention{}}
 	if err := r.scan(); err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (l *Log) list() (rest []string, err error) {
 // first to change anything on disk.
 func (l *Log) adopt(r *reader, rest []string) error {
 	for _, name := range rest {
-		keep := len(l.pool.free) < l.pool.most && r.next > 1 && l.reusable(name)
+		keep := len(l.pool.free) < l.pool.maxFiles && r.next > 1 && l.reusable(name)
 		if keep {
 			l.pool.free = append(l.pool.free, name)
 		} else if err := l.fs.Remove(name); err != nil {
@@ -116,13 +116,13 @@ func (l *Log) adopt(r *reader, rest []string) error {
 		return fmt.Errorf("open %s: %w", l.last().name, err)
 	}
 	l.active = f
-	if err := r.mend(f); err != nil {
+	if err := r.repairTail(f); err != nil {
 		return fmt.Errorf("mend %s: %w", l.last().name, err)
 	}
 	if err := l.fs.Sync(); err != nil { // a crash may have come between a rename and its sync
 		return fmt.Errorf("sync the directory: %w", err)
 	}
-	l.pool.ahead()
+	l.pool.preallocate()
 	return nil
 }
 
@@ -136,14 +136,14 @@ func (l *Log) reusable(name string) bool {
 		return false
 	}
 	size, err := f.Size()
-	return closed(f, err) == nil && size == l.o.SegmentBytes
+	return closeFile(f, err) == nil && size == l.o.SegmentBytes
 }
 
 // A reader finds out what a log holds, and whether it holds all it should.
 type reader struct {
 	fs   FS
 	segs []segment
-	pins pins
+	pins retention
 
 	nonce uint64 // of the log; 0 as long as no batch has told it
 	next  uint64 // sequence number of the batch that is looked for
@@ -197,7 +197,7 @@ func (r *reader) scanSegment(s *segment) (err error) {
 	if err != nil {
 		return fmt.Errorf("open %s: %w", s.name, err)
 	}
-	defer func() { err = closed(f, err) }()
+	defer func() { err = closeFile(f, err) }()
 	if s.size, err = f.Size(); err != nil {
 		return fmt.Errorf("stat %s: %w", s.name, err)
 	}
@@ -264,7 +264,7 @@ func (r *reader) tail(s *segment) (err error) {
 	if err != nil {
 		return fmt.Errorf("open %s: %w", s.name, err)
 	}
-	defer func() { err = closed(f, err) }()
+	defer func() { err = closeFile(f, err) }()
 	var chunk [256 * sector]byte
 	for off := s.end; off < s.size; {
 		n, err := f.ReadAt(chunk[:min(int64(len(chunk)), s.size-off)], off)
@@ -286,9 +286,9 @@ func (r *reader) tail(s *segment) (err error) {
 	return nil
 }
 
-// mend makes the last segment durable as it was read, and takes away what is
+// repairTail makes the last segment durable as it was read, and takes away what is
 // left of a batch that was torn.
-func (r *reader) mend(f File) error {
+func (r *reader) repairTail(f File) error {
 	s := &r.segs[len(r.segs)-1]
 	if r.lastIn {
 		// A sync that failed, or never came, may have left the batch in a cache
@@ -339,7 +339,7 @@ func (r *reader) replaySegment(s *segment, each func(group uint32, rec []byte) e
 	if err != nil {
 		return fmt.Errorf("open %s: %w", s.name, err)
 	}
-	defer func() { err = closed(f, err) }()
+	defer func() { err = closeFile(f, err) }()
 	for off := int64(0); off < s.end; r.next++ {
 		h, body, err := r.batch(f, s, off)
 		if err != nil {

@@ -199,7 +199,7 @@ type Log struct {
 	nonce  uint64
 	seq    uint64 // of the last batch
 	floor  uint64 // no batch below is needed
-	pins   pins
+	pins   retention
 	segs   []segment // oldest first; the last is written to
 	active File      // of the last segment
 }
@@ -213,8 +213,8 @@ type segment struct {
 }
 
 var (
-	errClosed = errors.New("the log is closed")
-	errRoom   = fmt.Errorf("the record is larger than %d bytes", MaxRecordBytes)
+	errClosed   = errors.New("the log is closed")
+	errTooLarge = fmt.Errorf("the record is larger than %d bytes", MaxRecordBytes)
 )
 
 // Append buffers m as a record of group and returns its LSN, which is the
@@ -269,7 +269,7 @@ func (l *Log) add(group uint32, kind byte, m encoding.BinaryAppender) uint64 {
 	b, err := m.AppendBinary(b)
 	n := len(b) - start - recordHeader
 	if err == nil && n > MaxRecordBytes {
-		err = errRoom
+		err = errTooLarge
 	}
 	if err != nil {
 		// A hole in a group's records must never look like a log without one.

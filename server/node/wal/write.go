@@ -20,7 +20,7 @@ func (l *Log) run() {
 		}
 		if err == nil {
 			err = l.write(&h, frame)
-			for full(err) && l.awaitRoom() {
+			for full(err) && l.awaitSpace() {
 				err = l.write(&h, frame)
 			}
 		}
@@ -29,7 +29,7 @@ func (l *Log) run() {
 		}
 		if err == nil {
 			l.o.Durable(h.lsn + uint64(h.count) - 1)
-			err = l.settle(&h, frame)
+			err = l.releaseSegments(&h, frame)
 		}
 		if err != nil {
 			l.fail(err)
@@ -63,22 +63,22 @@ func (l *Log) next() (h header, frame []byte, err error) {
 	return h, frame, nil
 }
 
-// roomInterval is how often a batch is tried again for which a full disk has no room.
-const roomInterval = 100 * time.Millisecond
+// spaceRetryInterval is how often a batch is tried again for which a full disk has no room.
+const spaceRetryInterval = 100 * time.Millisecond
 
 // full reports whether a write failed because there is no room for it.
 func full(err error) bool { return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) }
 
-// awaitRoom waits a little for others to make room on the disk. It returns false when so much is
+// awaitSpace waits a little for others to make room on the disk. It returns false when so much is
 // buffered that Append would wait too, or the log is to close: then the log fails.
-func (l *Log) awaitRoom() bool {
+func (l *Log) awaitSpace() bool {
 	l.mu.Lock()
-	patient := !l.closing && len(l.buf) < l.o.BufferBytes
+	canWait := !l.closing && len(l.buf) < l.o.BufferBytes
 	l.mu.Unlock()
-	if patient {
-		time.Sleep(roomInterval)
+	if canWait {
+		time.Sleep(spaceRetryInterval)
 	}
-	return patient
+	return canWait
 }
 
 // write writes one batch. If there was no room, it may be called again.
@@ -169,11 +169,11 @@ func (l *Log) large(seq uint64) bool {
 	return s.end >= largeBatch*int64(seq-s.first)
 }
 
-// settle draws the consequences of a durable batch: which segments may go, and
+// releaseSegments draws the consequences of a durable batch: which segments may go, and
 // which may be said to be needless in the next one.
-func (l *Log) settle(h *header, frame []byte) error {
+func (l *Log) releaseSegments(h *header, frame []byte) error {
 	for len(l.segs) > 1 && l.segs[1].first <= h.floor {
-		if err := l.pool.give(l.segs[0].name, l.segs[0].size); err != nil {
+		if err := l.pool.recycle(l.segs[0].name, l.segs[0].size); err != nil {
 			return err
 		}
 		l.segs = append(l.segs[:0], l.segs[1:]...)
@@ -186,7 +186,7 @@ func (l *Log) settle(h *header, frame []byte) error {
 		l.floor = l.needed()
 	}
 	if n := len(l.segs); n > crowdedSegments && l.segs[n-1].first == h.seq {
-		l.crowd()
+		l.reportCrowded()
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -204,8 +204,8 @@ func (l *Log) settle(h *header, frame []byte) error {
 	return nil
 }
 
-// crowd tells who keeps the oldest segment, if the log is crowded.
-func (l *Log) crowd() {
+// reportCrowded tells who keeps the oldest segment, if the log is crowded.
+func (l *Log) reportCrowded() {
 	var bytes int64
 	for i := range l.segs {
 		bytes += l.segs[i].size
