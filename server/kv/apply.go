@@ -17,39 +17,36 @@ import (
 	"althing/server/telemetry"
 )
 
-// assert stops the replica when a rule of the house is broken: it must not go
-// on to apply what others would not.
+// assert stops the replica on a broken invariant, before it can diverge from the others.
 func assert(cond bool, why string) {
 	if !cond {
 		panic("kv: " + why)
 	}
 }
 
-// must stops the replica when its disk fails: it cannot apply what was decided.
+// must stops the replica on a disk failure, because it cannot skip a committed entry.
 func must(err error) {
 	if err != nil {
 		panic(fmt.Errorf("kv: apply: %w", err))
 	}
 }
 
-// panicIfNewer stops the replica at a command of a newer release. Newer members apply it, so this one would
-// have other data than they, and not know it.
+// panicIfNewer stops the replica at a command from a newer release. Newer members apply it, so this one would silently
+// diverge.
 func panicIfNewer(err error) {
 	if errors.Is(err, ErrNewer) {
 		panic(err)
 	}
 }
 
-// A resultSlot is the result of one entry, with room for the reply most have.
+// A resultSlot is the result of one entry, with inline space for the most common reply.
 type resultSlot struct {
 	Result
 	put PutReply
 }
 
-// Apply implements process.Machine: each result is a *Result. All that es
-// change becomes durable together or not at all, with the place of the last of
-// them in the log: so a replica that crashes goes on where it was. It panics if
-// the disk fails: a replica that cannot apply what was decided must stop.
+// Apply implements process.Machine. Each result is a *Result. Changes are written atomically with the index of their
+// last entry, so a replica resumes at the right place after a crash. Apply panics if the disk fails.
 func (s *Store) Apply(es []process.Entry, result func(i int, r any)) {
 	for done := 0; done < len(es); {
 		rest := es[done:]
@@ -105,34 +102,34 @@ func (s *Store) apply(es []process.Entry, first int, result func(i int, r any)) 
 	return len(slots)
 }
 
-// A applyBatch applies the entries of one batch.
+// An applyBatch applies a run of entries in one write to the storage engine.
 type applyBatch struct {
 	s          *Store
-	b          *pebble.Batch // what they change; to be read only by through
-	engine     *engine.State // the store without it
+	b          *pebble.Batch // their changes; read it only through reader
+	engine     *engine.State // the state before the batch
 	recent     *recentVersions
 	flushed    *atomic.Uint64  // see published
-	keyReader  *keyMetaReader  // over before; nil until needed
-	rest       []process.Entry // this entry and the later ones, until their heads are read ahead
-	prefetched bool            // they were
+	keyReader  *keyMetaReader  // nil until needed
+	rest       []process.Entry // this and the later entries, until their keys are prefetched
+	prefetched bool            // rest has been prefetched
 
-	revisions     *pebble.Batch   // the event log's records, for b: the engine is faster with ascending keys together
-	eventRecord   []byte          // the event log's record of the revision in the making
+	revisions     *pebble.Batch   // event log records, kept apart because sorted runs are faster
+	eventRecord   []byte          // the event log record of the open revision
 	events        []Event         // the same, for watchers
 	size          int             // of events
-	changes       []Change        // the revisions made
-	dirtySessions map[uint64]bool // whose sessions have changed
+	changes       []Change        // the finished revisions
+	dirtySessions map[uint64]bool // by client ID
 	index         uint64          // of the entry
-	proposer      process.ID      // who signed for it
+	proposer      process.ID      // the member that signed the entry
 
 	replies replyBudget
 
 	signer  signing.Public // the client of the command, if it has signed
 	signed  []commandID    // of the commands that clients signed
-	results []*Result      // theirs
+	results []*Result      // their results
 
 	key, value []byte // scratch
-	write      Write  // likewise, with its command
+	write      Write  // scratch, with writePut
 	writePut   Put
 
 	stats telemetry.Batch
@@ -143,7 +140,7 @@ func (w *applyBatch) entry(e *process.Entry, r *resultSlot) {
 	m := &w.s.meta
 	assert(e.Index == m.state.Index+1, "entries must follow one another")
 	if !w.b.Empty() && deletesRange(&e.Req) {
-		w.restart() // a range is read through the batch, unless that is empty: then much faster
+		w.restart() // Scanning is much faster with an empty batch.
 	}
 	m.state.Index, m.state.Epoch, w.index = e.Index, e.Epoch, e.Index
 	w.proposer, w.replies.entry = e.By, 0
@@ -167,8 +164,8 @@ func (w *applyBatch) entry(e *process.Entry, r *resultSlot) {
 	r.Index, r.Revision = e.Index, m.rev
 }
 
-// deduplicate makes sure that a request of a session is applied once. What a client
-// is told of a mistake counts as the result: a retry does not try again.
+// deduplicate ensures that a request of a session is applied once. An error also counts as its result, so a retry does
+// not execute it again.
 func (w *applyBatch) deduplicate(r *process.Request) error {
 	if r.Client == 0 {
 		return nil
@@ -179,8 +176,7 @@ func (w *applyBatch) deduplicate(r *process.Request) error {
 	case session.Expired:
 		return ErrExpired
 	}
-	// Nobody needs results of old requests: the replica that proposed one
-	// applies it too, and has its result at first hand.
+	// The result is not stored, because the proposing replica applies the entry itself.
 	w.s.sessions.Done(r, nil)
 	w.markSessionDirty(r.Client)
 	return nil
@@ -193,8 +189,8 @@ func (w *applyBatch) markSessionDirty(client uint64) {
 	w.dirtySessions[client] = true
 }
 
-// onMembers applies a Members entry. The group holds whatever else is wrong: the
-// protocol has decided on it.
+// onMembers applies a Members entry. The new configuration takes effect even if the rest is invalid, because the
+// protocol has already committed it.
 func (w *applyBatch) onMembers(r *process.Request) error {
 	g, c, err := DecodeMembers(r.Cmd)
 	assert(g.Valid(), "a Members entry must begin with a group")
@@ -242,7 +238,7 @@ func (w *applyBatch) command(cmd []byte, r *resultSlot) (Reply, error) {
 	return reply, err
 }
 
-// opOf returns what a command counts as; false if its duration is of no interest.
+// opOf returns the metrics label of a command, or false if it is not measured.
 func opOf(c Command) (op telemetry.Op, ok bool) {
 	switch c.(type) {
 	case *Put:
@@ -267,7 +263,7 @@ func opOf(c Command) (op telemetry.Op, ok bool) {
 	return 0, false
 }
 
-// do does a command that is valid and allowed.
+// do executes a command that has been validated and authorized.
 func (w *applyBatch) do(c Command, r *resultSlot) (Reply, error) {
 	switch c.(type) {
 	case Op, *Compact, *Raise, *Batch:
@@ -316,7 +312,7 @@ func (w *applyBatch) do(c Command, r *resultSlot) (Reply, error) {
 	return w.onLeaseCommand(c)
 }
 
-// onRange does a Range, which changes nothing but may be in a log all the same.
+// onRange executes a Range, which can be in the log although it changes nothing.
 func (w *applyBatch) onRange(c *Range) (Reply, error) {
 	w.stats.Ranges++
 	if _, err := w.at(c.Revision); err != nil {
@@ -328,8 +324,8 @@ func (w *applyBatch) onRange(c *Range) (Reply, error) {
 	return w.replies.end(w.read(c), ErrReplyTooLarge)
 }
 
-// read does a Range whose revision exists. One key comes from memory if it is there: a transaction of Kubernetes reads
-// the key whose comparison has failed.
+// read executes a Range at an existing revision. A single key comes from the cache if possible, because a Kubernetes
+// transaction reads the key whose comparison failed.
 func (w *applyBatch) read(c *Range) *RangeReply {
 	if w.replies.exceeded() {
 		return new(RangeReply)
@@ -351,19 +347,18 @@ func (w *applyBatch) read(c *Range) *RangeReply {
 	return reply
 }
 
-// at returns the revision that an operation means by rev.
+// at resolves the revision that an operation asks for.
 func (w *applyBatch) at(rev int64) (int64, error) {
 	return (&view{rev: w.rev(), compacted: w.s.meta.compacted}).at(rev)
 }
 
-// view is the store as the operation at hand sees it: with all before it in
-// the same transaction.
+// view returns the store as the current operation sees it, including the earlier operations of its transaction.
 func (w *applyBatch) view() *view {
 	return &view{r: w.reader(), rev: w.rev(), compacted: w.s.meta.compacted}
 }
 
-// reader returns the batch for reading: it is over the store. Most batches are
-// never read, and need no index.
+// reader returns a reader of the store with the batch applied. The batch is indexed lazily, because most batches are
+// never read.
 func (w *applyBatch) reader() pebble.Reader {
 	w.flushEventLog()
 	if !w.b.Indexed() {
@@ -375,8 +370,7 @@ func (w *applyBatch) reader() pebble.Reader {
 	return w.b
 }
 
-// rev is the revision in the making if anything was changed in it, or else the
-// current one.
+// rev returns the open revision if it has changes, and otherwise the current one.
 func (w *applyBatch) rev() int64 {
 	if len(w.events) > 0 {
 		return w.s.meta.rev + 1
@@ -384,7 +378,7 @@ func (w *applyBatch) rev() int64 {
 	return w.s.meta.rev
 }
 
-// finishRevision ends the revision in the making, if anything was changed in it.
+// finishRevision closes the open revision, if it has changes.
 func (w *applyBatch) finishRevision() {
 	if len(w.events) == 0 {
 		return
@@ -396,7 +390,7 @@ func (w *applyBatch) finishRevision() {
 	k := eventKey(rev)
 	must(w.revisions.Set(k, w.eventRecord, nil))
 	w.s.recordHash.insert(k, w.eventRecord)
-	for i := range w.events { // nobody believes it until the revision is published
+	for i := range w.events { // Readers ignore these versions until the revision is published.
 		if kv := &w.events[i].KV; len(w.events) <= manyKeys || w.recent.has(kv.Key) {
 			w.recent.put(kv)
 		}
@@ -426,9 +420,8 @@ func deletesRange(r *process.Request) bool {
 	return len(d.Bytes()) > 0
 }
 
-// restart writes the batch and begins another, with the state as the entries so far
-// have left it: a crash between the two leaves that state. So it is called between two entries, or when
-// an entry has done all that it does.
+// restart commits the batch and starts a new one. A crash can preserve the state at this point, so it may only be
+// called between entries, or after an entry has made all its changes.
 func (w *applyBatch) restart() {
 	w.commit()
 	w.b, w.keyReader, w.dirtySessions = w.engine.Lagging().NewBatch(), nil, nil
@@ -457,11 +450,11 @@ func (w *applyBatch) commit() {
 	must(w.engine.Defer(w.b))
 	must(w.b.Close())
 	if w.s.keyCache.rotate(w.index) {
-		w.engine.DB() // lookup finds there what the heads have forgotten
+		w.engine.DB() // lookup must find the evicted keys in the engine.
 	}
 }
 
-// onCompact sets the watermark. What it gives up is removed later, unseen.
+// onCompact sets the compaction revision. The sweeper removes the obsolete versions later.
 func (w *applyBatch) onCompact(c *Compact) error {
 	m := &w.s.meta
 	switch {

@@ -23,7 +23,7 @@ func (w *applyBatch) onPut(c *Put, r *resultSlot) (Reply, error) {
 	return &r.put, nil
 }
 
-// checkAlarms refuses what would need more space, while an alarm is raised.
+// checkAlarms refuses an operation that needs more space while an alarm is raised.
 func (w *applyBatch) checkAlarms() error {
 	if len(w.s.meta.alarms) == 0 {
 		return nil
@@ -37,7 +37,7 @@ func (w *applyBatch) checkAlarms() error {
 	return nil
 }
 
-// checkPut tells whether c is possible, before anything is changed.
+// checkPut returns the error that a put would fail with, without changing anything.
 func (w *applyBatch) checkPut(c *Put) error {
 	if c.Lease != 0 {
 		if _, ok := w.s.leases[c.Lease]; !ok {
@@ -75,8 +75,8 @@ func (w *applyBatch) put(c *Put, reply *PutReply) {
 	w.set(&kv, h)
 }
 
-// manyKeys is when a deletion is large: then what is in memory of its keys is not
-// brought up to date key by key, and the batch ends with it.
+// manyKeys is the size from which a deletion is large. It then evicts its keys from the caches instead of updating
+// them, and ends the batch.
 const manyKeys = 4096
 
 // onDeleteRange does a deletion that is a command of its own.
@@ -136,7 +136,7 @@ func (w *applyBatch) addPrevious(reply *DeleteReply, key []byte, h *keyMetadata)
 	}
 }
 
-// existingKey is a key that exists.
+// An existingKey is a key with the metadata of its current version.
 type existingKey struct {
 	key []byte
 	keyMetadata
@@ -168,8 +168,8 @@ func (w *applyBatch) existing(key, end []byte) (all []existingKey) {
 	return all
 }
 
-// onTxn makes all choices, checks all that is chosen, and only then changes
-// anything: so that what fails changes nothing.
+// onTxn evaluates all comparisons and checks all chosen operations before it changes anything, so a failed transaction
+// has no effect.
 func (w *applyBatch) onTxn(t *Txn) (Reply, error) {
 	if t.Puts() {
 		if err := w.checkAlarms(); err != nil {
@@ -194,8 +194,8 @@ func (w *applyBatch) onTxn(t *Txn) (Reply, error) {
 	return w.replies.end(reply, ErrReplyDropped)
 }
 
-// holds reports whether c holds of the store. The numbers of one key come from its head, which the put that usually
-// follows needs anyway: so the transactions of Kubernetes need no iterator, and no index of the batch.
+// holds evaluates a comparison. For a single key it uses the cached metadata, which the put that usually follows needs
+// anyway. So Kubernetes transactions need neither an iterator nor an indexed batch.
 func (w *applyBatch) holds(c *Compare) (bool, error) {
 	if len(c.End) > 0 || c.Target == CompareValue {
 		return w.view().holds(c)
@@ -293,7 +293,8 @@ func (w *applyBatch) onRenew(c *LeaseRenew) (Reply, error) {
 	return &LeaseReply{ID: l.ID, TTL: l.TTL}, nil
 }
 
-// onExpiryVote counts the members that say that leases have run out. One that was renewed since does not know.
+// onExpiryVote records a member's vote that leases have expired, and revokes those with f+1 votes. A vote from before a
+// renewal is ignored.
 func (w *applyBatch) onExpiryVote(c *LeaseExpire) error {
 	for i := range c.Leases {
 		l, ok := w.s.leases[c.Leases[i].ID]
@@ -312,15 +313,15 @@ func (w *applyBatch) onExpiryVote(c *LeaseExpire) error {
 
 func (w *applyBatch) onPromote() {
 	if w.s.opts.Byzantine {
-		return // all judge
+		return // Every member tracks the deadlines.
 	}
 	w.s.meta.leaderEpoch, w.s.meta.seq = w.index, 0
 	w.s.lessor.Begin(w.index)
 	w.s.stepResults.rotate()
 }
 
-// revoke ends a lease, if granted is not nil only the life of it that began
-// there, and deletes its keys in one revision. It returns whether it did.
+// revoke ends a lease and deletes its keys in one revision. If granted is not nil, the lease must have been granted at
+// that index. It reports whether the lease was revoked.
 func (w *applyBatch) revoke(id int64, granted *uint64) bool {
 	l, ok := w.s.leases[id]
 	if !ok || granted != nil && l.Granted != *granted {
@@ -334,10 +335,10 @@ func (w *applyBatch) revoke(id int64, granted *uint64) bool {
 	return true
 }
 
-// dropLease removes a lease, and deletes its keys in the revision in the making.
+// dropLease removes a lease, and deletes its keys in the open revision.
 func (w *applyBatch) dropLease(id int64) {
 	var keys [][]byte
-	if p := w.s.meta.desc; p == nil || !p.Span.Empty() { // the home group has no keys
+	if p := w.s.meta.desc; p == nil || !p.Span.Empty() { // the meta group has no keys
 		var err error
 		keys, err = attached(w.reader(), id)
 		must(err)

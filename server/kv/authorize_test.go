@@ -92,7 +92,7 @@ func TestPermitted(t *testing.T) {
 	r.ok(put("b", "free"), old)
 }
 
-// TestAccessLasts: users and roles are there after a start, in an image, and in a backup without the secret.
+// TestAccessLasts: users and roles are there after a start, in a snapshot, and in a backup without the secret.
 func TestAccessLasts(t *testing.T) {
 	fs := vfs.NewMem()
 	r := openRig(t, fs)

@@ -12,9 +12,8 @@ import (
 	"althing/server/kv/auth"
 )
 
-// A Backup is what an operator keeps of a store: all that clients can ask it for, as of
-// one moment. It has nothing of the log, of sessions, or of the reign over leases: a
-// cluster that begins with it has its own.
+// A Backup is what an operator keeps of a store: all that clients can ask it for, as of one moment. It has nothing of
+// the log, of sessions, or of the leader epoch over leases: a cluster that begins with it has its own.
 type Backup struct {
 	Revision  int64
 	Compacted int64 // 0: never
@@ -30,7 +29,7 @@ type Backup struct {
 	Index, Epoch uint64
 
 	// Keys, if it is set, stands for the history: it calls its argument with each key as of Revision, at which the
-	// backup is compacted. So a cluster of ranges makes a backup of its home group into one of all keys.
+	// backup is compacted. So a sharded cluster makes a backup of its meta group into one of all keys.
 	Keys func(func(*KeyValue) error) error
 
 	snapshot  *storeSnapshot
@@ -63,10 +62,9 @@ func (s *Store) Backup() (*Backup, error) {
 // Close releases what the backup reads.
 func (b *Backup) Close() error { return b.snapshot.Close() }
 
-// Changes calls f with all that the last compaction left, in the order in which it was
-// made: of each key the version that the compaction found in force, and all later
-// changes. That takes a sort: what does not fit in memory goes to a temporary file in
-// dir.
+// Changes calls f with all that the last compaction left, in the order in which it was made: of each key the version
+// that the compaction found in effect, and all later changes. That takes a sort: what does not fit in memory goes to a
+// temporary file in dir.
 func (b *Backup) Changes(ctx context.Context, dir string, f func(*Change) error) (err error) {
 	s := &sorter{dir: dir, maxBytes: b.sortBytes}
 	defer func() { err = errors.Join(err, s.close()) }()

@@ -13,7 +13,7 @@ import (
 // needs one of these:
 //
 //   - the signature of the password key of a user with the role root: see auth.User.PasswordKey
-//   - the signature of a client for which f+1 members vouch as such a user
+//   - the signature of a client for which f+1 members attest such a user
 //   - the same As from f+1 members, each of which has authenticated the user by other means than a password
 
 // ErrUnconfirmed says that a change of users and roles has been recorded, and waits for more members to submit it.
@@ -24,7 +24,7 @@ var ErrUnconfirmed = errors.New("without a password, a change of users or roles 
 // maxSecretBytes bounds the secret of tokens, which any member may set and every batch rewrites.
 const maxSecretBytes = 64
 
-// confirm counts a member's word that a user asks for a change, and returns nil once f+1 members have given it.
+// confirm records a member's attestation that a user requests a change, and returns nil once f+1 members have made it.
 func (w *applyBatch) confirm(c *As) error {
 	m := &w.s.meta
 	// The revision voids a vote as soon as any other change is made.

@@ -12,8 +12,8 @@ import (
 	"althing/server/kv/auth"
 )
 
-// A AuthAttestation is the word of a member that a client, which signs its commands, is a user: it was shown the
-// password. It counts when more members say so than may lie.
+// An AuthAttestation is a member's statement that a signing client has authenticated as a user. It takes effect once
+// f+1 members have made it.
 type AuthAttestation struct {
 	Client signing.Public
 	Who    auth.Identity
@@ -28,10 +28,10 @@ func cutAuthAttestation(d *wire.Decoder) *AuthAttestation {
 	return &AuthAttestation{Client: cutPublic(d), Who: auth.Identity{User: string(d.Bytes()), Revision: d.Uint()}}
 }
 
-// A attestations is what members say of one client.
+// attestations holds what the members have attested about one client.
 type attestations struct {
-	used     uint64        // index of the last entry with a word about it
-	byMember []attestation // the last word of each member
+	used     uint64        // index of the last entry that attested it
+	byMember []attestation // the latest of each member
 }
 
 type attestation struct {
@@ -40,13 +40,13 @@ type attestation struct {
 }
 
 const (
-	// maxAttestedClients bounds the clients that members vouch for.
+	// maxAttestedClients bounds the clients that have attestations.
 	maxAttestedClients = 4096
-	// maxUnknownName bounds the name in a vouch, unless a user has it.
+	// maxUnknownName bounds the name in an attestation, unless a user has that name.
 	maxUnknownName = 256
 )
 
-// identity returns who a client is, as more members say than may lie; nobody if they do not.
+// identity returns the user that f+1 members attest, or the zero Identity.
 func (v *attestations) identity(m *meta) auth.Identity {
 	if v == nil {
 		return auth.Identity{}
@@ -113,11 +113,11 @@ func (w *applyBatch) oversized(x attestation) bool {
 	return len(x.who.User) > maxUnknownName && w.s.meta.access.User(x.who.User) == nil
 }
 
-// isOwn reports whether a word is of the member that submitted the entry.
+// isOwn reports whether an attestation is by the member that submitted the entry.
 func (w *applyBatch) isOwn(x attestation) bool { return x.by == w.proposer }
 
-// withdrawOldest removes the oldest word of the member that has the most. So each of n members keeps its latest
-// maxStandings/n, whatever the others add.
+// withdrawOldest removes the oldest attestation of the member that has the most. So each of n members keeps its latest
+// maxAttestedClients/n, whatever the others add.
 func (w *applyBatch) withdrawOldest() {
 	shares := w.s.attestationShares
 	limit := slices.MaxFunc(slices.Collect(maps.Keys(shares)), func(a, b process.ID) int {
@@ -134,7 +134,7 @@ func (w *applyBatch) withdrawOldest() {
 	w.setAttestations(client, oldest.without(its))
 }
 
-// attestV0 applies a vouch as release 0.2 does, evicting unproven standings first, and counts the version ballot.
+// attestV0 applies an attestation as release 0.2 does, evicting unproven clients first, and counts the version ballot.
 func (w *applyBatch) attestV0(c *AuthAttestation) {
 	w.addAttestation(c)
 	if all := w.s.attestations; len(all) > w.s.limits.attestations {
@@ -148,7 +148,7 @@ func (w *applyBatch) attestV0(c *AuthAttestation) {
 	}
 }
 
-// without returns a copy that lacks some words.
+// without returns a copy without some attestations.
 func (v *attestations) without(drop func(attestation) bool) *attestations {
 	if v == nil {
 		return new(attestations)
@@ -156,14 +156,14 @@ func (v *attestations) without(drop func(attestation) bool) *attestations {
 	return &attestations{used: v.used, byMember: slices.DeleteFunc(slices.Clone(v.byMember), drop)}
 }
 
-// addAttestation replaces what the member that submitted the entry has said of a client.
+// addAttestation replaces the submitting member's attestation of a client.
 func (w *applyBatch) addAttestation(c *AuthAttestation) {
 	next := w.s.attestations[c.Client].without(w.isOwn)
 	next.used, next.byMember = w.index, append(next.byMember, attestation{w.proposer, c.Who})
 	w.setAttestations(c.Client, next)
 }
 
-// setAttestations replaces the standing of a client. Nil, or one without words, removes it.
+// setAttestations replaces the attestations of a client. Nil or an empty set removes them.
 func (w *applyBatch) setAttestations(client signing.Public, v *attestations) {
 	w.s.countAttestations(client, -1)
 	if v == nil || len(v.byMember) == 0 {

@@ -9,9 +9,9 @@ import (
 	"althing/server/kv/auth"
 )
 
-// A ballot holds the latest vote of each member on one question. It is the standing of a reserved client key, and a
-// vote is a Vouch for that key. Release 0.2 stores such an entry as this release does and takes no action on it, so
-// members can vote while some of them run 0.2.
+// A ballot holds the latest vote of each member on one question. It is stored as the attestations of a reserved client
+// key, and a vote is an AuthAttestation for that key. Release 0.2 stores such an entry as this release does and takes
+// no action on it, so members can vote while some of them run 0.2.
 //
 // The reserved keys are not points of the curve. No client can prove that it has one, and so no client can make a
 // member of any release vote.
@@ -28,8 +28,8 @@ const maxVoteBytes = 32
 
 func isBallot(k signing.Public) bool { return slices.Contains(ballots, k) }
 
-// vote returns the command that casts a number in a ballot. The name makes a ballot with f+1 votes one of the last
-// standings that cluster version 0 evicts.
+// vote returns the command that casts a number in a ballot. The user name makes a ballot with f+1 votes one of the last
+// clients that cluster version 0 evicts.
 func vote(ballot signing.Public, number uint64) *AuthAttestation {
 	return &AuthAttestation{Client: ballot, Who: auth.Identity{User: "vote", Revision: number}}
 }

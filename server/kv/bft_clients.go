@@ -14,12 +14,12 @@ type clientTables struct {
 	attestations map[signing.Public]*attestations // which users they are
 	limits       clientLimits
 
-	// How many signers, and how many words in standings, count towards each member. They are derived from the tables,
-	// and exact from cluster version 1 on.
+	// The number of signers and attestations that count towards each member. They are derived from the tables, and
+	// exact from cluster version 1 on.
 	signerShares, attestationShares map[process.ID]int
 }
 
-// clientLimits are maxSigners and maxStandings. Tests lower them.
+// clientLimits are maxSigners and maxAttestedClients. Tests lower them.
 type clientLimits struct{ signers, attestations int }
 
 func (t *clientTables) installClients(in *loadedState) {
@@ -46,7 +46,7 @@ func (t *clientTables) countSigner(k signing.Public, sign int) {
 	}
 }
 
-// countAttestations is countSigner for the words of a standing.
+// countAttestations is countSigner for the attestations of a client.
 func (t *clientTables) countAttestations(k signing.Public, sign int) {
 	if v := t.attestations[k]; v != nil && !isBallot(k) {
 		for _, w := range v.byMember {
@@ -55,7 +55,7 @@ func (t *clientTables) countAttestations(k signing.Public, sign int) {
 	}
 }
 
-// attestedClients returns how many standings are not ballots.
+// attestedClients returns the number of clients with attestations, not counting ballots.
 func (t *clientTables) attestedClients() int {
 	n := len(t.attestations)
 	for _, k := range ballots {

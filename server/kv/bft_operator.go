@@ -10,8 +10,8 @@ import (
 	"althing/process"
 )
 
-// Where members may lie, a change of the group needs the signature of an operator: a single member could
-// otherwise leave out the honest ones.
+// In a Byzantine fault-tolerant group, a membership change needs an operator's signature. Otherwise a single member
+// could remove the honest ones.
 
 // SignMembers returns the Cmd of a Members request that an operator has signed. The Outgoing of g are the
 // voters that are to be changed, so it changes no other group.

@@ -8,20 +8,21 @@ import (
 	"althing/internal/signing"
 )
 
-// A commandID is a client with the number of a command.
+// A commandID identifies a signed command by its client and number.
 type commandID struct {
 	client signing.Public
 	number uint64
 }
 
-// signedResults are the results of signed commands, for those who ask for them here: whoever submitted them.
+// signedResults holds the results of recent signed commands, so that a client can ask any member for them, whichever
+// member submitted the command.
 type signedResults struct {
 	mu        sync.Mutex
 	recent    [2]map[commandID]*Result // the newer half, and the older
 	bytes     int64                    // of the newer half, about
 	waiting   map[commandID][]chan *Result
 	listeners map[signing.Public][]*listener
-	last      map[signing.Public]uint64 // the highest number of each client that was applied in this life
+	last      map[signing.Public]uint64 // the highest number of each client that was applied in this incarnation
 }
 
 // A listener is told of all commands of a client.

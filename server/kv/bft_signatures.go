@@ -8,8 +8,8 @@ import (
 	"althing/internal/signing"
 )
 
-// signatureCache remembers which were verified: each command comes several times, from its client, with a request of a
-// member, and with a proposal.
+// A signatureCache remembers verified signatures. Each command arrives several times: from its client, in a member's
+// request and in a proposal.
 type signatureCache struct {
 	clients signing.Clients
 
@@ -29,7 +29,7 @@ const (
 	minLargeBytes = 1 << 10
 )
 
-// verify reports whether the signatures of all commands hold.
+// verify reports whether the signatures of all commands are valid.
 func (s *signatureCache) verify(cluster uint64, cs []*Signed) bool {
 	var claims []signing.Claim
 	var names []string

@@ -10,8 +10,8 @@ import (
 	"althing/server/kv/auth"
 )
 
-// A Signed is a command that its client has signed, for groups in which a member may lie. It is done
-// once, however many members submit it: a client never gives a number to two commands.
+// A Signed is a command with its client's signature, for Byzantine fault-tolerant groups. It is executed once, however
+// many members submit it, because a client never reuses a number.
 type Signed struct {
 	Client    signing.Public
 	Number    uint64
@@ -54,9 +54,9 @@ func (c *Signed) inner() (Command, error) {
 	return nil, ErrCommand
 }
 
-// Sensible implements process.Checker: it reports whether requests can be applied at all. Members vote
-// only for such, so that one that lies cannot stop the others with an entry that nobody understands, or
-// speak for a client.
+// Sensible implements process.Checker: it reports whether requests are well-formed and correctly signed. Members vote
+// only for such requests, so a Byzantine member can neither halt the others with an entry that they cannot decode, nor
+// impersonate a client.
 func (s *Store) Sensible(reqs []process.Request) bool {
 	var all []*Signed
 	for i := range reqs {
@@ -89,10 +89,10 @@ func (s *Store) Sensible(reqs []process.Request) bool {
 	return s.signatures.verify(s.opts.Cluster, all)
 }
 
-// Holds reports whether the client of a command has really signed it.
+// Holds reports whether the signature of a command is valid.
 func (s *Store) Holds(c *Signed) bool { return s.signatures.verify(s.opts.Cluster, []*Signed{c}) }
 
-// usedNumbers says which commands of a client are done: all up to Low, and those of Runs.
+// usedNumbers is the set of command numbers that a client has used: all up to low, and those in runs.
 type usedNumbers struct {
 	low  uint64
 	runs []numberRun // above low, ascending, with gaps between

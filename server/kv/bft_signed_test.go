@@ -134,7 +134,7 @@ func TestSensible(t *testing.T) {
 	}
 }
 
-// A member that lies can neither stop all writes with an alarm, nor speak for another member.
+// A Byzantine member can neither stop all writes with an alarm, nor speak for another member.
 func TestMembersSpeakForThemselves(t *testing.T) {
 	o := Options{FS: vfs.NewMem(), Byzantine: true}
 	for id := uint16(1); id <= 4; id++ {
@@ -170,7 +170,7 @@ func TestMembersSpeakForThemselves(t *testing.T) {
 	}
 }
 
-// A lease ends when more members say that it has run out than may lie, and not if it was renewed since.
+// A lease ends when more members say that it has expired than may lie, and not if it was renewed since.
 func TestMembersJudgeLeases(t *testing.T) {
 	o := Options{FS: vfs.NewMem(), Byzantine: true}
 	for id := uint16(1); id <= 4; id++ {
@@ -199,7 +199,7 @@ func TestMembersJudgeLeases(t *testing.T) {
 	by(1, &Put{Key: []byte("a"), Lease: 7})
 	by(4, &LeasePromote{}) // it is no leader of leases here
 	over(4, granted)
-	over(4, granted) // a liar has one voice
+	over(4, granted) // a Byzantine member has one voice
 	lives(true)
 	renewed := by(2, &LeaseRenew{ID: 7}).Index
 	over(1, granted) // it did not know

@@ -163,8 +163,9 @@ func (t *clientTables) crowded(member process.ID) bool {
 	return t.signerShares[member] > t.limits.signers/2
 }
 
-// reservedForUsers reports whether the rest of a member's share is kept for others than a client. With authentication, half
-// of it is for users. One member's vouch, or a place in another share, is something a Byzantine member can give itself.
+// reservedForUsers reports whether the rest of a member's share is closed to a client. With authentication on, half of
+// it is reserved for users. One member's attestation or a place in another share does not qualify, because a Byzantine
+// member can give itself those.
 func (t *clientTables) reservedForUsers(m *meta, member process.ID, client signing.Public) bool {
 	if n := t.signers[client]; !m.access.On || !t.crowded(member) || n != nil && n.by == member {
 		return false

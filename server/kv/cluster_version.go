@@ -16,14 +16,14 @@ import (
 //
 //	0  the rules of release 0.2, with their faults, so that its logs replay to the same state
 //	1  a refused signer leaves no trace in memory; each member has a bounded share of the signers and the
-//	   standings; the votes of removed members do not count; no single member can change users and roles
+//	   attestations; votes of removed members do not count; no single member can change users and roles
 //
 // The version rises at the entry with which the last member votes for it. A Byzantine member therefore cannot raise it
 // while an honest member runs an earlier release. It can withhold its vote, as a dead member does, until the operator
 // removes it.
 const ClusterVersion = 1
 
-// ClusterVersion returns the cluster version in force.
+// ClusterVersion returns the cluster version in effect.
 func (s *Store) ClusterVersion() uint64 {
 	if p := s.pub.Load(); p != nil {
 		return p.meta.version
@@ -59,7 +59,7 @@ func (s *Store) VersionVotes(self process.ID) (cs []Command) {
 		return nil
 	}
 	if ballot == nil && len(s.attestations) >= s.limits.attestations {
-		// Version 0 evicts a new standing at once if all others are proven. So all members withdraw from the same one.
+		// Version 0 evicts a new client at once if all others are proven. So all members withdraw from the same one.
 		first := slices.MinFunc(slices.Collect(maps.Keys(s.attestations)), func(a, b signing.Public) int {
 			return bytes.Compare(a[:], b[:])
 		})

@@ -189,38 +189,37 @@ type LeaseReply struct{ ID, TTL int64 }
 // is ErrLeaseNotFound.
 type LeaseRevoke struct{ IDs []int64 }
 
-// LeasePromote begins the reign of the one who proposes it: from its entry on,
-// decisions of earlier reigns are void. The reign is named by the entry's
-// Index: see Lessor.
+// LeasePromote starts a new leader epoch, identified by the index of its entry. Decisions of earlier epochs have no
+// effect after it; see Lessor.
 type LeasePromote struct{}
 
-// LeaseExpire is the decision that leases have run out. It is void in another
-// reign, and of a lease that was granted anew; a void decision is ErrStale.
+// LeaseExpire is the decision that leases have expired. It is void in another leader epoch, and of a lease that was
+// granted anew; a void decision is ErrStale.
 type LeaseExpire struct {
 	LeaderEpoch uint64
 	Leases      []Expiry
 }
 
-// An Expiry names one life of a lease.
+// An Expiry identifies one grant of a lease, since IDs can be reused.
 type Expiry struct {
 	ID      int64
 	Granted uint64 // Index of the entry that granted it, or that last renewed it
 }
 
-// LeaseRenew gives a lease its whole time again, from its entry on. It is for groups whose members may
-// lie: there each member counts the time, and a lease has run out when more say so than may lie. In all
-// others the leader alone counts, and renews without an entry.
+// LeaseRenew resets a lease to its full TTL. It is used in Byzantine fault-tolerant groups, where every member tracks
+// deadlines and a lease expires with f+1 votes. In other groups only the leader tracks them, and it renews without an
+// entry.
 type LeaseRenew struct{ ID int64 }
 
-// LeaseCheckpoint records how long leases have left, for the next reign to go
-// on from. It is void (ErrStale) in another reign, and after a later Seq.
+// LeaseCheckpoint records how long leases have left, for the next leader epoch to go on from. It is void (ErrStale) in
+// another leader epoch, and after a later Seq.
 type LeaseCheckpoint struct {
 	LeaderEpoch uint64
-	Seq         uint64 // counts the checkpoints of a reign, from 1
+	Seq         uint64 // counts the checkpoints of a leader epoch, from 1
 	Leases      []Remaining
 }
 
-// Remaining is how long one life of a lease has left.
+// Remaining is the time that one grant of a lease has left.
 type Remaining struct {
 	ID      int64
 	Granted uint64
@@ -268,8 +267,8 @@ type UpdateMember struct {
 	ClientURLs []string
 }
 
-// As is a command of a client, in the name of a user: it is done if the user may do it then. While
-// requests must say whose they are, a command that clients give and that comes without is refused.
+// As wraps a client's command with a user's identity. It is executed only if the user is authorized at that point in
+// the log. While authentication is on, client commands without it are refused.
 type As struct {
 	Who     auth.Identity
 	Command Command // none of another user
@@ -284,7 +283,7 @@ type MemberChange struct {
 	Upsert *Member
 	Remove uint64 // a Member.ID; 0: none
 
-	// Operator has signed the change, where members may lie; see SignMembers.
+	// Operator has signed the change, in a Byzantine fault-tolerant group; see SignMembers.
 	Operator  signing.Public
 	Signature []byte
 }

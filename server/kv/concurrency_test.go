@@ -46,9 +46,9 @@ const (
 	besideRounds = 25
 )
 
-// TestBesideApply takes images and syncs while a history is applied. Each must hold
-// the entry that it is said to hold; and a store that goes on from it, whatever it
-// held before, gives the same results and events and ends in the same state.
+// TestBesideApply takes snapshots and syncs while a history is applied. Each must hold the entry that it is said to
+// hold; and a store that goes on from it, whatever it held before, gives the same results and events and ends in the
+// same state.
 func TestBesideApply(t *testing.T) {
 	for seed := range uint64(besideRounds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -83,8 +83,7 @@ func TestBesideApply(t *testing.T) {
 	}
 }
 
-// takeImages takes images until done, and keeps some. All must be of the entry that
-// they name.
+// takeImages takes snapshots until done, and keeps some. All must be of the entry that they name.
 func (r *rig) takeImages(done <-chan struct{}) (some []copied) {
 	for n := 0; ; n++ {
 		select {
@@ -136,8 +135,8 @@ func (r *rig) takeSyncs(fs *vfs.MemFS, done <-chan struct{}) (all []copied) {
 	}
 }
 
-// open returns a store that holds what was kept. One that takes an image was somewhere
-// else in the same history before.
+// open returns a store that holds what was kept. One that takes a snapshot was somewhere else in the same history
+// before.
 func (k *copied) open(t *testing.T, cs []Command, want []string, rnd *rand.Rand) *rig {
 	t.Helper()
 	if k.disk != nil {

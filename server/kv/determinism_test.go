@@ -94,7 +94,8 @@ func generators() map[byte]func(*workload) Command {
 		tagLeaseExpire:  (*workload).expire,
 		tagLeaseCheckpoint: func(w *workload) Command {
 			l, _ := w.s.Lease(w.lease())
-			return &LeaseCheckpoint{LeaderEpoch: w.s.meta.leaderEpoch, Seq: w.Uint64N(9), Leases: []Remaining{{l.ID, l.Granted, 9}}}
+			return &LeaseCheckpoint{LeaderEpoch: w.s.meta.leaderEpoch, Seq: w.Uint64N(9),
+				Leases: []Remaining{{l.ID, l.Granted, 9}}}
 		},
 		tagSetAlarm: func(w *workload) Command {
 			return &SetAlarm{Alarm{1 + w.Uint64N(4), oneOf(w, NoSpace, Corrupt)}, w.IntN(3) == 0}

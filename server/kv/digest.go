@@ -26,8 +26,8 @@ func digestOf(records *lthash.Hash, m *meta) []byte {
 	return sum[:]
 }
 
-// recordHash is the set hash of all that is stored, as Apply keeps it: with what the sweeper has removed, whose hash the
-// sweeper keeps. Nil: the store keeps no digest.
+// A recordHash is the set hash of all records that Apply has written. It includes those that the sweeper has removed,
+// which the sweeper hashes separately. It is nil if the store keeps no digest.
 type recordHash struct {
 	hash    lthash.Hash
 	small   map[string]lthash.Element // of the tables whose records are replaced
@@ -105,7 +105,7 @@ func readHashes(r pebble.Reader, index uint64, swept int64, written, removed *lt
 	return known, err
 }
 
-// A garbageTracker tells when records become garbage. They come in the order of their keys.
+// A garbageTracker computes when records become garbage. It must see them in key order.
 type garbageTracker struct {
 	prefix []byte // of the version before, in table d
 	rev    int64  // of that version
@@ -164,8 +164,8 @@ func garbage(r pebble.Reader, from, to int64, h *lthash.Hash) error {
 	})
 }
 
-// A garbageHashCache is the hash of all that compactions up to a revision gave up of one state, removed or not. It spares the
-// next digest to read all that again.
+// A garbageHashCache holds the hash of everything that compactions up to a revision made obsolete, whether removed or
+// not. It saves the next digest from reading all of that again.
 type garbageHashCache struct {
 	mu   sync.Mutex
 	rev  int64
@@ -189,11 +189,11 @@ func (f *garbageHashCache) reach(r pebble.Reader, from int64, removed *lthash.Ha
 
 var _ process.Digested = (*storeSnapshot)(nil)
 
-// Digest implements process.Digested. It reads the whole image if the store keeps no hash of its records.
+// Digest implements process.Digested. It reads the whole snapshot if the store keeps no hash of its records.
 func (i *storeSnapshot) Digest() ([]byte, error) {
 	in, err := i.hashes()
 	if err != nil {
-		return nil, fmt.Errorf("digest of an image: %w", err)
+		return nil, fmt.Errorf("digest of a snapshot: %w", err)
 	}
 	return digestOf(&in, &i.meta), nil
 }

@@ -15,7 +15,7 @@ import (
 	"althing/server/kv/auth"
 )
 
-// recordsOf returns what an image has.
+// recordsOf returns what a snapshot has.
 func recordsOf(t *testing.T, img []byte) (rs records) {
 	t.Helper()
 	for b := img[len(snapshotMagic)+1:]; ; {
@@ -71,7 +71,7 @@ func (r *rig) sweptRecord() []byte {
 	return b
 }
 
-// TestDigestCoversImage: no change of an image is taken in with the digest of the original, unless it changes nothing
+// TestDigestCoversImage: no change of a snapshot is taken in with the digest of the original, unless it changes nothing
 // in the store.
 func TestDigestCoversImage(t *testing.T) {
 	from := full(t, true)

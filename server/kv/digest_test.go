@@ -84,7 +84,7 @@ func (r *rig) to(es []process.Entry, n int, rnd *rand.Rand) {
 	}
 }
 
-// TestImagesOfEarlierReleases: their images have garbage, which the store that takes them in removes.
+// TestImagesOfEarlierReleases: their snapshots have garbage, which the store that takes them in removes.
 func TestImagesOfEarlierReleases(t *testing.T) {
 	for seed := range uint64(8) {
 		cs, want, m := draw(seed)

@@ -1,155 +1,142 @@
-// Package kv is the replicated application behind the etcd v3 interface: a
-// multi-version key-value store with transactions, leases and watches. It is a
-// process.Machine: entries of a replicated log go in, in order, and every
-// replica comes to the same state and the same results. It knows nothing of
-// gRPC or protobuf, of terms or leaders, and it has no clock.
+// Package kv is the replicated state machine behind the etcd v3 API: a multi-version (MVCC) key-value store with
+// transactions, leases, watches and access control. It implements process.Machine: every replica that applies the same
+// entries in the same order reaches the same state and the same results. It knows nothing of gRPC, protobuf, terms or
+// leaders, and Apply depends on no clock.
 //
 // # Revisions
 //
-// The store counts revisions. A new store is at revision 1; each command that
-// changes anything makes the next one, and all that it changes belongs to it. A
-// version of a key is what one revision made of it: a KeyValue, or a tombstone
-// where a revision deleted it. Old versions stay until a compaction: so a reader
-// may ask for the store as it was, and a watcher for all that has happened since
-// a revision. A compaction at C gives up what only revisions below C need.
+// A new store is at revision 1. Each command that changes keys creates the next revision, and all its changes belong to
+// that revision. A version of a key is a KeyValue, or a tombstone if the revision deleted the key. Old versions remain
+// until a compaction, so a reader can ask for a past revision, and a watcher for all changes since one. A compaction at
+// revision C makes everything obsolete that only revisions below C need.
 //
-// # What is stored
+// # Storage layout
 //
-// All is in one Pebble database without a log of its own, for the consensus log
-// is the log. Its keys begin with a letter, the table:
+// Everything is in one Pebble database. Its own WAL is disabled, because the consensus log serves that purpose. The
+// first byte of a key selects the table:
 //
 //	key                              value
 //	d  key, revision, tombstone      create, version, lease, value    one version
-//	e  revision                      keys changed, what they ended    one revision: the event log
+//	e  revision                      changed keys, replaced versions  the event log
 //	a  lease, key                                                     a key is attached to a lease
 //	l  lease                         TTL, remaining, granted          a lease
 //	r  member                        names and addresses              a member record
 //	s  session                       requests applied                 a client session
+//	u  name                          password hash, roles             a user
+//	g  name                          grants                           a role
+//	c  public key                    command numbers used             replay protection for a signing client
+//	v  public key                    one attestation per member       which user a signing client is
 //	p  kind, …                                                        directory, transactions, leases of ranges
-//	ma                               place in the log, group,         everything else
+//	ma                               applied index, group,            the meta record
 //	                                 revision, compaction, alarms
-//	ms                               revision, bytes                  how far the sweeper is
-//	mh                               place in the log, set hash       all records that were written
-//	mr                               revision, set hash               those of them that the sweeper removed
+//	ms                               revision, bytes                  the sweeper's progress
+//	mh                               applied index, set hash          all records that were written
+//	mr                               revision, set hash               those that the sweeper has removed
 //
-// The last two are there only with Options.Digest. The directory of such a store has version 3, which releases before
-// commit 544970d refuse. Opened once without the option, it has version 1 again.
+// The last two exist only with Options.Digest. The directory of such a store has version 3, which releases before 0.2
+// refuse. Opening it once without the option returns it to version 1.
 //
-// In table d the versions of a key lie together, the newest first, because the
-// revision is stored inverted: the version in force at any revision, the
-// current one included, is one seek away, its value beside it. Keys are escaped
-// so that their order is the order of the bytes, and what all versions of a key
-// share is one entry of the Bloom filters. So no index of all keys is needed in
-// memory, and the state may outgrow it.
+// In table d, the revision is stored inverted, so the versions of a key are adjacent and the newest comes first. One
+// seek finds the version at any revision, together with its value. Keys are escaped to preserve their byte order, and
+// all versions of a key share one Bloom filter entry. So no index of all keys is needed in memory, and the data may
+// exceed it.
 //
 // # Apply
 //
-// Apply takes a batch of entries. What they change goes into one write of the
-// database, together with the sessions they used and the place of the last of
-// them in the log. Power may fail at any moment: what is found then is the
-// state after some batch, and the host goes on with the entry after State.
+// Apply writes the changes of a batch of entries atomically, together with their sessions and the index of the last
+// entry. After a power failure the store is in the state after some batch, and the host resumes with the entry after
+// State.
 //
-//  1. An entry of a session that was applied before is passed over.
-//  2. A transaction makes all its choices, nested ones too, in the state before
-//     it; then it checks all that was chosen; then it changes things. So what
-//     fails has changed nothing.
-//  3. Changes are written as versions, and noted for the event log. What later
-//     operations of the batch must know of a key they find in heads, a small
-//     cache of what was written recently. At the first key that it lacks, the heads for
-//     the rest of the batch are read simultaneously. A range within a transaction reads
-//     through the batch.
-//  4. The write joins the backlog (see package disk), which reaches the engine in one
-//     sorted write when it is full, or when anybody reads the engine. Then it is published:
-//     readers and watchers see it. By then recentVersions holds the new version of each key.
-//  5. Results are handed out.
+//  1. An entry that its session has already applied is skipped.
+//  2. A transaction evaluates all its comparisons, including nested ones, against the state before it. It then checks
+//     all chosen operations, and only then makes changes. So a failed transaction has no effect.
+//  3. Changes are written as versions and recorded in the event log. Later operations find the metadata of a key in the
+//     keyMetaCache. At the first miss, the keys of the rest of the batch are prefetched concurrently. A range read
+//     within a transaction reads through the batch.
+//  4. The write joins the backlog (package engine), which reaches Pebble as one sorted write when it is full or when
+//     someone reads. The new state is then published to readers and watchers. By then, recentVersions has the new
+//     version of each key.
+//  5. The results are returned.
 //
-// # Readers
+// # Reads
 //
-// A reader takes the present: an atomic pointer to database, revision and
-// watermark. If it wants one key as of now, it first asks recentVersions, whose lock
-// nobody holds for longer than one key takes. All other readers, and those who
-// find nothing there, hand the backlog over, take a snapshot of the
-// database, and then look at the watermark again. Newer versions in the snapshot
-// do not disturb them, for they ask for a revision. Versions can be missing from
-// the snapshot only if the sweeper came in between, and then the second look
-// shows a watermark that forbids to ask for them.
+// A reader loads the published state: an atomic pointer to the database, the revision and the compaction revision. A
+// read of one key at the current revision first tries recentVersions, whose lock is held for only one key at a time.
+// Any other read, or a miss, drains the backlog, takes an engine snapshot and then reads the compaction revision again.
+// Newer versions in that snapshot are harmless, because the reader asks for a revision. Versions can be missing only if
+// the sweeper ran in between, and then the second read of the compaction revision forbids asking for them.
 //
 // # Watches
 //
-// A watcher is one number: the revision to ask Events for next. Recent changes
-// are in a ring in memory, shared by all; older ones are read from the event
-// log, whose values are with the versions. Changed wakes those who have seen all.
-// What an event replaced is At the revision before it.
+// The whole state of a watcher is the next revision to ask Events for. Recent changes come from a shared ring buffer.
+// Older ones come from the event log, and their values from the versions. Changed wakes the watchers that are up to
+// date. The value that an event replaced is At the preceding revision.
 //
 // # Compaction
 //
-// Compact only moves the watermark. The sweeper removes the garbage behind it,
-// in small steps beside everything else. It does not search: every change in
-// the event log names the version that it ended. When a quarter of the store was
-// removed, the storage engine writes the rest anew: see Reclaim.
+// Compact only sets the compaction revision. The sweeper removes the garbage in small background steps. It needs no
+// search, because every change in the event log names the version that it replaced. Once a quarter of the store has
+// been removed, the engine rewrites the rest; see Reclaim.
 //
-// HashKV counts what exists at a revision, which no compaction up to there
-// removes: so replicas agree on it, and it never changes.
+// HashKV covers the keys that exist at a revision, which no compaction up to that revision removes. So replicas agree
+// on it, and it never changes.
 //
 // # Leases
 //
-// A lease, as replicated, is a TTL and a set of keys: it has no deadline. The
-// deadlines are kept by the leader's Lessor, and that a lease has run out is a
-// decision of the leader's, proposed as LeaseExpire like any other command.
-// What makes an old leader's decisions harmless is told at Lessor. Where members may lie, each counts by
-// itself, and a lease ends when more of them say so than may lie.
+// A replicated lease is a TTL and a set of keys, without a deadline. The leader's Lessor tracks the deadlines and
+// proposes LeaseExpire like any other command. Lessor explains why the decisions of a deposed leader are harmless. In a
+// Byzantine fault-tolerant group, every member tracks the deadlines, and a lease expires with f+1 votes.
+//
+// # Access control
+//
+// Users and roles (package auth) are part of the replicated state. A client's command arrives wrapped in As, or Signed
+// by a key that f+1 members have attested. It is authorized against the state at its position in the log.
 //
 // # Digest
 //
-// Members of a group may lie, and a disk may forget. So a store can keep a digest: equal on all replicas that applied
-// the same entries, whatever they have swept, and of all that a reader, a watcher or a later entry can depend on. It is
-// computed from the meta record and from a set hash (package lthash) of all other records that a sweeper would leave.
+// To detect Byzantine members and corrupt disks, a store can maintain a digest. It covers everything that a reader, a
+// watcher or a later entry can depend on. It is equal on all replicas that have applied the same entries, however far
+// each has swept. It is computed from the meta record and a set hash (package lthash) of all other records that are not
+// garbage.
 //
-//  1. Apply adds each record that it writes, and takes out those that it replaces or deletes, which are small.
-//  2. The sweeper keeps a hash of what it removes, and has to read that for it. Both write their hash with their batch.
-//  3. Digest takes the second from the first, and what the sweeper still has to remove. The event log names that.
-//  4. Stage hashes what it reads. An image has no garbage: it would be in no digest, and the event log of a liar could
-//     have the sweeper remove anything.
+//  1. Apply adds each record that it writes, and subtracts those that it replaces or deletes, which are small.
+//  2. The sweeper hashes what it removes, and has to read it for that. Both persist their hash with their batch.
+//  3. Digest subtracts the second hash from the first, and also the garbage that the event log says is still there.
+//  4. Stage hashes what it reads. A snapshot contains no garbage: no digest would cover it, and the event log of a
+//     Byzantine sender could make the sweeper remove anything.
 //
 // # Cluster version
 //
 // In a Byzantine fault-tolerant group, a change to the rules of Apply takes effect at the entry with which the last
-// member votes for it: see ClusterVersion. The directory of a member that has voted has version 5.
+// member votes for it; see ClusterVersion. The directory of a member that has voted has version 5.
 //
-// # Images
+// # Snapshots
 //
-// Image writes the records as of one moment, with checksums. Stage reads them
-// into a second database beside the present one, looking at each; Load moves the
-// marker, a file whose name says which is the present one. A crash leaves the
-// old or the new.
+// Image writes a consistent, checksummed stream of the records. Stage validates each record and writes it to a second
+// database. Load then moves the marker, a file whose name says which database is current. A crash leaves either the old
+// state or the new one.
 //
-// # Parts
+// # Sharding
 //
-// In a cluster of ranges (package ranges) a store is a Part: it has the keys of one span, or none. Its revisions come
-// with the entries and have gaps, and a transaction over several ranges may be applied after later revisions. So only
-// the leader knows up to which revision it is complete, and says so in each Query. Its directory has version 4.
+// In a sharded cluster (package ranges), a store holds one span of keys, or none; see RangeDescriptor. Its revisions
+// arrive with the entries and have gaps, and a cross-range transaction may be applied after later revisions. So only
+// the leader knows up to which revision the store is complete, and says so in each Query. Its directory has version 4.
 //
 // # Files
 //
-//	command.go, encode.go, decode.go, validate.go   the commands of the log, their bytes, their limits
-//	apply.go, write.go, versions.go, heads.go       entries change the store
-//	readahead.go                                    heads for a whole batch
-//	members.go                                      records and alarms of members
-//	clusterversion.go, ballot.go, admin.go          what members vote on, and who may change users
-//	signed.go, signers.go, vouch.go, clients.go     commands that clients sign, replays, and which users they are
-//	read.go, scan.go, select.go, recent.go          ranges, and reads of one key
-//	watch.go, sweep.go, lessor.go                   events, compaction, deadlines of leases
-//	layout.go, records.go, table.go                 keys and values of the database
-//	image.go, builder.go, sorter.go, backup.go      the whole store as a stream, and from one
-//	digest.go, verify.go                            what replicas certify, and the disk is compared with
-//	part.go, partcodec.go, replycodec.go            the commands of a part, and their bytes
-//	steps.go, prepare.go, tenancy.go, divide.go     writes, transactions, leases and splits in a part
-//	query.go, partlayout.go                         reads of a part, and its records
-//	kv/disk                                         directories, databases, and a disk that is full or broken
+//	command.go, encode.go, decode.go, validate.go   the commands, their encoding and their limits
+//	store.go, apply.go, apply_ops.go                the Store, and how entries change it
+//	authorize.go, members.go                        access control; member records and alarms
+//	layout.go, record_check.go                      the keys and values of the database
+//	mvcc_*.go, watch.go                             reads, writes, caches, garbage collection and events
+//	lease_*.go                                      leases: commands, deadlines, and spans in a sharded cluster
+//	snapshot.go, backup*.go, bootstrap.go           the whole store as a stream, and from one
+//	digest.go, verify.go, hash.go                   comparing replicas, and checking the disk
+//	bft_*.go, cluster_version.go                    signed commands, replay protection, attestations and votes
+//	range_*.go                                      writes, two-phase commit, queries and splits of a range
 //
-// # What is left out
+// # Left to the server
 //
-// Users and permissions; and whatever needs the server's configuration: quotas
-// (the server raises NoSpace), the least TTL, and the most operations of a
-// transaction.
+// The server enforces whatever depends on its configuration: the quota (by raising NoSpace), the minimum TTL and the
+// maximum number of operations in a transaction.
 package kv

@@ -56,6 +56,6 @@ var (
 var (
 	ErrForeign = engine.ErrForeign
 	ErrFormat  = engine.ErrFormat
-	ErrImage   = errors.New("not an image")
+	ErrImage   = errors.New("invalid snapshot")
 	ErrClosed  = errors.New("store is closed")
 )

@@ -47,10 +47,10 @@ const (
 	// authVersion is that of the meta record of a store that has users or roles. A release that
 	// does not know them, and would let everybody in, refuses such a store.
 	authVersion = 2
-	// digestVersion is that of the directory of a store that keeps a digest. A release that does not know the
-	// hashes would leave them as they are, and put them into its images.
+	// digestVersion is that of the directory of a store that keeps a digest. A release that does not know the hashes
+	// would leave them as they are, and put them into its snapshots.
 	digestVersion = 3
-	// shardedVersion is that of the directory and the meta record of a store whose cluster is divided into ranges.
+	// shardedVersion is that of the directory and the meta record of a store whose cluster is sharded.
 	shardedVersion = 4
 	// pinnedVersion is that of the meta record of a store with a cluster version, and of the directory of a store that
 	// may get one: see Store.Pin.
@@ -95,8 +95,8 @@ func cutKey(k, b []byte) (key, rest []byte, ok bool) {
 	}
 }
 
-// appendDataKey appends the key of version rev of k. Newer versions come
-// first, so that a seek to rev finds what was in force at rev.
+// appendDataKey appends the key of version rev of k. Newer versions come first, so that a seek to rev finds what was in
+// effect at rev.
 func appendDataKey(b, k []byte, rev int64, tombstone bool) []byte {
 	b = appendSuffix(appendKey(append(b, tableData), k), rev)
 	b[len(b)-1] = wire.Flag(tombstone, 1)
@@ -209,8 +209,8 @@ func eventKey(rev int64) []byte {
 	return binary.BigEndian.AppendUint64([]byte{tableEvent}, uint64(rev))
 }
 
-// A logEvent is one change in the event log. It names the version that it ended,
-// so that a compaction finds what to remove without a search.
+// A logEvent is one change in the event log. It names the version that it replaced, so that the sweeper finds garbage
+// without a search.
 type logEvent struct {
 	key      []byte
 	delete   bool
@@ -248,19 +248,19 @@ func cutLogEvents(b []byte, rev int64) ([]logEvent, error) {
 type meta struct {
 	state       process.State
 	rev         int64  // the current revision
-	compacted   int64  // the watermark; 0: never
+	compacted   int64  // the compaction revision; 0: never
 	written     uint64 // versionSize of all versions ever written
 	leaderEpoch uint64 // Index of the last LeasePromote
-	seq         uint64 // of the last LeaseCheckpoint in this reign
+	seq         uint64 // of the last LeaseCheckpoint in this leader epoch
 	lastReplica uint64 // the highest ID that any replica of the group ever had
 	version     uint64 // see ClusterVersion
 	clock       uint64 // the latest time that the members have agreed on, in ns since 1970; 0: none
 	access      *auth.Table
 	alarms      []Alarm
-	desc        *RangeDescriptor // nil: the store is whole
+	desc        *RangeDescriptor // nil unless the cluster is sharded
 }
 
-// setGroup puts a group in force.
+// setGroup puts a group in effect.
 func (m *meta) setGroup(g process.Group) {
 	m.state.Group = g
 	for _, id := range g.Members() {

@@ -42,32 +42,27 @@ type Lease struct {
 	Remaining int64  // seconds, as last checkpointed; 0: all of TTL
 	Granted   uint64 // Index of the entry that granted it, or by which a LeaseRenew renewed it
 
-	// Over are the members that say that it has run out, where members may lie.
+	// Over are the members that say that it has expired, in a Byzantine fault-tolerant group.
 	Over []process.ID
 }
 
-// A Lessor keeps the deadlines of leases, on the leader. They are no part of
-// the replicated state: what it decides takes effect only through the log.
-// Clients rely on one rule: no lease ends sooner than its TTL after the last
-// renewal they were told of.
+// A Lessor tracks the deadlines of leases on the leader. Deadlines are not replicated: its decisions take effect only
+// through the log. It guarantees that no lease expires sooner than its TTL after the last acknowledged renewal.
 //
-// A replica that becomes leader proposes LeasePromote and, when that is
-// applied, calls Promote with its Index. From then on it proposes what Expired
-// and Checkpoint return, until it loses the lead and calls Demote, or somebody
-// else's LeasePromote is applied and does so for it.
+// A new leader proposes LeasePromote, and calls Promote with the index of that entry once it is applied. That index is
+// its leader epoch. It then proposes what Expired and Checkpoint return, until it calls Demote or another member's
+// LeasePromote is applied.
 //
-// A decision names its reign, and the state machine voids those of any reign
-// but the last that the log has begun. So a decision can only take effect
-// before the next reign begins in the log; and only once it has begun there
-// does the next leader renew leases. A deposed leader cannot end a lease that
-// its successor has renewed, whatever becomes of its proposals in between. In
-// the same reign it cannot either: what has run out is not renewed any more.
+// Each decision carries its epoch, and the state machine ignores those of any epoch but the latest in the log. So a
+// decision can take effect only before the next epoch starts in the log, and the next leader renews leases only after
+// that. A deposed leader therefore cannot expire a lease that its successor has renewed, whatever happens to its
+// proposals. Nor can that happen within one epoch, because an expired lease is never renewed.
 type Lessor struct {
 	now func() time.Duration
 
 	mu         sync.Mutex
-	epoch      uint64 // 0: none here
-	lastEpoch  uint64 // the last reign that the log has begun
+	epoch      uint64 // 0 unless this replica is the active lessor
+	lastEpoch  uint64 // the last leader epoch that the log has begun
 	leases     map[int64]*trackedLease
 	queue      leaseHeap
 	refill     time.Duration // when allowed was last added to
@@ -76,10 +71,10 @@ type Lessor struct {
 	applied    uint64        // of the last checkpoint applied
 	next       time.Duration // when to look for checkpoints again
 	due        []int64       // leases to checkpoint
-	epochEnded chan struct{} // closed when the reign here ends
+	epochEnded chan struct{} // closed when the leader epoch here ends
 }
 
-// trackedLease is one lease with its deadline.
+// A trackedLease is a lease with its deadline.
 type trackedLease struct {
 	Lease
 	deadline  time.Duration
@@ -96,7 +91,7 @@ func (k *trackedLease) renew(now, left time.Duration) {
 	k.schedule(now)
 }
 
-// schedule decides when the queue brings up a lease that has time left.
+// schedule sets when the heap next yields a lease that has time left.
 func (k *trackedLease) schedule(now time.Duration) {
 	k.wake = k.deadline
 	if part := (k.deadline - now) / recordedOf * recordedPart; part >= minCheckpointTTL {
@@ -119,10 +114,11 @@ func (l *Lessor) Reset(leases map[int64]Lease, last uint64) {
 	}
 }
 
-// byzantineEpoch is the reign of all members where each counts the time of leases by itself.
+// byzantineEpoch is the fixed epoch of a Byzantine fault-tolerant group, where every member tracks the deadlines
+// itself.
 const byzantineEpoch = 1
 
-// Judge is Promote for a member of a group whose members may lie: it counts whoever leads.
+// Judge is Promote for a member of a Byzantine fault-tolerant group, which tracks deadlines whether or not it leads.
 func (l *Lessor) Judge() bool { return l.Promote(byzantineEpoch, 0) }
 
 // Begin is told of every LeasePromote that is applied.
@@ -161,7 +157,7 @@ func (l *Lessor) Set(lease Lease) {
 	}
 }
 
-// Checkpointed is told of every checkpoint that is applied in its own reign.
+// Checkpointed is told of every checkpoint that is applied in its own leader epoch.
 func (l *Lessor) Checkpointed(seq uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -194,10 +190,9 @@ func (l *Lessor) Revoked(id int64) {
 	delete(l.leases, id)
 }
 
-// Promote begins reign: the Index of this replica's own LeasePromote, once
-// that is applied. Every lease gets its full TTL, or what was checkpointed of
-// it, and extend on top, from now. It does nothing and returns false if
-// another reign has begun since.
+// Promote begins leader epoch: the Index of this replica's own LeasePromote, once that is applied. Every lease gets its
+// full TTL, or what was checkpointed of it, and extend on top, from now. It does nothing and returns false if another
+// leader epoch has begun since.
 func (l *Lessor) Promote(epoch uint64, extend time.Duration) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -224,25 +219,25 @@ func (l *Lessor) Promote(epoch uint64, extend time.Duration) bool {
 	return true
 }
 
-// Reigns reports whether the reign that Promote began goes on.
+// Reigns reports whether the epoch that Promote started is still current.
 func (l *Lessor) Reigns() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.epoch != 0
 }
 
-// Demote ends the reign, if there is one here.
+// Demote ends the leader epoch, if there is one here.
 func (l *Lessor) Demote() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.endEpoch()
 }
 
-// ErrLeaseExpired says that a lease has run out, and its keys may still be there.
+// ErrLeaseExpired says that a lease has expired, and its keys may still be there.
 var ErrLeaseExpired = fmt.Errorf("the lease has run out: %w", ErrLeaseNotFound)
 
-// AwaitEnd waits until a lease that has run out is revoked. It returns ErrNotLessor if
-// this replica's reign ends first: the next leader may renew the lease.
+// AwaitEnd waits until a lease that has expired is revoked. It returns ErrNotLessor if this replica's leader epoch ends
+// first: the next leader may renew the lease.
 func (l *Lessor) AwaitEnd(ctx context.Context, id int64) error {
 	l.mu.Lock()
 	k, err := l.find(id)
@@ -268,12 +263,10 @@ func (l *Lessor) AwaitEnd(ctx context.Context, id int64) error {
 	}
 }
 
-// KeepAlive gives a lease its full TTL from now, and returns it in seconds.
-// If clear is not nil, it must have been applied, without an error, before the
-// client is told; with ErrStale, ask again. The caller must also confirm, after
-// this call and before it answers, that it still leads: else a successor may
-// have begun to count before the renewal. It returns ErrLeaseExpired for a lease that
-// has run out, ErrLeaseNotFound and ErrNotLessor.
+// KeepAlive gives a lease its full TTL from now, and returns it in seconds. If clear is not nil, it must have been
+// applied, without an error, before the client is told; with ErrStale, ask again. The caller must also confirm, after
+// this call and before it answers, that it still leads: else a successor may have begun to count before the renewal. It
+// returns ErrLeaseExpired for a lease that has expired, ErrLeaseNotFound and ErrNotLessor.
 func (l *Lessor) KeepAlive(id int64) (ttl int64, clear *LeaseCheckpoint, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -287,8 +280,7 @@ func (l *Lessor) KeepAlive(id int64) (ttl int64, clear *LeaseCheckpoint, err err
 	}
 	k.renew(now, seconds(k.TTL))
 	heap.Fix(&l.queue, k.heapIndex)
-	// What was checkpointed of it, or will yet be, is less than it has now: the
-	// next reign must not go by that.
+	// What was checkpointed of it, or will yet be, is less than it has now: the next leader epoch must not go by that.
 	if k.Remaining > 0 || k.sent > l.applied {
 		l.seq++
 		clear = &LeaseCheckpoint{LeaderEpoch: l.epoch, Seq: l.seq,
@@ -297,8 +289,8 @@ func (l *Lessor) KeepAlive(id int64) (ttl int64, clear *LeaseCheckpoint, err err
 	return k.TTL, clear, nil
 }
 
-// TimeToLive returns how long a lease has left, 0 or less if it has run out.
-// It returns ErrLeaseNotFound and ErrNotLessor.
+// TimeToLive returns how long a lease has left, 0 or less if it has expired. It returns ErrLeaseNotFound and
+// ErrNotLessor.
 func (l *Lessor) TimeToLive(id int64) (time.Duration, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -320,9 +312,8 @@ func (l *Lessor) find(id int64) (*trackedLease, error) {
 	return k, nil
 }
 
-// Expired decides which leases have run out: nil if none. It takes a decision
-// again only if that has not taken effect for three seconds, and takes no more
-// than a thousand in a second.
+// Expired decides which leases have expired: nil if none. It takes a decision again only if that has not taken effect
+// for three seconds, and takes no more than a thousand in a second.
 func (l *Lessor) Expired() *LeaseExpire {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -349,8 +340,8 @@ func (l *Lessor) Expired() *LeaseExpire {
 	return c
 }
 
-// nextExpired returns a lease that has run out and is to be decided on, first in the queue;
-// nil: none. Those that are only to be recorded become due. The caller holds mu.
+// nextExpired returns a lease that has expired and is to be decided on, first in the queue; nil: none. Those that are
+// only to be recorded become due. The caller holds mu.
 func (l *Lessor) nextExpired(now time.Duration) *trackedLease {
 	for len(l.queue) > 0 && l.queue[0].wake <= now {
 		k := l.queue[0]
@@ -415,8 +406,8 @@ func (l *Lessor) RecordAgain(c *LeaseCheckpoint) {
 	}
 }
 
-// seconds is a TTL as a duration. The longest one would not fit: those are
-// taken for a century, which outlives any reign.
+// seconds is a TTL as a duration. The longest one would not fit: those are taken for a century, which outlives any
+// leader epoch.
 func seconds(n int64) time.Duration {
 	const century = 100 * 365 * 24 * 3600
 	return time.Duration(min(n, century)) * time.Second

@@ -110,7 +110,7 @@ func TestLeaseLivesItsTTL(t *testing.T) {
 	}
 }
 
-// A decision is good for one reign and one life of the lease.
+// A decision is good for one leader epoch and one life of the lease.
 func TestOldDecisionsAreVoid(t *testing.T) {
 	l := newLeasing(t)
 	l.ok(&LeaseGrant{ID: 1, TTL: 10})
@@ -243,7 +243,8 @@ func TestCheckpoints(t *testing.T) {
 	if got := l.do(stale); !errors.Is(got.Err, ErrStale) {
 		t.Fatalf("a checkpoint of the reign before: %+v", got)
 	}
-	other := &LeaseCheckpoint{LeaderEpoch: l.meta.leaderEpoch, Seq: 1, Leases: []Remaining{{ID: 1, Granted: 77, TTL: 1}}}
+	other := &LeaseCheckpoint{LeaderEpoch: l.meta.leaderEpoch, Seq: 1,
+		Leases: []Remaining{{ID: 1, Granted: 77, TTL: 1}}}
 	l.ok(other)
 	if lease, _ := l.Lease(1); lease.Remaining == 1 {
 		t.Fatal("a checkpoint of an earlier lease of that ID took effect")

@@ -8,14 +8,14 @@ import (
 	"althing/internal/wire"
 )
 
-// This file applies what concerns leases in a divided cluster. The home group has the leases, and knows in which spans
+// This file applies the lease commands of a sharded cluster. The meta group owns the leases and knows in which spans
 // each may have keys. A range has a record of each lease that its keys may be attached to.
 
-// A LeaseSpans is what the home group knows of the keys of one life of a lease. Nobody may change its spans.
+// A LeaseSpans is the meta group's record of where one grant of a lease may have keys. Its spans are immutable.
 type LeaseSpans struct {
 	Expiry
 	Spans  []Span
-	Ending bool // it was revoked or has run out, and the ranges may still have its keys
+	Ending bool // it was revoked or has expired, and the ranges may still have its keys
 }
 
 // LeaseSpans returns where a lease may have keys; ok is false if it never had any.
@@ -46,7 +46,7 @@ func (s *Store) Gone(lease int64) <-chan struct{} {
 	return s.ending[lease]
 }
 
-// installLeaseSpans takes those of a new state. The caller holds s.mu.
+// installLeaseSpans installs the lease spans of a new state. The caller holds s.mu.
 func (s *Store) installLeaseSpans(all map[int64]LeaseSpans) {
 	for _, gone := range s.ending {
 		close(gone)
@@ -121,7 +121,7 @@ func (w *applyBatch) admitLeases(all []LeaseProof) {
 			continue
 		}
 		if !w.hasEnded(e.Expiry) {
-			w.setLease(Lease{ID: e.ID, TTL: 1, Granted: e.Granted}) // only the home group counts its time
+			w.setLease(Lease{ID: e.ID, TTL: 1, Granted: e.Granted}) // only the meta group counts its time
 		}
 	}
 }
@@ -144,7 +144,7 @@ func (w *applyBatch) hasEnded(e Expiry) bool {
 	return ended != nil
 }
 
-// endLease deletes the keys of a lease in the revision in the making.
+// endLease deletes the keys of a lease in the open revision.
 func (w *applyBatch) endLease(c *EndLease) {
 	w.replace(endedKey(c.Expiry), binary.AppendVarint(nil, w.s.meta.rev+1))
 	if w.s.endedBelow > 0 {

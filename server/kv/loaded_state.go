@@ -11,7 +11,7 @@ import (
 	"althing/internal/signing"
 )
 
-// An loadedState is what a store keeps in memory of its state.
+// A loadedState is the part of a state that a store keeps in memory.
 type loadedState struct {
 	meta         meta
 	swept        swept
@@ -24,10 +24,10 @@ type loadedState struct {
 
 	recordHash *recordHash  // nil: the store keeps no digest
 	removed    *lthash.Hash // of what the sweeper removed; nil with content
-	digest     []byte       // of an image that was taken in
+	digest     []byte       // of a snapshot that was taken in
 }
 
-// readProgress reads how far the log is applied, and how far it is swept.
+// readProgress reads the meta record and the sweeper's progress.
 func readProgress(r pebble.Reader) (m meta, s swept, err error) {
 	b, err := value(r, keyMeta)
 	if err == nil {

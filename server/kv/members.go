@@ -8,7 +8,7 @@ import (
 	"althing/quorum"
 )
 
-// This file applies what members say of themselves: their records and their alarms.
+// This file applies changes to member records and alarms.
 
 func (w *applyBatch) alarmed(k AlarmKind) bool {
 	n := 0
@@ -23,13 +23,13 @@ func (w *applyBatch) alarmed(k AlarmKind) bool {
 	return n > 0
 }
 
-// faults is how many members of the group may lie.
+// faults is f, the number of Byzantine members that the group tolerates.
 func (w *applyBatch) faults() int { return w.s.meta.faults() }
 
 // faults is f, the number of Byzantine members that the group tolerates.
 func (m *meta) faults() int { return quorum.MostFaults(len(m.state.Group.Voters), quorum.Byzantine) }
 
-// speaksFor reports whether the entry may say something of a member.
+// speaksFor reports whether the proposer of the entry may act on behalf of a member.
 func (w *applyBatch) speaksFor(member uint64) bool {
 	return !w.s.opts.Byzantine || process.ID(w.s.members[member].Replica) == w.proposer
 }

@@ -16,11 +16,9 @@ import (
 // that it never holds up Apply for long.
 const sweepStep = 256
 
-// A sweeper removes what compactions gave up. It goes through the event log
-// from where it was to the watermark: each change there names the version that
-// it ended, and that is garbage once the change itself is at or below the
-// watermark; so is a tombstone. Nobody sees it at work: no reader may ask for
-// what it removes. How far it is, is written with each step.
+// A sweeper is the MVCC garbage collector. It follows the event log up to the compaction revision. Each change there
+// names the version that it replaced, which is garbage once the change is at or below that revision, and so is a
+// tombstone. Readers never notice, because they cannot ask for what it removes. Each step also persists its progress.
 type sweeper struct {
 	s      *Store
 	e      *engine.State
@@ -124,7 +122,7 @@ func (w *sweeper) step() error {
 	if next.rev = last; errors.Is(err, errStopIteration) {
 		err = nil
 	}
-	// The record of last stays: watchers may ask for the watermark's own events.
+	// The record of last stays: watchers may ask for the compaction revision's own events.
 	err = errors.Join(err, b.DeleteRange(eventKey(first-1), eventKey(last), nil),
 		b.Set(keySwept, next.append(nil), nil))
 	gone, hashErr := w.hash(b, last)

@@ -1,14 +1,14 @@
 package kv
 
-// keyMetaCacheBytes bounds each half of the heads: with keys of usual length, one half covers the entries between two
-// checkpoints.
+// keyMetaCacheBytes bounds each generation of the cache. With typical keys, one generation covers the entries between
+// two checkpoints.
 const keyMetaCacheBytes = 12 << 20
 
-// keyMetaOverhead is what a head and its map entry take besides the key.
+// keyMetaOverhead is the size of a cache entry without its key.
 const keyMetaOverhead = 96
 
-// A keyMetadata is what a write must know of the version it replaces. The zero head
-// is that of a key that does not exist.
+// A keyMetadata is what a write needs to know about the version that it replaces. The zero value stands for a missing
+// key.
 type keyMetadata struct {
 	create, mod, version, lease int64
 	size                        uint64 // versionSize
@@ -18,8 +18,8 @@ func keyMetaOf(kv *KeyValue, keySize int) keyMetadata {
 	return keyMetadata{kv.Create, kv.Mod, kv.Version, kv.Lease, uint64(keySize + len(kv.Value) + versionOverhead)}
 }
 
-// keyMetaCache remembers what is in force of keys written of late. It holds all keys
-// that the batch in the making has changed: it forgets only between batches.
+// A keyMetaCache holds the metadata of recently written keys, in two generations. It evicts only between batches, so it
+// has every key that the current batch has changed.
 type keyMetaCache struct {
 	young, old map[string]*keyMetadata
 	bytes      int  // of young
@@ -31,7 +31,7 @@ type keyMetaCache struct {
 	dropped    bool   // forget was called in this batch
 }
 
-// find returns the head of key, to be changed in place.
+// find returns the metadata of key, which the caller may update in place.
 func (c *keyMetaCache) find(key []byte) (*keyMetadata, bool) {
 	if h, ok := c.young[string(key)]; ok {
 		return h, true
@@ -58,15 +58,15 @@ func (c *keyMetaCache) add(key []byte, h *keyMetadata) {
 	c.bytes += len(key) + keyMetaOverhead
 }
 
-// forget drops a key that was changed, where the batch ends before it is asked for.
+// forget evicts a changed key. The batch must end before the key is looked up again.
 func (c *keyMetaCache) forget(key []byte) {
 	delete(c.young, string(key))
 	delete(c.old, string(key))
 	c.dropped = true
 }
 
-// rotate is called after each batch, with its last entry, and reports whether keys were forgotten. When young is full,
-// those are forgotten that were not used since it was full before.
+// rotate is called after each batch with its last index, and reports whether keys were evicted. When the young
+// generation is full, it replaces the old one.
 func (c *keyMetaCache) rotate(index uint64) (forgot bool) {
 	if c.dropped {
 		c.forgotten, c.youngSince, c.dropped, forgot = index, index, false, true

@@ -49,8 +49,8 @@ func (s *Store) Txn(t *Txn) (reply *TxnReply, err error) {
 	return reply, err
 }
 
-// At returns the version of key in force at rev, nil if there was none. It is
-// how a watcher finds what an event replaced: at the revision before it.
+// At returns the version of key in effect at rev, nil if there was none. It is how a watcher finds what an event
+// replaced: at the revision before it.
 func (s *Store) At(key []byte, rev int64) (kv *KeyValue, err error) {
 	err = s.view(func(v *view) error {
 		if rev, err = v.at(rev); err == nil {

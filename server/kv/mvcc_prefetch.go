@@ -9,15 +9,15 @@ import (
 )
 
 const (
-	// prefetchReaders is how many heads are read simultaneously: enough to keep a solid state disk busy.
+	// prefetchReaders is the number of concurrent reads: enough to keep an SSD busy.
 	prefetchReaders = 16
 	// minPrefetchKeys is the least number of keys for which a further reader is worth its goroutine and its iterator.
 	minPrefetchKeys = 8
 )
 
-// prefetch reads the heads that the rest of the batch is likely to need. One after the other, a store that is larger
-// than the memory would wait for the disk once for each put. Nothing depends on it but time: lookup reads what is
-// left out, and meets each error again.
+// prefetch concurrently reads the key metadata that the rest of the batch is likely to need. Otherwise a store that
+// exceeds memory would wait for the disk once per put. It is only an optimization: lookup reads what is missing, and
+// encounters any error again.
 func (w *applyBatch) prefetch(es []process.Entry) {
 	var keys [][]byte
 	want := func(key []byte) {
@@ -50,7 +50,7 @@ func (w *applyBatch) prefetch(es []process.Entry) {
 	}
 }
 
-// readKeyMetas returns the heads of the keys, up to the first that cannot be read.
+// readKeyMetas returns the metadata of the keys, up to the first that cannot be read.
 func (w *applyBatch) readKeyMetas(keys [][]byte) []keyMetadata {
 	r, err := w.newKeyMetaReader()
 	if err != nil {
@@ -68,7 +68,7 @@ func (w *applyBatch) readKeyMetas(keys [][]byte) []keyMetadata {
 	return found
 }
 
-// keysOfEncoded is neededHeads for a command that is not decoded.
+// keysOfEncoded is keysOf for an encoded command.
 func keysOfEncoded(cmd []byte, want func(key []byte)) {
 	var p Put
 	if DecodePut(cmd, &p) {
@@ -78,7 +78,7 @@ func keysOfEncoded(cmd []byte, want func(key []byte)) {
 	}
 }
 
-// keysOf names the single keys that a command compares or may change.
+// keysOf calls want with each single key that a command compares or may change.
 func keysOf(c Command, want func(key []byte)) {
 	switch c := c.(type) {
 	case *Put:

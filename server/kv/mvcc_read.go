@@ -29,12 +29,12 @@ func (v *view) at(rev int64) (int64, error) {
 	return rev, nil
 }
 
-// A keyIterator goes over the keys of a span that exist at a revision, ascending.
+// A keyIterator iterates in ascending order over the keys of a span that exist at a revision.
 type keyIterator struct {
 	it         *pebble.Iterator
 	rev        int64
 	began      bool
-	one        []byte // where the version in force lies, if the span is one key
+	one        []byte // where the version in effect lies, if the span is one key
 	key        []byte // scratch
 	arena      []byte // for copies of keys and values: few large pieces, not many small
 	arenaBytes int    // size of the last piece
@@ -160,7 +160,7 @@ func (w *keyIterator) close(err error) error {
 	return errors.Join(err, w.it.Error(), w.it.Close())
 }
 
-// version returns the version of key in force at rev; nil if there is none.
+// version returns the version of key in effect at rev; nil if there is none.
 func (v *view) version(key []byte, rev int64) (kv *KeyValue, err error) {
 	w, err := v.walk(SpanOf(key, nil), rev)
 	if err != nil {
@@ -192,7 +192,7 @@ func (s *Store) Range(r *Range) (reply *RangeReply, err error) {
 	return reply, err
 }
 
-// Recall returns the version of key in force, with Version 0 if there is none, and the current revision. It never
+// Recall returns the version of key in effect, with Version 0 if there is none, and the current revision. It never
 // waits: kv is nil if the answer is not in memory. Nobody may change kv.
 func (s *Store) Recall(key []byte) (kv *KeyValue, rev int64) {
 	if kv, rev = s.readCached(key); kv != nil {
@@ -214,7 +214,7 @@ func (r *Range) Latest() bool {
 	return len(r.End) == 0 && r.Revision <= 0 && !r.KeysOnly && r.Streams() && r.Check() == nil
 }
 
-// replyOf returns the reply to such a Range, given the version in force at the current revision.
+// replyOf returns the reply to such a Range, given the version in effect at the current revision.
 func (r *Range) replyOf(kv *KeyValue, rev int64) *RangeReply {
 	reply := &RangeReply{Revision: rev}
 	if kv.Version == 0 {
@@ -227,8 +227,8 @@ func (r *Range) replyOf(kv *KeyValue, rev int64) *RangeReply {
 	return reply
 }
 
-// readRange does a Range. It returns ErrReplyTooLarge if the versions that it has to keep exceed budget. That depends only
-// on the keys at the revision, so all replicas agree.
+// readRange does a Range. It returns ErrReplyTooLarge if the versions that it has to keep exceed budget. That depends
+// only on the keys at the revision, so all replicas agree.
 func (v *view) readRange(r *Range, budget int64) (*RangeReply, error) {
 	if err := r.Check(); err != nil {
 		return nil, err

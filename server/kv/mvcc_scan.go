@@ -30,7 +30,7 @@ func (s *Store) Scan(r *Range) (*Scan, error) {
 	return &Scan{r: *r, w: w, done: done, reply: RangeReply{Revision: v.rev}}, nil
 }
 
-// A Scan is a Range under way. It sees one revision all along.
+// A Scan is a Range in progress. It sees one revision all along.
 type Scan struct {
 	r     Range
 	w     *keyIterator

@@ -43,8 +43,8 @@ func (w *sweeper) count(v *view) (n int64, err error) {
 	return n, it.close(nil)
 }
 
-// measure begins to count the bytes of a part. The meta record does not know how many of its bytes went to another
-// range, and a split must not wait until they are counted. Then the files give back the space of those.
+// measure counts the bytes of a range in the background. The meta record does not know how many bytes a split moved to
+// another range, and the split must not wait for the count. Afterwards, their space is reclaimed.
 func (w *sweeper) measure(snap *pebble.Snapshot) {
 	w.work.Go(func() {
 		m, swept, err := readProgress(snap)

@@ -6,23 +6,19 @@ import (
 )
 
 const (
-	// halfBytes bounds each half of what is held: some twenty thousand keys of
-	// usual size.
+	// halfBytes bounds each generation of the cache: about twenty thousand typical keys.
 	halfBytes = 8 << 20
 	// overhead is what a version takes besides key and value, about: the
 	// numbers, and its place in the map.
 	overhead = 160
 )
 
-// recentVersions holds in memory the newest version of some keys, those written last, for
-// reads of one key: an iterator over the storage engine costs as much as all else that such
-// a read does. The zero value is empty.
+// recentVersions caches the newest versions of recently written keys for point reads, whose cost an engine iterator
+// would double. The zero value is empty.
 //
-// One goroutine puts what it changes, all that a revision changes before it
-// makes that revision the current one. A reader looks at the current revision
-// first and for a version then. So what it finds is the newest as of that
-// revision or of a later one; and if it is itself not newer than that revision,
-// nothing came between: it is the one in force.
+// The single writer puts all changes of a revision before it publishes that revision. A reader loads the current
+// revision first, and then the version. What it finds is therefore the newest version as of that revision or a later
+// one. If the version is not newer than that revision, it is the one that was current there.
 type recentVersions struct {
 	mu         sync.RWMutex
 	young, old map[string]*recentVersion
@@ -35,8 +31,7 @@ type recentVersion struct {
 	shared atomic.Bool
 }
 
-// put takes in a copy of what was made of a key: a version that is newer than
-// all before, or, with Version 0, the end of the key at revision Mod.
+// put caches a copy of the newest version of a key. Version 0 is a deletion at revision Mod.
 func (v *recentVersions) put(kv *KeyValue) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -73,9 +68,8 @@ func (v *recentVersions) has(key []byte) bool {
 	return v.young[string(key)] != nil || v.old[string(key)] != nil
 }
 
-// find returns the version of key in force at rev, which was the current
-// revision when the caller looked, or with Version 0 that there is none. It
-// returns nil if it does not know. Nobody may change what it returns.
+// find returns the version of key in effect at rev, which was the current revision when the caller looked, or with
+// Version 0 that there is none. It returns nil if it does not know. Nobody may change what it returns.
 func (v *recentVersions) find(key []byte, rev int64) *KeyValue {
 	v.mu.RLock()
 	defer v.mu.RUnlock()

@@ -18,7 +18,7 @@ func (w *applyBatch) replace(k, v []byte) {
 	w.s.recordHash.replace(k, v)
 }
 
-// lookup returns what is in force of key, in the batch too.
+// lookup returns the metadata of the current version of key, including the changes of the batch.
 func (w *applyBatch) lookup(key []byte) *keyMetadata {
 	h, ok := w.s.keyCache.find(key)
 	if ok {
@@ -39,7 +39,7 @@ func (w *applyBatch) lookup(key []byte) *keyMetadata {
 	return w.s.keyCache.put(key, found)
 }
 
-// A keyMetaReader reads from the engine the heads that are not in memory. The engine has the last change of such a key.
+// A keyMetaReader reads the metadata of uncached keys from the engine, which always has their last change.
 type keyMetaReader struct {
 	it  *pebble.Iterator
 	key []byte // scratch
@@ -72,7 +72,7 @@ func (r *keyMetaReader) read(key []byte) (keyMetadata, error) {
 	return keyMetaOf(&kv, len(key)), err
 }
 
-// current returns the version of key that is in force, with Version 0 if there is none; nil if its value is not in
+// current returns the version of key that is in effect, with Version 0 if there is none; nil if its value is not in
 // memory.
 func (w *applyBatch) current(key []byte) *KeyValue {
 	h := w.lookup(key)
@@ -82,7 +82,7 @@ func (w *applyBatch) current(key []byte) *KeyValue {
 	return w.cachedVersion(key, h)
 }
 
-// cachedVersion returns the version that h is of; nil if it is not in memory.
+// cachedVersion returns the version that h describes, or nil if its value is not cached.
 func (w *applyBatch) cachedVersion(key []byte, h *keyMetadata) *KeyValue {
 	if kv := w.recent.find(key, h.mod); kv != nil && kv.Mod == h.mod {
 		return kv
@@ -90,7 +90,7 @@ func (w *applyBatch) cachedVersion(key []byte, h *keyMetadata) *KeyValue {
 	return nil
 }
 
-// readVersion reads the value of the version that h is of.
+// readVersion returns the version that h describes, with its value.
 func (w *applyBatch) readVersion(key []byte, h *keyMetadata) *KeyValue {
 	if kv := w.cachedVersion(key, h); kv != nil {
 		return kv
@@ -122,7 +122,7 @@ func (w *applyBatch) set(kv *KeyValue, h *keyMetadata) {
 	*h = keyMetaOf(kv, len(kv.Key))
 }
 
-// remove ends the life of a key.
+// remove writes a tombstone for a key.
 func (w *applyBatch) remove(key []byte, h *keyMetadata) {
 	w.stats.Keys--
 	rev := w.s.meta.rev + 1
@@ -142,7 +142,7 @@ func (w *applyBatch) detach(key []byte, lease int64) {
 	}
 }
 
-// log notes a change of the key that h was in force of.
+// log records a change in the event log. h describes the version that it replaces.
 func (w *applyBatch) log(e Event, h *keyMetadata) {
 	w.events = append(w.events, e)
 	w.size += len(e.KV.Key) + len(e.KV.Value) + versionOverhead

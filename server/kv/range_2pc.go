@@ -111,7 +111,7 @@ func (p *RangeDescriptor) prepared(id TxnID) int {
 	return slices.IndexFunc(p.Prepared, func(t *Prepared) bool { return t.ID == id })
 }
 
-// decided returns the recorded end of a transaction.
+// decided returns the recorded decision of a transaction.
 func (w *applyBatch) decided(id TxnID) (Decision, bool) {
 	b, err := value(w.reader(), txnKey(recordDecision, id))
 	must(err)
@@ -120,14 +120,15 @@ func (w *applyBatch) decided(id TxnID) (Decision, bool) {
 	return cutDecision(&d), b != nil
 }
 
-// onPrepare locks the keys of a transaction, and says what it would find. Nothing of that changes until it ends.
+// onPrepare locks the keys of a transaction and votes with what it would find. The locks keep that valid until the
+// transaction finishes.
 func (w *applyBatch) onPrepare(c *Prepare, above int64, r *stepSlot) (Reply, error) {
 	if p := w.s.meta.desc; p.prepared(c.ID) < 0 {
 		if _, ended := w.decided(c.ID); ended || c.ID.Began < p.Forgotten { // or its end may be forgotten
 			return nil, ErrAborted
 		}
 		record := (&Prepared{Prepare: *c, Above: above}).record()
-		t, err := cutPrepared(record) // in memory of its own
+		t, err := cutPrepared(record) // The copy shares no memory with the entry.
 		must(err)
 		if err := p.admitsAll(&t.locks); err != nil {
 			return nil, err
@@ -158,14 +159,15 @@ func (w *applyBatch) onPrepare(c *Prepare, above int64, r *stepSlot) (Reply, err
 	return vote, nil
 }
 
-// onFinish records the end of a transaction, and does its operations. Later revisions may have been applied
-// meanwhile; the locks have kept them from its keys.
+// onFinish records the decision of a transaction and executes its operations. Later revisions may have been applied
+// meanwhile, but the locks have kept them away from its keys.
 func (w *applyBatch) onFinish(c *Finish, r *stepSlot) (Reply, error) {
 	m := &w.s.meta
 	i := m.desc.prepared(c.ID)
 	if i < 0 {
 		if d, ok := w.decided(c.ID); ok {
-			if was := w.s.stepResults.find(func(s *stepSlot) bool { return s.txn != nil && *s.txn == c.ID }); was != nil {
+			was := w.s.stepResults.find(func(s *stepSlot) bool { return s.txn != nil && *s.txn == c.ID })
+			if was != nil {
 				return was.Reply, was.Err
 			}
 			return &Finished{Decision: d, Lost: d.Revision != 0}, nil

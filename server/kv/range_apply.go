@@ -10,7 +10,7 @@ import (
 	"althing/server/telemetry"
 )
 
-// onRangeCommand does a command of a divided cluster that is an entry of its own.
+// onRangeCommand executes a rangeCommand that is an entry of its own.
 func (w *applyBatch) onRangeCommand(c rangeCommand) (Reply, error) {
 	m := &w.s.meta
 	if w.s.opts.Byzantine {
@@ -18,7 +18,7 @@ func (w *applyBatch) onRangeCommand(c rangeCommand) (Reply, error) {
 	}
 	if c, ok := c.(*Split); ok {
 		err := m.checkSplit(c)
-		assert(err != nil, "Apply itself does a Divide that is possible")
+		assert(err != nil, "Apply handles a valid Split itself")
 		return nil, err
 	}
 	if m.desc == nil {
@@ -47,7 +47,7 @@ func (w *applyBatch) onRangeCommand(c rangeCommand) (Reply, error) {
 	return nil, ErrCommand
 }
 
-// mutableDescriptor returns the part for a change. Readers keep the one that they have.
+// mutableDescriptor replaces the descriptor with a copy and returns it, because readers may hold the old one.
 func (w *applyBatch) mutableDescriptor() *RangeDescriptor {
 	p := *w.s.meta.desc
 	w.s.meta.desc = &p
@@ -64,7 +64,7 @@ func (w *applyBatch) onSetDirectory(c *SetDirectory) error {
 	return nil
 }
 
-// A stepSlot is the result of a step, with what finds it for a sender that asks again.
+// A stepSlot is the result of a step, with the IDs by which a retry finds it.
 type stepSlot struct {
 	resultSlot
 	client, seq uint64 // of a Write that was done
@@ -119,8 +119,8 @@ func (w *applyBatch) step(s *Step, r *stepSlot) (Reply, error) {
 	return nil, nil
 }
 
-// onWrite does a write as revision number. It looks at the session first: so ErrMoved proves that this group has
-// not done the write, and never will, and the sender may give it to another.
+// onWrite executes a write at revision number. It checks the session first, so ErrMoved proves that this group has not
+// executed the write and never will. The sender may then safely route it to another group.
 func (w *applyBatch) onWrite(c *Write, number int64, r *stepSlot) (Reply, error) {
 	m, sessions := &w.s.meta, &w.s.sessions
 	if !sessions.Has(c.Client) {
@@ -158,7 +158,7 @@ func (w *applyBatch) onWrite(c *Write, number int64, r *stepSlot) (Reply, error)
 	return withRevision(reply, number), err
 }
 
-// applyWriteCommand does the command of a Write.
+// applyWriteCommand executes the command of a Write.
 func (w *applyBatch) applyWriteCommand(c Command, r *resultSlot) (Reply, error) {
 	if p, ok := c.(*Put); ok {
 		return w.onPut(p, r)
@@ -174,7 +174,7 @@ func (w *applyBatch) applyWriteCommand(c Command, r *resultSlot) (Reply, error) 
 	return w.replies.end(w.perform(c), ErrReplyDropped)
 }
 
-// perform does one operation that cannot fail, in the revision in the making.
+// perform does one operation that cannot fail, in the open revision.
 func (w *applyBatch) perform(c Command) Reply {
 	switch c := c.(type) {
 	case *Put:
@@ -196,8 +196,8 @@ func (w *applyBatch) perform(c Command) Reply {
 	return nil
 }
 
-// withRevision gives a reply, and all within it, the revision of its command. The revision before it is no fact about the
-// cluster: another range may not have reached it yet.
+// withRevision sets the revision of a reply and of all nested replies. The preceding revision means nothing to the
+// cluster, because another range may not have reached it yet.
 func withRevision(r Reply, rev int64) Reply {
 	switch r := r.(type) {
 	case *DeleteReply:
@@ -213,7 +213,7 @@ func withRevision(r Reply, rev int64) Reply {
 	return r
 }
 
-// onTrim compacts, and forgets the ends that nobody can ask for any more.
+// onTrim compacts the range, and deletes the transaction and lease outcomes that can no longer be asked for.
 func (w *applyBatch) onTrim(c *Trim) error {
 	m := &w.s.meta
 	if len(m.desc.Prepared) > 0 { // it may read an old revision, and its own may be a lower one
@@ -241,16 +241,16 @@ func (w *applyBatch) onTrim(c *Trim) error {
 }
 
 const (
-	// resultCacheEntries is for how many entries results are kept. A leader has fewer in flight.
+	// resultCacheEntries is the number of entries whose results are cached. A leader has fewer in flight.
 	resultCacheEntries = 16
-	// resultCacheBytes bounds the keys and values in those of one reign, for each replica keeps them.
+	// resultCacheBytes bounds the keys and values cached for one leader epoch, because every replica holds them.
 	resultCacheBytes = 16 << 20
 )
 
-// resultCache has the results of the last steps, in memory only. A sender whose answer was lost with a leader asks the
-// next one, which has applied the same steps.
+// A resultCache holds the results of the latest steps in memory. A sender that lost its answer in a leader failure asks
+// the next leader, which has applied the same steps.
 type resultCache struct {
-	current, previous []stepResults // of this reign, and of those before
+	current, previous []stepResults // of this leader epoch, and of those before
 }
 
 // stepResults are those of one entry.
@@ -271,7 +271,8 @@ func (l *resultCache) trim(bytes int64) {
 	l.current = lastOf(l.current)
 }
 
-// rotate begins a reign, whose entries may be many before a sender has found the new leader.
+// rotate starts a leader epoch. The previous results are kept apart, because the new leader may apply many entries
+// before a sender finds it.
 func (l *resultCache) rotate() { l.previous, l.current = lastOf(append(l.previous, l.current...)), nil }
 
 func lastOf(all []stepResults) []stepResults {

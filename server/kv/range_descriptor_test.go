@@ -80,7 +80,8 @@ func splitAtM() *Split {
 // step applies one step, and returns its result.
 func (r *rig) step(number int64, c Command) *Result {
 	r.t.Helper()
-	return r.ok(&Steps{LeaderEpoch: r.RangeState().LeaderEpoch, Steps: []Step{{number, Encode(c)}}}).Reply.(*BatchReply).Results[0]
+	steps := &Steps{LeaderEpoch: r.RangeState().LeaderEpoch, Steps: []Step{{number, Encode(c)}}}
+	return r.ok(steps).Reply.(*BatchReply).Results[0]
 }
 
 func (r *rig) stepFails(want error, number int64, c Command) {
@@ -263,7 +264,8 @@ func TestLeaseEndsInRanges(t *testing.T) {
 	life := d.home.ok(&RegisterLeaseSpan{IDs: []int64{7, 8}, Span: AllKeys}).Reply.(*RegisterLeaseSpanReply).Alive[0]
 	r.stepFails(ErrLeaseNotFound, 3, writeOf(2, leased, LeaseProof{life, Span{End: []byte("y")}, 2}))
 	d.home.ok(&LeaseRevoke{IDs: []int64{7}})
-	if reply := d.home.ok(&RegisterLeaseSpan{IDs: []int64{7}}).Reply.(*RegisterLeaseSpanReply); !reply.Ending || len(d.home.Ending()) != 1 {
+	registered := d.home.ok(&RegisterLeaseSpan{IDs: []int64{7}})
+	if reply := registered.Reply.(*RegisterLeaseSpanReply); !reply.Ending || len(d.home.Ending()) != 1 {
 		t.Fatalf("after the revocation: %+v", reply)
 	}
 	r.stepFails(nil, 4, writeOf(3, &EndLease{life, AllKeys}))
@@ -300,7 +302,8 @@ func TestLeaseEndsAfterAnotherWasAdmitted(t *testing.T) {
 	r, first, second := newDivided(t).all(), Expiry{7, 3}, Expiry{8, 4}
 	r.stepFails(nil, 2, writeOf(1, &Put{Key: []byte("x"), Lease: first.ID}, LeaseProof{first, AllKeys, 1}))
 	r.stepFails(nil, 3, writeOf(2, &EndLease{second, AllKeys}))
-	r.stepFails(ErrLeaseNotFound, 4, writeOf(3, &Put{Key: []byte("y"), Lease: second.ID}, LeaseProof{second, AllKeys, 1}))
+	r.stepFails(ErrLeaseNotFound, 4,
+		writeOf(3, &Put{Key: []byte("y"), Lease: second.ID}, LeaseProof{second, AllKeys, 1}))
 }
 
 func TestWithinAgreesWithSpans(t *testing.T) {
@@ -322,7 +325,7 @@ func TestWithinAgreesWithSpans(t *testing.T) {
 	}
 }
 
-// A member that lies must not divide a store: the others would not serve its ranges.
+// A Byzantine member must not divide a store: the others would not serve its ranges.
 func TestLiarsDoNotDivide(t *testing.T) {
 	r := openWith(t, Options{FS: vfs.NewMem(), Byzantine: true})
 	defer r.Close()

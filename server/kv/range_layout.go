@@ -10,7 +10,7 @@ import (
 	"althing/internal/wire"
 )
 
-// The records of table p, which only stores of a divided cluster have, by the second byte of their keys.
+// The records of table p, which only stores of a sharded cluster have, by the second byte of their keys.
 const (
 	recordDirectory  byte = 'd' //                     version, the directory
 	recordLeaseEnded byte = 'e' // lease, granted      revision: the lease has ended in this range

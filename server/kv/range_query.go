@@ -49,7 +49,8 @@ type Answer struct {
 
 func (*Answer) reply() {}
 
-// answerBytes is the size at which an answer is cut, so that large reads leave room for others between two members.
+// answerBytes is the size at which an answer is truncated, so that a large read does not monopolize the link between
+// two members.
 const answerBytes = 1 << 20
 
 // serves returns ErrMoved if q has keys of another range, and ErrLocked if a prepared transaction may change what q

@@ -9,7 +9,7 @@ import (
 	"althing/internal/wire"
 )
 
-// This file has the bytes of results and queries, as they go from the leader of a range to the member that was asked.
+// This file encodes the queries and results that travel between a gateway and the leader of a range.
 
 // The tags of replies. A number is never given a second meaning.
 const (

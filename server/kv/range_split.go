@@ -12,7 +12,7 @@ import (
 	"althing/server/kv/engine"
 )
 
-// checkSplit returns why a Divide is not possible.
+// checkSplit returns an error unless a Split is possible now.
 func (m *meta) checkSplit(c *Split) error {
 	all, epoch := AllKeys, uint64(0)
 	if m.desc != nil {
@@ -35,19 +35,19 @@ func (m *meta) checkSplit(c *Split) error {
 	return nil
 }
 
-// splitOf returns the command of an entry if it is a Divide.
+// splitOf returns the command of an entry if it is a Split.
 func splitOf(e *process.Entry) *Split {
 	if b := e.Req.Cmd; e.Req.Kind != process.Command || len(b) < 2 || b[1] != tagSplit {
 		return nil
 	}
-	c, _ := Decode(e.Req.Cmd) // the writer says what is wrong with it
+	c, _ := Decode(e.Req.Cmd) // applyBatch reports a malformed command.
 	d, _ := c.(*Split)
 	return d
 }
 
-// split applies an entry with a Divide that is possible. Each new state, this store's own too, begins as links to the
-// files of the present one. This store's marker moves last: after a crash before that, the entry is applied again, and
-// finds the children that were made.
+// split applies a valid Split. Each new state, including this store's own, starts as hard links to the current files.
+// This store's marker moves last: after a crash before that, the entry is applied again and finds the children that
+// already exist.
 func (s *Store) split(e *process.Entry, c *Split) error {
 	from := s.pub.Load().engine
 	if err := from.DB().Flush(); err != nil {
@@ -83,7 +83,7 @@ func (s *Store) split(e *process.Entry, c *Split) error {
 	return s.Load()
 }
 
-// newDescriptor returns a part that remembers what m does.
+// newDescriptor returns a descriptor that inherits Forgotten from m.
 func (m *meta) newDescriptor(group uint32, span Span, epoch uint64, wanted []process.ID) *RangeDescriptor {
 	p := &RangeDescriptor{Group: group, Span: span, Epoch: epoch, Wanted: wanted}
 	if m.desc != nil {
@@ -92,7 +92,7 @@ func (m *meta) newDescriptor(group uint32, span Span, epoch uint64, wanted []pro
 	return p
 }
 
-// initMetaGroup adds what the home group has, if a whole store becomes that. Its leases may have keys anywhere.
+// initMetaGroup adds the meta group's records when an unsharded store is split. Its leases may have keys anywhere.
 func (s *Store) initMetaGroup(b *pebble.Batch, c *Split) error {
 	if s.meta.desc != nil {
 		return nil
@@ -120,7 +120,8 @@ func (s *Store) makeChild(from *engine.State, c Child, epoch uint64, dir string)
 		written: s.meta.written, access: auth.New(), desc: s.meta.newDescriptor(c.Group, c.Span, epoch, c.Voters)}
 	m.setGroup(process.Group{Voters: c.Voters})
 	e, err := s.fork(from, p.Path(1), m, func(b *pebble.Batch) error {
-		// Sessions stay with the parent: a sender asks the same group until that says what became of a write.
+		// Sessions stay with the parent, because a sender retries at the same group until that reports the outcome of
+		// its write.
 		drop := []byte{tableMember, tableRole, tableSession, tableSigner, tableAttestation, tableUser}
 		if c.Span.Empty() {
 			drop = append(drop, tableLease)
@@ -144,8 +145,8 @@ func dropTables(b *pebble.Batch, tables ...byte) (err error) {
 	return err
 }
 
-// fork makes a durable state in dir with the keys of m's part. The event log keeps the other keys until a compaction:
-// its readers leave them out.
+// fork creates a durable state in dir with the keys of m's range. The event log keeps the other keys until the next
+// compaction, and its readers skip them.
 func (s *Store) fork(from *engine.State, dir string, m meta, more func(*pebble.Batch) error) (*engine.State, error) {
 	if err := s.opts.FS.RemoveAll(dir); err != nil {
 		return nil, err

@@ -1,7 +1,7 @@
 package kv
 
 // InUse returns the bytes of all versions that the sweeper has not removed. It costs two
-// reads of memory. A part counts as empty until it is Measured.
+// reads of memory. A range counts as empty until it is Measured.
 func (s *Store) InUse() int64 {
 	p := s.pub.Load()
 	if p == nil {
@@ -16,7 +16,7 @@ func (s *Store) InUse() int64 {
 	return 0
 }
 
-// Measured reports whether the size of a part is known. It is counted in the background after each start and split.
+// Measured reports whether the size of a range is known. It is counted in the background after each start and split.
 func (s *Store) Measured() bool { return s.surplus.Load() != nil }
 
 // Size returns what the files of the store take, and InUse. Total is never less than that:

@@ -18,7 +18,7 @@ import (
 	"althing/server/kv/engine"
 )
 
-// An image is the stored records in order of their keys, but for what compactions gave up, so that it
+// A snapshot is the stored records in order of their keys, but for what compactions gave up, so that it
 // depends neither on the storage engine nor on its files:
 //
 //	magic, format version       16 + 1 bytes
@@ -43,7 +43,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // crc goes on with a checksum.
 func crc(sum uint32, b []byte) uint32 { return crc32.Update(sum, castagnoli, b) }
 
-// An storeSnapshot is the state as of one moment, for as long as it is not closed.
+// A storeSnapshot is a consistent view of the whole store, which is valid until it is closed.
 type storeSnapshot struct {
 	e       *engine.State
 	garbage *garbageHashCache
@@ -60,7 +60,7 @@ func (s *Store) Image() (process.Image, error) {
 	b, err := value(i.snap, keyMeta) // the snapshot may be newer than p
 	m, cutErr := cutMeta(b)
 	if err = errors.Join(err, cutErr); err != nil {
-		return nil, errors.Join(fmt.Errorf("take an image: %w", err), i.Close())
+		return nil, errors.Join(fmt.Errorf("take a snapshot: %w", err), i.Close())
 	}
 	i.meta = m
 	return i, nil
@@ -90,12 +90,12 @@ func (i *storeSnapshot) WriteTo(to io.Writer) (int64, error) {
 	}
 	w.flush() // the end
 	if err = errors.Join(err, w.err); err != nil {
-		return w.n, fmt.Errorf("write an image: %w", err)
+		return w.n, fmt.Errorf("write a snapshot: %w", err)
 	}
 	return w.n, nil
 }
 
-// each calls f with the records that an image has. It tells the sweeper of another store that nothing is left to do.
+// each calls f with the records that a snapshot has. It tells the sweeper of another store that nothing is left to do.
 func (i *storeSnapshot) each(f func(k, v []byte) error) error {
 	var age garbageTracker
 	var size uint64
@@ -146,18 +146,18 @@ func (w *blockWriter) flush() {
 	w.block = w.block[:0]
 }
 
-// staged is an image that was taken in and not yet loaded.
+// staged is a snapshot that was taken in and not yet loaded.
 type staged struct {
 	number uint64
 	e      *engine.State
 	in     *loadedState
 }
 
-// Stage implements process.Machine. Bytes that are no image, or one that no
-// store can have written, give ErrImage or ErrFormat and leave nothing behind.
+// Stage implements process.Machine. Bytes that are no snapshot, or one that no store can have written, give ErrImage or
+// ErrFormat and leave nothing behind.
 //
-// With Options.Digest the state has the digest of all that was read: whoever knows the right one needs not trust
-// the image. Images of earlier releases can have garbage, and then nobody certifies their digest: the event log that
+// With Options.Digest the state has the digest of all that was read: whoever knows the right one needs not trust the
+// snapshot. Snapshots of earlier releases can have garbage, and then nobody certifies their digest: the event log that
 // comes with garbage tells the sweeper what to remove.
 func (s *Store) Stage(r io.Reader) (process.State, error) {
 	if s.pub.Load() == nil {
@@ -167,7 +167,7 @@ func (s *Store) Stage(r io.Reader) (process.State, error) {
 	number := s.dir.Number() + 1
 	dir := s.dir.Path(number)
 	if err := s.opts.FS.RemoveAll(dir); err != nil {
-		return process.State{}, fmt.Errorf("make room for an image: %w", err)
+		return process.State{}, fmt.Errorf("make room for a snapshot: %w", err)
 	}
 	e, err := engine.Open(s.disk, dir)
 	if err != nil {
@@ -182,7 +182,7 @@ func (s *Store) Stage(r io.Reader) (process.State, error) {
 	if err != nil {
 		e.Doom()
 		e.Release()
-		return process.State{}, fmt.Errorf("stage an image: %w", err)
+		return process.State{}, fmt.Errorf("stage a snapshot: %w", err)
 	}
 	s.staged = &staged{number, e, in}
 	state := in.meta.state
@@ -193,7 +193,7 @@ func (s *Store) Stage(r io.Reader) (process.State, error) {
 // StagesConcurrently implements node.ConcurrentStager: Stage writes to a database of its own.
 func (*Store) StagesConcurrently() {}
 
-// unstage drops the staged image, if there is one.
+// unstage drops the staged snapshot, if there is one.
 func (s *Store) unstage() {
 	if s.staged != nil {
 		s.staged.e.Doom()
@@ -206,7 +206,7 @@ func (s *Store) unstage() {
 // found after a crash; it moves at once.
 func (s *Store) Load() error {
 	if s.staged == nil {
-		return errors.New("load: no image is staged")
+		return errors.New("load: no snapshot is staged")
 	}
 	if s.staged.in.meta.desc != nil { // so that an earlier release says why it cannot open the store
 		if err := s.dir.SetVersion(shardedVersion); err != nil {
@@ -227,7 +227,7 @@ func (s *Store) Load() error {
 	return nil
 }
 
-// readSnapshot reads an image into an empty state, and makes it durable.
+// readSnapshot reads a snapshot into an empty state and makes it durable.
 func (s *Store) readSnapshot(e *engine.State, r io.Reader) (*loadedState, error) {
 	began := time.Now()
 	in := &snapshotReader{from: bufio.NewReader(r), e: e, garbage: never}
@@ -265,7 +265,7 @@ func (r *snapshotReader) end() (*loadedState, error) {
 		return nil, errors.Join(ErrImage, err)
 	}
 	if found.meta.rev < r.newest || found.swept.rev > found.meta.compacted {
-		return nil, fmt.Errorf("image of revision %d with changes of %d, swept to %d: %w",
+		return nil, fmt.Errorf("snapshot of revision %d with changes of %d, swept to %d: %w",
 			found.meta.rev, r.newest, found.swept.rev, ErrImage)
 	}
 	if err := checkAttached(r.e.DB(), found); err != nil {
@@ -322,7 +322,7 @@ func (r *snapshotReader) header() error {
 		return ErrImage
 	}
 	if v := b[len(snapshotMagic)]; v != formatVersion {
-		return fmt.Errorf("image of version %d: %w", v, ErrFormat)
+		return fmt.Errorf("snapshot of version %d: %w", v, ErrFormat)
 	}
 	return nil
 }

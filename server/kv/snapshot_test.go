@@ -111,7 +111,7 @@ func TestImages(t *testing.T) {
 	}
 }
 
-// An image is of one moment, whatever is applied while it is written.
+// A snapshot is of one moment, whatever is applied while it is written.
 func TestImageIsOfOneMoment(t *testing.T) {
 	r, to := newRig(t), newRig(t)
 	r.ok(put("a", "1"))
@@ -281,7 +281,7 @@ func TestHostileImages(t *testing.T) {
 	}
 }
 
-// forge makes an image of any records, with good checksums.
+// forge makes a snapshot of any records, with good checksums.
 func forge(rs records) []byte {
 	var b bytes.Buffer
 	w := &blockWriter{to: &b}
@@ -357,7 +357,7 @@ type fullWriter struct{}
 
 func (fullWriter) Write([]byte) (int, error) { return 0, os.ErrDeadlineExceeded }
 
-// reload puts the store's own image in its place.
+// reload puts the store's own snapshot in its place.
 func (r *rig) reload(i process.Image) error {
 	var b bytes.Buffer
 	_, err := i.WriteTo(&b)

@@ -73,7 +73,7 @@ func (s Span) Clip(t Span) Span {
 // Meets reports whether a key is in both s and t.
 func (s Span) Meets(t Span) bool { return !s.Clip(t).Empty() }
 
-// String returns the span for people: ["a", "m").
+// String returns the span in readable form: ["a", "m").
 func (s Span) String() string {
 	if s.Open {
 		return fmt.Sprintf("[%q, end)", s.First)

@@ -5,9 +5,8 @@ import (
 	"slices"
 )
 
-// Touches names what a command may change, for people, each thing once: keys as
-// they are, ranges as [from, to), and in parentheses what is no key. What a Txn
-// only reads, or compares, is not among it.
+// Touches names what a command may change, in readable form, each thing once: keys as they are, ranges as [from, to),
+// and in parentheses what is no key. What a Txn only reads, or compares, is not among it.
 func Touches(c Command) []string {
 	var names []string
 	add := func(name string) {

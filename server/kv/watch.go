@@ -135,7 +135,7 @@ func (v *view) event(l *logEvent, c *Change) error {
 	return nil
 }
 
-// A changeRing keeps the newest changes.
+// A changeRing keeps the most recent changes in memory.
 type changeRing struct {
 	shift uint // see rangeShift
 
@@ -186,7 +186,7 @@ func (r *changeRing) within(from, to int64, maxBytes int) (_ []Change, whole boo
 	return cs[i:j:j], true
 }
 
-// A revisionNotifier is a number that goroutines wait for a change of.
+// A revisionNotifier holds a revision and wakes goroutines when it changes.
 type revisionNotifier struct {
 	mu      sync.Mutex
 	number  int64

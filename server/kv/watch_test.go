@@ -31,7 +31,7 @@ func TestEventBounds(t *testing.T) {
 		}{
 			{from: 4, to: 10, bytes: 1, next: 4, err: ErrCompacted},
 			{from: 0, to: 10, bytes: 1, next: 2, err: ErrCompacted},
-			{from: 5, to: 10, bytes: 1 << 20, first: 5, next: 11}, // the watermark itself
+			{from: 5, to: 10, bytes: 1 << 20, first: 5, next: 11}, // the compaction revision itself
 			{from: 5, to: 10, bytes: 0, first: 5, next: 6},        // at least one revision
 			{from: 6, to: 7, bytes: 1 << 20, first: 6, next: 8},
 			{from: 10, to: 99, bytes: 1 << 20, first: 10, next: 11},

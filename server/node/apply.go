@@ -13,32 +13,32 @@ import (
 	"althing/process"
 )
 
-// An applier runs a group's machine: the one goroutine that changes it. It
-// takes its work in the order in which the loop gives it.
+// An applier is the only goroutine that changes a group's state machine. It executes its tasks in the order in which
+// the event loop submits them.
 type applier struct {
 	g       *Group
 	mu      sync.Mutex
 	work    sync.Cond
 	tasks   []task
-	reads   []pendingRead // confirmed, not yet applied that far
+	reads   []pendingRead // confirmed reads whose index is not applied yet
 	applied uint64
 	closed  bool
 	ended   chan struct{}
 
-	deferredBytes int // of the tasks of commitSoon
+	deferredBytes int // of the tasks added by commitDeferred
 
-	appliedBytes atomic.Int64 // of all commands applied in this life
+	appliedBytes atomic.Int64 // of all commands applied since the start
 
-	// The applier's own.
-	session    uint64 // ours
+	// Owned by the applier's goroutine.
+	session    uint64 // the ID of this member's session
 	entries    []process.Entry
 	batchBytes int           // bytes of their commands
 	sinceSync  uint64        // entries
 	sinceSize  int           // bytes of them
-	syncing    chan struct{} // nil: no sync is under way
+	syncing    chan struct{} // closed when the running sync ends; nil if there is none
 }
 
-// A task is entries to apply, or something to do between entries.
+// A task is a run of entries to apply, or a function to call between entries.
 type task struct {
 	entries []process.Entry
 	do      func()
@@ -55,10 +55,9 @@ const (
 	maxApply = 1024
 	// maxApplyBytes bounds their commands: a batch is held in memory as a whole.
 	maxApplyBytes = 4 << 20
-	// maxDeferredBytes of commands are a batch that is large enough; see commitSoon.
+	// maxDeferredBytes of commands make a batch that is worth applying; see commitDeferred.
 	maxDeferredBytes = 256 << 10
-	// compactBytes is how many bytes of commands may lie in the log before the
-	// machine's state takes their place, however few entries they are.
+	// compactBytes is the size of applied commands that triggers a checkpoint, however few entries they are.
 	compactBytes = 32 << 20
 )
 
@@ -71,8 +70,8 @@ func (a *applier) start(g *Group) {
 
 func (a *applier) commit(es []process.Entry) { a.submit(task{entries: es}) }
 
-// commitDeferred is commit, but wakes the applier only after a heartbeat, or for a full batch. Each batch has a cost of its
-// own, and finds the machine's memory outside the processor's cache.
+// commitDeferred is like commit, but wakes the applier only after a heartbeat interval or for a full batch. Each batch
+// has a fixed cost, and starts with a cold CPU cache.
 func (a *applier) commitDeferred(es []process.Entry) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -95,7 +94,7 @@ func (a *applier) submit(t task) {
 	a.work.Signal()
 }
 
-// call has the applier do f, and waits. It returns false if the applier ended.
+// call runs f on the applier's goroutine and waits for it. It returns false if the applier has stopped.
 func (a *applier) call(f func()) bool {
 	done := make(chan struct{})
 	a.submit(task{do: func() { f(); close(done) }})
@@ -107,11 +106,11 @@ func (a *applier) call(f func()) bool {
 	}
 }
 
-// load puts the staged state in place of the machine's, and waits for it.
+// load replaces the machine's state with the staged snapshot, and waits for it.
 func (a *applier) load() {
 	a.call(func() {
 		if err := a.g.machine.Load(); err != nil {
-			panic(fmt.Errorf("load a state: %w", err))
+			panic(fmt.Errorf("load a snapshot: %w", err))
 		}
 		a.advance(a.g.machine.State().Index)
 	})
@@ -123,7 +122,7 @@ func (a *applier) await(index uint64, b *readBatch) {
 	late := index > a.applied
 	if late {
 		a.reads = append(a.reads, pendingRead{index, b})
-		a.work.Signal() // see commitSoon
+		a.work.Signal() // Deferred entries must not delay a read.
 	}
 	a.mu.Unlock()
 	if !late {
@@ -131,8 +130,7 @@ func (a *applier) await(index uint64, b *readBatch) {
 	}
 }
 
-// panicError makes an error of what a panic brought. An error of a disk names its cause by itself;
-// for a mistake in the program it takes the stack.
+// panicError converts a recovered value to an error. An I/O error explains itself, and a bug also gets the stack trace.
 func panicError(r any) error {
 	err, ok := r.(error)
 	var mistake runtime.Error
@@ -180,7 +178,7 @@ func (a *applier) run() {
 	}
 }
 
-// addToBatch takes an entry into the batch that is applied next.
+// addToBatch adds an entry to the next batch, and applies the batch if it is full.
 func (a *applier) addToBatch(e *process.Entry) {
 	a.entries = append(a.entries, *e)
 	a.batchBytes += len(e.Req.Cmd)
@@ -189,7 +187,7 @@ func (a *applier) addToBatch(e *process.Entry) {
 	}
 }
 
-// apply applies what is gathered and tells those who wait for it.
+// apply applies the batch and completes the requests and reads that wait for it.
 func (a *applier) apply() {
 	es := a.entries
 	if len(es) == 0 {
@@ -211,7 +209,7 @@ func (a *applier) apply() {
 	a.compact()
 }
 
-// result looks whether an entry is one of ours, and finishes it.
+// result completes the request of an applied entry, if this member submitted it.
 func (a *applier) result(e *process.Entry, result any) {
 	g := a.g
 	if !g.req.direct && e.Req.Kind == process.Session && e.Req.Client == g.req.sessionNonce.Load() && a.session == 0 {
@@ -233,8 +231,8 @@ func (a *applier) result(e *process.Entry, result any) {
 		return
 	}
 	if s, ok := result.(process.Skipped); ok && s.Skipped() {
-		// It was in a state that we took from another member, or our session is
-		// closed: we cannot tell what became of it.
+		// The request was part of a snapshot from another member, or the session is closed. Either way, its outcome is
+		// unknown.
 		a.session = 0
 		g.enqueue(func(in *inbox) { in.reopen = true })
 		g.req.finish(g, c, nil, ErrLost)
@@ -243,7 +241,7 @@ func (a *applier) result(e *process.Entry, result any) {
 	g.req.finish(g, c, result, nil)
 }
 
-// advance makes index the last that is applied and answers reads.
+// advance sets the applied index and completes the reads that waited for it.
 func (a *applier) advance(index uint64) {
 	a.g.applied.Store(index)
 	a.mu.Lock()
@@ -265,8 +263,8 @@ func (a *applier) advance(index uint64) {
 	}
 }
 
-// stagger lets members draw their first checkpoint, and so all later ones, after different entries. A checkpoint slows
-// its member for up to a second. If all drew theirs together, no quorum would be left that is not slowed.
+// stagger offsets the first checkpoint of each member, and thus all later ones. A checkpoint slows its member for up to
+// a second, so simultaneous checkpoints would slow down every quorum.
 func (a *applier) stagger() {
 	const (
 		turns        = 4
@@ -279,15 +277,15 @@ func (a *applier) stagger() {
 	}
 }
 
-// compact makes a checkpoint when much was applied since the last one.
+// compact starts a checkpoint once enough has been applied since the last one.
 func (a *applier) compact() {
 	if a.sinceSync >= a.g.n.o.CompactEvery || a.sinceSize >= compactBytes {
 		a.checkpoint()
 	}
 }
 
-// checkpoint makes the machine's state durable, so that the log can forget
-// what is in it. Applying goes on meanwhile. One that is under way serves.
+// checkpoint makes the machine's state durable in the background, so that the log can be truncated. It does nothing if
+// a checkpoint is in progress.
 func (a *applier) checkpoint() {
 	if a.syncing != nil {
 		select {
@@ -303,15 +301,14 @@ func (a *applier) checkpoint() {
 }
 
 const (
-	// syncPasses bounds how often a state is made durable for one checkpoint. What
-	// was applied during the first pass, which may take a second, is in the log and
-	// would be written with the checkpoint; the second pass is much shorter.
+	// syncPasses bounds how often the state is synced for one checkpoint. The first pass may take a second, and the
+	// entries applied meanwhile would have to be rewritten with the checkpoint. Later passes are much shorter.
 	syncPasses = 3
 	// syncedBytes is how many bytes of commands may be left for the checkpoint.
 	syncedBytes = 4 << 20
 )
 
-// sync makes the state durable and has the process draw its checkpoint.
+// sync makes the state durable and then asks the process for a checkpoint.
 func (a *applier) sync(done chan struct{}) {
 	defer close(done)
 	var s process.State
@@ -328,15 +325,14 @@ func (a *applier) sync(done chan struct{}) {
 	a.g.enqueue(func(in *inbox) { in.compact = &s })
 }
 
-// stage takes in a state that comes from another member.
+// stage reads a snapshot from another member, without loading it.
 func (a *applier) stage(body io.Reader) (s process.State, err error) {
 	err = ErrClosed
 	a.call(func() { s, err = a.g.machine.Stage(body) })
 	return s, err
 }
 
-// close ends the applier once it has done what it was given, and fails the
-// reads that still wait.
+// close stops the applier after its remaining tasks, and fails the reads that still wait.
 func (a *applier) close() {
 	a.mu.Lock()
 	a.closed = true

@@ -13,16 +13,15 @@ import (
 	"time"
 )
 
-// A commitIndexFile is the file that says how far each group was committed in this and earlier
-// lives: with it a member that starts again shows what it showed before, also when it
-// finds nobody. Entries count only once their records in the log are durable.
+// A commitIndexFile persists the commit index of each group. It lets a restarted member serve the state that it served
+// before, even if it cannot reach a quorum. An entry counts only once its WAL records are durable.
 //
-// The file has a slot for each group: its number, a CRC-32C of the slot with zeros in its
-// place, four bytes each, and the index, eight bytes, all little endian. A process that is
-// killed loses nothing of it; a loss of power, what was committed in the last second.
+// The file has one slot per group: the group number (4 bytes), a CRC-32C of the slot computed with this field zeroed (4
+// bytes) and the index (8 bytes), all little-endian. Killing the process loses nothing. A power failure loses at most
+// the last second.
 type commitIndexFile struct {
 	file  *os.File
-	slots map[uint32]*commitSlot // made with the memory
+	slots map[uint32]*commitSlot // fixed at open
 	dirty atomic.Bool            // the file has changed since it was made durable
 
 	mu        sync.Mutex
@@ -30,7 +29,7 @@ type commitIndexFile struct {
 	unwritten bool
 }
 
-// A commitSlot is what is remembered of one group. Its loop alone writes it.
+// A commitSlot is the record of one group. Only the group's loop writes it.
 type commitSlot struct {
 	at    int    // in the file
 	index uint64 // 0: nothing is known
@@ -56,8 +55,8 @@ func appendSlot(b []byte, group uint32, index uint64) []byte {
 	return b
 }
 
-// openCommitIndexFile opens the memory in dir, for these groups. What makes no sense in it is not
-// known: power failed while it was written.
+// openCommitIndexFile opens the file in dir for the given groups. A slot with a bad checksum was torn by a power
+// failure, and counts as unknown.
 func openCommitIndexFile(dir string, groups []uint32) (*commitIndexFile, error) {
 	name := filepath.Join(dir, CommitFile)
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600)
@@ -86,7 +85,7 @@ func openCommitIndexFile(dir string, groups []uint32) (*commitIndexFile, error) 
 	return m, nil
 }
 
-// record remembers that a group is committed up to index. The file has it after the next write.
+// record sets the commit index of a group. It reaches the file with the next write.
 func (m *commitIndexFile) record(group uint32, index uint64) {
 	s := m.slots[group]
 	if index <= s.index {
@@ -99,7 +98,7 @@ func (m *commitIndexFile) record(group uint32, index uint64) {
 	m.unwritten = true
 }
 
-// write writes what was noted, with one system call for all groups.
+// write writes the recorded indexes of all groups with one system call.
 func (m *commitIndexFile) write() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -114,7 +113,7 @@ func (m *commitIndexFile) write() error {
 	return nil
 }
 
-// runSyncer makes the file durable now and then until the node closes.
+// runSyncer periodically syncs the commit index file and tells peers the durable end of the WAL, until the node closes.
 func (n *Node) runSyncer() {
 	defer n.done.Done()
 	tick := time.NewTicker(commitSyncInterval)
@@ -139,13 +138,13 @@ func (n *Node) runSyncer() {
 	}
 }
 
-// commitPoint is an entry that the process committed.
+// A commitPoint is an index that the process has committed.
 type commitPoint struct {
 	index uint64
 	lsn   uint64 // of the last save before it
 }
 
-// recordCommitIndex notes what was committed and is durable.
+// recordCommitIndex records the newest commit point whose saves are durable.
 func (g *Group) recordCommitIndex() {
 	durable := g.n.durable.Load()
 	for _, c := range g.unrecorded {
@@ -158,6 +157,6 @@ func (g *Group) recordCommitIndex() {
 	case g.unrecorded[1].lsn <= durable:
 		g.unrecorded = [2]commitPoint{}
 	case g.unrecorded[0].lsn <= durable:
-		g.unrecorded[0] = g.unrecorded[1] // or a group that is always busy would never remember
+		g.unrecorded[0] = g.unrecorded[1] // Otherwise a busy group would never record anything.
 	}
 }

@@ -35,7 +35,7 @@ func TestWhatMayWait(t *testing.T) {
 	}
 }
 
-// Heartbeats of guests fall on common moments. Other timers keep their length.
+// Heartbeats of dynamic groups fall on common moments. Other timers keep their length.
 func TestHeartbeatsOfGuestsAreAligned(t *testing.T) {
 	const beat, now = 100, 1030
 	n := &Node{o: Options{Config: process.Config{Heartbeat: beat}}}

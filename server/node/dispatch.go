@@ -8,7 +8,7 @@ import (
 	"althing/server/node/transport"
 )
 
-// handle takes frames from another member into the inboxes.
+// handle dispatches the frames from a peer to the inboxes of their replicas.
 func (n *Node) handle(from process.ID, frames []transport.Frame) error {
 	for i := range frames {
 		f := &frames[i]
@@ -34,7 +34,7 @@ func (n *Node) handle(from process.ID, frames []transport.Frame) error {
 			return fmt.Errorf("group %d, frame of kind %d: %w", f.Group, f.Kind, err)
 		}
 	}
-	for i := range frames { // one wake-up each, for most frames are of one group
+	for i := range frames { // Consecutive frames of one group share a wake-up.
 		if i == len(frames)-1 || frames[i].Group != frames[i+1].Group {
 			if g := n.Group(frames[i].Group); g != nil {
 				g.wake()

@@ -10,13 +10,13 @@ import (
 	"althing/process"
 )
 
-// A DynamicGroup is a group that comes and goes while the node runs. Its requests are submitted in the order in which they are
-// made, whatever their sizes. After a restart it applies nothing before it has heard from a leader.
+// A DynamicGroup is a group that is added and removed while the node runs. Its requests are submitted in their original
+// order, whatever their sizes. After a restart it applies nothing until it has heard from a leader.
 type DynamicGroup struct {
 	Machine  process.Machine
 	Protocol process.Protocol
-	// DeferApply reports whether a follower may apply a request up to a heartbeat late, together with later ones. A read
-	// at the follower ends the wait. Nil: none may.
+	// DeferApply reports whether a follower may apply a request up to a heartbeat late, together with later ones. A
+	// read at the follower ends the wait. Nil: none may.
 	DeferApply func(*process.Request) bool
 }
 
@@ -48,16 +48,16 @@ func (g *Group) publishStatusEarly() {
 	}
 }
 
-// RaftStatus returns the status of a guest. It accounts for every message that the guest has sent, whereas Status may be
-// a turn behind.
+// RaftStatus returns the status of a dynamic group. It reflects every message that the group has sent, whereas Status
+// may be one turn behind.
 func (g *Group) RaftStatus() process.Status {
 	g.published.Lock()
 	defer g.published.Unlock()
 	return g.published.early
 }
 
-// dueAfter returns when a timer ends. The heartbeats of all guests fall on the same moments, the first one early: so
-// they share their packets and wake-ups.
+// dueAfter returns when a timer fires. The heartbeats of all dynamic groups are aligned, by shortening the first
+// interval, so that they share packets and wake-ups.
 func (g *Group) dueAfter(s process.Span) time.Duration {
 	if beat := g.n.o.Config.Heartbeat; g.dynamic && beat > 0 && s == (process.Span{Min: beat, Max: beat}) {
 		return (g.now + beat).Truncate(beat)
@@ -72,7 +72,7 @@ func (n *Node) loadDynamicGroups() map[uint32]*Group {
 	return nil
 }
 
-// setDynamicGroup adds a guest, or removes it if g is nil.
+// setDynamicGroup adds a dynamic group, or removes it if g is nil.
 func (n *Node) setDynamicGroup(id uint32, g *Group) {
 	next := make(map[uint32]*Group)
 	maps.Copy(next, n.loadDynamicGroups())
@@ -82,7 +82,7 @@ func (n *Node) setDynamicGroup(id uint32, g *Group) {
 	n.dynamicGroups.Store(&next)
 }
 
-// all yields the groups and the guests.
+// all yields the groups and the dynamic groups.
 func (n *Node) all(yield func(*Group) bool) {
 	for _, groups := range [...]map[uint32]*Group{n.groups, n.loadDynamicGroups()} {
 		for _, g := range groups {
@@ -93,16 +93,16 @@ func (n *Node) all(yield func(*Group) bool) {
 	}
 }
 
-// Add starts a guest that has never run here. When its first records are durable, Add calls born, which has to record
-// durably that the guest is among Options.DynamicGroups from now on. Only then does it take part. Calls of Add, Remove and
-// Close must not overlap, and the node must have one of Options.Groups.
+// Add starts a dynamic group that has never run on this node. Once its first records are durable, Add calls persist,
+// which must durably record that the group belongs in Options.DynamicGroups. Only then does the group participate.
+// Calls of Add, Remove and Close must not overlap, and Options.Groups must not be empty.
 func (n *Node) Add(id uint32, config DynamicGroup, persist func() error) error {
 	if n.Group(id) != nil || id < n.o.FirstDynamicGroup || len(n.loops) == 0 {
 		return fmt.Errorf("node: cannot add group %d", id)
 	}
 	g := n.newDynamicGroup(id, config)
 	g.loop = n.loops[int(id)%len(n.loops)]
-	n.log.Drop(id) // what an earlier one has left
+	n.log.Drop(id) // An earlier group with this number may have left records.
 	g.app.start(g)
 	g.start()
 	err := n.awaitDurable(g.startLSN)
@@ -135,12 +135,12 @@ func (n *Node) awaitDurable(lsn uint64) error {
 	return n.Err()
 }
 
-// Remove stops a guest, which must not be among Options.DynamicGroups any more, and drops its records. Then its machine can
-// be closed.
+// Remove stops a dynamic group and drops its records. The caller must already have recorded that it no longer belongs
+// in Options.DynamicGroups, and may close its machine afterwards.
 func (n *Node) Remove(id uint32) error {
 	g := n.loadDynamicGroups()[id]
 	if g == nil {
-		return fmt.Errorf("node: there is no guest %d", id)
+		return fmt.Errorf("node: there is no dynamic group %d", id)
 	}
 	l := g.loop
 	if err := l.do(func() {
@@ -152,7 +152,7 @@ func (n *Node) Remove(id uint32) error {
 		return err
 	}
 	g.cancel()
-	g.app.close() // not on the loop: the applier may be reading a state
+	g.app.close() // This runs outside the loop, because the applier may be reading a snapshot.
 	g.failAll(ErrClosed)
 	g.transfers.wg.Wait()
 	n.log.Drop(id)

@@ -11,54 +11,53 @@ import (
 	"althing/process"
 )
 
-// A Group is one replica of one application on this node. The fields below a
-// heading belong to what the heading names.
+// A Group is this node's replica of one replicated state machine.
 type Group struct {
 	id         uint32
 	n          *Node
 	machine    process.Machine
 	decode     func([]byte) (process.Msg, error)
 	dynamic    bool
-	deferApply func(*process.Request) bool // see Guest
+	deferApply func(*process.Request) bool // see DynamicGroup.DeferApply
 	ctx        context.Context             // ends when the group is removed, or the node closes
 	cancel     context.CancelFunc
 	applied    atomic.Uint64
 	pending    atomic.Int64
 
 	replays      uint64       // see Replays
-	pendingBytes atomic.Int64 // of the commands of these
+	pendingBytes atomic.Int64 // of the pending commands
 
-	recovered bool   // its log had records when it was opened
-	blank     bool   // it joins a Byzantine fault-tolerant group, and has no state yet
+	recovered bool   // the WAL had records of the group at startup
+	blank     bool   // it is joining a Byzantine fault-tolerant group and has no snapshot yet
 	recalled  uint64 // see Recalled
 
-	// The inbox: all who bring something hold mu.
+	// The inbox, guarded by mu.
 	mu          sync.Mutex
-	room        sync.Cond // the loop took the inbox
+	room        sync.Cond // signaled when the loop takes the inbox
 	in          inbox
-	inboxClosed bool          // nobody will take the inbox again
+	inboxClosed bool          // the loop has stopped
 	awaitedLSN  atomic.Uint64 // the LSN that the group waits for, 0 if none
 
 	loop      *loop
-	scheduled atomic.Bool // it has a turn to come
+	scheduled atomic.Bool // the group is in the loop's ready list
 
-	// The loop.
+	// Owned by the event loop.
 	proc       process.Process
 	out        process.Output
 	spare      inbox
 	now        time.Duration
 	date       int64
 	timers     [process.MaxTimer + 1]time.Duration // when each fires; 0: not set
-	due        time.Duration                       // when the group must have a turn, whatever comes
+	due        time.Duration                       // when the group must run even without input
 	ended      bool
 	held       walGate[outgoing]
 	lsn        uint64 // of the last save
 	startLSN   uint64 // of the last save of Start
-	needsFlush bool   // there are saves that the log was not told to flush
+	needsFlush bool   // there are saves since the last WAL flush
 	loopback   []process.Msg
 	signer     *signer
 	miner      *miner         // nil until the default Sealer is first needed
-	unrecorded [2]commitPoint // what the node's memory does not have yet: the oldest, and the newest
+	unrecorded [2]commitPoint // the oldest and newest commit not yet in the commit index file
 
 	req       requester
 	app       applier
@@ -69,11 +68,11 @@ type Group struct {
 
 	rpc peerRPC
 
-	// What others may ask.
+	// The status as published to other goroutines.
 	published struct {
 		sync.Mutex
 		status   process.Status
-		early    process.Status // see foretell; only the loop changes it
+		early    process.Status // see publishStatusEarly; written only by the loop
 		changed  chan struct{}
 		progress []process.Progress
 		at       time.Duration // of progress
@@ -89,12 +88,12 @@ type outgoing struct {
 	at   uint64 // SendState: the index of the state; 0: the newest
 }
 
-// inbox is what came since the loop looked last.
+// inbox holds the inputs that have arrived since the loop last took it.
 type inbox struct {
 	msgs          []received
 	usage         peerUsage // of msgs
 	calls         []*call
-	read          *readBatch // for the barriers; nil: none has begun
+	read          *readBatch // shared by all new barriers; nil if there are none
 	forwards      []forward
 	answers       []*forwardReply
 	served        []*readIndexReply
@@ -102,10 +101,10 @@ type inbox struct {
 	certified     []*process.State
 	explanations  []chan<- string // see Explain
 	headers       []chan<- []byte // see Headers
-	inspections   []func()        // read the process
-	session       uint64          // a session was opened for us
-	reopen        bool            // ours is closed
-	peerConnected bool            // another member was connected with
+	inspections   []func()        // functions that read the process between steps
+	session       uint64          // the ID of this member's newly opened session
+	reopen        bool            // this member's session was closed
+	peerConnected bool            // a connection to a peer was established
 	stop          bool
 }
 
@@ -113,7 +112,7 @@ type received struct {
 	from  process.ID
 	msg   process.Msg
 	state *process.State
-	done  chan struct{} // with state: closed when stepped
+	done  chan struct{} // closed once the process has been stepped with state
 }
 
 type forward struct {
@@ -121,8 +120,8 @@ type forward struct {
 	reqs requests
 }
 
-// maxInbox bounds the messages that wait for the loop: a reader that has more
-// waits, and so, by TCP, does the sender.
+// maxInbox bounds the messages that wait for the loop. Beyond it, connection readers block, and TCP pushes back on the
+// senders.
 const maxInbox = 4096
 
 func (i *inbox) reset() {
@@ -142,8 +141,7 @@ func (i *inbox) reset() {
 	}
 }
 
-// enqueue puts something into the inbox and wakes the loop. It returns false if
-// the loop has ended.
+// enqueue lets put add to the inbox, and wakes the loop. It returns false if the loop has stopped.
 func (g *Group) enqueue(put func(*inbox)) bool {
 	g.mu.Lock()
 	if g.inboxClosed {
@@ -156,7 +154,7 @@ func (g *Group) enqueue(put func(*inbox)) bool {
 	return true
 }
 
-// start has the process start.
+// start steps the process with its Start input.
 func (g *Group) start() {
 	defer g.failOnPanic()
 	state := g.machine.State()
@@ -181,15 +179,16 @@ func (g *Group) start() {
 	g.n.log.Flush()
 }
 
-// failOnPanic turns a broken invariant of the process into the end of the node.
+// failOnPanic turns a panic, such as a broken invariant of the process, into a failure of the node. It must be
+// deferred.
 func (g *Group) failOnPanic() {
 	if r := recover(); r != nil {
 		g.n.fail(fmt.Errorf("group %d: %w", g.id, panicError(r)))
 	}
 }
 
-// processInbox takes the inbox and steps all that is in it. It returns false when the
-// group is to stop.
+// processInbox takes the inbox and steps the process with all its inputs, which is called a turn. It returns false when
+// the group must stop.
 func (g *Group) processInbox() (on bool) {
 	defer g.failOnPanic()
 	g.mu.Lock()
@@ -198,7 +197,7 @@ func (g *Group) processInbox() (on bool) {
 	g.mu.Unlock()
 	in := &g.spare
 	if in.stop {
-		return false // failAll sees to what is in it
+		return false // failAll fails the requests in the inbox.
 	}
 	g.now = g.n.clock() // after the inbox is in hand: rule 7
 	g.date = g.n.wallClock().Unix()
@@ -231,12 +230,11 @@ func (g *Group) processInbox() (on bool) {
 		c <- g.proc.(process.Chained).AppendHeaders(nil) // it has room for one
 	}
 	g.due = g.nextTimer()
-	in.reset() // not deferred: after a panic failAll needs what is in it
+	in.reset() // It is not deferred, because failAll needs the inbox after a panic.
 	return true
 }
 
-// step steps the process once and carries out what it asks, then steps it with
-// what it sent itself.
+// step steps the process and runs the effects, then delivers the messages that the process sent to itself.
 func (g *Group) step(in process.Input) {
 	in.Now, in.Date = g.now, g.date
 	g.proc.Step(in, &g.out)
@@ -246,7 +244,7 @@ func (g *Group) step(in process.Input) {
 
 // stepLoopback steps the process with the messages that it sent itself.
 func (g *Group) stepLoopback() {
-	for i := 0; i < len(g.loopback); i++ { // a step may add to them
+	for i := 0; i < len(g.loopback); i++ { // A step may append to the slice.
 		m := g.loopback[i]
 		g.proc.Step(process.Input{Kind: process.Receive, From: g.n.o.Self, Now: g.now, Date: g.date, Msg: m}, &g.out)
 		g.runEffects()
@@ -255,7 +253,7 @@ func (g *Group) stepLoopback() {
 	g.loopback = g.loopback[:0]
 }
 
-// runEffects carries effects out, in order.
+// runEffects carries out the effects of the last step, in order.
 func (g *Group) runEffects() {
 	if g.dynamic {
 		g.publishStatusEarly()
@@ -292,7 +290,7 @@ func (g *Group) runEffects() {
 				g.app.commit(e.Entries)
 			}
 		case process.Certify:
-			index := e.Index // the effect is used again
+			index := e.Index // The effect's memory is reused.
 			g.app.submit(task{do: func() { g.certify(index) }})
 		case process.Serve:
 			g.serve(e.Reqs, e.Index)
@@ -313,7 +311,7 @@ func (g *Group) loadSnapshot() {
 		g.blank = false
 		g.n.log.Flush()
 		if err := g.n.awaitDurable(g.lsn); err != nil {
-			panic(fmt.Errorf("load a state: %w", err))
+			panic(fmt.Errorf("load a snapshot: %w", err))
 		}
 	}
 	g.app.load()
@@ -353,7 +351,7 @@ func (g *Group) deliver(h *outgoing) {
 	}
 }
 
-// release delivers what waited for saves that are durable now.
+// release delivers the held messages whose saves are now durable.
 func (g *Group) release() {
 	durable := g.n.durable.Load()
 	for g.held.ready(durable) {
@@ -363,14 +361,14 @@ func (g *Group) release() {
 	g.stepLoopback()
 }
 
-// waitForDisk lets the log's writer wake the loop for the first held message.
+// waitForDisk tells the WAL writer at which LSN to wake the loop.
 func (g *Group) waitForDisk() {
 	lsn := g.held.awaitedLSN()
 	if lsn == 0 && g.unrecorded[0].index != 0 {
 		lsn = g.unrecorded[0].lsn
 	}
 	g.awaitedLSN.Store(lsn)
-	if lsn != 0 && lsn <= g.n.durable.Load() { // it became durable before waits was set
+	if lsn != 0 && lsn <= g.n.durable.Load() { // It became durable before the store above.
 		g.wake()
 	}
 }
@@ -387,14 +385,14 @@ func (g *Group) fireTimers() {
 	}
 }
 
-// reportLateTimer tells the surroundings of a late timer, if this member leads.
+// reportLateTimer calls Hooks.Late if this member is the leader.
 func (g *Group) reportLateTimer(by time.Duration) {
 	if hook := g.n.o.Hooks.Late; hook != nil && g.proc.Status().Leader == g.n.o.Self {
 		hook(g.id, by)
 	}
 }
 
-// tick is how often a group looks after requests that got no answer.
+// tick is how often a group checks its unanswered requests.
 const tick = 50 * time.Millisecond
 
 func (g *Group) nextTimer() time.Duration {
@@ -413,19 +411,19 @@ func (g *Group) nextTimer() time.Duration {
 	return next
 }
 
-// publish lets others see what the process has become.
+// publish makes the status of the process visible to other goroutines.
 func (g *Group) publish() {
 	is := g.proc.Status()
 	s := &g.published
 	s.Lock()
 	was := s.status
 	s.status = is
-	leaderChanged := was.Role != is.Role || was.Epoch != is.Epoch || was.Leader != is.Leader || was.Electing != is.Electing
-	if leaderChanged {
+	changed := was.Role != is.Role || was.Epoch != is.Epoch || was.Leader != is.Leader || was.Electing != is.Electing
+	if changed {
 		close(s.changed)
 		s.changed = make(chan struct{})
 	}
-	if leaderChanged || g.now-s.at >= tick {
+	if changed || g.now-s.at >= tick {
 		s.at = g.now
 		s.progress = g.proc.Progress(s.progress[:0:0])
 		if a, ok := g.proc.(process.Accuser); ok {
@@ -433,12 +431,12 @@ func (g *Group) publish() {
 		}
 	}
 	s.Unlock()
-	if leaderChanged {
+	if changed {
 		g.req.leaderChanged = true
 		if hook := g.n.o.Hooks.Status; hook != nil {
 			hook(g.id, was, is)
 		}
-		g.wake() // requests that waited for a leader may go now
+		g.wake() // Requests that waited for a leader can be sent now.
 	}
 }
 

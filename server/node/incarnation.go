@@ -11,9 +11,8 @@ import (
 	"althing/server/node/transport"
 )
 
-// Members tell each other how far their logs are durable. A log that is shorter when its
-// member comes back is an older copy, or has lost its end: then the others say so before it
-// takes part (package link).
+// Members tell each other the durable end of their WALs. If a member restarts with a shorter WAL, it has been restored
+// from an older copy or has lost its tail, and its peers refuse it before it participates (package transport).
 
 // walEnd is the payload of frameEnd. Later releases may add to it.
 type walEnd transport.DiskState
@@ -37,7 +36,7 @@ func (n *Node) broadcastWALEnd() uint64 {
 	return e.End
 }
 
-// handleNodeFrame takes a frame that is for the node, and for no group.
+// handleNodeFrame handles a frame that is addressed to the node and not to a group.
 func (n *Node) handleNodeFrame(from process.ID, f *transport.Frame) error {
 	switch {
 	case f.Kind == frameNews && n.o.OnNews != nil:

@@ -5,24 +5,23 @@ import (
 	"sync/atomic"
 )
 
-// Large commands take turns, so that a small one never waits behind all that are there: it would
-// otherwise be written, sent and applied after them.
+// Large commands are throttled. Otherwise a small command would be written, sent and applied behind all of them.
 const (
-	// largeBytes is from which size on a command is large.
+	// largeBytes is the size from which a command counts as large.
 	largeBytes = 16 << 10
-	// largeInFlightBytes bounds the large commands that are submitted and not done: enough for one flush to be
-	// under way while the next is gathered.
+	// largeInFlightBytes bounds the large commands in flight. It allows for one flush to run while the next is
+	// collected.
 	largeInFlightBytes = 4 << 20
 )
 
-// A largeProposalQueue holds back the large commands of this member.
+// A largeProposalQueue holds back this member's large commands.
 type largeProposalQueue struct {
-	waiting []*call      // the loop's own
-	busy    atomic.Int64 // bytes that are submitted and not done
-	held    atomic.Bool  // some wait, so whoever makes room wakes the loop
+	waiting []*call      // owned by the event loop
+	busy    atomic.Int64 // bytes in flight
+	held    atomic.Bool  // calls are waiting, so done must wake the loop
 }
 
-// take returns those of calls, and of what waits, that are to be submitted now.
+// take queues the large calls, and returns all calls that may be submitted now.
 func (l *largeProposalQueue) take(calls []*call) []*call {
 	now := slices.DeleteFunc(calls, func(c *call) bool {
 		large := len(c.cmd) >= largeBytes
@@ -31,7 +30,7 @@ func (l *largeProposalQueue) take(calls []*call) []*call {
 		}
 		return large
 	})
-	l.held.Store(true) // before room is looked for, or nobody would tell of it
+	l.held.Store(true) // Set it before checking for room, or a wake-up could be lost.
 	n := 0
 	for _, c := range l.waiting {
 		if l.busy.Load() >= largeInFlightBytes {
@@ -47,7 +46,7 @@ func (l *largeProposalQueue) take(calls []*call) []*call {
 	return now
 }
 
-// done makes the room of a call free, and reports whether others wait for it.
+// done releases the bytes of a call, and reports whether other calls are waiting.
 func (l *largeProposalQueue) done(c *call) bool {
 	l.busy.Add(-int64(len(c.cmd)))
 	return l.held.Load()

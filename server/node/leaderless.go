@@ -18,51 +18,52 @@ import (
 type LeaderlessOptions struct {
 	Protocol process.Protocol
 	Config   process.Config // Self and FrameBytes are those of the node
-	// Group is the one that this member founds; empty if it has run before, or joins.
+	// Group is the initial membership if this member bootstraps the store. It is empty if the member has run before or
+	// joins.
 	Group process.Group
-	// Records are those of a process.Keeper, and CacheBytes how much of them is kept in memory. The node closes them.
+	// Records is the database of a process.Keeper, and CacheBytes is the size of its cache. The node closes it.
 	Records    Records
 	CacheBytes int64
 }
 
-// Records are the data of a process.Keeper in a database. Any goroutine may call the methods.
+// Records is the database that holds the data of a process.Keeper. It must be safe for concurrent use.
 type Records interface {
-	// Read returns what is under a key; nil if nothing is.
+	// Read returns the value of a key, or nil if there is none.
 	Read(key string) ([]byte, error)
-	// Quick reports whether Read rarely waits for a disk, because all records fit into memory.
+	// Quick reports whether Read rarely waits for the disk, because all records fit into memory.
 	Quick() bool
-	// Apply makes changes, in order. They need not be durable.
+	// Apply applies changes in order. They need not be durable.
 	Apply(changes []Change) error
 	// Scan returns records as process.Scanned has them, and the part of the range that it did not read.
 	Scan(r process.Range) ([]process.Record, process.Range, error)
-	// Sync makes durable what was applied before.
+	// Sync makes all applied changes durable.
 	Sync() error
 	Close() error
 }
 
-// A RunReader is Records that read neighbours faster together than one by one.
+// A RunReader is a Records that reads adjacent keys faster together than one by one.
 type RunReader interface {
 	// ReadRun returns one record for each key. The keys ascend.
 	ReadRun(keys []string) ([]process.Record, error)
 }
 
-// A Change is what one save changes: records, or all those of a range.
+// A Change is the effect of one save on the database: it writes records or erases a range.
 type Change struct {
 	Records []process.Record
 	Erase   *process.Range
 }
 
-// A LeaderlessReplica is one replica of a process.Store: it answers requests by itself and has no common log. If it is a
-// process.Keeper, its data are Records.
+// A LeaderlessReplica is one replica of a process.Store, which coordinates requests without a common log. If the
+// process is a process.Keeper, its data are in Records.
 //
-// One goroutine steps the process. Records are read by others, meanwhile, and written by another one once the log
-// has them: so the database is never ahead of the log.
+// One goroutine steps the process, while others read records for it. A single writer changes the records only after the
+// WAL has made the change durable, so the database is never ahead of the WAL.
 type LeaderlessReplica struct {
 	id     uint32
 	n      *Node
 	o      LeaderlessOptions
 	proc   process.Process
-	keeper process.Keeper // nil: the process has its data itself
+	keeper process.Keeper // nil if the process keeps its data in memory
 	keys   Keys           // nil: members trust each other
 
 	mu          sync.Mutex
@@ -71,27 +72,27 @@ type LeaderlessReplica struct {
 	inboxClosed bool
 	wakeup      chan struct{} // holds one wake-up
 	awaitedLSN  atomic.Uint64 // the LSN that the store waits for, 0 if none
-	overloaded  atomic.Bool   // so much is under way that nothing new is taken on
+	overloaded  atomic.Bool   // new requests are refused, and messages wait
 	dirty       atomic.Int64  // bytes of records that the database does not have yet
 
-	// The loop.
+	// Owned by the event loop.
 	out          process.Output
 	spare        leaderlessInbox
-	scratchInput process.Input // these three are here to save an allocation for each input
+	scratchInput process.Input // This and the next two fields save an allocation per input.
 	needed       []string
 	record       leaderlessRecord
 	now          time.Duration
-	date         time.Duration                       // what the process is told: the time since 1970
+	date         time.Duration                       // the Unix time that the process sees
 	timers       [process.MaxTimer + 1]time.Duration // when each fires; 0: not set
 	held         walGate[outgoing]
 	lsn          uint64 // of the last save
 	needsFlush   bool
 	loopback     queue[process.Msg]
-	lastUnsigned process.Msg // the last that was signed,
-	lastSigned   process.Msg // and with its signature
+	lastUnsigned process.Msg // the message that was signed last
+	lastSigned   process.Msg // its signed form
 	cache        *recordcache.Cache
 	records      *recordIO
-	marked       uint64 // LSN of the record that becomes a checkpoint when the records are durable; 0: none
+	marked       uint64 // LSN of the checkpoint that waits for the database to sync; 0: none
 	logged       int64  // bytes of records written since the last checkpoint
 	calls        map[uint64]*leaderlessCall
 	seq          uint64
@@ -106,14 +107,14 @@ type LeaderlessReplica struct {
 	dateSource atomic.Pointer[func() time.Duration] // see SetDate
 }
 
-// leaderlessInbox is what came since the loop looked last.
+// leaderlessInbox holds the inputs that have arrived since the loop last took it.
 type leaderlessInbox struct {
 	usage       peerUsage // of msgs
 	msgs        []received
 	calls       []*leaderlessCall
-	abandoned   []*leaderlessCall // nobody waits for them any more
+	abandoned   []*leaderlessCall // their callers have stopped waiting
 	loaded      []process.Record
-	runs        [][]process.Record // loaded, too; see leastRun
+	runs        [][]process.Record // sequential reads; see minSequentialRun
 	scanned     []scanResult
 	inspections []func(process.Process)
 	synced      uint64 // the records are durable that were written up to this LSN
@@ -123,7 +124,7 @@ type leaderlessInbox struct {
 type leaderlessCall struct {
 	kind process.Kind
 	cmd  []byte
-	seq  uint64 // given by the loop
+	seq  uint64 // assigned by the loop
 	done chan outcome
 }
 
@@ -132,7 +133,7 @@ type outcome struct {
 	err  error
 }
 
-// maxWaiting bounds the records that inputs wait for: beyond it, messages wait in their connections.
+// maxWaiting bounds the records that inputs wait for. Beyond it, connection readers block.
 const maxWaiting = 8192
 
 func (n *Node) newLeaderless(id uint32, o LeaderlessOptions) *LeaderlessReplica {
@@ -152,10 +153,10 @@ func (n *Node) newLeaderless(id uint32, o LeaderlessOptions) *LeaderlessReplica 
 	return s
 }
 
-// Leaderless returns a store, nil if the node does not have it.
+// Leaderless returns a leaderless replica, or nil if the node has none with that number.
 func (n *Node) Leaderless(id uint32) *LeaderlessReplica { return n.leaderless[id] }
 
-// An UnsureError says that a request was begun, and that nobody knows whether it was or will be done.
+// An UnsureError means that a request was started and its outcome is unknown.
 type UnsureError struct{ Text string }
 
 func (e *UnsureError) Error() string { return "node: outcome unknown: " + e.Text }
@@ -163,7 +164,8 @@ func (e *UnsureError) Error() string { return "node: outcome unknown: " + e.Text
 // Is makes an UnsureError an ErrLost.
 func (e *UnsureError) Is(err error) bool { return err == ErrLost }
 
-// Do has a request done, here or by the node that this one names. The errors are those of Group.Submit.
+// Do executes a request, on this node or on the node that the process redirects it to. It returns the same errors as
+// Group.Submit.
 func (s *LeaderlessReplica) Do(ctx context.Context, kind process.Kind, cmd []byte) ([]byte, error) {
 	data, err := s.do(ctx, kind, cmd)
 	for try := 1; try <= maxForwards; try++ {
@@ -176,7 +178,7 @@ func (s *LeaderlessReplica) Do(ctx context.Context, kind process.Kind, cmd []byt
 		}
 		pause := time.NewTimer(forwardBackoff.Delay(try+1, rand.Float64()))
 		select {
-		case <-pause.C: // until then the process may name another node
+		case <-pause.C: // By now the process may name another node.
 			data, err = s.do(ctx, kind, cmd)
 		case <-ctx.Done():
 			pause.Stop()
@@ -186,16 +188,18 @@ func (s *LeaderlessReplica) Do(ctx context.Context, kind process.Kind, cmd []byt
 	return data, err
 }
 
-// maxForwards bounds how often a request is passed on: for four seconds, twice as long as processes take to notice that a
-// node is down. repass is the pause after each.
+// maxForwards bounds how often a request is forwarded. With forwardBackoff that takes four seconds, twice as long as
+// processes need to detect a failed node.
 const maxForwards = 20
 
-var forwardBackoff = retry.Policy{Initial: 10 * time.Millisecond, Max: 250 * time.Millisecond, Multiplier: 2, Jitter: 0.25}
+var forwardBackoff = retry.Policy{
+	Initial: 10 * time.Millisecond, Max: 250 * time.Millisecond, Multiplier: 2, Jitter: 0.25,
+}
 
 // errUnreachable says that the node that a request is for cannot be reached.
 var errUnreachable = &RefusedError{Why: process.TooFew, Text: "the node that the request is for cannot be reached"}
 
-// do has the process of this node do a request.
+// do executes a request on this node.
 func (s *LeaderlessReplica) do(ctx context.Context, kind process.Kind, cmd []byte) ([]byte, error) {
 	if s.pending.Add(1) > int64(s.n.o.Pending) || s.overloaded.Load() {
 		s.pending.Add(-1)
@@ -215,7 +219,7 @@ func (s *LeaderlessReplica) do(ctx context.Context, kind process.Kind, cmd []byt
 	}
 }
 
-// How the question of another node was answered.
+// The outcomes of a forwarded request.
 const (
 	forwardDone byte = iota
 	forwardRefused
@@ -223,22 +227,22 @@ const (
 	forwardFailed
 )
 
-// forApp is the first byte of a question between applications; others are the kinds of requests.
+// forApp is the first byte of an application's question. Any other first byte is the kind of a forwarded request.
 const forApp = 0xff
 
-// Answer has f answer the questions of other members from now on.
+// Answer installs f as the handler for questions from other members.
 func (s *LeaderlessReplica) Answer(f Answerer) { s.app.Store(&f) }
 
 // SetDate has the process take the time since 1970 from f instead of the system clock. f may run back when a wrong
 // clock is corrected, so this is only for processes that use the time for timestamps and not to measure timeouts.
 func (s *LeaderlessReplica) SetDate(f func() time.Duration) { s.dateSource.Store(&f) }
 
-// Ask has the application of another member answer a question.
+// Ask sends a question to the Answerer of another member and returns its answer.
 func (s *LeaderlessReplica) Ask(ctx context.Context, to process.ID, text []byte) ([]byte, error) {
 	return s.rpc.ask(ctx, to, append([]byte{forApp}, text...))
 }
 
-// forward has another node do a request.
+// forward executes a request on another node.
 func (s *LeaderlessReplica) forward(ctx context.Context, to process.ID, kind process.Kind, cmd []byte) ([]byte, error) {
 	reply, err := s.rpc.ask(ctx, to, append([]byte{byte(kind)}, cmd...))
 	switch {
@@ -262,7 +266,7 @@ func (s *LeaderlessReplica) forward(ctx context.Context, to process.ID, kind pro
 	return nil, errors.Join(errors.New(string(d.B)), ErrLost)
 }
 
-// answer does a request for another node.
+// answer handles a forwarded request or an application's question.
 func (s *LeaderlessReplica) answer(ctx context.Context, from process.ID, question []byte) []byte {
 	if len(question) == 0 {
 		return nil
@@ -274,7 +278,7 @@ func (s *LeaderlessReplica) answer(ctx context.Context, from process.ID, questio
 		return nil
 	}
 	if s.keys != nil { // the process would take it for a request of this node, and sign for it
-		return append([]byte{forwardFailed, 0, 0}, "members that may lie do not pass requests on"...)
+		return append([]byte{forwardFailed, 0, 0}, "a Byzantine fault-tolerant store accepts no forwarded requests"...)
 	}
 	data, err := s.do(ctx, process.Kind(question[0]), question[1:])
 	var refused *RefusedError
@@ -293,7 +297,7 @@ func (s *LeaderlessReplica) answer(ctx context.Context, from process.ID, questio
 	return append([]byte{forwardFailed, 0, 0}, err.Error()...)
 }
 
-// Look has f see the process between two steps. f must not change it, nor keep it.
+// Look calls f with the process between two steps. f must neither modify nor retain it.
 func (s *LeaderlessReplica) Look(f func(process.Process)) error {
 	done := make(chan struct{})
 	if !s.enqueue(func(in *leaderlessInbox) {
@@ -335,13 +339,13 @@ func (s *LeaderlessReplica) Scan(ctx context.Context, r process.Range) ([]proces
 // Unapplied returns the bytes of records that are in the log, and not yet in the database.
 func (s *LeaderlessReplica) Unapplied() int64 { return s.dirty.Load() }
 
-// Keeps reports whether the data are records of this node, and not in the process.
+// Keeps reports whether the data are in Records, and not in the memory of the process.
 func (s *LeaderlessReplica) Keeps() bool { return s.keeper != nil }
 
 // Pending returns the number of requests of this node that are not yet done.
 func (s *LeaderlessReplica) Pending() int { return int(s.pending.Load()) }
 
-// enqueue puts something into the inbox and wakes the loop. It returns false if the loop has ended.
+// enqueue lets put add to the inbox, and wakes the loop. It returns false if the loop has stopped.
 func (s *LeaderlessReplica) enqueue(put func(*leaderlessInbox)) bool {
 	s.mu.Lock()
 	if s.inboxClosed {

@@ -8,14 +8,14 @@ import (
 	"althing/process"
 )
 
-// A recordIO works on the records of a store: readers bring them, and one writer changes them, in the order of the
-// log, once the log is durable.
+// A recordIO does the database I/O of a LeaderlessReplica. A pool of readers loads records, and one writer applies
+// changes in WAL order once they are durable there.
 type recordIO struct {
 	s       *LeaderlessReplica
 	applied atomic.Uint64 // the records have all changes up to this LSN
 	work    sync.WaitGroup
 
-	gate walGate[ioTask] // of the loop: the log does not have them durably
+	gate walGate[ioTask] // tasks that are not yet durable in the WAL; owned by the event loop
 
 	mu       sync.Mutex
 	writable sync.Cond // for the writer
@@ -25,7 +25,7 @@ type recordIO struct {
 	closed   bool
 }
 
-// An ioTask is a change of records, a scan that sees all changes before it, or a sync of them.
+// An ioTask is a change of records, a scan that sees all earlier changes, or a sync.
 type ioTask struct {
 	lsn    uint64
 	change Change
@@ -39,11 +39,11 @@ type scanResult struct {
 }
 
 const (
-	// readers is how many records are read simultaneously: enough to keep a solid state disk busy.
+	// readers is the number of concurrent reads: enough to keep an SSD busy.
 	readers = 16
-	// keysPerReader is how many keys a reader takes: what is in memory costs less than to wake another one.
+	// keysPerReader is how many keys a reader takes at once. A cached read costs less than waking another reader.
 	keysPerReader = 8
-	// minSequentialRun ascending keys are no accident: a range is being copied. One reader takes all of them.
+	// minSequentialRun ascending keys indicate that a range is being copied. One reader then takes all of them.
 	minSequentialRun = 16
 	// maxUnapplied bounds the bytes of records that the database does not have yet: beyond it, messages of others wait.
 	maxUnapplied = 128 << 20
@@ -65,10 +65,10 @@ func (h *recordIO) start() {
 	}
 }
 
-// submit has an errand done once the log is durable up to its LSN.
+// submit schedules a task for when the WAL is durable up to its LSN.
 func (h *recordIO) submit(t ioTask) { h.gate.hold(t, t.lsn) }
 
-// release passes errands to the writer.
+// release passes the tasks that have become durable to the writer.
 func (h *recordIO) release(durable uint64) {
 	if !h.gate.ready(durable) {
 		return
@@ -81,7 +81,7 @@ func (h *recordIO) release(durable uint64) {
 	h.writable.Signal()
 }
 
-// read has the readers bring records.
+// read asks the readers to load records.
 func (h *recordIO) read(keys []string) {
 	if len(keys) == 0 {
 		return
@@ -92,7 +92,7 @@ func (h *recordIO) read(keys []string) {
 	h.readable.Signal()
 }
 
-// scan has the records of a range read, with all that was written before.
+// scan reads the records of a range, including all earlier writes.
 func (s *LeaderlessReplica) scan(r process.Range, then func(scanResult)) {
 	s.records.submit(ioTask{lsn: s.lsn, scan: func() {
 		records, rest, err := s.o.Records.Scan(r)
@@ -105,7 +105,7 @@ func (s *LeaderlessReplica) scan(r process.Range, then func(scanResult)) {
 	s.wake()
 }
 
-// runWriter is the writer.
+// runWriter executes the released tasks in order, and batches consecutive changes.
 func (h *recordIO) runWriter() {
 	var changes []Change
 	var tasks []ioTask
@@ -143,14 +143,14 @@ func (h *recordIO) runWriter() {
 			case t.scan != nil:
 				h.work.Go(t.scan)
 			case t.sync:
-				lsn := t.lsn // the errand is used again
+				lsn := t.lsn // The task's memory is reused.
 				h.work.Go(func() { h.sync(lsn) })
 			}
 		}
 	}
 }
 
-// sync makes the records durable, so that the log may forget what is in them.
+// sync makes the database durable, so that the WAL can be truncated.
 func (h *recordIO) sync(lsn uint64) {
 	if err := h.s.o.Records.Sync(); err != nil {
 		h.s.n.fail(fmt.Errorf("store %d: make its records durable: %w", h.s.id, err))
@@ -159,7 +159,7 @@ func (h *recordIO) sync(lsn uint64) {
 	h.s.enqueue(func(in *leaderlessInbox) { in.synced = lsn })
 }
 
-// runReader is a reader.
+// runReader loads the wanted records and puts them into the inbox.
 func (h *recordIO) runReader() {
 	for {
 		h.mu.Lock()
@@ -197,7 +197,7 @@ func (h *recordIO) runReader() {
 	}
 }
 
-// load reads the records that a reader has taken on.
+// load reads the records of some keys.
 func (h *recordIO) load(keys []string) ([]process.Record, error) {
 	if r, ok := h.s.o.Records.(RunReader); ok && len(keys) >= minSequentialRun {
 		return r.ReadRun(keys)
@@ -213,7 +213,7 @@ func (h *recordIO) load(keys []string) ([]process.Record, error) {
 	return found, nil
 }
 
-// close waits until what the log has is in the records, and ends all goroutines.
+// close applies the released changes and stops all goroutines.
 func (h *recordIO) close() {
 	h.mu.Lock()
 	h.closed = true

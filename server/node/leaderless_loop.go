@@ -19,7 +19,7 @@ func (s *LeaderlessReplica) handleFrame(from process.ID, f *transport.Frame) err
 			return err
 		}
 		if s.keys != nil && !process.Authentic(m, from, s.keys) {
-			return nil // whoever sent it lies
+			return nil // The sender is Byzantine.
 		}
 		s.mu.Lock()
 		for s.inboxFull(from) && !s.inboxClosed && !s.n.closing.Load() {
@@ -52,7 +52,7 @@ func (s *LeaderlessReplica) start() {
 	go s.run()
 }
 
-// unblockSenders lets those go on that wait for room.
+// unblockSenders wakes the connection readers that wait for room in the inbox.
 func (s *LeaderlessReplica) unblockSenders() {
 	s.mu.Lock()
 	s.room.Broadcast()
@@ -76,7 +76,7 @@ func (s *LeaderlessReplica) run() {
 		case <-s.n.failed:
 			return
 		}
-		runtime.Gosched() // whoever else can run brings more first: fewer, larger batches
+		runtime.Gosched() // Yielding lets producers add input first, which makes batches larger.
 		if !s.processInbox() {
 			return
 		}
@@ -94,14 +94,14 @@ func (s *LeaderlessReplica) readClocks() {
 	s.date = max(s.date, time.Duration(s.n.wallClock().UnixNano()))
 }
 
-// failOnPanic turns a broken invariant of the process, or records that cannot be read, into the end of the node.
+// failOnPanic turns a broken invariant or a failed read into a failure of the node. It must be deferred.
 func (s *LeaderlessReplica) failOnPanic() {
 	if r := recover(); r != nil {
 		s.n.fail(fmt.Errorf("store %d: %w", s.id, panicError(r)))
 	}
 }
 
-// processInbox takes the inbox and steps all that is in it. It returns false when the store is to stop.
+// processInbox takes the inbox and steps the process with all its inputs. It returns false when the replica must stop.
 func (s *LeaderlessReplica) processInbox() (on bool) {
 	s.mu.Lock()
 	s.in, s.spare = s.spare, s.in
@@ -173,7 +173,7 @@ func (s *LeaderlessReplica) submitCalls(in *leaderlessInbox) {
 	}
 }
 
-// finish tells the caller of a request.
+// finish completes a request.
 func (s *LeaderlessReplica) finish(q *process.Request, data []byte, err error) {
 	if c := s.calls[q.Seq]; c != nil {
 		delete(s.calls, q.Seq)
@@ -181,11 +181,11 @@ func (s *LeaderlessReplica) finish(q *process.Request, data []byte, err error) {
 	}
 }
 
-// leaderlessCompactBytes of records may be in the log before a checkpoint takes their place.
+// leaderlessCompactBytes of records in the WAL trigger a checkpoint.
 const leaderlessCompactBytes = 64 << 20
 
-// compact has the process draw a checkpoint when there is much in the log. synced is up to where the records have
-// become durable since the last turn, or 0: then the checkpoint before counts.
+// compact asks the process for a checkpoint once the WAL is large enough. synced is the LSN up to which the database
+// became durable since the last turn, or 0. If it reaches the pending checkpoint, the WAL may drop what precedes that.
 func (s *LeaderlessReplica) compact(synced uint64) {
 	if synced != 0 && synced == s.marked {
 		s.n.log.Release(s.id, s.marked)
@@ -216,19 +216,19 @@ func (s *LeaderlessReplica) nextTimer() time.Duration {
 	return next
 }
 
-// waitForDisk lets the log's writer wake the loop for what waits for it.
+// waitForDisk tells the WAL writer at which LSN to wake the loop.
 func (s *LeaderlessReplica) waitForDisk() {
 	lsn := s.held.awaitedLSN()
 	if next := s.records.gate.awaitedLSN(); next != 0 && (lsn == 0 || next < lsn) {
 		lsn = next
 	}
 	s.awaitedLSN.Store(lsn)
-	if lsn != 0 && lsn <= s.n.durable.Load() { // it became durable before waits was set
+	if lsn != 0 && lsn <= s.n.durable.Load() { // It became durable before the store above.
 		s.wake()
 	}
 }
 
-// end fails what waits.
+// end fails all pending requests and stops the record I/O.
 func (s *LeaderlessReplica) end() {
 	s.mu.Lock()
 	s.inboxClosed = true

@@ -9,13 +9,14 @@ import (
 	"althing/process"
 )
 
-// input steps the process, once it has the records that it needs, and with what it sends itself.
+// input steps the process with an input, or queues it until its records are loaded, and then runs stepReady.
 func (s *LeaderlessReplica) input(in process.Input) {
 	s.stepOrWait(in)
 	s.stepReady()
 }
 
-// stepReady steps the process with its own messages, and with inputs that have their records now.
+// stepReady steps the process with the messages that it sent to itself, and with the inputs whose records have been
+// loaded.
 func (s *LeaderlessReplica) stepReady() {
 	for {
 		if s.loopback.len() > 0 {
@@ -46,7 +47,7 @@ func (s *LeaderlessReplica) stepOrWait(in process.Input) {
 	s.step(in)
 }
 
-// readInline reads records here, if that takes less than to have another goroutine do it.
+// readInline reads the missing records on the event loop, if that is cheaper than a handoff to a reader.
 func (s *LeaderlessReplica) readInline() {
 	if !s.o.Records.Quick() {
 		return
@@ -81,7 +82,9 @@ func (s *LeaderlessReplica) effect(e *process.Effect) {
 			s.send(e.To, e.Msg)
 		}
 	case process.Scan:
-		s.scan(*e.Range, func(x scanResult) { s.enqueue(func(in *leaderlessInbox) { in.scanned = append(in.scanned, x) }) })
+		s.scan(*e.Range, func(x scanResult) {
+			s.enqueue(func(in *leaderlessInbox) { in.scanned = append(in.scanned, x) })
+		})
 	case process.SetTimer:
 		s.timers[e.Timer] = s.now + randomDuration(e.Span)
 	case process.StopTimer:
@@ -108,7 +111,7 @@ func (s *LeaderlessReplica) send(to process.ID, m process.Msg) {
 	s.n.transport.Send(to, frameMessage, s.id, m)
 }
 
-// sign signs a message once, however many members it goes to: they follow one another.
+// sign signs a message. Copies of a broadcast are adjacent, so remembering the last one signs each only once.
 func (s *LeaderlessReplica) sign(m process.Msg) process.Msg {
 	x, ok := m.(process.Signed)
 	if s.keys == nil || !ok {
@@ -122,7 +125,7 @@ func (s *LeaderlessReplica) sign(m process.Msg) process.Msg {
 	return s.lastSigned
 }
 
-// release delivers what waited for saves that are durable now.
+// release delivers the messages and record changes whose saves are now durable.
 func (s *LeaderlessReplica) release() {
 	durable := s.n.durable.Load()
 	for s.held.ready(durable) {
@@ -162,7 +165,7 @@ func (s *LeaderlessReplica) save(e *process.Effect) {
 	}
 }
 
-// leaderlessRecord is the record of a save: the message, and what it changes in the records.
+// A leaderlessRecord is the WAL record of a save: its message and its changes to the database.
 type leaderlessRecord struct {
 	msg process.Msg
 	Change
@@ -222,7 +225,7 @@ func (s *LeaderlessReplica) recover(rec []byte) error {
 // maxReplayBytes of the log are written to the database together.
 const maxReplayBytes = 256 << 10
 
-// applyReplayed writes the changes that recover has gathered.
+// applyReplayed writes the changes that recover has collected.
 func (s *LeaderlessReplica) applyReplayed() error {
 	changes := s.replay
 	if s.replay, s.replayBytes = nil, 0; len(changes) == 0 {

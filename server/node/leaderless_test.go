@@ -13,7 +13,8 @@ func TestStoreDropsAForgedMessage(t *testing.T) {
 	k := gateKeys{signer: 2, gate: make(chan struct{})}
 	close(k.gate)
 	n := &Node{o: Options{Self: 1, Keys: func(uint32) Keys { return k }}}
-	s := n.newLeaderless(1, LeaderlessOptions{Protocol: process.Protocol{Facts: process.Facts{Faults: process.Byzantine},
+	s := n.newLeaderless(1, LeaderlessOptions{Protocol: process.Protocol{
+		Facts:  process.Facts{Faults: process.Byzantine},
 		New:    func(process.Config) process.Process { return &writer{} },
 		Decode: func([]byte) (process.Msg, error) { return bulkNote{}, nil }}})
 	for _, from := range []process.ID{3, 2} {
@@ -30,7 +31,8 @@ func TestStoreDropsAForgedMessage(t *testing.T) {
 func TestStoreSendWaitsForTheDisk(t *testing.T) {
 	fs, w := heldFS{wal.Dir(t.TempDir()), make(chan struct{}), make(chan struct{})}, &writer{}
 	n := &Node{ctx: t.Context(), o: Options{Self: 1}}
-	s := n.newLeaderless(1, LeaderlessOptions{Protocol: process.Protocol{New: func(process.Config) process.Process { return w }}})
+	p := process.Protocol{New: func(process.Config) process.Process { return w }}
+	s := n.newLeaderless(1, LeaderlessOptions{Protocol: p})
 	n.leaderless = map[uint32]*LeaderlessReplica{1: s}
 	var err error
 	n.log, err = wal.Open(fs, wal.Options{SegmentBytes: wal.MinSegmentBytes, Durable: n.onDurable}, nil)

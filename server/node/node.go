@@ -1,24 +1,25 @@
-// Package node is the live host: it runs processes of any protocol over real
-// disks, wires and clocks, and keeps the rules of package process.
+// Package node is the live runtime. It runs the processes of any protocol over real disks, networks and clocks, and
+// enforces the rules of package process.
 //
-// A Node is one member of a cluster. It has one log (package wal), one
-// transport (package link) and any number of groups. A Group is one replica of
-// one replicated application: a process.Process, the process.Machine that it
-// feeds, and two goroutines. The loop steps the process and carries its
-// effects out; the applier runs the machine. All that happens to a process
-// comes in through one inbox: messages, timers, requests, and how far the disk
-// is. What the loop finds there it steps in one go, and one flush of the log
-// serves all of it, while the next inbox fills.
+// A Node is one member of a cluster. It has one write-ahead log (package wal), one transport (package transport) and
+// any number of replicas, which are of two kinds. A Group is a replica of a replicated state machine: a process.Process
+// and the process.Machine that it feeds. A LeaderlessReplica runs a process.Store, which has no common log.
 //
-// # What a group promises
+// # Event loop
 //
-// A request that was done is durable on a quorum and applied here. Requests
-// may be given to any member: one that does not lead forwards them. A write is
-// retried until it is applied, its context ends or the node closes, and takes
-// effect once at most (package session): when its context ends first, nobody
-// knows whether it will. A protocol that Loses (package process) may undo what was
-// done; a member that comes to know of it says so in its log, with the names that a
-// machine gives its commands if it is a process.Toucher, and to Hooks.Undone.
+// Every input of a process goes through one inbox. The event loop takes the whole inbox, steps the process with each
+// input and carries out the effects. One WAL flush then covers the whole batch, while the next inbox fills. Messages
+// that depend on a save wait in a walGate until that save is durable. Committed entries go to the group's applier, a
+// goroutine of its own that runs the machine.
+//
+// # Guarantees
+//
+// A request that succeeded is durable on a quorum and applied on this member. Any member accepts requests, and a
+// follower forwards them to the leader. A write is retried until it is applied, its context ends or the node closes,
+// and it takes effect at most once (package session). If its context ends first, its outcome is unknown.
+//
+// A protocol that Loses (package process) may roll back acknowledged writes. A member that learns of this logs it, with
+// the affected keys if the machine is a process.Toucher, and calls Hooks.Undone.
 package node
 
 import (
@@ -34,11 +35,10 @@ import (
 	"althing/server/node/wal"
 )
 
-// ErrLogGone is Open's answer when the log of a member that has run is empty.
-var ErrLogGone = errors.New("node: the log of this member is missing, and with it its promises to the other members")
+// ErrLogGone is returned by Open if the WAL of a member that has run before is empty.
+var ErrLogGone = errors.New("node: the write-ahead log of this member is missing, and with it the record of its votes")
 
-// What may become of a request that was not done. A request that failed with
-// one of these may yet take effect only where it says so.
+// Errors of a request. After some of them, the request may still take effect.
 var (
 	ErrClosed   = errors.New("node: closed")                      // may take effect
 	ErrBusy     = errors.New("node: too many requests in flight") // not done
@@ -46,11 +46,11 @@ var (
 	ErrLost     = errors.New("node: outcome unknown")             // may take effect
 )
 
-// A RefusedError is a protocol's own answer: nothing was done.
+// A RefusedError means that the protocol rejected a request, which had no effect.
 type RefusedError struct {
 	Why    process.Reason
 	Leader process.ID // 0: unknown
-	Text   string     // for people, if the protocol says more
+	Text   string     // a human-readable explanation, if the protocol gives one
 }
 
 func (e *RefusedError) Error() string {
@@ -60,61 +60,56 @@ func (e *RefusedError) Error() string {
 	return "node: refused: " + e.Why.String()
 }
 
-// Options are what a node is and where it lives.
+// Options configure a Node.
 type Options struct {
 	Self    process.ID
-	Cluster uint64 // all members have the same; others are not talked to
-	Dir     string // of the log; made if it is not there
-	// Started says that this member has run before. Then its log must be there:
-	// without it, it could vote a second time where it has voted.
+	Cluster uint64 // the same on all members; other clusters are refused
+	Dir     string // holds the WAL; created if it does not exist
+	// Started says that this member has run before. Its WAL must then exist, or it could vote twice in one term.
 	Started bool
 
-	// Incarnation and Meet keep out a member that lost its data; see transport.Config. What
-	// Meet learns must outlive a crash before it returns.
+	// Incarnation and CheckIncarnation keep out a member that lost its data; see transport.Config. CheckIncarnation
+	// must make what it learns durable before it returns.
 	Incarnation      uint64
 	CheckIncarnation func(id process.ID, incarnation uint64) error
-	// Heard is told, about once a second, how far another member's log has grown, and
-	// Recall returns what is known of that and of its life: so a member that comes back
-	// with an older copy of its data is found out. Both may be nil.
+	// Heard is called about once a second with the durable end of another member's WAL. Recall returns the last such
+	// position and the member's incarnation. Together they detect a member that restarts from an older copy of its
+	// data. Both may be nil.
 	Heard  func(id process.ID, data transport.DiskState)
 	Recall func(id process.ID) transport.DiskState
-	// First are the addresses of members that a new one tries to reach before it takes
-	// part, for two seconds at most. If one says that this member has lost its data, Open
-	// fails with transport.ErrLost.
+	// First are the addresses of members that a new member tries to reach, for at most two seconds, before it
+	// participates. If one of them reports that this member has lost its data, Open fails with transport.ErrLost.
 	First map[process.ID]string
 
-	// Introduce tells whoever wants to join about the cluster; see transport.Config.
+	// Introduce describes the cluster to a node that wants to join; see transport.Config.
 	Introduce func(ctx context.Context) ([]byte, error)
 
-	// WireVersion is that of the release; see transport.Config.
+	// WireVersion is the wire version of this release; see transport.Config.
 	WireVersion uint8
 
-	// News returns what this member tells each other member when it connects to
-	// it, and OnNews takes what another told. Both may be nil. Members of earlier
-	// releases tell nothing, and ignore it.
+	// News returns the payload that this member sends to each peer on connecting, and OnNews receives that of a peer.
+	// Both may be nil. Members of earlier releases neither send nor read it.
 	News   func() []byte
 	OnNews func(from process.ID, news []byte)
 
-	// ForceNewCluster has this member go on as the only one of each group: see
-	// process.Survivor, which the processes must be. Former are the numbers of the
-	// clusters that were left behind so.
+	// ForceNewCluster makes this member the only one of each group. The processes must implement process.Survivor.
+	// Former are the IDs of the clusters that were abandoned in this way.
 	ForceNewCluster bool
 	Former          []uint64
-	// Refused is told when another member refuses this one for good; see transport.Config.
+	// Refused is called when another member refuses this one permanently; see transport.Config.
 	Refused func(by process.ID, why error)
 
 	Protocol process.Protocol
 	Config   process.Config // Self is filled in
 
-	// Keys returns the keys for a group; nil where members trust each other. With keys, a member
-	// takes nothing from another but signed messages of the protocol, which sees to each request
-	// until it is done.
+	// Keys returns the signing keys of a group, and is nil unless members may be Byzantine. With keys, a member accepts
+	// only signed protocol messages from its peers, and the protocol itself retries each request.
 	Keys func(group uint32) Keys
 
 	Listener net.Listener   // where other members reach this one; the node closes it
-	TLS      *tls.Config    // nil: in the clear
+	TLS      *tls.Config    // nil: plaintext
 	Dial     transport.Dial // makes connections to other members; nil: a net.Dialer
-	// Disk returns what the log is written to, given its directory; nil: that directory.
+	// Disk wraps or replaces the file system of the WAL. By default, the WAL uses its directory directly.
 	Disk func(wal.FS) wal.FS
 	// Sealer finds the proofs of work, for a node with one group. By default each group runs a miner thread.
 	Sealer Sealer
@@ -124,53 +119,51 @@ type Options struct {
 	// member; see transport.Config.
 	Verify func(id process.ID, s tls.ConnectionState) error
 
-	// Groups are the applications, by group number. A machine that has never
-	// run must hold the founding State, or the zero State to join a group that
-	// runs elsewhere.
+	// Groups are the state machines, by group number. A machine that has never run must hold the bootstrap State, or
+	// the zero State to join an existing group.
 	Groups map[uint32]process.Machine
-	// DynamicGroups are the groups that were added and not removed: see Node.Add. Their numbers begin at FirstGuest. If that
-	// is not 0, the log drops what it has of other groups with such numbers.
+	// DynamicGroups are the groups that were added and not removed; see Node.Add. Their numbers start at
+	// FirstDynamicGroup. If that is not 0, the WAL drops the records of all other groups with such numbers.
 	DynamicGroups     map[uint32]DynamicGroup
 	FirstDynamicGroup uint32
-	// OnNote takes what another member has sent with Node.Note. It must be quick. An error ends the connection.
+	// OnNote receives what another member sent with Node.Note. It must not block. An error closes the connection.
 	OnNote func(from process.ID, note []byte) error
-	// Leaderless are processes that are the data themselves, by numbers that no group has.
+	// Leaderless are the leaderless stores, by numbers that no group uses.
 	Leaderless map[uint32]LeaderlessOptions
 
-	Log   *slog.Logger // nil: nowhere
+	Log   *slog.Logger // nil: discard
 	Hooks Hooks
 	Limits
 }
 
-// Limits bound what a node takes on. Zeros stand for the defaults.
+// Limits bound the load that a node accepts. Zero selects the default, which follows the semicolon.
 type Limits struct {
 	Pending      int    // requests of this member not yet done, for each group; 8192
 	PendingBytes int64  // of their commands: beyond it, new ones are refused; 128 MiB
 	CompactEvery uint64 // applied entries between two checkpoints; 100,000
 	SegmentBytes int64  // of the log; see wal.Options
-	// SealShare is the part of one processor with which each group seals blocks, if its protocol does: from 0 to 1; 1.
+	// SealShare is the fraction of one CPU that the default miner of each group uses, from 0 to 1; 1.
 	SealShare float64
 }
 
-// Hooks tell the surroundings what happens. Any may be nil. They are called
-// where it happens: they must be quick and must not call the node.
+// Hooks report events, for metrics and logging. Any may be nil. They are called synchronously, so they must return
+// quickly and must not call the node.
 type Hooks struct {
 	Status  func(group uint32, was, is process.Status)                           // role, epoch or leader changed
 	Done    func(group uint32, kind process.Kind, took time.Duration, err error) // of each request of this member
 	Applied func(group uint32, entries int, index uint64, took time.Duration)
 	Written func(took time.Duration)            // a write to the log, before it is synced
 	Synced  func(took time.Duration, bytes int) // the sync
-	// Late is told when a timer of the leader went off late, by more than the time between two
-	// heartbeats: the member has too much to do.
+	// Late is called when a timer of the leader fires more than a heartbeat interval late, a sign of overload.
 	Late  func(group uint32, by time.Duration)
 	Peer  func(id process.ID, up bool)                              // a connection to another member came or went
-	State func(group uint32, to process.ID, bytes int64, err error) // an application state was sent
-	// Undone counts commands that were done here and have no effect any more:
-	// certainly, and possibly, for a restart forgot whether they were done.
+	State func(group uint32, to process.ID, bytes int64, err error) // a snapshot was sent
+	// Undone counts the commands that this member applied and that were rolled back. The possible ones are those for
+	// which a restart erased whether they had been applied.
 	Undone func(group uint32, certain, possible int)
 }
 
-// Open recovers what the directory holds and begins to take part.
+// Open recovers the node from its directory and starts it.
 func Open(o Options) (*Node, error) { return open(o) }
 
 // Group returns a group, nil if the node does not have it.
@@ -181,16 +174,16 @@ func (n *Node) Group(id uint32) *Group {
 	return n.loadDynamicGroups()[id]
 }
 
-// SetPeer tells where another member is reached, anew if need be.
+// SetPeer sets or changes the address of another member.
 func (n *Node) SetPeer(id process.ID, address string) { n.transport.Add(id, address) }
 
-// Connected reports whether another member can be sent something.
+// Connected reports whether there is a connection to another member.
 func (n *Node) Connected(id process.ID) bool { return n.transport.Connected(id) }
 
-// WireVersion returns the Options.Level of another member, as of the last connection with it; -1 if it is not known.
+// WireVersion returns the wire version of another member as of the last connection, or -1 if it is unknown.
 func (n *Node) WireVersion(id process.ID) int { return n.transport.WireVersion(id) }
 
-// TellNews tells all members that are connected what Options.News returns now.
+// TellNews sends the current Options.News to all connected members.
 func (n *Node) TellNews() {
 	for _, p := range n.transport.Peers() {
 		n.transport.Send(p.ID, frameNews, 0, news(n.o.News()))
@@ -200,21 +193,21 @@ func (n *Node) TellNews() {
 // RemovePeer forgets a member and closes its connections.
 func (n *Node) RemovePeer(id process.ID) { n.transport.Remove(id) }
 
-// Failed is closed when the node can go on no longer: its disk failed, or a
-// rule that must hold did not. Err then tells why. The process should end:
-// what it would do next could not be trusted.
+// Failed is closed after a disk failure or a broken invariant, and Err then returns the cause. The program should exit,
+// because the node's state can no longer be trusted.
 func (n *Node) Failed() <-chan struct{} { return n.failed }
 
-// Submit has one request done: done is called once, from a goroutine of the
-// group, with the machine's result or an error. ctx bounds how long it is
-// tried. Kinds are Command, Members and Transfer; a Transfer is done when the
-// leader has taken it on. A Members is for the leader alone and is tried once,
-// for it is made of the group that its maker knew: others get a RefusedError.
+// Submit submits a request and calls done once, from a goroutine of the group, with the machine's result or an error.
+// ctx bounds the retries.
+//
+// The kinds are Command, Members and Transfer. A Transfer succeeds when the leader has accepted it. A Members request
+// is tried once and only at the leader, because it is based on the configuration that its caller saw. Other members
+// return a RefusedError.
 func (g *Group) Submit(ctx context.Context, kind process.Kind, cmd []byte, done func(result any, err error)) {
 	g.submit(ctx, kind, cmd, done)
 }
 
-// Do is Submit, waiting.
+// Do is like Submit, but waits for the result.
 func (g *Group) Do(ctx context.Context, kind process.Kind, cmd []byte) (any, error) {
 	type outcome struct {
 		result any
@@ -226,13 +219,12 @@ func (g *Group) Do(ctx context.Context, kind process.Kind, cmd []byte) (any, err
 	return o.result, o.err
 }
 
-// Barrier returns once this member's machine holds everything that had been
-// done anywhere in the group when Barrier was called: a read of the machine
-// after it is linearizable. It returns the index that it waited for.
+// Barrier waits until this member's machine has applied everything that was acknowledged anywhere in the group before
+// the call, so that a following read of the machine is linearizable. It returns the read index.
 func (g *Group) Barrier(ctx context.Context) (uint64, error) { return g.barrier(ctx) }
 
-// SharedBarrier is Barrier on behalf of n reads. Hooks.Done is told of each of them, unless it fails: the caller is to
-// try each read again with a Barrier of its own then.
+// SharedBarrier is one Barrier on behalf of n reads. On success, it reports each of them to Hooks.Done. On failure, the
+// caller should retry each read with its own Barrier.
 func (g *Group) SharedBarrier(ctx context.Context, n int) error {
 	began := g.n.clock()
 	err := g.awaitReadIndex(ctx).err
@@ -245,16 +237,15 @@ func (g *Group) SharedBarrier(ctx context.Context, n int) error {
 	return err
 }
 
-// Status returns the process as it is now, and a channel that is closed when
-// its role, epoch or leader changes.
+// Status returns the current status of the process, and a channel that is closed when its role, epoch or leader
+// changes.
 func (g *Group) Status() (process.Status, <-chan struct{}) { return g.status() }
 
-// Progress returns, on a leader, what it knows of the others; else nothing.
-// It is as of the last heartbeat.
+// Progress returns the leader's view of its followers as of the last heartbeat. It is empty on other members.
 func (g *Group) Progress() []process.Progress { return g.progress() }
 
-// Accusations returns the proofs that other members lied, in the order found since the start; see
-// process.Accuser. A new one is there after a second at most.
+// Accusations returns the equivocation evidence found since the start, in order; see process.Accuser. New evidence
+// appears within a second.
 func (g *Group) Accusations() []process.Proof { return g.accusations() }
 
 // Explain says what the next commit waits for; see process.Explainer. It is empty if nothing waits, or the
@@ -264,13 +255,12 @@ func (g *Group) Explain(ctx context.Context) (string, error) { return g.requestE
 // Applied returns the index of the last entry that the machine holds.
 func (g *Group) Applied() uint64 { return g.applied.Load() }
 
-// Recalled returns the index of the last entry that this member had applied in earlier
-// lives: when Applied has come there, the machine shows no older state than it has shown.
-// It is 0 if the member does not remember: then nobody can tell before Barrier returns.
+// Recalled returns the index of the last entry that this member had applied before it restarted. Once Applied reaches
+// it, reads no longer go back in time. It is 0 if the index is unknown, and then only Barrier gives that guarantee.
 func (g *Group) Recalled() uint64 { return g.recalled }
 
-// Replays returns the index up to which entries are applied again from this member's own
-// log, since it started, without asking anybody.
+// Replays returns the index up to which this member replays entries from its own WAL after a start, without contacting
+// other members.
 func (g *Group) Replays() uint64 { return g.replays }
 
 // Pending returns the number of requests of this member that are not yet done.

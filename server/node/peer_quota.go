@@ -2,11 +2,11 @@ package node
 
 import "althing/process"
 
-// A peerUsage has the bytes that each member has waiting in a queue, where members may be Byzantine. A member whose
-// quota is used up waits or is refused, so it can neither fill the memory nor keep the others out.
+// A peerUsage counts the bytes that each member has waiting in a queue of a Byzantine fault-tolerant node. A member
+// that has used up its quota is blocked or refused, so it can neither exhaust memory nor starve the others.
 type peerUsage map[process.ID]int
 
-// A quota bounds the backlog of one member, which may exceed it by one message.
+// A quota bounds the usage of one member, which may exceed it by one message.
 type quota struct{ bytes, messages int }
 
 var (
@@ -14,7 +14,7 @@ var (
 	groupQuota = quota{bytes: 16 << 20, messages: maxInbox / 4}
 	// leaderlessQuota is for the inbox of a store, whose messages are small.
 	leaderlessQuota = quota{bytes: 1 << 20, messages: 256}
-	// bulkQuota is for messages that wait to be verified: twice what an honest member has in its lane.
+	// bulkQuota is for messages that wait to be verified: twice what an honest member has in flight.
 	bulkQuota = quota{bytes: 2 * largeInFlightBytes, messages: 32}
 	// questionQuota is for the questions that are being answered.
 	questionQuota = quota{bytes: 16 << 20, messages: maxQuestions / 16}

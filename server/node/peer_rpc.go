@@ -12,12 +12,11 @@ import (
 	"althing/process"
 )
 
-// A question goes from the application of one member to that of another, by the
-// connections that members have anyway: for what one member knows and the log does
-// not hold.
+// Peer RPC lets the application of one member ask that of another for information that is not in the log. It uses the
+// existing peer connections.
 
 const (
-	// rpcWireVersion is the first level of members that answer questions.
+	// rpcWireVersion is the first wire version that supports peer RPC.
 	rpcWireVersion = 1
 	// maxQuestions bounds the questions that a group answers simultaneously: clients
 	// of all other members may wait for it.
@@ -37,22 +36,22 @@ var (
 	ErrUnanswered = errors.New("node: the connection ended before the answer came")
 )
 
-// An Answerer answers a question of another member. It may block until ctx ends, which
-// it does when the asker waits no longer.
+// An Answerer handles a question from another member. It may block until ctx ends, which happens when the caller's
+// deadline has passed.
 type Answerer func(ctx context.Context, from process.ID, question []byte) (answer []byte)
 
-// An pendingRPC is a question that waits for its answer.
+// A pendingRPC is a question that waits for its answer.
 type pendingRPC struct {
 	to     process.ID
 	answer chan reply // holds one
 }
 
-// peerRPC are the questions of a group, its own and those of others.
+// A peerRPC tracks the outgoing and incoming questions of one replica.
 type peerRPC struct {
 	n        *Node
 	group    uint32
 	answerer atomic.Pointer[Answerer]
-	running  atomic.Int64 // answers in the making
+	running  atomic.Int64 // handlers that are running
 
 	mu      sync.Mutex
 	last    uint64
@@ -63,7 +62,7 @@ type peerRPC struct {
 // question is the payload of frameQuestion.
 type question struct {
 	id      uint64
-	timeout time.Duration // that the asker waits; 0: for ever
+	timeout time.Duration // 0: none
 	text    []byte
 }
 
@@ -85,10 +84,10 @@ func (r *reply) AppendBinary(b []byte) ([]byte, error) {
 	return append(b, r.text...), nil
 }
 
-// Answer has f answer the questions of other members from now on.
+// Answer installs f as the handler for questions from other members.
 func (g *Group) Answer(f Answerer) { g.rpc.answerer.Store(&f) }
 
-// Ask has the application of another member answer a question.
+// Ask sends a question to the Answerer of another member and returns its answer.
 func (g *Group) Ask(ctx context.Context, to process.ID, text []byte) ([]byte, error) {
 	return g.rpc.ask(ctx, to, text)
 }
@@ -147,7 +146,7 @@ func decodeQuestion(payload []byte) (question, error) {
 	return q, nil
 }
 
-// handleQuestion answers a question of another member, beside everything else.
+// handleQuestion answers a question from another member in a new goroutine.
 func (in *peerRPC) handleQuestion(from process.ID, payload []byte) error {
 	f := in.answerer.Load()
 	if f == nil || in.running.Load() >= maxQuestions {

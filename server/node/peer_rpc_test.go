@@ -70,7 +70,7 @@ func TestAsk(t *testing.T) {
 	}
 }
 
-// TestAskEarlier: a member of commit 6270250 is not asked, for it would not answer.
+// TestAskEarlier: a member of release 0.1 is not asked, for it would not answer.
 func TestAskEarlier(t *testing.T) {
 	c := newCluster(t, 2, nil)
 	if _, err := ask(c, 1, 2, "hey"); !errors.Is(err, node.ErrEarlier) {

@@ -11,7 +11,7 @@ import (
 	"althing/retry"
 )
 
-// A readBatch is one read of the protocol. It serves all barriers that began before the loop took it from the inbox.
+// A readBatch is one ReadIndex request. It serves all barriers that started before the loop took it from the inbox.
 type readBatch struct {
 	id uint64
 	attempt
@@ -24,8 +24,8 @@ type readBatch struct {
 	then   []func(error)
 }
 
-// contextCheckDelay is how long a barrier may wait without a look at its context. To wait for a context takes timers and several
-// allocations, which is more than all else that a read costs here, and nearly all reads are done sooner.
+// contextCheckDelay is how long a barrier may wait without watching its context. Watching takes timers and several
+// allocations, which would cost more than the rest of the read, and nearly all reads finish sooner.
 const contextCheckDelay = 50 * time.Millisecond
 
 // awaited prepares a batch for a goroutine that waits for it.
@@ -72,8 +72,7 @@ type readResult struct {
 	err   error
 }
 
-// readRetry is when a read that got no answer is sent again: it costs little and
-// changes nothing.
+// readRetry paces the retries of unanswered reads. It is fast, because reads are cheap and idempotent.
 var readRetry = retry.Policy{Initial: 200 * time.Millisecond, Max: 2 * time.Second, Multiplier: 2, Jitter: 0.25}
 
 func (g *Group) barrier(ctx context.Context) (uint64, error) {
@@ -96,7 +95,7 @@ func (g *Group) ReadIndex(done func(error)) {
 	}
 }
 
-// nextRead returns the read that the loop begins next.
+// nextRead returns the batch that the loop will submit next.
 func (in *inbox) nextRead() *readBatch {
 	if in.read == nil {
 		in.read = new(readBatch)
@@ -104,7 +103,7 @@ func (in *inbox) nextRead() *readBatch {
 	return in.read
 }
 
-// awaitReadIndex joins the next read of the protocol, and waits for it.
+// awaitReadIndex joins the next read batch and waits for it.
 func (g *Group) awaitReadIndex(ctx context.Context) readResult {
 	var b *readBatch
 	join := func(in *inbox) {
@@ -117,8 +116,7 @@ func (g *Group) awaitReadIndex(ctx context.Context) readResult {
 	return b.wait(ctx)
 }
 
-// processReads takes in what the inbox has of reads: barriers, which become one
-// read, and answers to earlier ones.
+// processReads handles the replies to earlier reads, and submits the new barriers as one read.
 func (g *Group) processReads(in *inbox) {
 	r := &g.req
 	for _, s := range in.served {
@@ -137,7 +135,7 @@ func (g *Group) processReads(in *inbox) {
 	}
 }
 
-// serve answers reads, or lets the members answer whose reads they are.
+// serve passes a confirmed read index to the members that asked for it.
 func (g *Group) serve(reqs []process.Request, index uint64) {
 	for i := range reqs {
 		q := &reqs[i]

@@ -2,12 +2,12 @@ package node
 
 import "time"
 
-// maxPacingDelay bounds how long requests wait for a message with which they can leave.
+// maxPacingDelay bounds how long a request waits for a message to travel with.
 const maxPacingDelay = 10 * time.Millisecond
 
-// paced reports whether the new requests of a member that signs are to wait. While earlier ones are under way the
-// member votes soon, and requests that leave with a vote share its signature and its packets. Alone they would cost
-// each member as much again, and would wait for the next proposal anyway.
+// paced reports whether a signing member should delay its new requests. While earlier requests are in flight, the
+// member will vote soon, and requests sent with a vote share its signature and packets. Sent alone, they would double
+// the cost for every member and still wait for the next proposal.
 func (g *Group) paced() bool {
 	r := &g.req
 	if g.signer == nil {
@@ -20,8 +20,8 @@ func (g *Group) paced() bool {
 	return r.paced
 }
 
-// piggybackRequests submits the requests that wait if the log has just released messages. Later in the turn they could have to
-// wait for new saves.
+// piggybackRequests submits the waiting requests if the WAL has just released messages. Later in the turn, they might
+// have to wait for new saves.
 func (g *Group) piggybackRequests(in *inbox) {
 	if g.signer == nil || len(g.signer.sent) == 0 {
 		return

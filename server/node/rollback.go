@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// maxNames bounds the names in one line of the log, and maxName the bytes of
-	// one: lines that can be read, and that a collector of logs takes.
+	// maxNames bounds the keys in one log line, and maxName the bytes of one key, so that the lines stay readable and
+	// log collectors accept them.
 	maxNames = 100
 	maxName  = 200
 )
@@ -63,7 +63,7 @@ func (g *Group) logRolledBack(es []process.Entry, certain bool) (count int) {
 	return len(es)
 }
 
-// quoteKey is a name as a line has it: quoted unless it is a plain word.
+// quoteKey formats a key for a log line. It is quoted unless it is a plain word.
 func quoteKey(name string) string {
 	tail := ""
 	if len(name) > maxName {

@@ -6,11 +6,10 @@ import (
 	"althing/process"
 )
 
-// Keys sign what this member tells the others, and verify what they tell. Any goroutine may use them.
+// Keys sign this member's messages and verify those of the others. They must be safe for concurrent use.
 type Keys interface {
 	process.Verifier
-	// Together returns a signer for the n messages that leave at one time. What it returns is a signature
-	// when done was called.
+	// Together returns a signer for n messages that are sent together. Its signatures become valid when done is called.
 	Together(n int) (s process.Signer, done func())
 }
 
@@ -23,8 +22,8 @@ type checker struct {
 	process.Checker
 }
 
-// A signer signs the messages of a group outside its loop, after they were released by the log, and
-// sends them in their order. It is nil in a group whose members trust each other.
+// A signer signs a group's messages outside the event loop, after the WAL has released them, and sends them in order.
+// It is nil unless the group is Byzantine fault-tolerant.
 type signer struct {
 	keys    Keys
 	mu      sync.Mutex
@@ -55,8 +54,8 @@ func (g *Group) startSigner(k Keys) {
 	go s.run(g)
 }
 
-// flush gives the signer what the group has sent in this turn: one signature is for all of that. It does nothing in a
-// group without a signer.
+// flush hands the messages of this turn to the signer's goroutine, so that one signature covers them all. It does
+// nothing on a nil signer.
 func (s *signer) flush() {
 	if s == nil || len(s.sent) == 0 {
 		return
@@ -69,7 +68,7 @@ func (s *signer) flush() {
 	s.sent = s.sent[:0]
 }
 
-// close ends the signer, and drops what waits: to others that looks like a crash.
+// close stops the signer and drops its unsent messages, which looks like a crash to the other members.
 func (s *signer) close() {
 	s.mu.Lock()
 	s.closed = true
@@ -97,7 +96,7 @@ func (s *signer) run(g *Group) {
 	}
 }
 
-// send signs each message once, however many members it goes to: they follow one another.
+// send signs and sends a batch. Copies of a broadcast are adjacent, so each message is signed once.
 func (s *signer) send(g *Group, batch []outgoing) {
 	sign(s.keys, batch)
 	var own []received
@@ -116,7 +115,7 @@ func (s *signer) send(g *Group, batch []outgoing) {
 	}
 }
 
-// sign puts the signed messages in the place of the others.
+// sign replaces the messages of a batch with their signed forms.
 func sign(k Keys, batch []outgoing) {
 	different := 0
 	for i := range batch {

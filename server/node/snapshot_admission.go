@@ -9,33 +9,35 @@ import (
 	"althing/process"
 )
 
-// A snapshotVerifier is a process that can tell from a message alone whether enough members have signed the state that comes
-// with it. The state of any other message is not read.
+// A snapshotVerifier is a process that can tell from a message alone whether enough members have signed the snapshot
+// that comes with it. If they have not, the snapshot is not read.
 type snapshotVerifier interface {
 	Vouched(m process.Msg, index uint64) bool
 }
 
-// A ConcurrentStager is a process.Machine whose Stage may run during Apply. Where members may lie it does, or a member
-// that sends a state slowly would keep all others from applying entries.
+// A ConcurrentStager is a process.Machine whose Stage may run concurrently with Apply. A Byzantine fault-tolerant group
+// needs that, or one member could stall the others by sending a snapshot slowly.
 type ConcurrentStager interface{ StagesConcurrently() }
 
 const (
-	// stageTime is how long a state may take where members may lie: a liar must not keep others from sending theirs.
-	// It doubles each time that it was too short, up to maxStageDoublings times, so that a large state arrives, too.
+	// stageTime bounds a snapshot transfer in a Byzantine fault-tolerant group, so that a slow sender cannot lock out
+	// the others. It doubles after each timeout, up to maxStageDoublings times, so that large snapshots also arrive.
 	stageTime         = time.Minute
 	maxStageDoublings = 8
 )
 
-var errSlowSnapshot = errors.New("the state took too long; the next one gets twice the time")
+var errSlowSnapshot = errors.New("the snapshot transfer timed out; the next one gets twice the time")
 
-// admit decides whether the state of a member that may lie is read. The caller calls leave when it is done with it.
+// admit decides whether to read a snapshot from a possibly Byzantine member. The caller calls leave when the transfer
+// ends.
 func (g *Group) admit(from process.ID, m process.Msg, index uint64) (leave func(), err error) {
 	if err := g.checkSnapshotIsNeeded(index); err != nil {
 		return nil, err
 	}
 	if v, ok := g.proc.(snapshotVerifier); ok {
 		vouched := make(chan bool, 1)
-		if !g.enqueue(func(in *inbox) { in.inspections = append(in.inspections, func() { vouched <- v.Vouched(m, index) }) }) {
+		check := func() { vouched <- v.Vouched(m, index) }
+		if !g.enqueue(func(in *inbox) { in.inspections = append(in.inspections, check) }) {
 			return nil, ErrClosed
 		}
 		select {
@@ -48,16 +50,16 @@ func (g *Group) admit(from process.ID, m process.Msg, index uint64) (leave func(
 		}
 	}
 	if _, busy := g.transfers.in.LoadOrStore(from, true); busy {
-		return nil, errors.New("another state of this member is on its way")
+		return nil, errors.New("another snapshot from this member is in transit")
 	}
 	return func() { g.transfers.in.Delete(from) }, nil
 }
 
-// checkSnapshotIsNeeded returns an error unless a state at index is ahead of this member, or a chain with more work may have
-// fewer entries.
+// checkSnapshotIsNeeded returns an error unless a snapshot at index is ahead of this member. Under proof of work any
+// snapshot may be needed, because a chain with more work can have fewer entries.
 func (g *Group) checkSnapshotIsNeeded(index uint64) error {
 	if applied := g.applied.Load(); index <= applied && !g.n.o.Protocol.Facts.Seals {
-		return fmt.Errorf("a state at %d is of no use to this member, which is at %d", index, applied)
+		return fmt.Errorf("the snapshot at index %d is not needed: this member has applied %d", index, applied)
 	}
 	return nil
 }
@@ -78,7 +80,7 @@ func (g *Group) stage(body io.Reader, index uint64) (process.State, error) {
 	return s, err
 }
 
-// A deadlineReader ends when its time is up, or when this member has applied as much by itself.
+// A deadlineReader fails when its deadline passes, or when this member has caught up without the snapshot.
 type deadlineReader struct {
 	body     io.Reader
 	g        *Group

@@ -8,13 +8,13 @@ import (
 	"althing/process"
 )
 
-// A retainedSnapshot is an application state that the process had certified, for members that are far behind.
+// A retainedSnapshot is a snapshot that the process has had certified. It is kept for members that are far behind.
 type retainedSnapshot struct {
 	process.Image
 	users atomic.Int64 // it is closed when there are none
 }
 
-// retainedSnapshots are the last of them.
+// retainedSnapshots holds the most recent certified snapshots.
 type retainedSnapshots struct {
 	mu  sync.Mutex
 	all []*retainedSnapshot
@@ -25,19 +25,19 @@ func (k *retainedSnapshot) release(g *Group) {
 		return
 	}
 	if err := k.Close(); err != nil {
-		g.n.o.Log.Warn("could not close an image of the state", "group", g.id, "error", err)
+		g.n.o.Log.Warn("could not close a snapshot", "group", g.id, "error", err)
 	}
 }
 
-// certify runs between two entries, in the applier: it takes an image of the state there. The digest
-// may take a while.
+// certify takes a snapshot at index and computes its digest in the background. The applier calls it between two
+// entries.
 func (g *Group) certify(index uint64) {
 	if g.machine.State().Index != index {
-		return // it is ahead since an earlier life
+		return // The machine was already past index before the restart.
 	}
 	image, err := g.machine.Image()
 	if err != nil {
-		g.n.o.Log.Warn("could not take an image of the state for others", "group", g.id, "error", err)
+		g.n.o.Log.Warn("could not take a snapshot to certify", "group", g.id, "error", err)
 		return
 	}
 	k := &retainedSnapshot{Image: image}
@@ -59,7 +59,7 @@ func (g *Group) certify(index uint64) {
 		s := k.State()
 		if d, ok := k.Image.(process.Digested); ok {
 			if s.Digest, err = d.Digest(); err != nil {
-				g.n.o.Log.Warn("could not read the state for its digest", "group", g.id, "error", err)
+				g.n.o.Log.Warn("could not compute the digest of a snapshot", "group", g.id, "error", err)
 				return
 			}
 		}
@@ -67,8 +67,8 @@ func (g *Group) certify(index uint64) {
 	})
 }
 
-// openSnapshot returns the application's state at an index, or as it is now if that is 0; nil if it is not
-// there any more. done closes it.
+// openSnapshot returns the retained snapshot at an index, or a new one if the index is 0. It returns nil if that
+// snapshot is no longer retained. The caller calls done to close it.
 func (g *Group) openSnapshot(at uint64) (image process.Image, done func() error, err error) {
 	if at == 0 {
 		image, err = g.machine.Image()
@@ -88,7 +88,7 @@ func (g *Group) openSnapshot(at uint64) (image process.Image, done func() error,
 	return nil, nil, nil
 }
 
-// closeSnapshots lets go of all images, before the machine is closed.
+// closeSnapshots releases all retained snapshots. It must run before the machine is closed.
 func (g *Group) closeSnapshots() {
 	g.certifying.Wait()
 	g.snapshots.mu.Lock()

@@ -6,7 +6,7 @@ import (
 	"althing/process"
 )
 
-// A photographed is a machine whose images count how often they are closed.
+// A photographed is a machine whose snapshots count how often they are closed.
 type photographed struct {
 	process.Machine
 	index  uint64

@@ -10,21 +10,20 @@ import (
 	"althing/process"
 )
 
-// snapshotTransfers are the application states on their way: one to each member, and
-// one in.
+// snapshotTransfers tracks the snapshots in transit: at most one to each member, and one being received.
 type snapshotTransfers struct {
 	mu      sync.Mutex
 	out     map[process.ID]bool
 	staging sync.Mutex // one state at a time comes in
 	wg      sync.WaitGroup
 
-	// Where members may lie.
+	// Only in a Byzantine fault-tolerant group.
 	in        sync.Map // IDs of the members whose state comes in, or waits for staging
 	doublings int      // of stageTime; guarded by staging
 }
 
-// sendSnapshot sends a message with an image of the machine's state. If one is on its way to that
-// member already, that one serves.
+// sendSnapshot sends a message together with a snapshot of the machine, unless one is already on its way to that
+// member.
 func (g *Group) sendSnapshot(h *outgoing) {
 	s, to, m, at := &g.transfers, h.to, h.msg, h.at
 	s.mu.Lock()
@@ -42,7 +41,7 @@ func (g *Group) sendSnapshot(h *outgoing) {
 		delete(s.out, to)
 		s.mu.Unlock()
 		if err != nil {
-			g.n.o.Log.Warn("could not send the state", "group", g.id, "to", to, "error", err)
+			g.n.o.Log.Warn("could not send a snapshot", "group", g.id, "to", to, "error", err)
 		}
 		if hook := g.n.o.Hooks.State; hook != nil {
 			hook(g.id, to, bytes, err)
@@ -53,10 +52,10 @@ func (g *Group) sendSnapshot(h *outgoing) {
 func (g *Group) stream(to process.ID, m process.Msg, at uint64) (n int64, err error) {
 	image, done, err := g.openSnapshot(at)
 	if err != nil {
-		return 0, fmt.Errorf("take an image: %w", err)
+		return 0, fmt.Errorf("take a snapshot: %w", err)
 	}
 	if image == nil {
-		return 0, fmt.Errorf("the state at %d is not kept any more", at)
+		return 0, fmt.Errorf("the snapshot at index %d is no longer retained", at)
 	}
 	defer func() { err = errors.Join(err, done()) }()
 	h := &snapshotHeader{state: image.State()}
@@ -80,7 +79,8 @@ func (g *Group) stream(to process.ID, m process.Msg, at uint64) (n int64, err er
 	return n, w.Close()
 }
 
-// loadOwnSnapshot gives the process a state that this member has kept: it goes back there when entries were undone.
+// loadOwnSnapshot gives the process a snapshot that this member has retained, so that it can go back to it after a
+// rollback.
 func (g *Group) loadOwnSnapshot(h *snapshotHeader, image process.Image) (n int64, err error) {
 	header, _ := h.AppendBinary(nil) // never fails
 	r, w := io.Pipe()
@@ -96,8 +96,8 @@ func (g *Group) loadOwnSnapshot(h *snapshotHeader, image process.Image) (n int64
 	return n, err
 }
 
-// receiveSnapshot takes in a state from another member and steps the process with
-// it. The next one has to wait until the process has decided about this one.
+// receiveSnapshot stages a snapshot from another member and steps the process with it. The next snapshot waits until
+// the process has decided on this one.
 func (n *Node) receiveSnapshot(from process.ID, group uint32, header []byte, body io.Reader) error {
 	g := n.Group(group)
 	if g == nil {
@@ -112,7 +112,7 @@ func (n *Node) receiveSnapshot(from process.ID, group uint32, header []byte, bod
 		return err
 	}
 	if !g.authentic(from, m) {
-		return errors.New("its signatures do not hold")
+		return errors.New("the snapshot has invalid signatures")
 	}
 	if g.signer != nil {
 		leave, err := g.admit(from, m, h.state.Index)
@@ -128,7 +128,7 @@ func (n *Node) receiveSnapshot(from process.ID, group uint32, header []byte, bod
 		return fmt.Errorf("stage: %w", err)
 	}
 	if s.Index != h.state.Index || s.Epoch != h.state.Epoch {
-		return fmt.Errorf("the state has index %d, but %d was announced", s.Index, h.state.Index)
+		return fmt.Errorf("the snapshot has index %d, but %d was announced", s.Index, h.state.Index)
 	}
 	done := make(chan struct{})
 	g.enqueue(func(in *inbox) {

@@ -8,15 +8,15 @@ import (
 	"althing/process"
 )
 
-// verifyQueue has the messages of one sender that bring requests, until they are verified. Each request may have a signature
-// of its client, so that may take long; votes must not wait for it, or a leader is suspected that does its work.
+// A verifyQueue holds one sender's messages with requests until they are verified. Each request may carry a client
+// signature, so this can take long. Votes must not wait behind it, or a working leader would be suspected.
 type verifyQueue struct {
 	mu      sync.Mutex
 	room    sync.Cond
 	waiting []unverified
 	bytes   int  // of these, as bulkQuota counts them
 	busy    bool // a goroutine verifies them
-	slow    bool // the last one took longer than patience
+	slow    bool // the last one took longer than maxInlineVerify
 }
 
 // unverified is a message with its encoded size.
@@ -25,8 +25,8 @@ type unverified struct {
 	size int
 }
 
-// maxInlineVerify is how long votes may wait for one message with requests. As long as none takes longer, a goroutine for
-// them costs more than it saves.
+// maxInlineVerify is how long votes may wait for the verification of one message. Below that, a goroutine costs more
+// than it saves.
 const maxInlineVerify = time.Millisecond
 
 func (s *signer) bulkOf(from process.ID) *verifyQueue {
@@ -41,8 +41,8 @@ func (s *signer) bulkOf(from process.ID) *verifyQueue {
 	return b
 }
 
-// take has a message verified and given to the process, after those that came before it. Beyond bulkQuota the
-// connection waits, and so, by TCP, does the sender.
+// take verifies a message and enqueues it, in arrival order. Beyond bulkQuota it blocks, and TCP pushes back on the
+// sender.
 func (b *verifyQueue) take(g *Group, from process.ID, m process.Bulk, size int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -8,8 +8,7 @@ import (
 	"althing/process"
 )
 
-// Kinds of frames between nodes. Numbers are never reused: members of two
-// releases may talk.
+// The kinds of frames between nodes. Numbers are never reused, because members of different releases may be connected.
 const (
 	frameMessage      byte = iota + 1 // a process.Msg of the protocol
 	frameForward                      // requests, for the receiver to submit
@@ -79,7 +78,7 @@ func (s *readIndexReply) AppendBinary(b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// snapshotHeader goes before an application state on its way.
+// snapshotHeader precedes a snapshot in a stream.
 type snapshotHeader struct {
 	state process.State
 	msg   []byte

@@ -32,7 +32,8 @@ func FuzzFrames(f *testing.F) {
 		}
 		if a, err := decodeForwardReply(b); err == nil {
 			one, _ := a.AppendBinary(nil)
-			if again, err := decodeForwardReply(one); err != nil || again.why != a.why || len(again.reqs) != len(a.reqs) {
+			again, err := decodeForwardReply(one)
+			if err != nil || again.why != a.why || len(again.reqs) != len(a.reqs) {
 				t.Fatalf("%+v became %+v, %v", a, again, err)
 			}
 		}

@@ -28,13 +28,13 @@ type Report struct {
 
 // A Survey is what Balance knows beside the directory.
 type Survey struct {
-	Members []process.ID // that vote in the home group, ascending
+	Members []process.ID // that vote in the meta group, ascending
 	Well    []process.ID // those of them that are heard from, and may lead
 	Full    []process.ID // those of them whose disks are nearly full
 	Reports map[uint32]Report
 }
 
-// Settled reports whether every group has its leader, and no change is under way or due.
+// Settled reports whether every group has its leader, and no change is in progress or due.
 func (s *Survey) Settled(d *Directory) bool {
 	for i := range d.Groups {
 		r, report := &d.Groups[i], s.Reports[d.Groups[i].Group]
@@ -54,7 +54,7 @@ func (d *Directory) halves(r *Range, size int64) bool {
 	return (size > d.SplitBytes || d.count() < d.Ranges) && !d.Pinned(r)
 }
 
-// maxMoves bounds the moves that Balance has under way: each sends a whole range.
+// maxMoves bounds the moves that Balance has in progress: each sends a whole range.
 const maxMoves = 2
 
 // Balance returns the next directory; nil if nothing is to change now. It completes the changes that leaders report as
@@ -115,7 +115,7 @@ func (r *Range) halves() (left, right kv.Span) {
 	return left, right
 }
 
-// idle reports whether a group can begin a change: none is under way, and it has a leader that knows that.
+// idle reports whether a group can begin a change: none is in progress, and it has a leader that knows that.
 func (b *balancer) idle(r *Range) bool {
 	return !r.Moving && r.SplitTo == 0 && b.Reports[r.Group].Epoch == r.Epoch
 }
@@ -139,7 +139,7 @@ func (b *balancer) load(node process.ID) (n int) {
 	return n
 }
 
-// byLoad returns the eligible members that are well and not among some, those with the fewest replicas first.
+// byLoad returns the eligible members that are healthy and not in but, those with the fewest replicas first.
 func (b *balancer) byLoad(but []process.ID) []process.ID {
 	nodes := slices.DeleteFunc(slices.Clone(b.eligible), func(id process.ID) bool {
 		return !slices.Contains(b.Well, id) || slices.Contains(but, id)
@@ -170,8 +170,8 @@ func (b *balancer) repair() {
 	}
 }
 
-// evacuateFullDisks moves a replica off a full disk if its group cannot commit without such a one. Other replicas stay: moving
-// all of them could fill the remaining disks.
+// evacuateFullDisks moves a replica off a full disk if its group cannot commit without such a one. Other replicas stay:
+// moving all of them could fill the remaining disks.
 func (b *balancer) evacuateFullDisks() {
 	for i := range b.Groups {
 		r := &b.Groups[i]

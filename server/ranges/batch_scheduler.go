@@ -3,27 +3,28 @@ package ranges
 import "time"
 
 const (
-	// maxBatchDelay is how long writes wait at most for the batches that are under way at their node. Between distant
-	// members, or beside a range that cannot commit, waves follow each other at this distance.
+	// maxBatchDelay bounds how long writes wait for their node's batches in flight. Between distant members, or next to
+	// a range that cannot commit, batches start at this interval.
 	maxBatchDelay = 30 * time.Millisecond
-	// fewJobs under way hold up no others: the node has time to spare.
+	// fewJobs in flight delay no others, because the node has spare capacity.
 	fewJobs = 8
 )
 
-// batchScheduler has all leaders of a node begin their batches of writes together. These then share one fetch, one flush of each
-// log and one packet to each member, as the writes of a single group do.
+// A batchScheduler makes all leaders on a node start their write batches together. The batches then share one timestamp
+// request, one WAL flush per member and one packet per peer, like the writes of a single group.
 type batchScheduler struct {
 	batches roundLimiter
 	jobs    int // in them
 }
 
-// ready reports whether batches of writes may begin. Beside many jobs under way, they may when twice as many wait.
+// ready reports whether batches of writes may begin. Beside many jobs in progress, they may when twice as many wait.
 func (w *batchScheduler) ready(n *Node) bool {
 	waiting := 0
 	for _, l := range n.leading {
 		waiting += len(l.queue)
 	}
-	return waiting > 0 && n.timestamps.fetches.ready(n) && (w.jobs <= fewJobs || waiting >= 2*w.jobs || w.batches.ready(n))
+	return waiting > 0 && n.timestamps.fetches.ready(n) &&
+		(w.jobs <= fewJobs || waiting >= 2*w.jobs || w.batches.ready(n))
 }
 
 func (w *batchScheduler) begin(n *Node, b *batch) {

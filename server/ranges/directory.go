@@ -27,7 +27,7 @@ const (
 	MaxCopies = 9
 )
 
-// Settings are what an operator chooses for a cluster of ranges.
+// Settings are what an operator chooses for a sharded cluster.
 type Settings struct {
 	Ranges     int     `json:"ranges"`     // ranges are split until there are so many, if they have keys
 	Copies     int     `json:"copies"`     // replicas of each range, if there are so many members
@@ -88,7 +88,7 @@ type Range struct {
 	Replicas []process.ID `json:"replicas"`          // that are to vote, ascending; see NodeOf
 	Leaving  []process.ID `json:"leaving,omitempty"` // that may be in the group until the move is done
 	Used     []process.ID `json:"used"`              // the last replica of each member that ever had one
-	Leader   process.ID   `json:"leader"`            // the member that is to lead while it is well
+	Leader   process.ID   `json:"leader"`            // the member that is to lead while it is healthy
 	Moving   bool         `json:"moving,omitempty"`  // the group does not have Replicas yet
 	Placed   bool         `json:"placed,omitempty"`  // an operator chose the members
 
@@ -214,9 +214,9 @@ func replicaOn(ids []process.ID, node process.ID) process.ID {
 	return 0
 }
 
-// Shard returns the command that divides a whole store among some members. An empty store becomes all its ranges
-// immediately, with equal shares of the keys that begin with a small letter. Any other becomes one, which is then
-// split where its keys are.
+// Shard returns the command that divides an unsharded store among some members. An empty store becomes all its ranges
+// immediately, with equal shares of the keys that begin with a small letter. Any other becomes one, which is then split
+// where its keys are.
 func Shard(s Settings, members []process.ID, empty bool) (*kv.Split, error) {
 	if err := s.Check(); err != nil {
 		return nil, err

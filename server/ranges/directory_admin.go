@@ -30,7 +30,7 @@ func (d *Directory) Cut(key []byte) error {
 // Begins reports whether a range begins at a key.
 func (d *Directory) Begins(key []byte) bool { return bytes.Equal(d.Find(key).Span.First, key) }
 
-// count returns the ranges that there are when the splits under way are done.
+// count returns the ranges that there are when the splits in progress are done.
 func (d *Directory) count() (n int) {
 	for _, r := range d.WithKeys() {
 		if n++; r.SplitTo != 0 {
@@ -97,7 +97,7 @@ func (d *Directory) Move(group uint32, nodes []process.ID) error {
 	return nil
 }
 
-// assign begins a move to some members. It replaces a move that is under way.
+// assign begins a move to some members. It replaces a move that is in progress.
 func (r *Range) assign(nodes []process.ID) error {
 	var replicas []process.ID
 	used := slices.Clone(r.Used)

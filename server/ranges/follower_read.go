@@ -8,14 +8,14 @@ import (
 )
 
 const (
-	// minFollowerQueries to one range at one moment share a question to its leader, and are then answered by this member's
-	// replica. Fewer go to the leader themselves: a replica that is behind would cost them another round trip.
+	// minFollowerQueries to one range at one moment share a question to its leader, and are then answered by this
+	// member's replica. Fewer go to the leader themselves: a replica that is behind would cost them another round trip.
 	minFollowerQueries = 8
 	// maxFollowerLag is how many entries a replica may lack for queries to wait for it.
 	maxFollowerLag = 256
 )
 
-// A closedTimestamp is a leader's word: a replica that has applied index is closed up to through.
+// A closedTimestamp is a leader's guarantee that a replica which has applied index is closed up to through.
 type closedTimestamp struct {
 	through int64
 	index   uint64
@@ -57,7 +57,7 @@ func (n *Node) beginQueries() bool {
 	return len(routes) > 0
 }
 
-// readLocally has this member's replica answer the queries up to a revision, and returns the others.
+// readLocally serves the queries up to a revision from this member's replica, and returns the others.
 func (n *Node) readLocally(r *route, qs []query, through int64) (later []query) {
 	later = qs[:0]
 	for _, q := range qs {
@@ -78,7 +78,7 @@ func (n *Node) readLocally(r *route, qs []query, through int64) (later []query) 
 	return later
 }
 
-// askLeader sends queries to the leader, and keeps the closure that comes with each answer.
+// askLeader sends queries to the leader, and keeps the closed timestamp that comes with each answer.
 func (n *Node) askLeader(r *route, qs ...query) {
 	for _, q := range qs {
 		n.ask(request{kind: askQuery, group: r.group, query: q.Query}, q.until, func(result *kv.Result) {
@@ -94,8 +94,8 @@ func (n *Node) askLeader(r *route, qs ...query) {
 	}
 }
 
-// closeAndReadLocally has the leader close the range for all queries, and reads when this member's replica has come that far. The
-// queries go to the leader after all if that fails or takes long.
+// closeAndReadLocally asks the leader to close the range for all queries, and serves them locally once this member's
+// replica has caught up. They go to the leader if that fails or takes too long.
 func (n *Node) closeAndReadLocally(r *route, qs []query) {
 	nothing := &kv.Query{Kind: kv.QueryEvents, From: kv.NoLimit} // no lock and no disk holds it up
 	for _, q := range qs {

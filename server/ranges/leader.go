@@ -12,13 +12,13 @@ const (
 	// batchJobs and batchBytes bound one entry.
 	batchJobs  = 1024
 	batchBytes = 1 << 20
-	// maxBatches bounds the batches of a group that are under way. With more, each would be smaller.
+	// maxBatches bounds the batches of a group that are in progress. With more, each would be smaller.
 	maxBatches = 3
 	// maxJobs bounds the jobs that wait at a leader. Further ones are refused, and their senders try again.
 	maxJobs = 1 << 14
 )
 
-// A leader orders the steps of one group, for one reign.
+// A leader orders the steps of one group during one leader epoch.
 type leader struct {
 	n           *Node
 	group       uint32
@@ -26,7 +26,7 @@ type leader struct {
 	resigned    bool
 
 	queue   []job
-	batches []*batch // under way, oldest first
+	batches []*batch // in progress, oldest first
 	parked  []job    // refused by a lock: they are tried again when a transaction ends
 	waiting int      // jobs that were parked and have no answer yet
 	held    []job    // prepares that would overtake those, or a split
@@ -36,7 +36,7 @@ type leader struct {
 	ends       int   // counts the transactions that ended
 	confirms   roundLimiter
 	confirming int64 // like confirmed, for the last round that has begun
-	confirmed  int64 // a number that had passed when the reign was last confirmed
+	confirmed  int64 // a number that had passed when the leader epoch was last confirmed
 
 	sequencer sequencer
 	maintenance
@@ -57,7 +57,7 @@ func (n *Node) leader(group uint32) *leader {
 	return n.leaders[group-SequencerGroup]
 }
 
-// lead begins or ends the reign over a group, and does its upkeep.
+// lead starts or ends this member's leadership of a group, and runs the leader's maintenance.
 func (n *Node) lead(r *Range, rep Replica, elected bool) {
 	l, fit := n.leader(r.Group), n.placement.health != unavailable
 	if l != nil && (!elected || !fit || l.leaderEpoch != 0 && l.leaderEpoch != rep.LeaderEpoch) {
@@ -91,7 +91,7 @@ func (n *Node) becomeLeader(group uint32) {
 	})
 }
 
-// resign ends the reign here. Its steps that are under way are applied before the next reign, or never.
+// resign ends the leader epoch locally. Steps in flight are applied before the next epoch starts, or never.
 func (l *leader) resign() {
 	if l.resigned {
 		return
@@ -138,12 +138,12 @@ func (l *leader) accept(j job) {
 	}
 }
 
-// queueOwnStep queues a step of the leader itself.
+// queueOwnStep queues a step that the leader itself originates.
 func (l *leader) queueOwnStep(c kv.Command, then func(*kv.Result)) {
 	l.queue = append(l.queue, job{request: request{kind: askStep, group: l.group, command: kv.Encode(c)}, then: then})
 }
 
-// begin starts all that can be started now; writes only in a wave.
+// begin starts all work that is ready. Writes start only if the batchScheduler allows it.
 func (l *leader) begin(startWrites bool) {
 	if l.leaderEpoch == 0 || l.resigned {
 		return
@@ -205,7 +205,7 @@ func (l *leader) propose(b *batch, next, step int64) {
 		}
 	}
 	l.n.host.Propose(l.group, process.Command, kv.Encode(c), func(r *kv.Result, err error) {
-		if err != nil || r.Err != nil { // it may still be applied, and only a new reign rules that out
+		if err != nil || r.Err != nil { // it may still be applied, and only a new leader epoch rules that out
 			l.resign()
 		}
 		if !l.resigned {
@@ -250,7 +250,7 @@ func (l *leader) applied(b *batch, results []*kv.Result) {
 	}
 }
 
-// closed returns the number up to which the range is closed.
+// closed returns the closed timestamp of the range.
 func (l *leader) closed() int64 {
 	closed := l.confirmed
 	for _, b := range l.batches {
@@ -280,7 +280,7 @@ func (l *leader) serveReads() {
 	}
 }
 
-// confirm calls then if no later reign had begun when confirm was called. Otherwise it refuses some jobs.
+// confirm calls then if no later leader epoch had started at the time of the call. Otherwise it refuses jobs.
 func (l *leader) confirm(jobs []job, then func()) {
 	l.confirms.begin(l.n)
 	l.n.host.ReadIndex(l.group, func(err error) {

@@ -11,10 +11,11 @@ import (
 	"althing/server/kv"
 )
 
-// maintenance is what a leader does unasked: it ends transactions that were left behind, follows the directory, and reports.
+// maintenance is the state of a leader's background work: it resolves abandoned transactions, follows the directory and
+// reports.
 type maintenance struct {
 	prepared       map[kv.TxnID]time.Duration // when each is to be ended from here
-	following      bool                       // a step that the directory asks for is under way
+	following      bool                       // a step that the directory asks for is in progress
 	splitting      bool                       // no transaction may prepare
 	nextTransferAt time.Duration              // no transfer of the leadership before then
 
@@ -50,7 +51,7 @@ func (l *leader) maintain(r *Range, rep Replica) {
 	l.updateReport(r, rep)
 }
 
-// resolveAbandoned ends the transactions whose gateway takes too long, or is gone.
+// resolveAbandoned finishes the transactions whose gateway is too slow or has failed.
 func (l *leader) resolveAbandoned(rep Replica) {
 	n := l.n
 	if len(rep.Prepared)+len(l.prepared) == 0 {
@@ -75,7 +76,7 @@ func (l *leader) resolveAbandoned(rep Replica) {
 	}
 }
 
-// follow makes the next step towards what the directory and the home group say.
+// follow makes the next step towards what the directory and the meta group say.
 func (l *leader) follow(r *Range, rep Replica) {
 	d, compacted := l.n.meta.Directory, l.n.meta.Compacted
 	done := func(*kv.Result) { l.following, l.n.refreshAt = false, l.n.now }
@@ -105,7 +106,7 @@ func (l *leader) submit(kind process.Kind, cmd []byte) {
 	})
 }
 
-// reconfigure makes one change of the group towards the replicas that its store wants, or hands the leadership over.
+// reconfigure makes one membership change towards the wanted replicas, or transfers the leadership.
 func (l *leader) reconfigure(r *Range, rep Replica) {
 	g, caughtUp := rep.Members.Clone(), l.n.healthyReplicas(l.group, rep)
 	wanted := func(id process.ID) bool { return slices.Contains(rep.Wanted, id) }
@@ -130,8 +131,8 @@ func (l *leader) reconfigure(r *Range, rep Replica) {
 	l.submit(process.Members, kv.EncodeMembers(g, kv.MemberChange{}))
 }
 
-// voterToRemove returns a voter other than the leader that is not wanted, and without which a quorum is well; 0: none. The
-// new replicas vote first.
+// voterToRemove returns an unwanted voter other than the leader whose removal leaves a healthy quorum, or 0. New
+// replicas must be promoted first.
 func voterToRemove(g *process.Group, rep Replica, caughtUp []process.ID) (id process.ID) {
 	healthyVoters := 0
 	for _, v := range g.Voters {
@@ -152,7 +153,8 @@ func voterToRemove(g *process.Group, rep Replica, caughtUp []process.ID) (id pro
 	return id
 }
 
-// transferIfNeeded hands the leadership to the member that the directory names, or to any if this replica is to leave.
+// transferIfNeeded transfers the leadership to the member that the directory names, or to any member if this replica is
+// being removed.
 func (l *leader) transferIfNeeded(r *Range, rep Replica, caughtUp []process.ID) {
 	targets := l.n.transferTargets(rep, caughtUp, unavailable)
 	to := replicaOn(targets, r.Leader)
@@ -168,7 +170,7 @@ func (l *leader) transferIfNeeded(r *Range, rep Replica, caughtUp []process.ID) 
 	}
 }
 
-// maxHealthyLag is how many entries a replica may lack and count as well.
+// maxHealthyLag is how many entries a healthy replica may be behind.
 const maxHealthyLag = 64
 
 // healthyReplicas returns the leader, and the replicas that answer it and have nearly all of its log.
@@ -188,7 +190,7 @@ func (n *Node) healthyReplicas(group uint32, rep Replica) []process.ID {
 	return caughtUp
 }
 
-// updateReport brings the report up to date, and sends it if the directory has to know.
+// updateReport refreshes the report, and sends it early if the directory depends on the change.
 func (l *leader) updateReport(r *Range, rep Replica) {
 	n, d, was := l.n, l.n.meta.Directory, l.report
 	if l.epoch != rep.Epoch || l.rate != d.SplitRate {
@@ -220,7 +222,7 @@ func (l *leader) updateReport(r *Range, rep Replica) {
 	}
 }
 
-// findSplitKey looks for the middle of the range. That reads all of it.
+// findSplitKey searches for the middle of the range, which reads all of it.
 func (l *leader) findSplitKey(rep Replica) {
 	l.searchAt = never
 	l.n.host.Query(l.group, &kv.Query{Kind: kv.QueryMiddle, Span: rep.Span}, func(a *kv.Answer, err error) {

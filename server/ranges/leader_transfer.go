@@ -10,34 +10,35 @@ import (
 	"althing/server/kv"
 )
 
-// A health is a reason for a member not to lead. A leader hands its groups to replicas on members with a lower one.
-// Packets carry these numbers.
+// A health ranks how suitable a member is as a leader, and lower is better. A leader transfers its groups to healthier
+// members. The values are part of the wire format.
 type health uint8
 
 const (
 	healthy health = iota
-	// partitioned: the member has no link to the home group's leader, so its directory falls behind.
+	// partitioned means that the member has no link to the meta group's leader, so its directory falls behind.
 	partitioned
-	// diskFull: its stores may stall while it still sends heartbeats, so that no election would replace it.
+	// diskFull means that its stores may stall while it still sends heartbeats, so no election would replace it.
 	diskFull
-	// unavailable: it stops, does not know the uncertainty of its clock, or is not heard from. It serves no group.
+	// unavailable means that it is shutting down, does not know its clock uncertainty, or is silent. It serves no
+	// group.
 	unavailable
 )
 
-// ownHealth returns the handicap of this member.
+// ownHealth returns the health of this member.
 func (n *Node) ownHealth() health {
 	switch {
 	case n.placement.retired || n.byClock() && !n.clockKnown():
 		return unavailable
 	case n.host.Full(n.Self):
 		return diskFull
-	case n.now-n.links.metaLeaderSeenAt > 3*n.Patience: // An election in the home group takes less.
+	case n.now-n.links.metaLeaderSeenAt > 3*n.Patience: // An election in the meta group takes less.
 		return partitioned
 	}
 	return healthy
 }
 
-// healthOf returns the handicap of any member.
+// healthOf returns the health of any member.
 func (n *Node) healthOf(node process.ID) health {
 	if node == n.Self {
 		return n.placement.health
@@ -52,7 +53,7 @@ func (n *Node) healthOf(node process.ID) health {
 	}
 }
 
-// transferTargets returns the other replicas that could lead and have a handicap below some limit, the best first.
+// transferTargets returns the other replicas that could lead and are healthier than some limit, the best first.
 func (n *Node) transferTargets(rep Replica, caughtUp []process.ID, below health) []process.ID {
 	targets := slices.DeleteFunc(slices.Clone(caughtUp), func(id process.ID) bool {
 		return id == rep.ID || !slices.Contains(rep.Wanted, id) || !rep.Members.Votes(id) ||
@@ -64,8 +65,8 @@ func (n *Node) transferTargets(rep Replica, caughtUp []process.ID, below health)
 	return targets
 }
 
-// transferLeadership hands over the leadership of a group if another member has a lower handicap. It needs neither a reign nor
-// the replica's store, which may be stalled.
+// transferLeadership hands a group to a healthier member, if there is one. It needs neither a leader epoch nor the
+// replica's store, which may be stalled.
 func (n *Node) transferLeadership(group uint32, rep Replica) {
 	route := n.route(group)
 	// A transfer that fails stops writes for an election timeout, so a member that still serves pauses between two.

@@ -7,9 +7,10 @@ import (
 	"althing/server/kv"
 )
 
-// attachLeaseProofs gives a write the proofs that the home group has noted its ranges for its leases, and reports whether this
-// member's replica has them all. That may be behind: a range refuses a lease that has ended there. Every end has a
-// higher number than a compaction that came before it in the home group's log, so the range has not forgotten it.
+// attachLeaseProofs gives a write the proofs that its ranges are registered for its leases, and reports whether this
+// member's replica of the meta group has them all. A stale replica is safe, because a range refuses a lease that has
+// ended there. Every end has a higher number than any compaction before it in the meta group's log, so the range has
+// not forgotten it.
 func (n *Node) attachLeaseProofs(w *write) bool {
 	ids := leasesOf(nil, w.op)
 	if len(ids) == 0 {
@@ -30,7 +31,8 @@ func (n *Node) attachLeaseProofs(w *write) bool {
 // hull returns the keys from the first range of a write to its last.
 func (w *write) hull(d *Directory) kv.Span { return hull(w.ranges(d)) }
 
-// registerLeaseSpans has the home group note the ranges of a write for its leases, and tries again with the proof.
+// registerLeaseSpans registers the ranges of a write for its leases in the meta group, and retries the write with the
+// proofs.
 func (n *Node) registerLeaseSpans(w *write) {
 	c := &kv.RegisterLeaseSpan{IDs: leasesOf(nil, w.op), Span: w.hull(n.meta.Directory)}
 	known := n.timestamps.known

@@ -39,7 +39,8 @@ type reply struct {
 	id      uint64
 	refused bool       // by this member, now; the request may have been done all the same
 	leader  process.ID // of a refusal: whom to ask; 0: unknown
-	// The result of a query has no revision. In its place travels the Index of a closure; 0 from an older member.
+	// The result of a query has no revision. In its place travels the Index of a closed timestamp; 0 from an older
+	// member.
 	result kv.Result
 }
 
@@ -142,7 +143,7 @@ func (p *Packet) AppendBinary(b []byte) ([]byte, error) {
 	return b, nil
 }
 
-var errPacket = errors.New("not a packet of the ranges")
+var errPacket = errors.New("malformed range packet")
 
 // DecodePacket reads a packet, which shares the bytes.
 func DecodePacket(b []byte) (*Packet, error) {
@@ -171,8 +172,8 @@ func DecodePacket(b []byte) (*Packet, error) {
 	}
 	for range d.Count(10) {
 		p.reports = append(p.reports, Report{Settled: d.Flags(1) != 0, Indivisible: d.Flags(1) != 0,
-			Group: kv.CutGroupNumber(d), Leader: kv.CutID(d), LeaderEpoch: d.Uint(), Epoch: d.Uint(), Compacted: d.Int(),
-			Bytes: d.Int(), Rate: d.Int(), Middle: d.Bytes(), Busy: d.Bytes()})
+			Group: kv.CutGroupNumber(d), Leader: kv.CutID(d), LeaderEpoch: d.Uint(), Epoch: d.Uint(),
+			Compacted: d.Int(), Bytes: d.Int(), Rate: d.Int(), Middle: d.Bytes(), Busy: d.Bytes()})
 	}
 	if !d.Done() {
 		return nil, errPacket

@@ -13,37 +13,37 @@ import (
 
 // Errors of operations, beside those of package kv.
 var (
-	// ErrTimeout says that an operation has no answer in time. A write may have been done, or may still be.
+	// ErrTimeout means that an operation was not answered in time. A write may have taken effect, or still may.
 	ErrTimeout = errors.New("the ranges did not answer in time")
-	// ErrClock says that an operation was not done.
+	// ErrClock means that an operation was refused, and had no effect.
 	ErrClock = errors.New("the uncertainty of this member's clock is unknown")
 )
 
-// A Host is what a Node has of its member. No method blocks or calls the node. The host calls each done function once,
-// later, as an input of the node; for the proposals of one group in the order in which they were applied.
+// A Host connects a Node to its member. No method may block or call the node. The host calls each done function once,
+// later, as an input of the node. For the proposals of one group, it does so in the order in which they were applied.
 type Host interface {
 	// Send passes a packet to another member. It does not keep the packet.
 	Send(to process.ID, p *Packet)
 	// Connected reports whether a packet could reach another member now.
 	Connected(node process.ID) bool
-	// Relays reports whether another member is known to understand beacons and relayed packets.
+	// Relays reports whether another member is known to understand link reports and relayed packets.
 	Relays(node process.ID) bool
 	// Full reports whether the disk of a member, this one included, is known to be nearly full.
 	Full(node process.ID) bool
 
-	// Home returns the home group as this member has applied it.
+	// Home returns the meta group as this member has applied it.
 	Home() MetaGroup
 	// Replica returns this member's replica of another group, if it has one with a state.
 	Replica(group uint32) (r Replica, ok bool)
 	// RaftStatus returns the status of such a replica, which accounts for every message that it has sent. Without a
 	// replica it is NoStanding.
 	RaftStatus(group uint32) process.Status
-	// Tenancy returns what the home group knows of a lease. It is no older than the last Home.
+	// Tenancy returns the meta group's record of a lease. It is at least as recent as the last Home.
 	Tenancy(lease int64) (t kv.LeaseSpans, ok bool)
 	// Progress returns what the replica knows of the others, if it leads.
 	Progress(group uint32) []process.Progress
 
-	// Propose has a request decided, and applied here. With an error, nobody knows whether it was or will be.
+	// Propose submits a request and waits for this member to apply it. After an error, its outcome is unknown.
 	Propose(group uint32, kind process.Kind, cmd []byte, done func(*kv.Result, error))
 	// ReadIndex waits until the replica has applied all that was committed before the call.
 	ReadIndex(group uint32, done func(error))
@@ -56,7 +56,7 @@ type Host interface {
 	Time() (earliest, latest time.Duration, ok bool)
 }
 
-// MetaGroup is the state of the home group.
+// MetaGroup is the state of the meta group.
 type MetaGroup struct {
 	Directory *Directory
 	Compacted int64
@@ -79,7 +79,7 @@ var NoStanding = process.Status{Epoch: math.MaxUint64}
 // Config has the settings of a Node.
 type Config struct {
 	Self process.ID
-	// Incarnation is a random number for each start. It tells the requests of this start from all others.
+	// Incarnation is a random number for each start, which distinguishes its requests from those of other starts.
 	Incarnation uint64
 	// Patience is the longest election timeout. A request is sent again when it has no answer for so long.
 	Patience time.Duration
@@ -87,8 +87,8 @@ type Config struct {
 	Timeout time.Duration
 }
 
-// A Node is one member's part in a cluster of ranges. One goroutine gives it inputs: Advance, then any of Look,
-// Receive, the operations and the done functions of its Host, then Flush.
+// A Node is one member's part of a sharded cluster. One goroutine drives it: first Advance, then any of Look, Receive,
+// the operations and the done functions of its Host, and then Flush.
 type Node struct {
 	Config
 	host Host
@@ -123,10 +123,10 @@ type outgoing struct {
 	Packet
 }
 
-// refreshInterval is how often a node looks at its replicas without being told to.
+// refreshInterval is how often a node polls its replicas.
 const refreshInterval = 100 * time.Millisecond
 
-// New returns a node whose home group is divided.
+// New returns the node of a member whose cluster is sharded.
 func New(c Config, h Host, now time.Duration) *Node {
 	n := &Node{Config: c, host: h, now: now, serial: c.Incarnation >> 1}
 	n.placement.begin()
@@ -162,7 +162,7 @@ func (n *Node) after(d time.Duration, do func()) {
 	n.timers = slices.Insert(n.timers, i, timer{at, do})
 }
 
-// Look takes in what has changed at the member: the home group, or the leader of a replica.
+// Look rereads the member's state: the meta group, and the leaders of its replicas.
 func (n *Node) Look() {
 	n.refreshAt = n.now + refreshInterval
 	was := n.meta.Directory
@@ -190,7 +190,7 @@ func (n *Node) Look() {
 	n.runPlacement()
 }
 
-// onNewDirectory does something when the directory is not d any more, or after a while.
+// onNewDirectory calls do once the directory differs from d, or after a timeout.
 func (n *Node) onNewDirectory(d *Directory, do func()) {
 	if n.meta.Directory != d {
 		n.after(0, do)
@@ -227,7 +227,7 @@ func (n *Node) Receive(from process.ID, p *Packet) {
 	}
 }
 
-// Flush begins all that the inputs so far have made possible, and sends the packets.
+// Flush starts all work that the inputs so far have made possible, and sends the packets.
 func (n *Node) Flush() {
 	for {
 		startWrites := n.scheduler.ready(n)

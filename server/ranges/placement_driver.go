@@ -8,7 +8,8 @@ import (
 	"althing/server/kv"
 )
 
-// placementDriver has what a node has heard of all groups. The leader of the home group keeps the directory by it.
+// A placementDriver collects the reports of all groups. On the leader of the meta group, it also updates the directory
+// from them.
 type placementDriver struct {
 	reports  map[uint32]receivedReport
 	members  map[process.ID]memberStatus
@@ -16,7 +17,7 @@ type placementDriver struct {
 	reportAt time.Duration
 
 	health  health // of this member
-	retired bool   // it stops
+	retired bool   // the member is shutting down
 
 	changing bool           // the next directory is proposed
 	ending   map[int64]bool // leases whose keys are being deleted
@@ -46,7 +47,7 @@ func (n *Node) Retire() {
 	n.Look()
 }
 
-// updateHealth updates what the node knows about links, disks and its own handicap. A change is announced immediately.
+// updateHealth refreshes the node's view of links, disks and its own health. A change is announced immediately.
 func (n *Node) updateHealth() {
 	k := &n.placement
 	changed := n.surveyLinks()
@@ -61,10 +62,10 @@ func (n *Node) updateHealth() {
 	}
 }
 
-// isHealthy reports whether a member is heard from, and has no handicap.
+// isHealthy reports whether a member has been heard from and is healthy.
 func (n *Node) isHealthy(node process.ID) bool { return n.healthOf(node) == healthy }
 
-// receiveReports takes in what a packet says of its sender and the groups that it leads.
+// receiveReports records the health of a packet's sender, and the reports of the groups that it leads.
 func (n *Node) receiveReports(from process.ID, p *Packet) {
 	k := &n.placement
 	until := n.now + 3*n.Patience
@@ -83,7 +84,7 @@ func (n *Node) receiveReports(from process.ID, p *Packet) {
 	}
 }
 
-// Survey returns what the node has heard lately.
+// Survey returns the recent reports and the health of all members.
 func (n *Node) Survey() *Survey {
 	s := &Survey{Members: n.meta.Members, Full: n.placement.full, Reports: make(map[uint32]Report)}
 	s.Well = slices.DeleteFunc(slices.Clone(s.Members), func(id process.ID) bool { return !n.isHealthy(id) })
@@ -95,7 +96,7 @@ func (n *Node) Survey() *Survey {
 	return s
 }
 
-// runPlacement reports to all members, and does the work of the home group's leader.
+// runPlacement sends this node's reports, and does the work of the meta group's leader.
 func (n *Node) runPlacement() {
 	k := &n.placement
 	if n.now >= k.reportAt {
@@ -129,7 +130,7 @@ func (n *Node) broadcastReports() {
 		p := n.packet(to)
 		if p.reports = reports; to != n.Self {
 			p.links = n.linkReportFor(to)
-			n.post(to, p) // also without reports: it says that this member is there
+			n.post(to, p) // Even without reports, it serves as a heartbeat.
 		}
 	}
 }

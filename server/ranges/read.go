@@ -10,7 +10,7 @@ import (
 	"althing/server/kv"
 )
 
-// A scatterGather is queries to several ranges. It calls then when all are answered, or at the first error.
+// A scatterGather is a set of queries to several ranges. It calls then when all are answered, or at the first error.
 type scatterGather struct {
 	n     *Node
 	until time.Duration
@@ -32,7 +32,7 @@ func (g *scatterGather) end(err error) {
 	}
 }
 
-// A partialAnswer is the answer for some keys.
+// A partialAnswer is the answer for a part of a span.
 type partialAnswer struct {
 	first []byte
 	*kv.Answer
@@ -169,14 +169,15 @@ func (n *Node) run(p *txnPlan, at int64, until time.Duration, then func(error)) 
 		n.readChosen(p, at, until, then)
 	})
 	for i, c := range p.compares {
-		g.all(kv.Query{Kind: kv.QueryCompare, Span: kv.SpanOf(c.Key, c.End), At: at, Compare: c}, func(x partialAnswer) {
+		q := kv.Query{Kind: kv.QueryCompare, Span: kv.SpanOf(c.Key, c.End), At: at, Compare: c}
+		g.all(q, func(x partialAnswer) {
 			p.outcomes[i] = max(p.outcomes[i], x.Outcome)
 		})
 	}
 	g.end(nil)
 }
 
-// readWindow bounds the reads of one transaction that are under way. The leaders build all their answers
+// readWindow bounds the reads of one transaction that are in progress. The leaders build all their answers
 // simultaneously, and the gateway can check the size only when they arrive.
 const readWindow = 32
 

@@ -11,7 +11,7 @@ import (
 // leaders may be partitioned from each other indefinitely. Their packets then go through a common neighbor.
 type links struct {
 	peers            []peerLink   // by ID
-	heard            []process.ID // members whose packets arrived directly, as of the last beacons
+	heard            []process.ID // members whose packets arrived directly, as of the last link reports
 	neighbors        []process.ID // members with a link that works in both directions, likewise
 	metaLeaderSeenAt time.Duration
 }
@@ -20,7 +20,8 @@ type links struct {
 type peerLink struct {
 	id    process.ID
 	until time.Duration // when it counts as silent
-	// The peer's last beacon. A peer of release 0.2 sends none: it is assumed to hear this member, and relays nothing.
+	// The peer's last link report. A peer of release 0.2 sends none: it is assumed to hear this member, and relays
+	// nothing.
 	linkReport
 }
 
@@ -30,7 +31,7 @@ type linkReport struct {
 	neighbors []process.ID
 }
 
-// linkTimeout is how long a link may carry nothing before it counts as cut. One lost beacon does not exceed it.
+// linkTimeout is how long a link may carry nothing before it counts as cut. One lost link report does not exceed it.
 func (n *Node) linkTimeout() time.Duration { return 5 * n.Patience / 2 }
 
 func (l *links) find(id process.ID) (int, bool) {
@@ -56,7 +57,7 @@ func (n *Node) linked(id process.ID) bool {
 }
 
 // nextHop returns the member to which a packet for another is sent; 0 if there is no path. One relay is enough: a
-// member without a link to the home group's leader hands over its groups, so all leaders have that neighbor in common.
+// member without a link to the meta group's leader hands over its groups, so all leaders have that neighbor in common.
 func (n *Node) nextHop(to process.ID) process.ID {
 	if n.linked(to) {
 		return to
@@ -98,7 +99,7 @@ func (n *Node) relay(p *Packet) {
 	}
 }
 
-// surveyLinks updates what beacons say, and reports whether it has changed.
+// surveyLinks updates what link reports say, and reports whether it has changed.
 func (n *Node) surveyLinks() (changed bool) {
 	l := &n.links
 	var heard, neighbors []process.ID
@@ -119,7 +120,7 @@ func (n *Node) surveyLinks() (changed bool) {
 	return changed
 }
 
-// linkReportFor returns the beacon for a member; nil if that could not decode one.
+// linkReportFor returns the link report for a member; nil if that could not decode one.
 func (n *Node) linkReportFor(to process.ID) *linkReport {
 	if !n.host.Relays(to) {
 		return nil

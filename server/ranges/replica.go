@@ -12,7 +12,8 @@ import (
 )
 
 // A range may leave a member and come back. The replica is a new one then, and needs a new ID: with the old one it
-// could vote twice. So the ID of a replica is the member's, plus lifeStep for each earlier replica on that member.
+// could vote twice. So the ID of a replica is the member's, plus incarnationStep for each earlier replica on that
+// member.
 const (
 	incarnationStep = 1 << 10
 	// MaxNode is the highest member that can have replicas.

@@ -2,11 +2,12 @@ package ranges
 
 import "time"
 
-// maxRoundDelay is how long a request waits for the end of the round before its own. Near members answer sooner, so that
-// rounds follow one another and are shared by many; between distant ones, nothing waits for two round trips.
+// maxRoundDelay bounds how long a request waits for the previous round. Nearby members answer sooner, so rounds run
+// back to back and are widely shared. Between distant members, nothing waits for two round trips.
 const maxRoundDelay = 10 * time.Millisecond
 
-// roundLimiter paces something that serves all who wait for it: a fetch of numbers, a confirmation, or a wave.
+// A roundLimiter paces an operation that serves all its waiters at once: a timestamp request, a leadership confirmation
+// or a set of write batches.
 type roundLimiter struct {
 	open  int
 	next  time.Duration // from then on another may begin although some are open

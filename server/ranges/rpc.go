@@ -20,7 +20,7 @@ type call struct {
 	hops  int           // refusals since it last waited
 }
 
-// A callWindow has the open calls of one kind to one group, by their numbers.
+// A callWindow holds the open calls of one kind to one group, by sequence number.
 type callWindow struct {
 	done  uint64  // all up to this one are over
 	calls []*call // from done+1 on; nil: over
@@ -73,7 +73,7 @@ func (r *route) window(k kind) *callWindow {
 	return &r.others
 }
 
-// firstID is added to the numbers of calls, so that a reply to an earlier life is none to this one.
+// firstID is added to the numbers of calls, so that a reply to an earlier incarnation is none to this one.
 func (n *Node) firstID() uint64 { return n.Incarnation >> 16 }
 
 // ask makes a call. Without an answer in time, the result has ErrTimeout.
@@ -127,7 +127,7 @@ func (n *Node) candidate(group uint32, after process.ID) process.ID {
 	return 0
 }
 
-// setLeader notes the leader of a group. Calls that went elsewhere are sent to it.
+// setLeader records the leader of a group, and redirects the calls that went elsewhere.
 func (n *Node) setLeader(r *route, leader process.ID) {
 	if leader == 0 || leader == r.target {
 		return
@@ -181,7 +181,7 @@ func (n *Node) scheduleRetry() {
 	}
 }
 
-// retryCalls ends the calls whose time is over, and tries another member for those that are due.
+// retryCalls fails the calls that have timed out, and tries another member for those that are due.
 func (n *Node) retryCalls() {
 	n.retryScheduled = false
 	var over []*call

@@ -9,12 +9,13 @@ import (
 	"althing/server/kv"
 )
 
-// reserveBlock is how many numbers one entry of the sequencer's log reserves. A new reign skips what is left of them.
+// reserveBlock is how many numbers one entry of the sequencer's log reserves. A new leader epoch skips what is left of
+// them.
 const reserveBlock = 1 << 16
 
 // A sequencer is the part of a leader that hands out numbers.
 type sequencer struct {
-	last      int64 // the last number handed out, in this reign or perhaps an earlier one
+	last      int64 // the last number handed out, in this leader epoch or perhaps an earlier one
 	ceiling   int64 // the log allows numbers up to here
 	reserving bool
 
@@ -32,8 +33,8 @@ type listener struct {
 // sequence does what the sequencer can do now.
 func (l *leader) sequence() {
 	s := &l.sequencer
-	// A request is answered only if this reign was the last one after the request had arrived. Otherwise a later reign
-	// may have handed out higher numbers to writes that are answered already.
+	// A request is answered only if this leader epoch was the last one after the request had arrived. Otherwise a later
+	// leader epoch may have handed out higher numbers to writes that are answered already.
 	if len(s.arrived) > 0 && l.confirms.ready(l.n) {
 		jobs := s.arrived
 		s.arrived = nil
@@ -61,8 +62,8 @@ func (l *leader) sequence() {
 	}
 }
 
-// witnessClaim returns the ID and the term of this member's replica of the sequencer; nil if it has none. They go with a
-// request for numbers, and say that the replica had voted in no later term after the writes had arrived.
+// witnessClaim returns the ID and term of this member's sequencer replica, or nil if it has none. Sent with a request
+// for numbers, it shows that the replica had voted in no later term when the writes arrived.
 func (n *Node) witnessClaim() []byte {
 	term := n.host.RaftStatus(SequencerGroup).Epoch // first: a replica that takes this one's place has not voted yet
 	rep, ok := n.host.Replica(SequencerGroup)
@@ -85,7 +86,8 @@ func (l *leader) witnessed(j *job) bool {
 	if !ok || own.Leader != l.n.Self || term > own.Epoch {
 		return false
 	}
-	if rep.Index != own.Last || rep.LeaderEpoch != l.leaderEpoch { // the log may have other members, or another reign
+	// Unapplied entries may change the members or the leader epoch.
+	if rep.Index != own.Last || rep.LeaderEpoch != l.leaderEpoch {
 		return false
 	}
 	g := &rep.Members

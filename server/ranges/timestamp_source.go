@@ -7,13 +7,13 @@ import (
 	"althing/server/kv"
 )
 
-// timestampSource is a node's source of revisions: the sequencer, or its clock.
+// A timestampSource is a node's source of revisions: the sequencer or its own clock.
 type timestampSource struct {
 	known    int64 // the highest number that is known to have passed
 	floor    int64 // numbers of the clock are above this one
 	fetches  roundLimiter
 	requests []timestampRequest
-	awaiting bool     // an askPassed is under way
+	awaiting bool     // an askPassed is in progress
 	awaiters []func() // wait for its answer
 }
 
@@ -31,7 +31,7 @@ const (
 	maxNumbers = 2 * MaxRanges * batchJobs
 	// clockStep is the distance between two numbers of one clock: a number is a microsecond and a member.
 	clockStep = incarnationStep
-	// never is the deadline of what is tried for ever.
+	// never is the deadline of what is tried forever.
 	never = time.Duration(1<<63 - 1)
 )
 
@@ -59,7 +59,8 @@ func (n *Node) requestTimestamps(count int64, until time.Duration, then func(fir
 	n.timestamps.requests = append(n.timestamps.requests, timestampRequest{count, until, then})
 }
 
-// fetch asks for the numbers of all wants, unless an earlier request has just left. It reports whether it did.
+// fetch asks for the numbers of all waiting requests, unless an earlier fetch has just been sent. It reports whether it
+// did.
 func (n *Node) fetch() bool {
 	o := &n.timestamps
 	if len(o.requests) == 0 || !o.fetches.ready(n) {
@@ -101,12 +102,13 @@ func (n *Node) fetch() bool {
 	return true
 }
 
-// fetchAgain ends the wants whose time is over. The others go with the next request.
+// fetchAgain fails the requests that have timed out. The others join the next fetch.
 func (n *Node) fetchAgain(requests []timestampRequest) {
 	all := slices.Concat(requests, n.timestamps.requests)
-	n.timestamps.requests = slices.DeleteFunc(slices.Clone(all), func(w timestampRequest) bool { return w.until <= n.now })
+	expired := func(w timestampRequest) bool { return w.until <= n.now }
+	n.timestamps.requests = slices.DeleteFunc(slices.Clone(all), expired)
 	for _, w := range all {
-		if w.until <= n.now {
+		if expired(w) {
 			w.then(0, 0, ErrTimeout)
 		}
 	}
@@ -122,7 +124,7 @@ func (n *Node) clock() (passed, ahead int64, ok bool) {
 	return n.timestamps.known, (latest.Microseconds() + offset + 1) * clockStep, ok
 }
 
-// readClock serves wants with numbers that are above the true time.
+// readClock serves requests with numbers that are above the true time.
 func (n *Node) readClock(requests []timestampRequest) {
 	_, ahead, ok := n.clock()
 	for _, w := range requests {
@@ -139,7 +141,7 @@ func (n *Node) readClock(requests []timestampRequest) {
 	}
 }
 
-// commitWait waits until a number that was handed out has passed: the commit wait. Those of the sequencer have.
+// commitWait waits until a number that was handed out has passed. The sequencer's numbers always have.
 func (n *Node) commitWait(number int64, until time.Duration, then func(error)) {
 	if !n.byClock() {
 		n.learn(number)

@@ -16,7 +16,7 @@ type transaction struct {
 	*txnPlan
 
 	id     kv.TxnID
-	parts  []participant // in the order of their keys; the first is the anchor
+	parts  []participant // in the order of their keys; the first is the primary
 	errors []error       // why each operation would fail
 
 	replyBytes int64 // of the parts that have finished
@@ -99,7 +99,7 @@ func (t *transaction) abort(parts []participant, why error) {
 	t.n.onWriteResult(t.d, t.w, &kv.Result{Err: why})
 }
 
-// decide has the anchor record the decision. An operation that fails makes the whole fail. That too is committed, with
+// decide has the primary record the decision. An operation that fails makes the whole fail. That too is committed, with
 // nothing to do: only the commit proves that all ranges were locked simultaneously.
 func (t *transaction) decide(revision, _ int64, err error) {
 	if err != nil {
@@ -119,7 +119,7 @@ func (t *transaction) decide(revision, _ int64, err error) {
 	t.n.step(t.parts[0].group, &kv.Finish{ID: t.id, Decision: decision}, t.w.until, func(r *kv.Result) {
 		f, ok := r.Reply.(*kv.Finished)
 		switch {
-		case !ok: // nobody here knows the decision: the other ranges will ask the anchor
+		case !ok: // nobody here knows the decision: the other ranges will ask the primary
 			t.w.done(&kv.Result{Err: r.Err})
 		case f.Revision == 0:
 			t.abort(t.parts[1:], kv.ErrAborted)

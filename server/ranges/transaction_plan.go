@@ -6,8 +6,8 @@ import (
 	"althing/server/kv"
 )
 
-// A txnPlan is a transaction taken apart: its comparisons and operations are numbered, so that each range can be given
-// those of its keys, and the reply can be put together from theirs.
+// A txnPlan is a flattened transaction. Its comparisons and operations are numbered, so that each range can be given
+// those for its keys, and the reply can be assembled from theirs.
 type txnPlan struct {
 	compares []*kv.Compare
 	ops      []kv.Op // none is a *kv.Txn
@@ -125,7 +125,8 @@ func (p *txnPlan) reply(b *branch, revision int64) kv.Reply {
 	return p.replies[b.op]
 }
 
-// finishRangeReply filters, sorts and limits the keys of all ranges as a Range asks for. It leaves those of reply as they are.
+// finishRangeReply filters, sorts and limits the keys of all ranges as a Range asks for. It leaves those of reply as
+// they are.
 func finishRangeReply(r *kv.Range, reply kv.RangeReply, revision int64) *kv.RangeReply {
 	reply.Revision = revision
 	if !r.Streams() {

@@ -134,7 +134,7 @@ func (n *Node) onWriteResult(d *Directory, w *write, r *kv.Result) {
 	}
 }
 
-// backOff does the next step of a write: the first time immediately, and then after longer and longer pauses.
+// backOff schedules the next step of a write: immediately the first time, and then with exponential backoff.
 func (n *Node) backOff(w *write, do func()) {
 	if w.tries++; w.tries == 1 {
 		do()

@@ -18,7 +18,7 @@ import (
 	"althing/server/ranges"
 )
 
-// check checks the history twice. Package txn judges the lists, and knows nothing of revisions. Then each answer must
+// check verifies the history twice. Package txn checks the lists, and knows nothing of revisions. Then each answer must
 // be the one that a single store gives at its revision, after the changes that the watcher of all keys has seen.
 func (c *clients) check(r *Result) error {
 	if report := txn.Check(c.txns, txn.ListAppend, txn.StrictSerializable, time.Minute); report.Verdict != history.OK {
@@ -70,7 +70,7 @@ func (c *clients) checkOrder() error {
 
 type state map[string]kv.KeyValue
 
-// referenceHistory is the one history of the store.
+// A referenceHistory is the sequence of states that a single store would have gone through.
 type referenceHistory struct {
 	changes []kv.Change
 	states  []state          // after each change

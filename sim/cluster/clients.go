@@ -15,7 +15,7 @@ import (
 	"althing/sim/rng"
 )
 
-// Clients append to lists, whose history package txn judges, and overwrite and delete plain keys, with and without
+// Clients append to lists, whose history package txn checks, and overwrite and delete plain keys, with and without
 // leases. The keys of both kinds lie among each other, so that a few splits put them into different ranges.
 var (
 	listKeys  = bytes.Fields([]byte("a-list g-list n-list t-list z-list"))
@@ -273,7 +273,7 @@ func (c *clients) atHome(cmd kv.Command, then func(done bool)) {
 	})
 }
 
-// watch asks any member for the next changes, for ever.
+// watch asks any member for the next changes, forever.
 func (c *clients) watch(x *watcher) {
 	again := func() { c.w.after(c.w.rand.Around(c.w.electionTimeout()/20), func() { c.watch(x) }) }
 	c.ask(func(m *member, answered func()) {

@@ -1,8 +1,8 @@
-// Package cluster simulates a whole cluster of ranges: on each member the ranges.Node, a process for each group, and
-// real stores in memory. One seed determines a run, as in package sim.
+// Package cluster deterministically simulates a sharded cluster. Each member runs a ranges.Node, a process for each
+// group, and real stores on an in-memory file system. One seed determines a run, as in package sim.
 //
-// Run puts clients and faults on a cluster, and judges what the clients saw. Measure runs one without faults, for how
-// long operations take and how many there can be.
+// Run adds clients and faults, and checks the clients' history. Measure runs without faults, and estimates latency and
+// throughput.
 package cluster
 
 import (
@@ -179,7 +179,7 @@ func (w *world) bootstrap() {
 	}
 }
 
-// repeat proposes a command to the home group now and then, until it has had its effect.
+// repeat proposes a command to the meta group now and then, until it has had its effect.
 func (w *world) repeat(next func() (*member, kv.Command), done func() bool) {
 	if done() {
 		return
@@ -197,7 +197,7 @@ func (w *world) ids() (ids []process.ID) {
 	return ids
 }
 
-// settled reports whether all members that run have heard of a leader of each group, and no change is under way.
+// settled reports whether all members that run have heard of a leader of each group, and no change is in progress.
 func (w *world) settled() bool {
 	for _, m := range w.members {
 		if !m.up {

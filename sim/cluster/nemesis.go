@@ -90,7 +90,7 @@ func (n *nemesis) partition() {
 func (n *nemesis) pause()    { rng.Pick(&n.w.rand, n.w.members).busy = n.w.now + n.faultDuration() }
 func (n *nemesis) slowDisk() { rng.Pick(&n.w.rand, n.w.members).slow = n.w.now + n.faultDuration() }
 
-// loseDisk ends one member for good, if the others can take its replicas.
+// loseDisk ends one member permanently, if the others can take its replicas.
 func (n *nemesis) loseDisk() {
 	w := n.w
 	lost := slices.ContainsFunc(w.members, func(m *member) bool { return m.lost })
@@ -184,7 +184,7 @@ func (n *nemesis) end() {
 	}
 }
 
-// awaitQuiescence waits until no split, move, transaction or end of a lease is under way.
+// awaitQuiescence waits until no split, move, transaction or end of a lease is in progress.
 func (n *nemesis) awaitQuiescence() {
 	w, open := n.w, ""
 	for range 100 {
@@ -196,7 +196,7 @@ func (n *nemesis) awaitQuiescence() {
 	w.fail("Liveness: %s", open)
 }
 
-// unfinished names something that is under way; "" if nothing is.
+// unfinished names something that is in progress; "" if nothing is.
 func (w *world) unfinished() string {
 	if !w.settled() {
 		return "a group has no leader, or a split or a move does not end: " + string(w.anyMember().directory.Encode())

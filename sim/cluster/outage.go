@@ -11,7 +11,7 @@ import (
 )
 
 // The faults of a nemesis end before liveness is checked, so they cannot show that a cluster stays unavailable while a
-// fault lasts. This file injects faults that a cluster must tolerate for ever, and checks liveness under them.
+// fault lasts. This file injects faults that a cluster must tolerate forever, and checks liveness under them.
 
 // recoveryTime bounds how long a cluster may take to work around a lasting fault, in election timeouts.
 const recoveryTime = 10

@@ -140,7 +140,8 @@ func TestLeadersServeWhenAllDisksAreNearlyFull(t *testing.T) {
 		t.Errorf("a deletion: %v", r.Err)
 	}
 	w.members[0].post(w.members[0].node.Retire)
-	if w.pass(3 * w.electionTimeout()); slices.Contains(w.leadersSeenBy(2), 1) || slices.Contains(w.leadersSeenBy(2), 0) {
+	w.pass(3 * w.electionTimeout())
+	if slices.Contains(w.leadersSeenBy(2), 1) || slices.Contains(w.leadersSeenBy(2), 0) {
 		t.Errorf("member 1 stops, and the leaders are %v", w.leadersSeenBy(2))
 	}
 }

@@ -14,7 +14,8 @@ func TestRepliesOfRangesAreBounded(t *testing.T) {
 	large := []byte("k")
 	w.await(1, &kv.Put{Key: large, Value: bytes.Repeat([]byte("v"), 1<<20)})
 	gets := slices.Repeat([]kv.Op{&kv.Txn{Then: slices.Repeat([]kv.Op{&kv.Range{Key: large}}, 63)}}, 63)
-	for _, key := range []string{"a", "k2", "z"} { // The gets are in a later range, in the same one, and in the anchor.
+	// The gets are in a later range, in the same one, and in the primary.
+	for _, key := range []string{"a", "k2", "z"} {
 		put := &kv.Put{Key: []byte(key), Value: []byte("done")}
 		if r := w.await(1, &kv.Txn{Then: append(slices.Clone(gets), put)}); !errors.Is(r.Err, kv.ErrReplyDropped) {
 			t.Errorf("gets and a put of %q: %v, want %v", key, r.Err, kv.ErrReplyDropped)

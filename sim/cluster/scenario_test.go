@@ -109,7 +109,7 @@ func TestSenderAndSequencerAreAQuorum(t *testing.T) {
 	}
 }
 
-// A member whose replica of the home group is behind knows a lease that has ended, and that the range has forgotten.
+// A member whose replica of the meta group is behind knows a lease that has ended, and that the range has forgotten.
 func TestOldProofAttachesNoKey(t *testing.T) {
 	w, leased := sixMembers(t), &kv.Put{Key: []byte("z"), Value: []byte("leased"), Lease: 7}
 	atHome := func(c kv.Command) {

@@ -1,16 +1,16 @@
-// Package auth says who may do what: users, the roles that they have, and the keys that each role may
-// read or write. Its rules are those of etcd.
+// Package auth implements etcd's role-based access control: users, their roles, and the keys that each role may read or
+// write.
 //
-// A Table is a value that nobody changes. Apply returns the table after a Change, so whoever reads the one
-// before is not disturbed, and every replica that applies the same changes has the same tables.
+// A Table is immutable. Apply returns a new table, so readers of the old one are unaffected, and replicas that apply
+// the same changes have the same tables.
 //
-// # Names that mean something
+// # Root
 //
-// The user root must exist and have the role root before requests are checked at all. Whoever has the role
-// root may do everything; the role need not be in the table.
+// The user root must exist and have the role root before authentication can be enabled. That role permits everything,
+// and need not be in the table.
 //
 // # Revisions
 //
-// A Table counts its changes. A user has the revision that gave the user a password: whoever proved a
-// password at an earlier one has to prove it again. Other changes take effect without that.
+// A Table counts its changes. Each user records the revision at which its password was set, and a client that
+// authenticated at an earlier revision must authenticate again. Other changes take effect without that.
 package auth

@@ -104,7 +104,7 @@ func (r *records) moveTo(b *pebble.Batch) {
 // with the disk to the Fault.
 func must(err error) {
 	if err != nil {
-		panic(fmt.Errorf("disk: write a backlog: %w", err))
+		panic(fmt.Errorf("engine: write a backlog: %w", err))
 	}
 }
 

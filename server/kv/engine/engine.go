@@ -1,5 +1,6 @@
-// Package engine keeps the states of a store in a directory: each a database of
-// its own, one of them the present one.
+// Package engine manages the Pebble databases of a store. A DataDir holds several states, each a database of its own,
+// and an atomic marker names the current one. The package also batches and paces writes, reclaims space and survives a
+// full disk.
 package engine
 
 import (
@@ -26,15 +27,14 @@ var (
 )
 
 const (
-	// markerName names the file whose own name says which directory is the
-	// present state. It moves by one rename.
+	// markerName names the file whose own name says which directory is the current state. It moves by one rename.
 	markerName = "store"
 	statesName = "state-"
 )
 
-// engineFormat is the Pebble format that release 0.2 writes. It is pinned, because Pebble upgrades a database for good
-// when it opens it: pebble.FormatNewest would let an update of the library prevent downgrades, and make snapshots
-// unreadable for older members.
+// engineFormat is the Pebble format that release 0.2 writes. It is pinned, because Pebble upgrades a database
+// permanently when it opens it: pebble.FormatNewest would let an update of the library prevent downgrades, and make
+// snapshots unreadable for older members.
 const engineFormat = pebble.FormatValueSeparation
 
 // blockBytes is what is read for one key that is not in the cache. With 32 KiB, puts of random keys into a store of
@@ -84,8 +84,8 @@ type State struct {
 	aggressive atomic.Bool   // files with little garbage are written anew too
 }
 
-// WriteBuffers is how many write buffers a state has at most: more than the two that are needed, so
-// that a flush under way does not stop Apply.
+// WriteBuffers is how many write buffers a state has at most: more than the two that are needed, so that a flush in
+// progress does not stop Apply.
 const WriteBuffers = 3
 
 // mergedLayers is how many flushed layers of files are merged at once.
@@ -109,8 +109,8 @@ func Open(c Config, dir string) (*State, error) {
 		// any order: the more at once, the less often. Filters keep a read of one
 		// key from having to look into each level.
 		L0CompactionThreshold: mergedLayers,
-		// Without it Apply waits for a merge of the whole store when a few flushes have come
-		// while one was under way. Their tables are small: large values lie elsewhere.
+		// Without it Apply waits for a merge of the whole store when a few flushes have come while one was in progress.
+		// Their tables are small: large values lie elsewhere.
 		L0StopWritesThreshold: 128,
 		LBaseMaxBytes:         256 << 20,
 		FormatMajorVersion:    engineFormat,
@@ -150,9 +150,9 @@ func (s *State) Commit(b *pebble.Batch) error {
 
 // write gives a batch to the engine. s.commits is held.
 //
-// A snapshot holds what the batch replaces until all readers see the batch. Without it Pebble 2.1.7 may
-// drop the old versions in between, and a reader that begins in that moment finds neither: its image had
-// the revision of long ago with the events of today. See cockroachdb/pebble, issue 6085.
+// A snapshot holds what the batch replaces until all readers see the batch. Without it Pebble 2.1.7 may drop the old
+// versions in between, and a reader that begins in that moment finds neither: its snapshot had the revision of long ago
+// with the events of today. See cockroachdb/pebble, issue 6085.
 func (s *State) write(b *pebble.Batch) error {
 	before := s.db.NewSnapshot()
 	return errors.Join(b.Commit(pebble.NoSync), before.Close())
@@ -200,8 +200,7 @@ func (s *State) Wait() error {
 	return s.err
 }
 
-// A DataDir is a directory that holds states, and the marker that says which of
-// them is the present one.
+// A DataDir is a directory that holds states, and the marker that says which of them is the current one.
 type DataDir struct {
 	fs  vfs.FS
 	dir string
@@ -209,13 +208,12 @@ type DataDir struct {
 	mu      sync.Mutex // of what follows: the version may be set while a state is loaded
 	marker  *atomicfs.Marker
 	version uint64
-	number  uint64 // of the present state; 0: there is none
+	number  uint64 // of the current state; 0: there is none
 }
 
-// OpenDataDir finds out what the directory holds, and removes states that are
-// not the present one: staged and never loaded, or replaced. It returns
-// ErrForeign, and ErrFormat if the states are of an unknown version. A new place has the
-// first version.
+// OpenDataDir finds out what the directory holds, and removes states that are not the current one: staged and never
+// loaded, or replaced. It returns ErrForeign, and ErrFormat if the states are of an unknown version. A new place has
+// the first version.
 func OpenDataDir(fs vfs.FS, dir string, versions ...uint64) (*DataDir, error) {
 	if err := fs.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("make %s: %w", dir, err)
@@ -270,7 +268,7 @@ func (p *DataDir) Path(number uint64) string {
 	return p.fs.PathJoin(p.dir, fmt.Sprintf("%s%08d", statesName, number))
 }
 
-// Move makes a state the present one, durably and at once.
+// Move makes a state the current one, durably and at once.
 func (p *DataDir) Move(number uint64) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -302,7 +300,7 @@ func (p *DataDir) SetVersion(version uint64) error {
 	return p.mark(version, p.number)
 }
 
-// Number returns which state is the present one; 0: there is none.
+// Number returns which state is the current one; 0: there is none.
 func (p *DataDir) Number() uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -7,8 +7,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Release 0.2 opens formats up to this number. Pebble raises a database's format for good when it opens it, so a higher
-// one would silently prevent a downgrade.
+// Release 0.2 opens formats up to this number. Pebble raises a database's format permanently when it opens it, so a
+// higher one would silently prevent a downgrade.
 const formatOfRelease02 = 24
 
 func TestFormatIsPinned(t *testing.T) {

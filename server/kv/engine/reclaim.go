@@ -104,8 +104,8 @@ func (s *State) pieces() (bounds [][]byte, err error) {
 	return bounds, nil
 }
 
-// awaitRewrites waits until the engine has written anew the files of values that hold garbage, and has
-// removed what it replaced. Garbage that comes meanwhile does not hold it up for ever.
+// awaitRewrites waits until the engine has written anew the files of values that hold garbage, and has removed what it
+// replaced. Garbage that comes meanwhile does not hold it up forever.
 func (s *State) awaitRewrites(ctx context.Context) error {
 	tick := time.NewTicker(mergePollInterval)
 	defer tick.Stop()

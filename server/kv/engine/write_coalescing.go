@@ -10,8 +10,8 @@ const (
 	// coalesceBytes is the size of the writes of a flush or a merge. The engine's own are of 4 to 8 KiB, for which the
 	// kernel takes more than twice as long.
 	coalesceBytes = 64 << 10
-	// coalesceFreeBytes is how much free space gathering needs. A file that is given up still writes what it has gathered, and
-	// must not wait for room then.
+	// coalesceFreeBytes is how much free space gathering needs. A file that is given up still writes what it has
+	// gathered, and must not wait for room then.
 	coalesceFreeBytes = 1 << 30
 )
 

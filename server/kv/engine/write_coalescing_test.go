@@ -59,7 +59,8 @@ func TestGather(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got, _ := io.ReadAll(r); !bytes.Equal(got, want) || (fs.writes < writes/10) != (avail == coalesceFreeBytes) {
+			got, _ := io.ReadAll(r)
+			if !bytes.Equal(got, want) || (fs.writes < writes/10) != (avail == coalesceFreeBytes) {
 				t.Errorf("%s, %d bytes free: %d of %d bytes, %d writes", name, avail, len(got), len(want), fs.writes)
 			}
 		}

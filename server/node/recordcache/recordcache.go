@@ -1,9 +1,9 @@
-// Package recordcache has the records of a process.Keeper that were used lately, and keeps inputs that need a common
-// record in order while records are read from disk.
+// Package recordcache caches the recently used records of a process.Keeper. While records are read from disk, it keeps
+// the inputs that need the same record in order.
 //
-// A node asks Enter about each input. If all records are here, the process steps immediately. Else the input waits,
-// the node reads what Missing names, tells Loaded, and steps what Next returns. It reports each change of the
-// process with Write and Erase, and with Applied how far the database has them: until then they stay here.
+// A node calls Enter with each input. If all records are cached, the process steps immediately. Otherwise the input
+// waits: the node reads the keys that Missing returns, calls Loaded, and steps what Next returns. It reports each
+// change with Write or Erase. Changed records stay cached until Applied says that the database has them.
 package recordcache
 
 import "althing/process"
@@ -16,7 +16,7 @@ type Item struct {
 	inline [1]*waitQueue // for lines: most inputs need one record
 }
 
-// A waitQueue is the inputs that need one record, in the order in which they came.
+// A waitQueue holds the inputs that need one record, in arrival order.
 type waitQueue struct {
 	key    string
 	items  []*Item
@@ -36,14 +36,13 @@ type Cache struct {
 	lent   []process.Record // what Enter has returned last
 }
 
-// erasedRange is a range whose records the database may still have.
+// An erasedRange is an erased range whose records may still be in the database.
 type erasedRange struct {
 	process.Range
 	lsn uint64
 }
 
-// New returns a desk that keeps about so many bytes of records, and in addition all that the database does not
-// have yet.
+// New returns a cache of about the given size. Records that the database does not have yet do not count towards it.
 func New(bytes int64) *Cache {
 	return &Cache{cache: newCache(bytes), queues: make(map[string]*waitQueue)}
 }

@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// keyFilter has hashes of all keys, as long as there are few: to look up a new key in the database takes as long as all
-// else that a node does for it.
+// A keyFilter holds the hashes of all keys, as long as there are few. It avoids the database lookup of a new key, which
+// costs as much as the rest of the request.
 type keyFilter struct {
 	mu   sync.RWMutex
 	all  map[uint64]struct{} // nil: unknown
@@ -39,7 +39,7 @@ func (p *keyFilter) forget() {
 	p.all = nil
 }
 
-// loadKeyFilter fills present from the database, before anything else uses it.
+// loadKeyFilter fills the filter from the database, before anything else uses it.
 func (d *DB) loadKeyFilter() (err error) {
 	d.keys.all, d.keys.seed = make(map[uint64]struct{}), maphash.MakeSeed()
 	it, err := d.state.DB().NewIter(nil)

@@ -38,7 +38,7 @@ type peer struct {
 	bulk      [][]byte // frames that wait behind buf
 	bulkBytes int      // in bulk
 
-	pingAt time.Time // when the ping under way was sent; zero: none is
+	pingAt time.Time // when the ping in progress was sent; zero: none is
 	ping   uint32    // its number
 }
 
@@ -243,7 +243,8 @@ func (t *Transport) dialHandshake(conn net.Conn, to process.ID, purpose byte) er
 	if err := conn.SetDeadline(time.Now().Add(t.c.Timeout)); err != nil {
 		return err
 	}
-	h := hello{purpose: purpose, cluster: t.c.Cluster, from: t.c.Self, to: to, incarnation: t.c.Data.Incarnation, wireVersion: t.c.WireVersion}
+	h := hello{purpose: purpose, cluster: t.c.Cluster, from: t.c.Self, to: to,
+		incarnation: t.c.Data.Incarnation, wireVersion: t.c.WireVersion}
 	if _, err := conn.Write(h.append(nil)); err != nil {
 		return fmt.Errorf("write the hello: %w", err)
 	}
@@ -254,7 +255,7 @@ func (t *Transport) dialHandshake(conn net.Conn, to process.ID, purpose byte) er
 	if err != nil {
 		return err
 	}
-	if purpose == forFrames { // what answers a stream says no level
+	if purpose == forFrames { // The answer to a stream has no wire version.
 		t.setWireVersion(to, wireVersion)
 	}
 	if t.exchangesDiskState(purpose, wireVersion) {
@@ -364,7 +365,7 @@ func (p *peer) drain(conn net.Conn, spare []byte) {
 	}
 }
 
-// addPing adds a ping unless one is under way, for too long perhaps.
+// addPing adds a ping unless one is in progress, for too long perhaps.
 func (p *peer) addPing() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

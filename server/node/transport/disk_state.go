@@ -13,13 +13,12 @@ import (
 	"althing/process"
 )
 
-// Nodes of level 1 and above greet each other in two parts. After the welcome the side
-// that dials says how old its data are, and what it remembers of the other side's. So the
-// other side can judge both, and answers a second time: welcome, or why not.
+// From wire version 1 on, the handshake has a second phase. The dialer sends the state of its own disk and what it
+// remembers of the acceptor's. The acceptor checks both, and answers again with a welcome or a refusal.
 
-// DiskState is what one node knows of the data that a node has.
+// DiskState identifies the data of a node and how far its WAL has come.
 type DiskState struct {
-	Incarnation uint64 // see Config.Life; 0: nothing is known
+	Incarnation uint64 // see Config.Data; 0: unknown
 	Process     uint64 // a random number of the process that has them
 	// End is a position that the log had reached, durably: of a node's own log, when its
 	// process started; of another's, the highest that Process told.
@@ -33,7 +32,7 @@ var (
 	ErrCopied = errors.New("runs already")
 )
 
-// compareDiskStates returns what is wrong with the data of id, of which it is known what they were.
+// compareDiskStates returns an error if the data of id are lost, or older than they are known to have been.
 func compareDiskStates(id process.ID, is, was DiskState) error {
 	switch {
 	case was.Incarnation != 0 && is.Incarnation != was.Incarnation:
@@ -45,7 +44,7 @@ func compareDiskStates(id process.ID, is, was DiskState) error {
 }
 
 // recordSize is that of what the side that dials says in the second part: process and end
-// of its own data; life, process and end of the other's as it remembers them; CRC-32C. A
+// of its own data; incarnation, process and end of the other's as it remembers them; CRC-32C. A
 // byte with the length precedes it, and later releases may add to the end.
 const recordSize = 5*8 + 4
 
@@ -58,7 +57,7 @@ func appendRecord(b []byte, own, other DiskState) []byte {
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b[start:], castagnoli))
 }
 
-// readRecord reads what appendRecord wrote, but for the life of the side that dials.
+// readRecord reads what appendRecord wrote, but for the dialer's incarnation.
 func readRecord(r io.Reader) (theirs, ours DiskState, err error) {
 	var b [256]byte
 	if _, err = io.ReadFull(r, b[:1]); err == nil {

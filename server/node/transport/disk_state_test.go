@@ -90,7 +90,7 @@ func TestCopy(t *testing.T) {
 	wait(t, second.up)
 }
 
-// A node that is refused tries again for ever, and each side says why once.
+// A node that is refused tries again forever, and each side says why once.
 func TestRefusedOnceInTheLog(t *testing.T) {
 	noLeaks(t)
 	told := make(told, 100)
@@ -111,7 +111,7 @@ func TestRefusedOnceInTheLog(t *testing.T) {
 	}
 }
 
-// Commit 6270250 has a text for it, and no number.
+// release 0.1 has a text for it, and no number.
 func TestLostAsLevelZeroSaysIt(t *testing.T) {
 	err := &RefusedError{"replica 3 has lost its data: remove the member, and add it again with an empty directory", 1}
 	if !errors.Is(err, ErrLost) {

@@ -11,17 +11,15 @@ import (
 	"althing/process"
 )
 
-// A connection begins with a hello of the dialling side, with its own ID and that of the
-// node it wants, and an answer: welcome, or a refusal with the reason. Magic and version
-// keep their places in all versions.
+// A connection begins with the dialer's hello, which has its own ID and that of the node it wants. The answer is a
+// welcome, or a refusal with the reason. Magic and version keep their positions in all versions.
 //
-// Both sides also say their level (Config.Level): the hello in a byte that commit
-// 6270250 leaves 0 and does not read, a welcome in bytes that 6270250 passes over.
-// Later releases may add to the bytes of a welcome.
+// Both sides also send Config.WireVersion: the hello in a byte that release 0.1 leaves 0 and ignores, and the welcome
+// in bytes that release 0.1 skips. Later releases may extend the welcome.
 const (
 	magic      = 0x4b4e4c41 // bytes "ALNK"
 	version    = 1
-	helloSize  = 32 // magic 4, version 2, purpose 1, level 1, cluster 8, from 2, to 2, life 8, CRC-32C 4
+	helloSize  = 32 // magic 4, version 2, purpose 1, wire version 1, cluster 8, IDs 2+2, incarnation 8, CRC 4
 	answerHead = 8  // magic 4, version 2, refused 1, length of what follows 1
 )
 
@@ -83,7 +81,7 @@ type RefusedError struct {
 	kind   byte
 }
 
-// Why a node is refused for good. Errors of Config.CheckIncarnation may wrap ErrRemoved and ErrLost.
+// Why a node is refused permanently. Errors of Config.CheckIncarnation may wrap ErrRemoved and ErrLost.
 var (
 	ErrRemoved    = errors.New("removed from the cluster")
 	ErrLeftBehind = errors.New("left behind by a cluster that went on without it (--force-new-cluster)")
@@ -99,7 +97,7 @@ var refusals = map[byte]error{2: ErrRemoved, 3: ErrLeftBehind, 4: ErrLost, 5: Er
 // Unwrap returns what Config.Refused is told of, or nil.
 func (e *RefusedError) Unwrap() error {
 	if e.kind == refused && strings.Contains(e.Reason, ErrLost.Error()+": remove the member") {
-		return ErrLost // as commit 6270250 says it
+		return ErrLost // as release 0.1 says it
 	}
 	return refusals[e.kind]
 }
@@ -138,7 +136,7 @@ func readAnswer(r io.Reader) error {
 	return err
 }
 
-// readWelcome is readAnswer, and returns the level of the side that answers.
+// readWelcome is readAnswer, and returns the acceptor's wire version.
 func readWelcome(r io.Reader) (wireVersion uint8, err error) {
 	var head [answerHead]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {

@@ -40,7 +40,8 @@ func foreignProtocolError(first []byte) error {
 func diagnose(err error, answered bool) error {
 	var record tls.RecordHeaderError
 	switch {
-	case errors.Is(err, errHTTPAnswer), errors.As(err, &record) && foreignProtocolError(record.RecordHeader[:]) == errHTTPAnswer:
+	case errors.Is(err, errHTTPAnswer),
+		errors.As(err, &record) && foreignProtocolError(record.RecordHeader[:]) == errHTTPAnswer:
 		return errHTTPAnswer
 	case answered || !errors.Is(err, errHandshake):
 		return nil

@@ -1,39 +1,32 @@
-// Package transport carries messages between the nodes of a cluster, over TCP with
-// or without TLS.
+// Package transport carries messages between the nodes of a cluster, over TCP with or without TLS.
 //
 // # Frames
 //
-// Each node dials each of its peers, and a dialled connection carries frames
-// one way: so between two nodes there are two connections, and each direction
-// is one ordered stream. Send encodes a message into the peer's buffer and
-// returns; one goroutine a peer writes the whole buffer at once. On the other
-// side one goroutine a connection reads many frames with one call and hands
-// them over together.
+// Each node dials each of its peers, and a connection carries frames only from the dialer. So two nodes have two
+// connections, and each direction is one ordered stream. Send encodes a message into the peer's buffer and returns, and
+// one goroutine per peer writes the whole buffer at once. At the receiver, one goroutine per connection reads many
+// frames with one system call and delivers them together.
 //
-// Frames may be lost, never reordered, doubled or altered: when a connection
-// breaks, what was under way is gone. While a peer is not connected, and when
-// too much waits for it, Send drops at once and counts: a protocol sends again
-// what still matters, and a stale message only keeps newer ones waiting.
+// Frames may be lost when a connection breaks, but they are never reordered, duplicated or altered. While a peer is
+// disconnected or its buffer is full, Send drops and counts the frame. Protocols retransmit what still matters, and a
+// stale message would only delay newer ones.
 //
 // # Streams
 //
-// An application's state may have gigabytes. It travels on a connection of its
-// own, so that heartbeats do not wait behind it. Every chunk's CRC-32C goes on
-// from that of the chunk before, and an end is marked: a stream that is cut is
-// never taken for a whole one. Close of the writer returns when the receiver
-// has said that it took all of it.
+// A snapshot may have gigabytes, so it travels on its own connection, where heartbeats do not wait behind it. The
+// CRC-32C of each chunk continues that of the previous one, and the end is marked, so a truncated stream is never taken
+// for a complete one. Closing the writer waits for the receiver's acknowledgment.
 //
 // # Dead peers
 //
-// A connection is given up when the peer takes nothing, or leaves a ping
-// unanswered, for Config.Timeout. It is dialled again with growing pauses.
+// A connection is closed when the peer accepts no data, or leaves a ping unanswered, for Config.Timeout. It is dialed
+// again with exponential backoff.
 //
-// # Who is who
+// # Identity
 //
-// A connection is refused unless both sides name the same cluster and the IDs
-// that they mean. That catches mistakes, not attackers: against those, TLS with
-// client certificates and Config.Verify. A peer may send before it is added
-// here, for a new member hears of its group through its messages.
+// A connection is refused unless both sides name the same cluster and the expected IDs. That catches misconfiguration.
+// Against attackers, use TLS with client certificates and Config.Verify. A peer may send before it has been added here,
+// because a new member learns of its group from its messages.
 package transport
 
 import (
@@ -93,8 +86,7 @@ var DefaultRetry = retry.Policy{
 type Config struct {
 	Self    process.ID
 	Cluster uint64 // the same on all nodes that belong together
-	// WireVersion counts the releases that changed what nodes say to one another. Commit
-	// 6270250 is of level 0.
+	// WireVersion counts the releases that changed the peer protocol. Release 0.1 has version 0.
 	WireVersion uint8
 	// Former are numbers of clusters that this one has left behind: nodes of those
 	// are told that they were removed.
@@ -108,11 +100,10 @@ type Config struct {
 	// It is called with TLS only; nil takes whatever TLS took.
 	Verify func(id process.ID, s tls.ConnectionState) error
 
-	// Data are those of Self. Their life is a number that is drawn when they are begun,
-	// and kept with them. Meet is told of the life of each that connects, and
-	// refuses it by an error: one that is known by another life has lost its
-	// data, and with them what it promised. A nil Meet refuses nobody. Recall returns
-	// what is known of a peer's data; nil: nothing.
+	// Data is the disk state of Self. Its incarnation is a random number that is drawn when the data directory is
+	// created. CheckIncarnation is called with that of each connecting peer, and refuses it by returning an error: a
+	// peer that was known under another incarnation has lost its data, and with them its votes. If it is nil, all are
+	// accepted. Recall returns what is known of a peer's disk state, and may be nil.
 	Data             DiskState
 	CheckIncarnation func(id process.ID, life uint64) error
 	Recall           func(id process.ID) DiskState
@@ -128,8 +119,8 @@ type Config struct {
 	// nil is returned. A nil HandleStream refuses all.
 	HandleStream func(from process.ID, group uint32, header []byte, body io.Reader) error
 
-	// Refused is told when a peer refuses this node for good: why wraps ErrRemoved,
-	// ErrLeftBehind, ErrLost, ErrOlder or ErrCopied. Nil: nobody is told.
+	// Refused is told when a peer refuses this node permanently: why wraps ErrRemoved, ErrLeftBehind, ErrLost, ErrOlder
+	// or ErrCopied. Nil: nobody is told.
 	Refused func(by process.ID, why error)
 
 	// Introduce returns what whoever calls Ask is told: about the cluster, for one
@@ -221,7 +212,7 @@ type counters struct {
 	rtt                                atomic.Int64
 	heard                              atomic.Pointer[time.Time] // see Peer.Heard
 	hint                               atomic.Pointer[error]     // see Peer.Hint
-	wireVersion                        atomic.Int32              // one more than Peer.Level
+	wireVersion                        atomic.Int32              // one more than Peer.WireVersion
 	sent, sentBytes, dropped, connects atomic.Uint64
 	received, receivedBytes            atomic.Uint64
 }
@@ -314,7 +305,7 @@ func (t *Transport) Connected(id process.ID) bool {
 	return p != nil && p.count.connected.Load()
 }
 
-// Peer is one peer in numbers; they go on over all its connections.
+// Peer holds the statistics of one peer, accumulated over all its connections.
 type Peer struct {
 	ID          process.ID
 	Addr        string // empty for one that only sends to us
@@ -322,7 +313,7 @@ type Peer struct {
 	RTT         time.Duration // of the last ping, waiting at the other side included; 0: none yet
 	Heard       time.Time     // when it last answered; zero: it never did. It is asked ten times in Config.Timeout
 	Connects    uint64        // connections made to it
-	WireVersion int           // its Config.Level, as of the last connection either way; -1: not known yet
+	WireVersion int           // its Config.WireVersion, as of the last connection either way; -1: not known yet
 	Hint        string        // the likely cause and remedy, if the last dial seems to have reached an HTTP proxy
 
 	Sent, SentBytes         uint64 // frames written, and bytes with what goes around them
@@ -357,8 +348,7 @@ func (t *Transport) Peers() []Peer {
 	return ps
 }
 
-// WireVersion returns the level of a peer, as of the last connection either way; -1: not
-// known yet.
+// WireVersion returns the wire version of a peer as of the last connection in either direction, or -1 if it is unknown.
 func (t *Transport) WireVersion(id process.ID) int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -368,7 +358,7 @@ func (t *Transport) WireVersion(id process.ID) int {
 	return -1
 }
 
-// setWireVersion notes the level that a peer has said.
+// setWireVersion notes the wire version that a peer has sent.
 func (t *Transport) setWireVersion(id process.ID, wireVersion uint8) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -10,7 +10,7 @@ import (
 	"althing/process"
 )
 
-// A side of commit 6270250, byte by byte.
+// A side of release 0.1, byte by byte.
 func hello0(from, to process.ID) []byte {
 	le := binary.LittleEndian
 	b := []byte{'A', 'L', 'N', 'K', 1, 0, 1, 0} // version 1, for frames
@@ -34,8 +34,8 @@ func levelOf(n *node, id process.ID) int {
 
 func levelOne(c *Config) { c.WireVersion = 1 }
 
-// A node of level 1 is reached by one of 6270250, which passes over what the welcome
-// says of levels: the next bytes that it reads are the answer to its ping.
+// A node of level 1 is reached by one of release 0.1, which passes over what the welcome says of levels: the next bytes
+// that it reads are the answer to its ping.
 func TestLevelZeroDials(t *testing.T) {
 	noLeaks(t)
 	b := start(t, 2, "127.0.0.1:0", levelOne)
@@ -64,7 +64,7 @@ func TestLevelZeroDials(t *testing.T) {
 	}
 }
 
-// A node of level 1 reaches one of 6270250, to which its hello makes sense.
+// A node of level 1 reaches one of release 0.1, to which its hello makes sense.
 func TestLevelZeroAccepts(t *testing.T) {
 	noLeaks(t)
 	ln, err := net.Listen("tcp", "127.0.0.1:0")

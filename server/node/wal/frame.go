@@ -50,7 +50,7 @@ func (h *header) put(b []byte) {
 	le.PutUint32(b[52:], crc32.Checksum(b[:52], castagnoli))
 }
 
-// A headerStatus is what a place in a file looks like.
+// A headerStatus classifies the bytes at a position where a header may start.
 type headerStatus uint8
 
 const (
@@ -158,9 +158,8 @@ type retentionPoint struct {
 	mark     *retentionPoint // the latest one that was not released
 }
 
-// retention knows the pin of each group that has any record. What it says follows
-// from the batches noted alone, so that a running log and a recovered one
-// agree.
+// retention holds the retention point of each group with records. It depends only on the batches seen, so a running WAL
+// and a recovered one agree.
 type retention map[uint32]retentionPoint
 
 // note takes in a durable batch and reports whether older ones may have become

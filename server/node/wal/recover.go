@@ -117,7 +117,7 @@ func (l *Log) adopt(r *reader, rest []string) error {
 	}
 	l.active = f
 	if err := r.repairTail(f); err != nil {
-		return fmt.Errorf("mend %s: %w", l.last().name, err)
+		return fmt.Errorf("repair the tail of %s: %w", l.last().name, err)
 	}
 	if err := l.fs.Sync(); err != nil { // a crash may have come between a rename and its sync
 		return fmt.Errorf("sync the directory: %w", err)
@@ -286,8 +286,7 @@ func (r *reader) tail(s *segment) (err error) {
 	return nil
 }
 
-// repairTail makes the last segment durable as it was read, and takes away what is
-// left of a batch that was torn.
+// repairTail makes the last segment durable as it was read, and erases the remains of a torn batch.
 func (r *reader) repairTail(f File) error {
 	s := &r.segs[len(r.segs)-1]
 	if r.lastIn {

@@ -1,53 +1,42 @@
-// Package wal is the log of a node: what every group on it has saved, in one
-// sequence of records that outlives a loss of power.
+// Package wal is the write-ahead log of a node: one sequence of records, shared by all its groups, that survives a
+// power failure.
 //
-// # How it is used
+// # Usage
 //
-// Append buffers a record and returns its LSN. Flush wakes the writer, which
-// takes all that is buffered as one batch, writes and syncs it, and says so
-// through Durable(lsn): all records up to lsn are safe. Meanwhile the next
-// batch is collected. One sync carries the records of all groups.
+// Append buffers a record and returns its log sequence number (LSN). Flush wakes the writer, which writes and syncs the
+// whole buffer as one batch and then calls Durable(lsn). The next batch is collected meanwhile, so one sync covers the
+// records of all groups (group commit).
 //
-// A group's checkpoint stands for all its earlier records. When every group
-// with records has a durable checkpoint behind a segment, the segment is used
-// again; so one group that makes no checkpoint keeps the whole log. Stats
-// names it. A group that is no more must be dropped for the same reason.
+// A checkpoint replaces all earlier records of its group. A segment is recycled once every group with records has a
+// durable checkpoint after it. So one group that never checkpoints retains the whole log, and Stats names that group.
+// For the same reason, a deleted group must be dropped.
 //
-// # What is on disk
+// # Format
 //
-// A directory of segments, files named after the sequence number of their
-// first batch. A segment has its full size and all its blocks written before
-// its first use: then fdatasync has no metadata to journal, which makes it
-// nearly twice as fast as on a file that grows. A batch is a header, records
-// and zeros up to the next sector of 512 bytes. It has a sequence number, and
-// a CRC-32C that covers header and records. A batch that does not fit into a
-// segment any more begins the next one; one larger than a segment has one of
-// its own.
+// The log is a directory of segments, each named after the sequence number of its first batch. A segment is
+// preallocated and zero-filled before its first use. fdatasync then has no metadata to journal, which makes it nearly
+// twice as fast as on a growing file. A batch is a header, records, and padding up to the next 512-byte sector. It has
+// a sequence number, and a CRC-32C over header and records. A batch that does not fit starts the next segment, and one
+// that is larger than a segment gets its own.
 //
-// # Why recovery is sound
+// # Recovery
 //
-// Batch n+1 is written only after the sync of batch n has returned. So as long
-// as the disk keeps its word, a batch n that does not read back well while
-// n+1, or a segment for it, exists was not torn by a crash: it was damaged
-// later, and records that others may rely on are gone. Open then refuses,
-// changes nothing, and says where. If nothing later exists, n is the batch
-// that the crash interrupted: its sync never returned, nobody was told that
-// it is durable, and Open cuts it off.
+// Batch n+1 is written only after the sync of batch n has returned. So if the disk honors syncs, and n is invalid
+// although n+1 or a segment for it exists, then n is not a torn write. It was corrupted later, and records that others
+// may rely on are gone. Open then fails, reports the position and changes nothing. If nothing later exists, the crash
+// interrupted n: its sync never returned, nobody was told that it is durable, and Open truncates it.
 //
-// Whatever a reused segment has from its former life has a lower sequence
-// number than what is looked for, and what another log wrote has another nonce.
+// Stale batches in a recycled segment have lower sequence numbers than the expected one, and batches of another log
+// have another nonce.
 //
-// A segment is released after a batch that says so (floor in its header) is
-// durable, oldest first. So a log that begins above the floor of its last
-// batch has lost its beginning, and a gap between segments is a lost file.
+// Segments are released oldest first, and only after a batch that says so (floor in its header) is durable. So a log
+// that starts above the floor of its last batch has lost its beginning, and a gap between segments is a lost file.
 //
-// Open writes the last batch once more and syncs it before it replays
-// anything: a process that was killed, or whose sync failed, may leave a batch
-// in the cache of the operating system only, where it reads back well.
+// Open rewrites and syncs the last batch before it replays anything. A process that was killed, or whose sync failed,
+// may have left that batch only in the page cache, where it reads back correctly.
 //
-// Two things cannot be told apart from a crash: damage to the very last batch,
-// which looks torn; and the loss of the last segment's file, or of the whole
-// directory. Against those, only other replicas help.
+// Two faults cannot be told from a crash: corruption of the very last batch, which looks like a torn write, and the
+// loss of the last segment or of the whole directory. Only other replicas protect against those.
 package wal
 
 import (

@@ -169,8 +169,8 @@ func (l *Log) large(seq uint64) bool {
 	return s.end >= largeBatch*int64(seq-s.first)
 }
 
-// releaseSegments draws the consequences of a durable batch: which segments may go, and
-// which may be said to be needless in the next one.
+// releaseSegments runs after a batch has become durable. It recycles the segments that the batch released, and computes
+// the floor for the next one.
 func (l *Log) releaseSegments(h *header, frame []byte) error {
 	for len(l.segs) > 1 && l.segs[1].first <= h.floor {
 		if err := l.pool.recycle(l.segs[0].name, l.segs[0].size); err != nil {
@@ -226,7 +226,7 @@ func (l *Log) needed() uint64 {
 	return l.floor
 }
 
-// fail ends the log for good.
+// fail ends the log permanently.
 func (l *Log) fail(err error) {
 	err = fmt.Errorf("log in %v: %w", l.fs, err)
 	l.mu.Lock()
