@@ -74,7 +74,7 @@ func (w *sweeper) run() {
 			}
 			if err := w.step(); err != nil {
 				// Garbage does no harm. The next compaction tries again.
-				w.s.opts.Log.Error("could not remove what a compaction gave up: the next one tries again", "error", err)
+				w.s.opts.Log.Error("could not remove compacted versions: a later compaction retries", "error", err)
 				behind = false
 				break
 			}
