@@ -59,7 +59,7 @@ func TestProofOfLie(t *testing.T) {
 		t.Errorf("exit %d, %v: %s", code, err, out)
 	}
 	if code, out, _ := command("evidence", filepath.Join(dir, "n2")); code != exitOK ||
-		!strings.Contains(out, "no proof") {
+		!strings.Contains(out, "no equivocation evidence") {
 		t.Errorf("of the liar: exit %d: %s", code, out)
 	}
 

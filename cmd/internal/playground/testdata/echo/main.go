@@ -38,6 +38,6 @@ func main() {
 	defer stop()
 	p := process.Protocol{Name: "echo", New: func(c process.Config) process.Process { return &echo{c.Self} },
 		Decode: func(b []byte) (process.Msg, error) { return &said{string(b)}, nil }}
-	fmt.Println("Look at it:", httptest.NewServer(stage.Handler([]process.Protocol{p}, nil)).URL)
+	fmt.Println("Look at it:", httptest.NewServer(playground.Handler([]process.Protocol{p}, nil)).URL)
 	<-ctx.Done()
 }
