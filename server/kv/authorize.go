@@ -8,8 +8,8 @@ import (
 	"althing/server/kv/auth"
 )
 
-// authorize returns the command to do. The error says why it may not be done. It is the state of users
-// and roles at this place of the log that counts, whatever the member knew that proposed the command.
+// authorize returns the command to execute, or why it is denied. The users and roles at this position in the log
+// decide, not those that the proposing member knew.
 func (w *applyBatch) authorize(c Command) (Command, error) {
 	as, named := c.(*As)
 	switch {

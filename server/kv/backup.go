@@ -12,8 +12,8 @@ import (
 	"althing/server/kv/auth"
 )
 
-// A Backup is what an operator keeps of a store: all that clients can ask it for, as of one moment. It has nothing of
-// the log, of sessions, or of the leader epoch over leases: a cluster that begins with it has its own.
+// A Backup is a consistent copy of everything that clients can read from a store. It has no log position, sessions or
+// leader epoch to restore, because a cluster that starts from it has its own.
 type Backup struct {
 	Revision  int64
 	Compacted int64 // 0: never
@@ -62,9 +62,8 @@ func (s *Store) Backup() (*Backup, error) {
 // Close releases what the backup reads.
 func (b *Backup) Close() error { return b.snapshot.Close() }
 
-// Changes calls f with all that the last compaction left, in the order in which it was made: of each key the version
-// that the compaction found in effect, and all later changes. That takes a sort: what does not fit in memory goes to a
-// temporary file in dir.
+// Changes calls f with everything that survives the last compaction, in revision order: for each key, the version at
+// the compaction revision and all later changes. This needs an external sort, which spills to a temporary file in dir.
 func (b *Backup) Changes(ctx context.Context, dir string, f func(*Change) error) (err error) {
 	s := &sorter{dir: dir, maxBytes: b.sortBytes}
 	defer func() { err = errors.Join(err, s.close()) }()

@@ -20,9 +20,8 @@ const buildBytes = 4 << 20
 // ErrBackup says that a change cannot be part of a backup.
 var ErrBackup = errors.New("the backup is malformed")
 
-// A Builder writes the state that the members of a new cluster begin with: the changes
-// of a backup, in order, as if each had been applied. The same calls make the same
-// state, byte for byte.
+// A Builder writes the initial state of a new cluster from the changes of a backup, as if each had been applied in
+// order. The same calls produce the same state, byte for byte.
 type Builder struct {
 	dir     *engine.DataDir
 	e       *engine.State
@@ -35,15 +34,14 @@ type Builder struct {
 	scratch []byte
 }
 
-// A priorVersion is the newest version of a key before the change at hand; the zero value says
-// that there is none.
+// A priorVersion is the newest version of a key before the current change. The zero value means that there is none.
 type priorVersion struct {
 	mod, lease int64
 	size       uint64
 }
 
-// Build begins a state in o.Dir, which must not hold a store. It will be at revision,
-// compacted at compacted: what that compaction gives up of the changes is left out.
+// Build starts a state in o.Dir, which must not hold a store. The state will have the given revision and compaction
+// revision, and omits what that compaction makes obsolete.
 func Build(o Options, revision, compacted int64) (*Builder, error) {
 	o.setDefaults()
 	if revision < 1 || compacted < 0 || compacted > revision {
@@ -187,8 +185,8 @@ func (w *Builder) forget() (err error) {
 	return err
 }
 
-// Leases adds the leases, after all changes. Keys that name others lose them: those
-// leases ran out, and nobody would ever delete the keys.
+// Leases adds the leases, after all changes. A key whose lease is not among them is detached from it, because that
+// lease has expired and would never delete the key.
 func (w *Builder) Leases(ls []Lease) error {
 	alive := make(map[int64]bool, len(ls))
 	for _, l := range ls {

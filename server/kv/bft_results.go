@@ -64,8 +64,8 @@ func (s *Store) LastOf(client signing.Public) uint64 {
 	return s.results.last[client]
 }
 
-// Listen has f told what comes of each command that a client has signed, from now on, when it is applied
-// here. It must not wait, nor call the store.
+// Listen calls f with the result of each later command of a client, as it is applied here. f must not block or call the
+// store.
 func (s *Store) Listen(client signing.Public, f func(number uint64, r *Result)) (stop func()) {
 	o := &s.results
 	o.mu.Lock()

@@ -7,8 +7,7 @@ import (
 	"althing/server/kv/auth"
 )
 
-// A Command is what an entry of kind Command carries: it changes the store, in
-// the order of the log. Encode gives its bytes, Decode reads them.
+// A Command is the payload of a log entry of kind Command. Encode and Decode convert it to and from bytes.
 type Command interface{ append(b []byte) []byte }
 
 // An Op is one operation of a Txn: *Range, *Put, *DeleteRange or *Txn.
@@ -17,8 +16,8 @@ type Op interface {
 	op()
 }
 
-// A Reply is what a command that took effect has to say: *PutReply,
-// *DeleteReply, *RangeReply, *TxnReply, *LeaseReply, *AlarmReply or *BatchReply.
+// A Reply is the response of a successful command: *PutReply, *DeleteReply, *RangeReply, *TxnReply, *LeaseReply,
+// *AlarmReply or *BatchReply.
 type Reply interface{ reply() }
 
 // A Result is the outcome of one entry, and of Read. Apply hands out *Result.
@@ -35,7 +34,7 @@ func (r *Result) Skipped() bool {
 	return errors.Is(r.Err, ErrDuplicate) || errors.Is(r.Err, ErrExpired)
 }
 
-// A KeyValue is one version of a key. Nobody may change its bytes.
+// A KeyValue is one version of a key. Its bytes are shared and must not be modified.
 type KeyValue struct {
 	Key     []byte
 	Value   []byte
@@ -144,9 +143,8 @@ const (
 	NotEqual
 )
 
-// Compare is one condition of a Txn. With End it must hold of all keys in the
-// range. A key that does not exist is 0 in everything but CompareValue, which
-// is false of it.
+// Compare is one condition of a Txn. With End, it must hold for all keys in the range. A missing key counts as 0 for
+// all targets but CompareValue, which is false for it.
 type Compare struct {
 	Key, End []byte
 	Target   CompareTarget
@@ -193,8 +191,8 @@ type LeaseRevoke struct{ IDs []int64 }
 // effect after it; see Lessor.
 type LeasePromote struct{}
 
-// LeaseExpire is the decision that leases have expired. It is void in another leader epoch, and of a lease that was
-// granted anew; a void decision is ErrStale.
+// LeaseExpire is the decision that leases have expired. It fails with ErrStale in another leader epoch, and skips a
+// lease that has since been granted again.
 type LeaseExpire struct {
 	LeaderEpoch uint64
 	Leases      []Expiry
@@ -211,8 +209,8 @@ type Expiry struct {
 // entry.
 type LeaseRenew struct{ ID int64 }
 
-// LeaseCheckpoint records how long leases have left, for the next leader epoch to go on from. It is void (ErrStale) in
-// another leader epoch, and after a later Seq.
+// LeaseCheckpoint records the remaining time of leases, from which the next leader continues. It fails with ErrStale in
+// another leader epoch, or after a later Seq.
 type LeaseCheckpoint struct {
 	LeaderEpoch uint64
 	Seq         uint64 // counts the checkpoints of a leader epoch, from 1
@@ -250,7 +248,7 @@ type SetAlarm struct {
 // AlarmReply is the reply to a SetAlarm: the alarm if the command changed it.
 type AlarmReply struct{ Changed []Alarm }
 
-// A Member is what clients are told of a replica.
+// A Member is the description of a replica that clients see.
 type Member struct {
 	Replica    uint16 // process.ID
 	ID         uint64 // as clients know it; not 0
@@ -277,8 +275,8 @@ type As struct {
 // ChangeAccess changes users and roles.
 type ChangeAccess struct{ auth.Change }
 
-// MemberChange is what the application adds to an entry of kind Members: the
-// record to put in place, or the member to forget, or nothing.
+// MemberChange is the application's part of an entry of kind Members: a record to store, a member to remove, or
+// nothing.
 type MemberChange struct {
 	Upsert *Member
 	Remove uint64 // a Member.ID; 0: none

@@ -16,8 +16,8 @@ import (
 	"althing/server/kv/engine"
 )
 
-// digestName begins what a digest is computed from. What the digest covers, or how, changes only with the name: all
-// members of a group compute the same.
+// digestName is the domain separator of the digest. It must change whenever the digest's coverage or algorithm does,
+// because all members of a group must compute the same.
 const digestName = "althing kv digest 1"
 
 // digestOf returns the digest of a store with these records and this meta record.
@@ -61,7 +61,7 @@ func (r *recordHash) erase(k, v []byte) {
 	}
 }
 
-// replace adds a record of a small table in place of the one with its key, if there is one; v nil: only takes that out.
+// replace replaces a record of a small table. A nil v only removes it.
 func (r *recordHash) replace(k, v []byte) {
 	if r == nil {
 		return
@@ -84,19 +84,19 @@ func (r *recordHash) save(b *pebble.Batch, index uint64) error {
 	return b.Set(keyRecords, r.scratch, nil)
 }
 
-// appendHash appends a stored hash, with the place up to which it counts.
+// appendHash appends a hash together with the index or revision that it is valid for.
 func appendHash(b []byte, at uint64, h *lthash.Hash) []byte {
 	return h.Append(binary.BigEndian.AppendUint64(b, at))
 }
 
-// readHash reads what appendHash wrote; ok is false if there is nothing that counts up to the right place.
+// readHash reads what appendHash wrote. ok is false unless there is a hash that is valid for at.
 func readHash(r pebble.Reader, key []byte, at uint64, h *lthash.Hash) (ok bool, err error) {
 	b, err := value(r, key)
 	return err == nil && len(b) > 8 && binary.BigEndian.Uint64(b) == at && h.Load(b[8:]), err
 }
 
-// readHashes reads the hash of what was written up to an entry, and of what was removed up to a revision. known is
-// false if one of them is missing, or counts up to another place: a release without digests has written since.
+// readHashes reads the hash of the records written up to an index, and of those removed up to a revision. known is
+// false if either is missing or outdated, because a release without digests has written since.
 func readHashes(r pebble.Reader, index uint64, swept int64, written, removed *lthash.Hash) (known bool, err error) {
 	known, err = readHash(r, keyRecords, index, written)
 	if err == nil && known {
@@ -222,7 +222,7 @@ func (i *storeSnapshot) hashes() (h lthash.Hash, err error) {
 	})
 }
 
-// keepDigest begins to keep the hash of the records of a state that is opened, or ends it: what the options ask for.
+// keepDigest starts or stops maintaining the record hash of a newly opened state, as Options.Digest says.
 func (s *Store) keepDigest(e *engine.State, in *loadedState) error {
 	if !s.opts.Digest {
 		return s.dropDigest(e)

@@ -7,8 +7,7 @@ import (
 	"althing/server/kv/engine"
 )
 
-// What a client did wrong, or asked for too early or too late. These are
-// results of the log: every replica comes to the same.
+// Errors of a client's request. They are deterministic results, the same on every replica.
 var (
 	ErrCompacted      = errors.New("required revision has been compacted")
 	ErrFutureRev      = errors.New("required revision is a future revision")
@@ -37,7 +36,7 @@ var (
 		"read fewer keys in one transaction, or leave out prev_kv")
 )
 
-// What became of a request that was not applied, or not now.
+// Errors of a request that was not applied, or not now.
 var (
 	ErrDuplicate = errors.New("request was applied before")
 	ErrExpired   = errors.New("session is closed or the request too old")
@@ -52,7 +51,7 @@ var (
 	ErrNewer = fmt.Errorf("%w that this release knows", ErrCommand)
 )
 
-// What is wrong with stored bytes.
+// Errors of the stored data.
 var (
 	ErrForeign = engine.ErrForeign
 	ErrFormat  = engine.ErrFormat

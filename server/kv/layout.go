@@ -30,7 +30,7 @@ const (
 	tableUser        byte = 'u'
 )
 
-// tables are all but the one of what concerns the whole store.
+// tables lists all tables except tableMeta.
 var tables = []byte{tableAttach, tableData, tableEvent, tableRole, tableLease, tableMember, tableSession,
 	tableSigner, tableAttestation, tableUser, tableRange}
 
@@ -57,13 +57,13 @@ const (
 	pinnedVersion = 5
 	// suffixSize is what a data key ends with: revision and tombstone flag.
 	suffixSize = 9
-	// versionOverhead is what a version takes besides key and value, about:
-	// the suffix, the numbers before the value, and its place in the event log.
+	// versionOverhead approximates the size of a version without its key and value: the suffix, the numbers before the
+	// value, and its event log entry.
 	versionOverhead = 48
 )
 
-// appendKey appends user key k so that the order of the bytes is the order of
-// the keys, and no key begins another: zero is escaped, and 0 1 ends it.
+// appendKey appends user key k in an order-preserving, prefix-free encoding: a zero byte is escaped, and the bytes 0 1
+// terminate it.
 func appendKey(b, k []byte) []byte {
 	for {
 		i := bytes.IndexByte(k, 0)
@@ -103,13 +103,12 @@ func appendDataKey(b, k []byte, rev int64, tombstone bool) []byte {
 	return b
 }
 
-// appendSuffix appends what comes before all versions of a key that are not
-// newer than rev, and after all that are.
+// appendSuffix appends a suffix that sorts after all versions newer than rev, and before all others.
 func appendSuffix(b []byte, rev int64) []byte {
 	return append(binary.BigEndian.AppendUint64(b, ^uint64(rev)), 0)
 }
 
-// seekKey is where the versions of k begin: what all of them share.
+// seekKey returns the prefix that all versions of k share.
 func seekKey(k []byte) []byte { return appendKey([]byte{tableData}, k) }
 
 // cutSuffix reads the end of a data key.
@@ -118,8 +117,8 @@ func cutSuffix(b []byte) (prefix []byte, rev int64, tombstone bool) {
 	return b[:n], int64(^binary.BigEndian.Uint64(b[n:])), b[n+8] != 0
 }
 
-// comparer orders stored keys by their bytes. It is its own only to tell which
-// part of a key the versions of one user key share: one filter entry for all.
+// comparer orders stored keys bytewise. It differs from Pebble's default only in splitting off the version suffix, so
+// that all versions of a key share one Bloom filter entry.
 var comparer = func() *pebble.Comparer {
 	c := *pebble.DefaultComparer
 	c.Name = "althing.kv.1"
@@ -148,8 +147,7 @@ func splitKey(b []byte) int {
 	}
 }
 
-// nextPrefix appends the least of what splitKey can cut off that is greater
-// than a: no version of a is beyond it.
+// nextPrefix appends the smallest prefix, in the sense of splitKey, that is greater than every version of a.
 func nextPrefix(dst, a []byte) []byte {
 	dst = append(dst, a...)
 	if n := splitKey(a); n >= 2 && a[0] == tableData && a[n-1] == 1 {
@@ -159,7 +157,7 @@ func nextPrefix(dst, a []byte) []byte {
 	return append(dst, 0)
 }
 
-// dataBounds returns the stored keys that s takes in.
+// dataBounds returns the bounds of the stored keys in s.
 func dataBounds(s Span) (lower, upper []byte) {
 	if s.Open {
 		return seekKey(s.First), []byte{tableData + 1}
@@ -167,7 +165,7 @@ func dataBounds(s Span) (lower, upper []byte) {
 	return seekKey(s.First), seekKey(s.End)
 }
 
-// appendData appends the stored value of kv: what the key does not tell.
+// appendData appends the stored value of kv: the fields that are not part of its stored key.
 func appendData(b []byte, kv *KeyValue) []byte {
 	b = binary.AppendUvarint(b, uint64(kv.Mod-kv.Create))
 	b = binary.AppendUvarint(b, uint64(kv.Version))
@@ -345,7 +343,7 @@ func cutMeta(b []byte) (meta, error) {
 
 // A swept record is how far the sweeper has come.
 type swept struct {
-	rev   int64  // all that compactions up to here gave up is removed
+	rev   int64  // all garbage up to this revision is removed
 	freed uint64 // versionSize of all versions removed
 }
 

@@ -21,15 +21,14 @@ const (
 	// expiryRetry is when a decision is taken again that has not taken effect:
 	// its proposal was refused, or lost.
 	expiryRetry = 3 * time.Second
-	// CheckpointInterval is how often what leases have left is recorded, of all of
-	// them. So much longer than its TTL may a lease live for each change of the leader.
+	// CheckpointInterval is how often the remaining time of all leases is recorded. Each leader change can extend a
+	// lease by up to this much.
 	CheckpointInterval = 5 * time.Minute
-	// A lease whose client has missed a renewal, or two, is recorded besides when this
-	// part of its time is left, and again when this part of that is. Clients renew when
-	// two thirds are left, or half: theirs are not recorded, which would cost an entry
-	// of the log for each renewal.
+	// A lease is also checkpointed when this fraction of its time is left, and again at this fraction of the rest. That
+	// affects only clients that have missed renewals: others renew when two thirds or half are left, and checkpointing
+	// theirs would cost a log entry per renewal.
 	recordedPart, recordedOf = 2, 5
-	// minCheckpointTTL is what must be left for it: less is not worth an entry.
+	// minCheckpointTTL is the least remaining time that is worth such a checkpoint.
 	minCheckpointTTL = time.Second
 	// checkpointBatch bounds the leases of one checkpoint, and so its size.
 	checkpointBatch = 1000
@@ -42,7 +41,8 @@ type Lease struct {
 	Remaining int64  // seconds, as last checkpointed; 0: all of TTL
 	Granted   uint64 // Index of the entry that granted it, or by which a LeaseRenew renewed it
 
-	// Over are the members that say that it has expired, in a Byzantine fault-tolerant group.
+	// Over are the members that have voted that the lease has expired. It is used only in a Byzantine fault-tolerant
+	// group.
 	Over []process.ID
 }
 
@@ -121,7 +121,7 @@ const byzantineEpoch = 1
 // Judge is Promote for a member of a Byzantine fault-tolerant group, which tracks deadlines whether or not it leads.
 func (l *Lessor) Judge() bool { return l.Promote(byzantineEpoch, 0) }
 
-// Begin is told of every LeasePromote that is applied.
+// Begin is called for every applied LeasePromote.
 func (l *Lessor) Begin(epoch uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -137,7 +137,7 @@ func (l *Lessor) endEpoch() {
 	l.epoch, l.queue = 0, nil
 }
 
-// Set is told of every grant and every change of a lease that is applied.
+// Set is called for every applied grant or change of a lease.
 func (l *Lessor) Set(lease Lease) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -157,14 +157,14 @@ func (l *Lessor) Set(lease Lease) {
 	}
 }
 
-// Checkpointed is told of every checkpoint that is applied in its own leader epoch.
+// Checkpointed is called for every checkpoint that is applied in its own leader epoch.
 func (l *Lessor) Checkpointed(seq uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.applied = seq
 }
 
-// Ending is told of a lease that has ended while its keys are still in ranges.
+// Ending is called for a lease that has ended while ranges still have its keys.
 func (l *Lessor) Ending(id int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -173,7 +173,7 @@ func (l *Lessor) Ending(id int64) {
 	}
 }
 
-// Revoked is told of every lease that has ended.
+// Revoked is called for every lease that has been removed.
 func (l *Lessor) Revoked(id int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -190,9 +190,9 @@ func (l *Lessor) Revoked(id int64) {
 	delete(l.leases, id)
 }
 
-// Promote begins leader epoch: the Index of this replica's own LeasePromote, once that is applied. Every lease gets its
-// full TTL, or what was checkpointed of it, and extend on top, from now. It does nothing and returns false if another
-// leader epoch has begun since.
+// Promote makes this replica the active lessor. epoch is the index of its own applied LeasePromote. Every lease gets
+// its full or checkpointed TTL plus extend, counted from now. Promote does nothing and returns false if a later epoch
+// has started.
 func (l *Lessor) Promote(epoch uint64, extend time.Duration) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -340,8 +340,8 @@ func (l *Lessor) Expired() *LeaseExpire {
 	return c
 }
 
-// nextExpired returns a lease that has expired and is to be decided on, first in the queue; nil: none. Those that are
-// only to be recorded become due. The caller holds mu.
+// nextExpired returns the expired lease at the top of the heap, or nil. Leases that it passes on the way are queued for
+// a checkpoint. The caller holds mu.
 func (l *Lessor) nextExpired(now time.Duration) *trackedLease {
 	for len(l.queue) > 0 && l.queue[0].wake <= now {
 		k := l.queue[0]
@@ -390,7 +390,7 @@ func (l *Lessor) Checkpoint() *LeaseCheckpoint {
 	return &LeaseCheckpoint{LeaderEpoch: l.epoch, Seq: l.seq, Leases: rs}
 }
 
-// RecordAll makes Checkpoint record all leases: another replica is to lead.
+// RecordAll makes Checkpoint record all leases, in preparation for a leadership transfer.
 func (l *Lessor) RecordAll() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -93,8 +93,7 @@ func (w *sweeper) watermark() int64 {
 	return 0
 }
 
-// step removes what the next revisions ended, in one batch with the record
-// that it is done.
+// step removes the garbage of the next revisions, in one batch with its progress record.
 func (w *sweeper) step() error {
 	began, removed := time.Now(), 0
 	first, last := w.at.rev+1, w.watermark()

@@ -8,8 +8,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// A view is the store as of one revision. Within a transaction it is the
-// batch, so that what was just put is seen.
+// A view is the store as of one revision. Within a transaction it reads through the batch, so it sees that
+// transaction's writes.
 type view struct {
 	r         pebble.Reader
 	rev       int64
@@ -227,7 +227,7 @@ func (r *Range) replyOf(kv *KeyValue, rev int64) *RangeReply {
 	return reply
 }
 
-// readRange does a Range. It returns ErrReplyTooLarge if the versions that it has to keep exceed budget. That depends
+// readRange executes a Range. It returns ErrReplyTooLarge if the versions that it must keep exceed budget. That depends
 // only on the keys at the revision, so all replicas agree.
 func (v *view) readRange(r *Range, budget int64) (*RangeReply, error) {
 	if err := r.Check(); err != nil {

@@ -10,13 +10,13 @@ import (
 const (
 	// minReclaimBytes is the least garbage, in bytes, that the store reclaims by itself.
 	minReclaimBytes = 1 << 20
-	// reclaimDivisor is which part of the store must be garbage for that, one in so many: so
-	// what is written anew is at most three times what becomes free.
+	// reclaimDivisor sets the fraction of the store that must be garbage for that. So at most three bytes are rewritten
+	// for each that becomes free.
 	reclaimDivisor = 4
 )
 
-// Reclaim gives back to the disk what compactions gave up, and returns when the space is free.
-// Reads and writes go on meanwhile.
+// Reclaim returns the space of compacted versions to the file system, and waits until it is free. Reads and writes
+// continue meanwhile.
 func (s *Store) Reclaim(ctx context.Context) error {
 	p, err := s.pin()
 	if err != nil {
@@ -56,8 +56,7 @@ func (w *sweeper) reclaim() {
 	})
 }
 
-// reclaimNow writes all to files, for then the sizes say what is garbage, and reclaims that if it
-// is much.
+// reclaimNow flushes the memtables, so that the file sizes show the garbage, and reclaims it if that is worthwhile.
 func (w *sweeper) reclaimNow() error {
 	if err := w.e.Flush(context.Background()); err != nil {
 		return err

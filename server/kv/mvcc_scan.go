@@ -4,9 +4,8 @@ import (
 	"errors"
 )
 
-// Scan begins to read keys one by one, in order, for ranges that are too large
-// for one reply. It knows neither sorting nor filters: ErrInvalidSort. The
-// caller must Finish it.
+// Scan starts to read keys one at a time, in order, for ranges that are too large for one reply. It returns
+// ErrInvalidSort for sorting or filters. The caller must Finish it.
 func (s *Store) Scan(r *Range) (*Scan, error) {
 	s.opts.Metrics.Read(1)
 	if err := r.Check(); err != nil {

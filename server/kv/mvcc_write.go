@@ -8,7 +8,7 @@ func (w *applyBatch) insert(k, v []byte) {
 	w.s.recordHash.insert(k, v)
 }
 
-// replace writes a record of a small table in place of the one with its key, if there is one; v nil: only removes that.
+// replace replaces a record of a small table. A nil v only removes it.
 func (w *applyBatch) replace(k, v []byte) {
 	if v == nil {
 		must(w.b.Delete(k, nil))

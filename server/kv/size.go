@@ -19,9 +19,8 @@ func (s *Store) InUse() int64 {
 // Measured reports whether the size of a range is known. It is counted in the background after each start and split.
 func (s *Store) Measured() bool { return s.surplus.Load() != nil }
 
-// Size returns what the files of the store take, and InUse. Total is never less than that:
-// what was written last is in memory, and files are compressed. So what total has more is
-// space that Reclaim can give back.
+// Size returns the size of the store's files, and InUse. Total is raised to at least InUse, because recent writes are
+// in memory and files are compressed. The difference is what Reclaim can free.
 func (s *Store) Size() (total, inUse int64) {
 	p, err := s.pin()
 	if err != nil {

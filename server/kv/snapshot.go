@@ -95,7 +95,8 @@ func (i *storeSnapshot) WriteTo(to io.Writer) (int64, error) {
 	return w.n, nil
 }
 
-// each calls f with the records that a snapshot has. It tells the sweeper of another store that nothing is left to do.
+// each calls f with the records of the snapshot. It omits garbage, and emits a sweeper record which says that none is
+// left.
 func (i *storeSnapshot) each(f func(k, v []byte) error) error {
 	var age garbageTracker
 	var size uint64
@@ -258,7 +259,7 @@ func (s *Store) readSnapshot(e *engine.State, r io.Reader) (*loadedState, error)
 	return found, nil
 }
 
-// end looks at the whole of what was read, and adds what only this replica stores.
+// end validates the snapshot as a whole, and adds the records that are local to this replica.
 func (r *snapshotReader) end() (*loadedState, error) {
 	found, err := loadState(r.e.DB())
 	if err != nil {
@@ -283,7 +284,7 @@ func (r *snapshotReader) end() (*loadedState, error) {
 	return found, found.saveHashes(r.e)
 }
 
-// checkAttached makes sure that what a lease is said to hold is there.
+// checkAttached verifies that every key attached to a lease exists and has that lease.
 func checkAttached(db *pebble.DB, in *loadedState) error {
 	v := &view{r: db, rev: in.meta.rev}
 	return eachOf(db, tableAttach, func(k, _ []byte) error {
@@ -327,7 +328,7 @@ func (r *snapshotReader) header() error {
 	return nil
 }
 
-// nextBlock takes in one block; more is false of the last, which is empty.
+// nextBlock reads one block. more is false for the last one, which is empty.
 func (r *snapshotReader) nextBlock() (more bool, err error) {
 	var head [8]byte
 	if _, err := io.ReadFull(r.from, head[:]); err != nil {
@@ -338,7 +339,7 @@ func (r *snapshotReader) nextBlock() (more bool, err error) {
 		return false, fmt.Errorf("block of %d bytes: %w", size, ErrImage)
 	}
 	r.block.Reset()
-	// Grows with what comes, not with what is promised.
+	// The buffer grows with the bytes that arrive, not with the announced size.
 	if _, err := io.CopyN(&r.block, r.from, int64(size)); err != nil {
 		return false, fmt.Errorf("read block: %w", errors.Join(ErrImage, err))
 	}

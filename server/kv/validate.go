@@ -5,9 +5,8 @@ import (
 	"slices"
 )
 
-// Validate tells whether c makes sense by itself, whatever the store holds.
-// Apply refuses what it refuses; servers call it first, with their bound of
-// operations: maxOps of 0 is none.
+// Validate checks a command independently of the store's contents. Apply refuses whatever it refuses. Servers call it
+// first, with their limit on the operations of a transaction, or 0 for none.
 func Validate(c Command, maxOps int) error {
 	switch c := c.(type) {
 	case *LeaseGrant:
@@ -104,8 +103,7 @@ func (t *Txn) check() error {
 	return nil
 }
 
-// countOps bounds the longest list of a transaction, and what that leaves is
-// the bound of those within it.
+// countOps checks the longest list of a transaction against limit. The remainder is the limit for nested transactions.
 func (t *Txn) countOps(limit int) error {
 	limit -= max(len(t.Compare), len(t.Then), len(t.Else))
 	if limit < 0 {
@@ -123,16 +121,15 @@ func (t *Txn) countOps(limit int) error {
 	return nil
 }
 
-// writeSet is what one way through a transaction puts and deletes. A put may
-// meet neither a second put nor a delete: their order would decide, and
-// clients are not to think about that.
+// writeSet holds the puts and deletes of one path through a transaction. A put may overlap neither another put nor a
+// delete, because the result would depend on their order.
 type writeSet struct {
 	puts    [][]byte
 	deletes []Span
 }
 
-// collect adds what t writes to w. Of the two branches only one is ever done,
-// so they may repeat each other, but not what surrounds them.
+// collect adds the writes of t to w. Only one branch is executed, so the branches may overlap each other, but not the
+// enclosing transaction.
 func (t *Txn) collect(w *writeSet) error {
 	var then, els writeSet
 	if err := collectOps(t.Then, &then); err != nil {

@@ -8,13 +8,13 @@ import (
 )
 
 const (
-	// ringBytes and ringLength bound what is kept in memory of recent changes:
-	// a watcher that is not further behind does not read the disk.
+	// ringBytes and ringLength bound the recent changes in memory. A watcher that is no further behind does not read
+	// the disk.
 	ringBytes  = 16 << 20
 	ringLength = 1 << 14
 )
 
-// An Event is a change of one key. Nobody may change it: watchers share it.
+// An Event is a change of one key. Watchers share it, so it must not be modified.
 type Event struct {
 	Delete bool
 	KV     KeyValue  // of a Delete: Key and Mod alone
@@ -39,10 +39,9 @@ type EventLog interface {
 // there is a later one, or another state was loaded.
 func (s *Store) Changed() (rev int64, later <-chan struct{}) { return s.changed.get() }
 
-// Events returns what changed in the revisions from..to, both included, and
-// the revision to ask for next: all that a watcher has to remember. It stops
-// after the revision that makes it maxBytes or more, and never splits one. A
-// from in the future gives nothing; one below the compaction ErrCompacted.
+// Events returns the changes in the revisions from through to, and the revision to ask for next. It stops after the
+// revision that reaches maxBytes, and never splits one. It returns nothing if from is in the future, and ErrCompacted
+// if it is below the compaction revision.
 func (s *Store) Events(from, to int64, maxBytes int) (cs []Change, next int64, err error) {
 	p := s.pub.Load()
 	if p == nil {
@@ -63,7 +62,7 @@ func (s *Store) Events(from, to int64, maxBytes int) (cs []Change, next int64, e
 		return cs, cs[len(cs)-1].Revision + 1, nil
 	}
 	err = s.view(func(v *view) error {
-		// Since the look at p, another state may have been loaded.
+		// Another state may have been loaded since p was read.
 		to = min(to, v.rev)
 		if from < v.compacted {
 			return ErrCompacted

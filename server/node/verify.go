@@ -124,8 +124,8 @@ func (g *Group) authentic(from process.ID, m process.Msg) bool {
 			"asks the others for: if that lasts, too few of the members that it knows remain, and it has to be "+
 			"replaced", "group", g.id, "from", from, "signer", cause.id, "kind", m.Kind(), "dropped", n)
 	default:
-		g.n.o.Log.Warn("dropped messages that are forged or make no sense: the member lies, or uses another key "+
-			"than this member knows", "group", g.id, "from", from, "kind", m.Kind(), "dropped", n)
+		g.n.o.Log.Warn("dropped messages that are forged or malformed: the sender is Byzantine, or uses a key "+
+			"that this member does not know", "group", g.id, "from", from, "kind", m.Kind(), "dropped", n)
 	}
 	return false
 }

@@ -11,7 +11,7 @@ import (
 	"althing/server/kv"
 )
 
-// A Report is what the leader of a group tells all members.
+// A Report is the state of a group, which its leader broadcasts to all members.
 type Report struct {
 	Group       uint32
 	Leader      process.ID // the member that reports
@@ -26,7 +26,7 @@ type Report struct {
 	Indivisible  bool // the search for Middle has found none
 }
 
-// A Survey is what Balance knows beside the directory.
+// A Survey is the input of Balance besides the directory.
 type Survey struct {
 	Members []process.ID // that vote in the meta group, ascending
 	Well    []process.ID // those of them that are heard from, and may lead
@@ -57,8 +57,8 @@ func (d *Directory) halves(r *Range, size int64) bool {
 // maxMoves bounds the moves that Balance has in progress: each sends a whole range.
 const maxMoves = 2
 
-// Balance returns the next directory; nil if nothing is to change now. It completes the changes that leaders report as
-// done, and begins splits and moves. Replicas and leaders are spread by their number.
+// Balance returns the next directory, or nil if nothing needs to change. It completes the changes that leaders report
+// as done, and starts splits and moves. It balances replicas and leaders by count.
 func Balance(d *Directory, s *Survey) *Directory {
 	b := balancer{Directory: d.Clone(), Survey: s}
 	b.Draining = slices.DeleteFunc(b.Draining, func(id process.ID) bool { return !slices.Contains(s.Members, id) })

@@ -64,7 +64,8 @@ func (s *Settings) Check() error {
 	return nil
 }
 
-// A Directory says where the keys are, and what is to change. Nobody may change one: a change is made of a Clone.
+// A Directory maps keys to groups and groups to members, and records the pending changes. It is immutable: changes are
+// made to a Clone.
 type Directory struct {
 	Format  int    `json:"format"`
 	Version uint64 `json:"version"`
@@ -214,9 +215,9 @@ func replicaOn(ids []process.ID, node process.ID) process.ID {
 	return 0
 }
 
-// Shard returns the command that divides an unsharded store among some members. An empty store becomes all its ranges
-// immediately, with equal shares of the keys that begin with a small letter. Any other becomes one, which is then split
-// where its keys are.
+// Shard returns the command that shards a store over some members. An empty store gets all its ranges immediately, with
+// equal shares of the keys that start with a lowercase letter. Any other store becomes one range, which is then split
+// according to its keys.
 func Shard(s Settings, members []process.ID, empty bool) (*kv.Split, error) {
 	if err := s.Check(); err != nil {
 		return nil, err

@@ -88,7 +88,7 @@ func (g *scatterGather) first(q kv.Query, got func(p partialAnswer, rest kv.Span
 	}})
 }
 
-// some is all for a query with a limit: each range is asked for what those before it have left.
+// some is like all, for a query with a limit. Each range is asked for what the earlier ones have left of it.
 func (g *scatterGather) some(q kv.Query, got func(partialAnswer)) {
 	if q.Limit == 0 || q.Limit == kv.NoLimit || q.Span.Empty() {
 		g.all(q, got)
@@ -101,7 +101,7 @@ func (g *scatterGather) some(q kv.Query, got func(partialAnswer)) {
 	})
 }
 
-// Read does a valid operation that changes nothing, and calls done once.
+// Read executes a validated read-only operation, and calls done once.
 func (n *Node) Read(op kv.Op, done func(*kv.Result)) { n.read(op, n.now+n.Timeout, done) }
 
 func (n *Node) read(op kv.Op, until time.Duration, done func(*kv.Result)) {

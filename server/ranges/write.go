@@ -21,7 +21,7 @@ type write struct {
 	tries        int
 }
 
-// Write does a valid operation that may change keys, and calls done once.
+// Write executes a validated operation that may change keys, and calls done once.
 func (n *Node) Write(op kv.Op, done func(*kv.Result)) {
 	if n.byClock() && !n.clockKnown() {
 		done(&kv.Result{Err: ErrClock})

@@ -22,9 +22,9 @@ const (
 	largeRecordBytes = 4 << 10
 )
 
-// A backlog holds batches that the engine has not got yet. The engine searches its write buffer for the place of each
-// record, beginning at the place of the record before. So many records in the order of their keys take half the time,
-// and a record that each batch replaces is written once.
+// A backlog buffers batches on their way to Pebble. Pebble searches its memtable for each record's position, starting
+// from the previous one. So a large sorted batch takes half the time, and a record that every batch replaces is written
+// once.
 type backlog struct {
 	limitBytes int
 

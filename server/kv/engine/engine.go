@@ -58,9 +58,8 @@ type Config struct {
 	Paced         bool // flushes and merges make pauses while changes arrive; see pace
 }
 
-// A State is one state on disk. Readers hold it while they read, so that
-// another can be put in its place at once, and it is closed when the last is
-// done.
+// A State is one database on disk. It is reference-counted, so that it can be replaced at any time and is closed when
+// its last reader is done.
 type State struct {
 	db      *pebble.DB
 	backlog backlog
@@ -200,7 +199,7 @@ func (s *State) Wait() error {
 	return s.err
 }
 
-// A DataDir is a directory that holds states, and the marker that says which of them is the current one.
+// A DataDir is a directory of states, with a marker that names the current one.
 type DataDir struct {
 	fs  vfs.FS
 	dir string

@@ -13,7 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// A Fault holds why the storage engine of a store cannot go on.
+// A Fault records the first fatal error of a store's engine.
 type Fault struct {
 	once sync.Once
 	seen chan struct{}
@@ -65,7 +65,7 @@ func isDamage(err error) bool {
 		strings.Contains(err.Error(), "object size mismatch")) // which has no error of its own
 }
 
-// logger passes on what the storage engine complains of.
+// logger forwards the errors of the storage engine.
 type logger struct {
 	to      *slog.Logger
 	fault   *Fault
@@ -106,7 +106,7 @@ func (f *fatal) Unwrap() []error { return f.causes }
 // logInterval is how often the same complaint is passed on.
 const logInterval = time.Minute
 
-// logLimiter are when the engine last complained, by the format of its words.
+// A logLimiter remembers when each kind of engine error was last logged, by its format string.
 type logLimiter struct {
 	mu   sync.Mutex
 	last map[string]time.Time

@@ -22,9 +22,9 @@ const (
 	flushes vfs.DiskWriteCategory = "pebble-memtable-flush"
 )
 
-// A pace slows the flushes and merges of a state down while changes arrive. At full speed each takes a core for a
-// large part of a second, at all members in the same second, and requests queue up behind it. The pauses shrink to
-// nothing as the engine falls behind, so they do not lower the highest rate.
+// A pace throttles the flushes and merges of a state while writes arrive. At full speed each occupies a core for most
+// of a second, on all members at once, and requests queue up behind it. The pauses shrink to zero as the engine falls
+// behind, so they do not lower the peak throughput.
 type pace struct {
 	vfs.FS
 	bufferBytes int64

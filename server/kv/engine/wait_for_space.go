@@ -9,11 +9,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// A WaitForSpaceFS is a file system on which a write waits for room when the disk is full,
-// once Wait was called. The storage engine, which is told of the error otherwise, tries
-// again without a pause, and with a manifest it cannot go on at all.
+// A WaitForSpaceFS is a file system whose writes wait for free space when the disk is full, once Wait has been called.
+// Given the error instead, Pebble retries without a pause, and cannot continue at all if the write was to its manifest.
 //
-// A merge of files never takes the last room, which flushes and the consensus log need.
+// Merges (Pebble's compactions) never use the last free space, which flushes and the WAL need.
 type WaitForSpaceFS struct {
 	vfs.FS
 	dir     string

@@ -15,7 +15,7 @@ const (
 	coalesceFreeBytes = 1 << 30
 )
 
-// A coalescingFile joins the writes of a flush or a merge. The engine reads such a file only after it has closed it.
+// A coalescingFile combines the small writes of a flush or a merge. The engine reads such a file only after closing it.
 type coalescingFile struct {
 	*waitingFile
 	buffered []byte

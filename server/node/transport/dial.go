@@ -17,8 +17,7 @@ import (
 	"althing/process"
 )
 
-// A peer is the way to one other node: its goroutine dials, and writes what
-// waits.
+// A peer is the outgoing connection to one other node. Its goroutine dials and writes the queued frames.
 type peer struct {
 	t     *Transport
 	id    process.ID

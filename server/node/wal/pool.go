@@ -28,10 +28,9 @@ func cutName(name, ext string) (n uint64, ok bool) {
 	return n, err == nil && fileName(n, ext) == name
 }
 
-// A pool keeps files that segments are made of. All their blocks have been
-// written, with zeros or with batches that are not needed any more, so that a
-// write to them changes no metadata. That saves a small batch half of its time; a
-// large one it would cost twice its bytes, so large ones go to files with holes.
+// A pool keeps preallocated files for new segments. All their blocks have been written, with zeros or with obsolete
+// batches, so a write to them changes no metadata. That halves the time of a small batch. A large batch would pay with
+// twice its bytes, so large batches go to sparse files.
 type pool struct {
 	fs       FS
 	bytes    int64 // of a file
@@ -76,7 +75,7 @@ func (p *pool) take(size int64, large bool) (string, error) {
 	return name, nil
 }
 
-// preallocate has a file made if none is left.
+// preallocate starts to create a file in the background if none is left.
 func (p *pool) preallocate() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -81,10 +81,10 @@ const (
 	keepBytes = 16 << 20
 )
 
-// Options are how a log is run. The zero value will do.
+// Options configure a Log. The zero value is valid.
 //
-// Durable, Failed, Synced and Crowded are called by the log's one writer, one call at a
-// time. They must not call the log, nor wait for anyone who may be in Append.
+// Durable, Failed, Synced and Crowded are called by the writer goroutine, one at a time. They must not call the log, or
+// wait for a goroutine that may be in Append.
 type Options struct {
 	// SegmentBytes is the size of a segment, a multiple of 512 within
 	// [MinSegmentBytes, MaxSegmentBytes]; 0 means DefaultSegmentBytes.
@@ -304,7 +304,7 @@ func (l *Log) Close() error {
 	return errors.Join(l.err, l.active.Close(), l.lock.Close())
 }
 
-// Stats returns the log in numbers.
+// Stats returns the current statistics.
 func (l *Log) Stats() Stats {
 	l.mu.Lock()
 	defer l.mu.Unlock()
