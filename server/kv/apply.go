@@ -69,7 +69,7 @@ func (s *Store) apply(es []process.Entry, first int, result func(i int, r any)) 
 	p := s.pub.Load()
 	assert(p != nil, "apply to a closed store")
 	began := time.Now()
-	w := &applyBatch{s: s, b: p.engine.Lagging().NewBatch(), engine: p.engine, recent: p.recent, flushed: p.flushed,
+	w := &applyBatch{s: s, b: p.engine.RawDB().NewBatch(), engine: p.engine, recent: p.recent, flushed: p.flushed,
 		changes: s.changes}
 	slots := make([]resultSlot, len(es))
 	for i := range es {
@@ -385,7 +385,7 @@ func (w *applyBatch) finishRevision() {
 	}
 	rev := w.s.meta.rev + 1
 	if w.revisions == nil {
-		w.revisions = w.engine.Lagging().NewBatch()
+		w.revisions = w.engine.RawDB().NewBatch()
 	}
 	k := eventKey(rev)
 	must(w.revisions.Set(k, w.eventRecord, nil))
@@ -424,7 +424,7 @@ func deletesRange(r *process.Request) bool {
 // called between entries, or after an entry has made all its changes.
 func (w *applyBatch) restart() {
 	w.commit()
-	w.b, w.keyReader, w.dirtySessions = w.engine.Lagging().NewBatch(), nil, nil
+	w.b, w.keyReader, w.dirtySessions = w.engine.RawDB().NewBatch(), nil, nil
 }
 
 // flushEventLog adds the event log's records to the batch.

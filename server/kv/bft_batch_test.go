@@ -76,7 +76,7 @@ func TestNoBatch(t *testing.T) {
 
 // While requests must say whose they are, a client that signs is the user that more members say than may lie,
 // and may do what that user may.
-func TestVouch(t *testing.T) {
+func TestAttestation(t *testing.T) {
 	_, k, err := ed25519.GenerateKey(nil)
 	if err != nil {
 		t.Fatal(err)

@@ -93,7 +93,7 @@ func (s *bftRig) userOf(client int) string {
 	return s.attestations[signing.Of(clientKey(client))].identity(&s.meta).User
 }
 
-func TestVouchesHaveShares(t *testing.T) {
+func TestAttestationsHaveShares(t *testing.T) {
 	s := newBFT(t, ClusterVersion, 4)
 	for i := range 10 { // Sign-ins go on when the table is full, whatever a Byzantine member adds in between.
 		s.vouch(i, "ann", 1)

@@ -172,7 +172,7 @@ func TestClusterVersionAfterRemovalOfSilentMember(t *testing.T) {
 	s.wantVersion(ClusterVersion)
 }
 
-func TestClusterVersionWithFullStandings(t *testing.T) {
+func TestClusterVersionWithFullAttestations(t *testing.T) {
 	s := newBFT(t, 0, 4)
 	for i := range 4 {
 		for _, id := range s.o.Group.Voters {

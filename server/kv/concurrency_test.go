@@ -46,10 +46,10 @@ const (
 	besideRounds = 25
 )
 
-// TestBesideApply takes snapshots and syncs while a history is applied. Each must hold the entry that it is said to
-// hold; and a store that goes on from it, whatever it held before, gives the same results and events and ends in the
-// same state.
-func TestBesideApply(t *testing.T) {
+// TestConcurrentWithApply takes snapshots and syncs while a history is applied. Each must hold the entry that it is
+// said to hold; and a store that goes on from it, whatever it held before, gives the same results and events and ends
+// in the same state.
+func TestConcurrentWithApply(t *testing.T) {
 	for seed := range uint64(besideRounds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			cs, want, m := draw(seed)

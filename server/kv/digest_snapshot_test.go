@@ -71,9 +71,9 @@ func (r *rig) sweptRecord() []byte {
 	return b
 }
 
-// TestDigestCoversImage: no change of a snapshot is taken in with the digest of the original, unless it changes nothing
-// in the store.
-func TestDigestCoversImage(t *testing.T) {
+// TestDigestCoversSnapshot: no change of a snapshot is taken in with the digest of the original, unless it changes
+// nothing in the store.
+func TestDigestCoversSnapshot(t *testing.T) {
 	from := full(t, true)
 	from.sweep()
 	want, img, swept := from.digest(), from.image(), from.sweptRecord()

@@ -84,8 +84,8 @@ func (r *rig) to(es []process.Entry, n int, rnd *rand.Rand) {
 	}
 }
 
-// TestImagesOfEarlierReleases: their snapshots have garbage, which the store that takes them in removes.
-func TestImagesOfEarlierReleases(t *testing.T) {
+// TestSnapshotsOfEarlierReleases: their snapshots have garbage, which the store that takes them in removes.
+func TestSnapshotsOfEarlierReleases(t *testing.T) {
 	for seed := range uint64(8) {
 		cs, want, m := draw(seed)
 		from := newRig(t)

@@ -14,7 +14,7 @@ var ErrDamaged = engine.ErrDamaged
 
 // Failed is closed when the store can go on no longer: Err then says why. What the
 // storage engine was doing may never return then, so the process should end.
-func (s *Store) Failed() <-chan struct{} { return s.disk.Fault.Seen() }
+func (s *Store) Failed() <-chan struct{} { return s.disk.Fault.Done() }
 
 // Err returns why the store failed, nil if it did not.
 func (s *Store) Err() error { return s.disk.Fault.Err() }

@@ -138,7 +138,7 @@ func TestOldDecisionsAreVoid(t *testing.T) {
 	}
 }
 
-func TestReigns(t *testing.T) {
+func TestLeaderEpochs(t *testing.T) {
 	l := newLeasing(t)
 	first := l.ok(&LeasePromote{}).Index
 	l.ok(&LeaseGrant{ID: 1, TTL: 10})
@@ -262,10 +262,10 @@ func (l *leasing) look() (recorded int) {
 	return recorded
 }
 
-// TestNextReignKnowsWhatIsLeft: the lease of a client that is gone ends in its time also
+// TestNextLeaderKnowsWhatIsLeft: the lease of a client that is gone ends in its time also
 // if the leader changes meanwhile, within what is told at recordedPart. Leases that are
 // renewed cost nothing for it.
-func TestNextReignKnowsWhatIsLeft(t *testing.T) {
+func TestNextLeaderKnowsWhatIsLeft(t *testing.T) {
 	l := newLeasing(t)
 	l.ok(&LeaseGrant{ID: 1, TTL: 60}, &LeaseGrant{ID: 2, TTL: 60})
 	l.promote(0)

@@ -10,7 +10,7 @@ import (
 
 // A put finds the version that it replaces, wherever that is when the heads have forgotten it: in the write buffers, or
 // in the files.
-func TestForgottenHeads(t *testing.T) {
+func TestEvictedKeyMetadata(t *testing.T) {
 	for _, synced := range []bool{false, true} {
 		r := openWith(t, Options{FS: vfs.NewMem(), Dir: "kv", MemTableBytes: 256 << 20})
 		r.ok(put("k", "1"))
@@ -38,7 +38,7 @@ func TestForgottenHeads(t *testing.T) {
 }
 
 // A large deletion drops the heads of its keys. Their next puts begin new lives.
-func TestHeadsAfterLargeDeletion(t *testing.T) {
+func TestKeyCacheAfterLargeDeletion(t *testing.T) {
 	r := openWith(t, Options{FS: vfs.NewMem(), Dir: "kv", MemTableBytes: 64 << 20})
 	var puts []Command
 	for i := range manyKeys + 1 {

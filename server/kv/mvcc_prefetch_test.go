@@ -70,7 +70,7 @@ func TestReadAheadChangesNothing(t *testing.T) {
 }
 
 // While a put waits for the first block of the keys, later ones of its batch read theirs.
-func TestColdHeadsAreReadSimultaneously(t *testing.T) {
+func TestColdKeysArePrefetchedConcurrently(t *testing.T) {
 	const keyBlockBytes = 20 << 10 // of the table, at least; filter and index lie behind
 	var armed, overlapped atomic.Bool
 	later := make(chan struct{})

@@ -46,7 +46,7 @@ type keyMetaReader struct {
 }
 
 func (w *applyBatch) newKeyMetaReader() (*keyMetaReader, error) {
-	it, err := w.engine.Lagging().NewIter(&pebble.IterOptions{
+	it, err := w.engine.RawDB().NewIter(&pebble.IterOptions{
 		LowerBound: []byte{tableData}, UpperBound: []byte{tableData + 1}, UseL6Filters: true,
 		// If the files have that change too, the write buffers need no search.
 		OnlyReadGuaranteedDurable: w.s.keyCache.forgotten <= w.flushed.Load(),

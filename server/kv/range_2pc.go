@@ -79,8 +79,8 @@ func Within(c Command, s Span) bool {
 	return true
 }
 
-func anyMeet(these, those []Span) bool {
-	return slices.ContainsFunc(these, func(s Span) bool { return slices.ContainsFunc(those, s.Meets) })
+func anyOverlap(these, those []Span) bool {
+	return slices.ContainsFunc(these, func(s Span) bool { return slices.ContainsFunc(those, s.Overlaps) })
 }
 
 // admits returns ErrMoved if a command has keys of another range, and ErrLocked if it must wait for a transaction.
@@ -100,7 +100,8 @@ func (p *RangeDescriptor) admitsAll(f *footprint) error {
 		}
 	}
 	for _, t := range p.Prepared {
-		if anyMeet(f.writes, t.locks.writes) || anyMeet(f.writes, t.locks.reads) || anyMeet(f.reads, t.locks.writes) {
+		held := &t.locks
+		if anyOverlap(f.writes, held.writes) || anyOverlap(f.writes, held.reads) || anyOverlap(f.reads, held.writes) {
 			return ErrLocked
 		}
 	}

@@ -326,7 +326,7 @@ func TestWithinAgreesWithSpans(t *testing.T) {
 }
 
 // A Byzantine member must not divide a store: the others would not serve its ranges.
-func TestLiarsDoNotDivide(t *testing.T) {
+func TestByzantineStoreIsNotSharded(t *testing.T) {
 	r := openWith(t, Options{FS: vfs.NewMem(), Byzantine: true})
 	defer r.Close()
 	c := &Split{Epoch: 1}

@@ -60,7 +60,7 @@ func (m *meta) serves(q *Query) error {
 		return ErrMoved
 	}
 	for _, t := range m.desc.Prepared {
-		if t.Above < q.At && slices.ContainsFunc(t.locks.writes, q.Span.Meets) {
+		if t.Above < q.At && slices.ContainsFunc(t.locks.writes, q.Span.Overlaps) {
 			return ErrLocked
 		}
 	}

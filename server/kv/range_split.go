@@ -28,7 +28,7 @@ func (m *meta) checkSplit(c *Split) error {
 	}
 	for _, child := range c.Children {
 		g := process.Group{Voters: child.Voters}
-		if !g.Valid() || !all.Covers(child.Span) || child.Span.Meets(c.Keep) {
+		if !g.Valid() || !all.Covers(child.Span) || child.Span.Overlaps(c.Keep) {
 			return ErrCommand
 		}
 	}
@@ -177,7 +177,7 @@ func (s *Store) fork(from *engine.State, dir string, m meta, more func(*pebble.B
 		}))
 	}
 	if err = errors.Join(err, more(b), b.Set(keyMeta, m.append(nil), nil), e.Commit(b), e.DB().Flush()); err != nil {
-		e.Doom()
+		e.MarkForRemoval()
 		e.Release()
 		return nil, fmt.Errorf("divide the store: %w", err)
 	}

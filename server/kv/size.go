@@ -28,7 +28,7 @@ func (s *Store) Size() (total, inUse int64) {
 	}
 	defer p.engine.Release()
 	inUse = s.InUse()
-	return max(int64(p.engine.Lagging().Metrics().DiskSpaceUsage()), inUse), inUse
+	return max(int64(p.engine.RawDB().Metrics().DiskSpaceUsage()), inUse), inUse
 }
 
 // OpenReads returns how many reads are in progress that the engine holds a state for.
@@ -38,5 +38,5 @@ func (s *Store) OpenReads() int {
 		return 0
 	}
 	defer p.engine.Release()
-	return p.engine.Lagging().Metrics().Snapshots.Count
+	return p.engine.RawDB().Metrics().Snapshots.Count
 }

@@ -181,7 +181,7 @@ func (s *Store) Stage(r io.Reader) (process.State, error) {
 		err = s.dir.Sync()
 	}
 	if err != nil {
-		e.Doom()
+		e.MarkForRemoval()
 		e.Release()
 		return process.State{}, fmt.Errorf("stage a snapshot: %w", err)
 	}
@@ -197,7 +197,7 @@ func (*Store) StagesConcurrently() {}
 // unstage drops the staged snapshot, if there is one.
 func (s *Store) unstage() {
 	if s.staged != nil {
-		s.staged.e.Doom()
+		s.staged.e.MarkForRemoval()
 		s.staged.e.Release()
 		s.staged = nil
 	}

@@ -62,7 +62,7 @@ func rich(t *testing.T, seed uint64) (*rig, *model, *rand.Rand) {
 	return r, m, rnd
 }
 
-func TestImages(t *testing.T) {
+func TestSnapshots(t *testing.T) {
 	for seed := range uint64(8) {
 		from, m, rnd := rich(t, seed)
 		if seed%2 == 0 {
@@ -112,7 +112,7 @@ func TestImages(t *testing.T) {
 }
 
 // A snapshot is of one moment, whatever is applied while it is written.
-func TestImageIsOfOneMoment(t *testing.T) {
+func TestSnapshotIsConsistent(t *testing.T) {
 	r, to := newRig(t), newRig(t)
 	r.ok(put("a", "1"))
 	want := r.canonical()
@@ -204,7 +204,7 @@ func TestLoadCrashes(t *testing.T) {
 
 type records = [][2][]byte
 
-func TestHostileImages(t *testing.T) {
+func TestHostileSnapshots(t *testing.T) {
 	from, _, _ := rich(t, 1)
 	img := from.image()
 	to := newRig(t)

@@ -70,8 +70,8 @@ func (s Span) Clip(t Span) Span {
 	return s
 }
 
-// Meets reports whether a key is in both s and t.
-func (s Span) Meets(t Span) bool { return !s.Clip(t).Empty() }
+// Overlaps reports whether a key is in both s and t.
+func (s Span) Overlaps(t Span) bool { return !s.Clip(t).Empty() }
 
 // String returns the span in readable form: ["a", "m").
 func (s Span) String() string {

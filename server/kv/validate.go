@@ -138,10 +138,10 @@ func (t *Txn) collect(w *writeSet) error {
 	if err := collectOps(t.Else, &els); err != nil {
 		return err
 	}
-	if err := w.meets(&then); err != nil {
+	if err := w.conflicts(&then); err != nil {
 		return err
 	}
-	if err := w.meets(&els); err != nil {
+	if err := w.conflicts(&els); err != nil {
 		return err
 	}
 	w.add(&then)
@@ -164,7 +164,7 @@ func collectOps(ops []Op, w *writeSet) error {
 			return ErrDuplicateKey
 		}
 	}
-	if err := w.crosses(w.deletes); err != nil {
+	if err := w.deletedBy(w.deletes); err != nil {
 		return err
 	}
 	for _, o := range ops {
@@ -185,21 +185,21 @@ func (w *writeSet) add(v *writeSet) {
 	w.sort()
 }
 
-// meets returns ErrDuplicateKey if a put of one is a put or delete of the other.
-func (w *writeSet) meets(v *writeSet) error {
+// conflicts returns ErrDuplicateKey if a put of one is a put or delete of the other.
+func (w *writeSet) conflicts(v *writeSet) error {
 	for _, k := range v.puts {
 		if _, found := slices.BinarySearchFunc(w.puts, k, bytes.Compare); found {
 			return ErrDuplicateKey
 		}
 	}
-	if err := w.crosses(v.deletes); err != nil {
+	if err := w.deletedBy(v.deletes); err != nil {
 		return err
 	}
-	return v.crosses(w.deletes)
+	return v.deletedBy(w.deletes)
 }
 
-// crosses returns ErrDuplicateKey if a put of w is within one of the deletes.
-func (w *writeSet) crosses(deletes []Span) error {
+// deletedBy returns ErrDuplicateKey if a put of w is within one of the deletes.
+func (w *writeSet) deletedBy(deletes []Span) error {
 	for _, d := range deletes {
 		i, _ := slices.BinarySearchFunc(w.puts, d.First, bytes.Compare)
 		if i < len(w.puts) && d.has(w.puts[i]) {

@@ -23,7 +23,7 @@ func (s *Store) Verify(ctx context.Context, bytesPerSecond int64) error {
 		return err
 	}
 	defer p.engine.Release()
-	err = p.engine.Reread(ctx, s.disk, s.dir.Check(), func(ctx context.Context, r pebble.Reader) error {
+	err = p.engine.VerifyFiles(ctx, s.disk, s.dir.Check(), func(ctx context.Context, r pebble.Reader) error {
 		return verify(ctx, r, &engine.Pace{PerSecond: bytesPerSecond}, s.opts.Digest)
 	})
 	damaged := errors.Is(err, ErrDamaged)

@@ -16,7 +16,7 @@ type ledBy struct {
 func (p ledBy) Status() process.Status { return process.Status{Leader: p.leader} }
 
 // Only a follower applies late, and only if all entries are patient.
-func TestWhatMayWait(t *testing.T) {
+func TestCanDeferApply(t *testing.T) {
 	patient, urgent := process.Entry{Req: process.Request{Cmd: []byte("p")}}, process.Entry{}
 	for _, c := range []struct {
 		leader  process.ID
@@ -36,7 +36,7 @@ func TestWhatMayWait(t *testing.T) {
 }
 
 // Heartbeats of dynamic groups fall on common moments. Other timers keep their length.
-func TestHeartbeatsOfGuestsAreAligned(t *testing.T) {
+func TestHeartbeatsOfDynamicGroupsAreAligned(t *testing.T) {
 	const beat, now = 100, 1030
 	n := &Node{o: Options{Config: process.Config{Heartbeat: beat}}}
 	for _, c := range []struct {

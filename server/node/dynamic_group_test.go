@@ -11,7 +11,7 @@ import (
 )
 
 // Followers apply patient requests unasked, and a read at a follower sees them.
-func TestPatientRequestsAreApplied(t *testing.T) {
+func TestDeferredRequestsAreApplied(t *testing.T) {
 	const config = 2
 	c := newCluster(t, 3, func(o *node.Options) { o.FirstDynamicGroup = config })
 	apps := map[process.ID]*appender{}
@@ -75,7 +75,7 @@ func (w *watched) Step(in process.Input, out *process.Output) {
 	}
 }
 
-func TestStandingIsAheadOfMessages(t *testing.T) {
+func TestRaftStatusIsAheadOfMessages(t *testing.T) {
 	const config = 2
 	c := newCluster(t, 3, func(o *node.Options) { o.FirstDynamicGroup = config })
 	var checked atomic.Int64

@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// TestLane: small commands pass large ones, of which no more than a lane is submitted; each that
+// TestLargeProposalQueue: small commands pass large ones, of which no more than a lane is submitted; each that
 // is done makes room for the next, in order.
-func TestLane(t *testing.T) {
+func TestLargeProposalQueue(t *testing.T) {
 	var l largeProposalQueue
 	var calls []*call
 	for range 10 {
@@ -34,8 +34,8 @@ func TestLane(t *testing.T) {
 	}
 }
 
-// TestLaneTakesWhatIsLargerThanItself: such a command waits until it is alone, and no longer.
-func TestLaneTakesWhatIsLargerThanItself(t *testing.T) {
+// TestLargeProposalQueueAdmitsAnOversizedCall: such a command waits until it is alone, and no longer.
+func TestLargeProposalQueueAdmitsAnOversizedCall(t *testing.T) {
 	var l largeProposalQueue
 	huge := &call{cmd: make([]byte, 2*largeInFlightBytes)}
 	if got := l.take([]*call{huge, huge}); len(got) != 1 {

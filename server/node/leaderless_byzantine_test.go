@@ -10,9 +10,9 @@ import (
 	"althing/protocol/ocr"
 )
 
-// TestStoreTakesNoRequestOfALiar: a request that another member passes on would count as this member's own word. For an
-// oracle operator, that is its observation.
-func TestStoreTakesNoRequestOfALiar(t *testing.T) {
+// TestLeaderlessRefusesByzantineForwards: a request that another member passes on would count as this member's own
+// word. For an oracle operator, that is its observation.
+func TestLeaderlessRefusesByzantineForwards(t *testing.T) {
 	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 	ring, err := signing.NewKeyring(key, map[process.ID]signing.Public{1: signing.Of(key)}, 1, ocr.Name, 1)
 	if err != nil {

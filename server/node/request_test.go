@@ -146,11 +146,11 @@ func (f *fickle) Status() process.Status {
 
 func (f *fickle) Progress(b []process.Progress) []process.Progress { return b }
 
-// TestFickleGroup: whatever a group makes of requests, a member's answers are true. A
+// TestUnreliableGroup: whatever a group makes of requests, a member's answers are true. A
 // command that was answered has one effect, one that is said not to be done has none,
 // then or later. A change of the members is never asked for again once it may be in a
 // log, and no life of a member takes an answer that is for another.
-func TestFickleGroup(t *testing.T) {
+func TestUnreliableGroup(t *testing.T) {
 	f := &fate{rng: rand.New(rand.NewPCG(1, 1)), reads: map[uint64]int{}, members: map[string]int{}}
 	c := newCluster(t, 1, func(o *node.Options) {
 		o.Protocol, o.CompactEvery = f.protocol(), 5

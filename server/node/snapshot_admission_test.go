@@ -25,7 +25,7 @@ func (s *slowStager) Stage(r io.Reader) (process.State, error) {
 }
 
 // A Byzantine member may send a state as slowly as it likes. It must not hold up the applier, nor the states of others.
-func TestStateOfALiar(t *testing.T) {
+func TestSnapshotOfAByzantineMember(t *testing.T) {
 	m := new(slowStager)
 	g := &Group{n: &Node{origin: time.Now()}, machine: m, signer: new(signer)}
 	g.app.ended = make(chan struct{})

@@ -30,8 +30,9 @@ func (i *photo) Close() error {
 	return nil
 }
 
-// TestKeptStates: the last states are there for others, the rest are closed, and in the end each was closed once.
-func TestKeptStates(t *testing.T) {
+// TestRetainedSnapshots: the last states are there for others, the rest are closed, and in the end each was closed
+// once.
+func TestRetainedSnapshots(t *testing.T) {
 	m := &photographed{closed: make(map[uint64]int)}
 	g := &Group{machine: m, inboxClosed: true}
 	const n = 3 * process.CertifiedStates

@@ -29,7 +29,7 @@ type Report struct {
 // A Survey is the input of Balance besides the directory.
 type Survey struct {
 	Members []process.ID // that vote in the meta group, ascending
-	Well    []process.ID // those of them that are heard from, and may lead
+	Healthy []process.ID // those of them that are heard from, and may lead
 	Full    []process.ID // those of them whose disks are nearly full
 	Reports map[uint32]Report
 }
@@ -38,7 +38,7 @@ type Survey struct {
 func (s *Survey) Settled(d *Directory) bool {
 	for i := range d.Groups {
 		r, report := &d.Groups[i], s.Reports[d.Groups[i].Group]
-		heir := report.Leader != r.Leader && slices.Contains(s.Well, r.Leader)
+		heir := report.Leader != r.Leader && slices.Contains(s.Healthy, r.Leader)
 		searches := i > 0 && report.Bytes > 0 && d.halves(r, report.Bytes) && report.Middle == nil &&
 			!report.Indivisible
 		if r.Moving || r.SplitTo != 0 || report.Leader == 0 || report.Epoch != r.Epoch || report.Bytes < 0 || heir ||
@@ -142,7 +142,7 @@ func (b *balancer) load(node process.ID) (n int) {
 // byLoad returns the eligible members that are healthy and not in but, those with the fewest replicas first.
 func (b *balancer) byLoad(but []process.ID) []process.ID {
 	nodes := slices.DeleteFunc(slices.Clone(b.eligible), func(id process.ID) bool {
-		return !slices.Contains(b.Well, id) || slices.Contains(but, id)
+		return !slices.Contains(b.Healthy, id) || slices.Contains(but, id)
 	})
 	slices.SortStableFunc(nodes, func(x, y process.ID) int { return cmp.Compare(b.load(x), b.load(y)) })
 	return nodes
@@ -189,7 +189,7 @@ func (b *balancer) evacuateFullDisks() {
 
 // rank orders the members that have a replica: the last ones lose it first.
 func (b *balancer) rank(node process.ID) int {
-	if !slices.Contains(b.Well, node) {
+	if !slices.Contains(b.Healthy, node) {
 		return MaxRanges + 2
 	}
 	return b.load(node)
@@ -243,7 +243,7 @@ func (b *balancer) spreadReplicas() {
 		r := &b.Groups[i]
 		on := r.Nodes()
 		at := slices.Index(on, from)
-		unhealthy := slices.ContainsFunc(on, func(id process.ID) bool { return !slices.Contains(b.Well, id) })
+		unhealthy := slices.ContainsFunc(on, func(id process.ID) bool { return !slices.Contains(b.Healthy, id) })
 		if at < 0 || slices.Contains(on, to) || r.Placed || unhealthy || !b.idle(r) {
 			continue
 		}
@@ -257,7 +257,7 @@ func (b *balancer) spreadReplicas() {
 // the sequencer's only writer, so one member leads both.
 func (b *balancer) spreadLeaders() {
 	if s, node := &b.Groups[0], b.Groups[1].Leader; b.count() == 1 && !s.Placed && s.On(node) != 0 {
-		if b.idle(s) && slices.Contains(b.Well, node) {
+		if b.idle(s) && slices.Contains(b.Healthy, node) {
 			s.Leader = node
 		}
 		return
@@ -269,7 +269,7 @@ func (b *balancer) spreadLeaders() {
 	for i := range b.Groups {
 		r := &b.Groups[i]
 		for _, node := range r.Nodes() {
-			if b.idle(r) && !r.Placed && slices.Contains(b.Well, node) && leads[node]+2 <= leads[r.Leader] {
+			if b.idle(r) && !r.Placed && slices.Contains(b.Healthy, node) && leads[node]+2 <= leads[r.Leader] {
 				leads[r.Leader]--
 				leads[node]++
 				r.Leader = node

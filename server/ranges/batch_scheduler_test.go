@@ -9,7 +9,7 @@ import (
 	"althing/server/kv"
 )
 
-func TestWhenAWaveBegins(t *testing.T) {
+func TestBatchScheduler(t *testing.T) {
 	for _, c := range []struct {
 		name              string
 		underWay, waiting int

@@ -143,18 +143,18 @@ func (d *Directory) index(key []byte) int {
 // Find returns the range of a key.
 func (d *Directory) Find(key []byte) *Range { return &d.WithKeys()[d.index(key)] }
 
-// Meeting returns the ranges that have keys of a span, in order.
-func (d *Directory) Meeting(s kv.Span) []Range {
+// Overlapping returns the ranges that have keys of a span, in order.
+func (d *Directory) Overlapping(s kv.Span) []Range {
 	rs := d.WithKeys()[d.index(s.First):]
 	n := 0
-	for n < len(rs) && rs[n].Span.Meets(s) {
+	for n < len(rs) && rs[n].Span.Overlaps(s) {
 		n++
 	}
 	return rs[:n]
 }
 
 // Hull returns the keys of all ranges that have keys of a span that is not empty.
-func (d *Directory) Hull(s kv.Span) kv.Span { return hull(d.Meeting(s)) }
+func (d *Directory) Hull(s kv.Span) kv.Span { return hull(d.Overlapping(s)) }
 
 func hull(rs []Range) kv.Span {
 	s := rs[len(rs)-1].Span

@@ -87,7 +87,7 @@ func (n *Node) receiveReports(from process.ID, p *Packet) {
 // Survey returns the recent reports and the health of all members.
 func (n *Node) Survey() *Survey {
 	s := &Survey{Members: n.meta.Members, Full: n.placement.full, Reports: make(map[uint32]Report)}
-	s.Well = slices.DeleteFunc(slices.Clone(s.Members), func(id process.ID) bool { return !n.isHealthy(id) })
+	s.Healthy = slices.DeleteFunc(slices.Clone(s.Members), func(id process.ID) bool { return !n.isHealthy(id) })
 	for group, r := range n.placement.reports {
 		if r.until > n.now {
 			s.Reports[group] = r.Report

@@ -35,7 +35,7 @@ func founded(t *testing.T, ranges, nodes int) *Directory {
 func settle(t *testing.T, d *Directory, nodes int, tell func(*Range, *Report)) *Directory {
 	t.Helper()
 	for range 2000 {
-		s := &Survey{Members: members(nodes), Well: members(nodes), Reports: make(map[uint32]Report)}
+		s := &Survey{Members: members(nodes), Healthy: members(nodes), Reports: make(map[uint32]Report)}
 		for i := range d.Groups {
 			r := &d.Groups[i]
 			report := Report{Group: r.Group, Leader: r.Leader, Epoch: r.Epoch, Settled: true}
@@ -196,7 +196,7 @@ func TestNotSettledBeforeTheMiddleIsFound(t *testing.T) {
 	d, all := founded(t, 1, 3).Clone(), []process.ID{1, 2, 3}
 	d.Ranges = 3
 	for _, indivisible := range []bool{false, true} {
-		s := &Survey{Members: all, Well: all, Reports: make(map[uint32]Report)}
+		s := &Survey{Members: all, Healthy: all, Reports: make(map[uint32]Report)}
 		for _, r := range d.Groups {
 			s.Reports[r.Group] = Report{Group: r.Group, Leader: r.Leader, Epoch: r.Epoch, Settled: true, Bytes: 1000,
 				Indivisible: indivisible}

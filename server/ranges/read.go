@@ -45,7 +45,7 @@ func inOrder(pieces []partialAnswer) []partialAnswer {
 
 // all asks every range that has keys of q's span, and calls got with each answer.
 func (g *scatterGather) all(q kv.Query, got func(partialAnswer)) {
-	for _, r := range g.n.meta.Directory.Meeting(q.Span) {
+	for _, r := range g.n.meta.Directory.Overlapping(q.Span) {
 		part := q
 		part.Span = q.Span.Clip(r.Span)
 		g.first(part, func(p partialAnswer, rest kv.Span) {

@@ -154,7 +154,7 @@ func Arrange(d *Directory, self process.ID, held map[uint32]Held, made func(grou
 		// A replica that has not applied the split yet still has these keys, and soon makes the store.
 		soon := false
 		for group, other := range held {
-			soon = soon || group != r.Group && other.Part != nil && other.Part.Span.Meets(r.Span) &&
+			soon = soon || group != r.Group && other.Part != nil && other.Part.Span.Overlaps(r.Span) &&
 				replicaOn(other.Part.Wanted, self) == id
 		}
 		if !soon || made(r.Group, id) {

@@ -92,7 +92,7 @@ func (w *write) ranges(d *Directory) (rs []Range) {
 		spans = kv.Spans(w.op)
 	}
 	for _, s := range spans {
-		rs = append(rs, d.Meeting(s)...)
+		rs = append(rs, d.Overlapping(s)...)
 	}
 	slices.SortFunc(rs, func(a, b Range) int { return cmp.Compare(string(a.Span.First), string(b.Span.First)) })
 	return slices.CompactFunc(rs, func(a, b Range) bool { return a.Group == b.Group })

@@ -80,7 +80,7 @@ func TestEveryCutLinkIsTolerated(t *testing.T) {
 }
 
 // A leader that cannot follow the directory would hold up the splits and moves of its range.
-func TestStrandedLeaderHandsOver(t *testing.T) {
+func TestPartitionedLeaderTransfersLeadership(t *testing.T) {
 	w := founded(t, Shape{Seed: 1, Nodes: 5, Ranges: 4})
 	home := w.members[w.members[0].Home().Leader-1]
 	keys := home.directory.WithKeys()

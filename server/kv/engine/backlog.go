@@ -118,8 +118,8 @@ func (s *State) DB() *pebble.DB {
 	return s.db
 }
 
-// Lagging returns the engine as it is: it may lack the batches that were deferred since the last call of DB.
-func (s *State) Lagging() *pebble.DB { return s.db }
+// RawDB returns the engine as it is: it may lack the batches that were deferred since the last call of DB.
+func (s *State) RawDB() *pebble.DB { return s.db }
 
 // Defer is Commit for a batch that only sets and deletes single keys, none of them empty. The engine gets it later, in
 // one write with those before and after it. One goroutine calls it.

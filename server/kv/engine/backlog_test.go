@@ -47,7 +47,7 @@ func TestBacklogKeepsOrder(t *testing.T) {
 	model := make(map[string]string)
 	after := map[string]map[string]string{"": {}} // the content after each batch, by its name
 	for i := range 3000 {
-		b, name := s.Lagging().NewBatch(), fmt.Sprint(i)
+		b, name := s.RawDB().NewBatch(), fmt.Sprint(i)
 		for j := range rnd.IntN(8) {
 			key := fmt.Sprintf("%c%d", 'a'+rnd.IntN(3), rnd.IntN(10))
 			if rnd.IntN(3) == 0 {
@@ -67,7 +67,7 @@ func TestBacklogKeepsOrder(t *testing.T) {
 		}
 		must(write(b))
 		must(b.Close())
-		if got := contentOf(t, s.Lagging()); !maps.Equal(got, after[got["last"]]) {
+		if got := contentOf(t, s.RawDB()); !maps.Equal(got, after[got["last"]]) {
 			t.Fatalf("after batch %d the engine has %v, which is not the content after batch %q", i, got, got["last"])
 		}
 		if rnd.IntN(50) == 0 && !maps.Equal(contentOf(t, s.DB()), model) {
@@ -77,7 +77,7 @@ func TestBacklogKeepsOrder(t *testing.T) {
 }
 
 func deferKey(s *State, key string) {
-	b := s.Lagging().NewBatch()
+	b := s.RawDB().NewBatch()
 	defer b.Close()
 	must(b.Set([]byte(key), make([]byte, 100), nil))
 	must(s.Defer(b))
@@ -96,7 +96,7 @@ func TestBacklogEnds(t *testing.T) {
 			t.Fatalf("the backlog has %d bytes", size)
 		}
 	}
-	for len(contentOf(t, s.Lagging())) < keys {
+	for len(contentOf(t, s.RawDB())) < keys {
 		runtime.Gosched()
 	}
 }
@@ -108,7 +108,7 @@ func TestNoBacklogOnAFullDisk(t *testing.T) {
 	deferKey(s, "before")
 	files.waiting.Add(1)
 	deferKey(s, "after")
-	if got := contentOf(t, s.Lagging()); len(got) != 2 {
+	if got := contentOf(t, s.RawDB()); len(got) != 2 {
 		t.Fatalf("the engine has %d of 2 keys", len(got))
 	}
 }

@@ -187,8 +187,8 @@ func (s *State) Release() {
 // End stops Reclaim and Flush, which would hold s open.
 func (s *State) End() { s.cancel() }
 
-// Doom makes the last Release remove the state from the disk.
-func (s *State) Doom() {
+// MarkForRemoval makes the last Release remove the state from the disk.
+func (s *State) MarkForRemoval() {
 	s.End()
 	s.doomed.Store(true)
 }

@@ -16,20 +16,20 @@ import (
 // A Fault records the first fatal error of a store's engine.
 type Fault struct {
 	once sync.Once
-	seen chan struct{}
+	done chan struct{}
 	err  error // set before seen is closed
 }
 
 // NewFault returns one that has not happened.
-func NewFault() *Fault { return &Fault{seen: make(chan struct{})} }
+func NewFault() *Fault { return &Fault{done: make(chan struct{})} }
 
-// Seen is closed when the engine cannot go on: Err then says why.
-func (f *Fault) Seen() <-chan struct{} { return f.seen }
+// Done is closed when the engine cannot go on: Err then says why.
+func (f *Fault) Done() <-chan struct{} { return f.done }
 
 // Err returns why the engine cannot go on, nil if it can.
 func (f *Fault) Err() error {
 	select {
-	case <-f.seen:
+	case <-f.done:
 		return f.err
 	default:
 		return nil
@@ -39,7 +39,7 @@ func (f *Fault) Err() error {
 func (f *Fault) set(err error) {
 	f.once.Do(func() {
 		f.err = err
-		close(f.seen)
+		close(f.done)
 	})
 }
 
@@ -50,7 +50,7 @@ func (f *Fault) race(do func() error) error {
 	select {
 	case err := <-done:
 		return err
-	case <-f.seen:
+	case <-f.done:
 		return f.err
 	}
 }

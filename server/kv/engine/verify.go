@@ -10,23 +10,25 @@ import (
 )
 
 const (
-	// rereadCache is the memory for what Reread reads: it must come from the files, and not from memory.
-	rereadCache = 4 << 20
-	// rereadFiles is how many files Reread keeps open. It reads in key order, so it needs few.
-	rereadFiles = 16
-	// rereadPiece is how much is read between two pauses.
-	rereadPiece = 256 << 10
-	// checkName is the directory of what Reread reads. A place removes it when it is opened.
+	// verifyCacheBytes is the memory for what VerifyFiles reads: it must come from the files, and not from memory.
+	verifyCacheBytes = 4 << 20
+	// verifyOpenFiles is how many files VerifyFiles keeps open. It reads in key order, so it needs few.
+	verifyOpenFiles = 16
+	// verifyChunkBytes is how much is read between two pauses.
+	verifyChunkBytes = 256 << 10
+	// checkName is the directory of what VerifyFiles reads. A place removes it when it is opened.
 	checkName = statesName + "check"
 )
 
-// Check returns the directory for Reread.
+// Check returns the directory for VerifyFiles.
 func (p *DataDir) Check() string { return p.fs.PathJoin(p.dir, checkName) }
 
-// Reread flushes the state and calls f with a database of the same files, as a start after a crash would find them. It
-// opens them in dir, as links, so what the state removes meanwhile stays on the disk until f returns. Damage is an
-// error that wraps ErrDamaged, and does not stop the state.
-func (s *State) Reread(ctx context.Context, c Config, dir string, f func(context.Context, pebble.Reader) error) error {
+// VerifyFiles flushes the state and calls f with a database of the same files, as a start after a crash would find
+// them. It opens them in dir, as links, so what the state removes meanwhile stays on the disk until f returns. Damage
+// is an error that wraps ErrDamaged, and does not stop the state.
+func (s *State) VerifyFiles(
+	ctx context.Context, c Config, dir string, f func(context.Context, pebble.Reader) error,
+) error {
 	ctx, cancel := s.unlessEnded(ctx)
 	defer cancel()
 	if err := errors.Join(s.Flush(ctx), s.fs.RemoveAll(dir)); err != nil {
@@ -34,7 +36,7 @@ func (s *State) Reread(ctx context.Context, c Config, dir string, f func(context
 	}
 	err := s.DB().Checkpoint(dir)
 	if err == nil {
-		err = reread(ctx, c, dir, f)
+		err = verifyFiles(ctx, c, dir, f)
 	}
 	if isDamage(err) && !errors.Is(err, ErrDamaged) {
 		err = fmt.Errorf("%w: %w", ErrDamaged, err)
@@ -42,10 +44,10 @@ func (s *State) Reread(ctx context.Context, c Config, dir string, f func(context
 	return errors.Join(err, s.fs.RemoveAll(dir))
 }
 
-func reread(ctx context.Context, c Config, dir string, f func(context.Context, pebble.Reader) error) error {
-	cache := pebble.NewCache(rereadCache)
+func verifyFiles(ctx context.Context, c Config, dir string, f func(context.Context, pebble.Reader) error) error {
+	cache := pebble.NewCache(verifyCacheBytes)
 	defer cache.Unref()
-	files := pebble.NewFileCache(1, rereadFiles)
+	files := pebble.NewFileCache(1, verifyOpenFiles)
 	defer files.Unref()
 	db, err := pebble.Open(dir, &pebble.Options{
 		FormatMajorVersion: engineFormat, FileCache: files,
@@ -81,7 +83,7 @@ func (p *Pace) Read(ctx context.Context, bytes int) error {
 		p.began = time.Now()
 	}
 	p.read += int64(bytes)
-	if p.piece += int64(bytes); p.piece < rereadPiece {
+	if p.piece += int64(bytes); p.piece < verifyChunkBytes {
 		return nil
 	}
 	p.piece = 0

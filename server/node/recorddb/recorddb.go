@@ -106,13 +106,13 @@ func Open(o Options) (*DB, error) {
 }
 
 // Failed is closed when the database cannot go on; Err then says why.
-func (d *DB) Failed() <-chan struct{} { return d.fault.Seen() }
+func (d *DB) Failed() <-chan struct{} { return d.fault.Done() }
 
 // Err returns why the database cannot go on, nil if it can.
 func (d *DB) Err() error { return d.fault.Err() }
 
 // Size returns the bytes on disk.
-func (d *DB) Size() uint64 { return d.state.Lagging().Metrics().DiskSpaceUsage() }
+func (d *DB) Size() uint64 { return d.state.RawDB().Metrics().DiskSpaceUsage() }
 
 // Read implements node.Records.
 func (d *DB) Read(key string) ([]byte, error) {
@@ -164,7 +164,7 @@ func (d *DB) Apply(changes []node.Change) error {
 		d.unmeasured.Store(0)
 		d.measure()
 	}
-	b, commit := d.state.Lagging().NewBatch(), d.state.Defer
+	b, commit := d.state.RawDB().NewBatch(), d.state.Defer
 	var err error
 	for i := range changes {
 		c := &changes[i]

@@ -150,7 +150,7 @@ func (o *Options) check() error {
 	return nil
 }
 
-// Stats is a log in numbers.
+// Stats holds the statistics of a Log.
 type Stats struct {
 	Appended uint64 // LSN of the last record appended
 	Durable  uint64 // LSN of the last record known to survive
