@@ -62,7 +62,7 @@ func (s *signer) sign(ctx context.Context, method string, request, reply any, co
 	number := k.number
 	k.Unlock()
 	signature := signing.SignCommands(k.private, s.cluster, number, [][]byte{kv.Encode(c)})[0]
-	ctx = metadata.AppendToOutgoingContext(ctx, keys.HeaderClient, k.public,
-		keys.HeaderNumber, strconv.FormatUint(number, 10), keys.HeaderSignature, string(signature))
+	ctx = metadata.AppendToOutgoingContext(ctx, signing.HeaderClient, k.public,
+		signing.HeaderNumber, strconv.FormatUint(number, 10), signing.HeaderSignature, string(signature))
 	return invoke(ctx, method, request, reply, conn, options...)
 }

@@ -10,7 +10,7 @@ import (
 	"althing/server/bftproxy"
 )
 
-// together is a client that signs once for all its puts that wait, up to keys.MaxTogether, and believes what f+1
+// together is a client that signs once for all its puts that wait, up to signing.MaxTogether, and believes what f+1
 // members answer alike. It is the code of the proxy, within the process of the clients.
 type together struct {
 	*bftproxy.Proxy
@@ -18,7 +18,7 @@ type together struct {
 }
 
 func newTogether(ctx context.Context, endpoints []string) (*together, error) {
-	p, err := bftproxy.New(ctx, bftproxy.Options{Endpoints: endpoints, Together: keys.MaxTogether})
+	p, err := bftproxy.New(ctx, bftproxy.Options{Endpoints: endpoints, Together: signing.MaxTogether})
 	if err != nil {
 		return nil, err
 	}

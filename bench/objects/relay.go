@@ -148,7 +148,7 @@ type Place struct {
 // Relay runs one until in ends.
 func Relay(p *Place, in io.Reader) error {
 	self := process.ID(p.ID)
-	o := node.Options{Self: self, Cluster: 1, Level: 1, Dir: filepath.Join(p.Dir, "relay")}
+	o := node.Options{Self: self, Cluster: 1, WireVersion: 1, Dir: filepath.Join(p.Dir, "relay")}
 	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
 		return err
 	}

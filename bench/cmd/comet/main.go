@@ -121,7 +121,7 @@ func (m *member) node(app *counter) (*node.Node, error) {
 	}
 	validator := privval.NewFilePV(validatorKey(m.name), filepath.Join(m.dir, c.PrivValidatorKey),
 		filepath.Join(m.dir, c.PrivValidatorState))
-	return node.NewNode(c, validator, nodeKey(m.name), bftproxy.NewLocalClientCreator(app),
+	return node.NewNode(c, validator, nodeKey(m.name), proxy.NewLocalClientCreator(app),
 		func() (*types.GenesisDoc, error) { return genesis, nil }, config.DefaultDBProvider,
 		node.DefaultMetricsProvider(c.Instrumentation),
 		log.NewFilter(log.NewTMLogger(log.NewSyncWriter(os.Stderr)), log.AllowError()))

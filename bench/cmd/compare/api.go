@@ -74,7 +74,7 @@ func (r *run) liars(ctx context.Context, dir string) ([]result.Row, error) {
 		}
 		each, proxy := s, s
 		each.Name, each.Each = eachSigned(name), true
-		bftproxy.Name, bftproxy.Proxy = proxied(name), []string{"proxy"}
+		proxy.Name, proxy.Proxy = proxied(name), []string{"proxy"}
 		servers = append(servers, proxy, each)
 	}
 	servers = append(servers, api.Server{Name: comet}, api.Server{Name: cometTuned, Args: []string{"--tuned"}})

@@ -1,4 +1,5 @@
-// Command oracle measures oracle networks whose operators are processes on this machine; docs/operating/oracle.md has the method.
+// Command oracle measures oracle networks whose operators are processes on this machine. The method is in
+// docs/operating/oracle.md.
 package main
 
 import (
