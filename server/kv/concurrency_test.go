@@ -24,7 +24,7 @@ func TestWatchersAreToldLast(t *testing.T) {
 		defer close(applied)
 		r.Apply(r.entries(put("a", "1")), func(int, any) {})
 	}()
-	stuck.AtLock("(*beacon).set")
+	stuck.AtLock("(*revisionNotifier).set")
 	if now := r.rev(); now != before+1 {
 		t.Errorf("watchers are about to be told of revision %d, and readers see %d", before+1, now)
 	}

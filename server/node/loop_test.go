@@ -42,7 +42,7 @@ func TestAMessageIsNotOfThePast(t *testing.T) {
 		defer close(done)
 		g.processInbox()
 	}()
-	stuck.AtLock("(*Group).turn")
+	stuck.AtLock("(*Group).processInbox")
 	arrived := n.clock()
 	g.in.msgs = append(g.in.msgs, received{from: 2, msg: note(1)})
 	g.mu.Unlock()
