@@ -44,7 +44,7 @@ type digest struct {
 
 // digests returns the digests of the members as of a revision, this member's first. It omits members that are
 // unreachable, have compacted the revision, or run an earlier release.
-func (c *corruptionChecker) digests(ctx context.Context, revision int64, meet time.Duration) ([]digest, error) {
+func (c *corruptionChecker) digests(ctx context.Context, revision int64, connectWait time.Duration) ([]digest, error) {
 	own, err := c.keys.Hash(revision)
 	if err != nil {
 		return nil, err
@@ -54,7 +54,7 @@ func (c *corruptionChecker) digests(ctx context.Context, revision int64, meet ti
 	var asked sync.WaitGroup
 	for i := range members {
 		if to := process.ID(members[i].Replica); to != c.Self {
-			asked.Go(func() { said[i] = c.digestOf(ctx, to, revision, meet) })
+			asked.Go(func() { said[i] = c.digestOf(ctx, to, revision, connectWait) })
 		}
 	}
 	asked.Wait()
@@ -71,7 +71,9 @@ func (c *corruptionChecker) digests(ctx context.Context, revision int64, meet ti
 }
 
 // digestOf asks another member for its hash, and retries while that member lags or is not connected yet.
-func (c *corruptionChecker) digestOf(ctx context.Context, to process.ID, revision int64, meet time.Duration) *uint32 {
+func (c *corruptionChecker) digestOf(
+	ctx context.Context, to process.ID, revision int64, connectWait time.Duration,
+) *uint32 {
 	var h pb.HashKVResponse
 	begun, conn := time.Now(), &peerConn{c.Group, to}
 	for {
@@ -79,7 +81,7 @@ func (c *corruptionChecker) digestOf(ctx context.Context, to process.ID, revisio
 		switch {
 		case err == nil:
 			return &h.Hash
-		case errors.Is(err, rpctypes.ErrGRPCNoLeader) && time.Since(begun) < meet:
+		case errors.Is(err, rpctypes.ErrGRPCNoLeader) && time.Since(begun) < connectWait:
 		case isFutureRevision(err) && time.Since(begun) < lagTimeout:
 		default:
 			return nil

@@ -1,13 +1,13 @@
-// Package concurrency serves etcd's services Lock and Election. Both are a queue of keys: a client that wants the
-// lock NAME, or to lead the election NAME, puts the key NAME/LEASE, with its lease in hexadecimal. Whose
-// key is the oldest has its turn; each of the others waits until the key before its own is deleted.
+// Package concurrency implements etcd's services Lock and Election. Both are a queue of keys: a client that wants the
+// lock NAME, or campaigns in the election NAME, puts the key NAME/LEASE, with its lease in hexadecimal. The oldest key
+// holds the lock or leads. Each other client waits until its predecessor's key is deleted.
 //
 // A client leaves the queue when its key is deleted: by Unlock or Resign, by the end of its lease, or by the
 // service when the client no longer waits for the answer.
 //
-// Keys, results and errors are those of etcd, with its code Unknown for all errors. In two cases etcd
-// answers later or something else: a client whose lease ends while it waits is told so immediately, and not when
-// its turn would have come; and Campaign then fails, where etcd says that the client leads.
+// Keys, results and errors are those of etcd, including the code Unknown for all errors. There are two differences. A
+// client whose lease expires while it waits is told so at once, not when its turn would have come. And Campaign then
+// fails, whereas etcd says that the client leads.
 package concurrency
 
 import (
@@ -25,7 +25,7 @@ import (
 	"althing/server/etcd/concurrency/queuepb"
 )
 
-// leaseSeconds is the time to live of a lease that a client did not bring.
+// leaseSeconds is the TTL of the lease that is granted to a client without one.
 const leaseSeconds = 60
 
 // The texts are etcd's.
@@ -141,10 +141,10 @@ func (h *Handlers) await(ctx context.Context, p *place, lost error) error {
 	return err
 }
 
-// giveUp takes a client out of the queue whose request has failed: others wait for its key. If that fails
-// too, the lease will end their wait.
+// giveUp removes the key of a client whose request has failed, because others wait for it. If that fails too, the
+// expiry of the lease ends their wait.
 func (h *Handlers) giveUp(ctx context.Context, p *place) {
-	_, _ = h.leave(context.WithoutCancel(ctx), p.key, p.created) // the handler bounds the time
+	_, _ = h.leave(context.WithoutCancel(ctx), p.key, p.created) // The handler has its own timeout.
 }
 
 // before returns the key right before a client's own, and notes whether there is none.

@@ -1,9 +1,9 @@
-// Package token makes and reads the tokens that clients show instead of a password. They are JSON web
-// tokens, so that any member can read what another gave out, and none has to remember them.
+// Package token issues and verifies the tokens with which clients authenticate. They are JSON Web Tokens (JWT), so any
+// member can verify what another has issued, without shared state.
 //
-// Simple tokens, the default, are signed with a secret of the cluster. They live on while they are used: each
-// member remembers those that it has seen of late. Others are signed with keys that the operator gives to the
-// members, or to somebody else who issues tokens; those end when they say.
+// Simple tokens, the default, are signed with a secret of the cluster. Each use extends their life, for which a member
+// caches the tokens that it has seen recently. Other tokens are signed with keys that the operator gives to the members
+// or to an external issuer, and expire at the time that they state.
 package token
 
 import (
@@ -19,25 +19,25 @@ import (
 // SimpleLife is how long a simple token lives after its last use, unless the operator says otherwise.
 const SimpleLife = 5 * time.Minute
 
-// mostSeen bounds the tokens that a member remembers. One that is forgotten is read anew, and a simple one
-// then ends when it says.
-const mostSeen = 1 << 16
+// maxCached bounds the cache of tokens. An evicted token is verified again, and a simple one then expires at the time
+// that it states.
+const maxCached = 1 << 16
 
 var (
-	// ErrInvalid says that a token is none of this cluster, or has ended.
+	// ErrInvalid says that a token is not of this cluster, or has expired.
 	ErrInvalid = errors.New("invalid auth token")
 	// ErrVerifyOnly says that there is no key to sign with.
 	ErrVerifyOnly = errors.New("tokens are issued elsewhere")
 )
 
-// Claims are what a token says: who showed a password, at which revision of users and roles.
+// Claims are the content of a token: who signed in, at which revision of users and roles.
 type Claims struct {
 	User     string
 	Revision uint64
 	Password string // encrypted; only of administrators of a Byzantine fault-tolerant cluster
 }
 
-// An Issuer makes and reads tokens.
+// An Issuer issues and verifies tokens.
 type Issuer struct {
 	method       jwt.SigningMethod
 	sign, verify any // nil: the secret of the cluster
@@ -54,7 +54,7 @@ type seen struct {
 	until time.Time
 }
 
-// onWire is the form of a token, as etcd has it.
+// onWire is the encoding of a token's claims, which is etcd's.
 type onWire struct {
 	User     string `json:"username"`
 	Revision uint64 `json:"revision"`
@@ -90,7 +90,7 @@ func (i *Issuer) Issue(secret []byte, c Claims) (string, error) {
 // VerifiesOnly reports whether tokens are issued elsewhere.
 func (i *Issuer) VerifiesOnly() bool { return i.verify != nil && i.sign == nil }
 
-// Read returns what a token says.
+// Read verifies a token, and returns its claims.
 func (i *Issuer) Read(secret []byte, text string) (Claims, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -119,7 +119,7 @@ func (i *Issuer) parse(secret []byte, text string) (seen, error) {
 		key = secret
 	}
 	if b, ok := key.([]byte); ok && len(b) == 0 {
-		return seen{}, ErrInvalid // nothing was signed yet
+		return seen{}, ErrInvalid // No token has been issued yet.
 	}
 	var c onWire
 	_, err := jwt.ParseWithClaims(text, &c, func(*jwt.Token) (any, error) { return key, nil },
@@ -131,7 +131,7 @@ func (i *Issuer) parse(secret []byte, text string) (seen, error) {
 }
 
 func (i *Issuer) remember(text string, s seen) {
-	if i.seen == nil || len(i.seen) >= mostSeen {
+	if i.seen == nil || len(i.seen) >= maxCached {
 		i.seen = make(map[string]seen)
 	}
 	i.seen[text] = s

@@ -62,10 +62,10 @@ func TestSimple(t *testing.T) {
 			t.Errorf("%s: %+v, %v", name, got, err)
 		}
 	}
-	for range mostSeen + 1 { // what a member remembers is bounded
+	for range maxCached + 1 { // what a member remembers is bounded
 		b.remember(rand.Text(), seen{})
 	}
-	if len(b.seen) > mostSeen {
+	if len(b.seen) > maxCached {
 		t.Errorf("%d tokens are remembered", len(b.seen))
 	}
 }

@@ -16,18 +16,18 @@ import (
 const (
 	// batchBytes is how much of the event log is read at once.
 	batchBytes = 1 << 20
-	// EventOverhead is what an event takes besides key and value, about.
+	// EventOverhead is the approximate size of an event besides its key and value.
 	EventOverhead = 64
 )
 
-// A Hub gives each change to those who watch its key.
+// A Hub routes each change to the watchers of its key.
 type Hub struct {
 	store kv.EventLog
-	scans chan struct{} // holds one for each Reader that reads the log now
+	scans chan struct{} // a semaphore for the Readers that scan the log
 
-	mu      sync.Mutex   // of index, and of batch in it; taken before Reader.mu
+	mu      sync.Mutex   // guards index and its watchers' batches; taken before Reader.mu
 	index   index        // the synced watchers
-	next    atomic.Int64 // the first revision not yet given out; written under mu
+	next    atomic.Int64 // the first revision that is not dispatched yet; written under mu
 	touched []*Watcher   // those with a batch
 	waiting map[*Reader]struct{}
 	readers map[*Reader]struct{}
@@ -45,7 +45,7 @@ func (h *Hub) Behind() (watchers, events int) {
 	return watchers, events
 }
 
-// NewHub returns a Hub that begins at the present. Run makes it go on.
+// NewHub returns a Hub that starts at the current revision. It does nothing until Run is called.
 func NewHub(s kv.EventLog) *Hub {
 	h := &Hub{store: s, scans: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)))}
 	h.waiting, h.readers = make(map[*Reader]struct{}), make(map[*Reader]struct{})
@@ -59,7 +59,7 @@ func (h *Hub) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		rev, later := h.store.Changed()
 		if rev >= h.next.Load() {
-			h.give(rev)
+			h.dispatch(rev)
 			continue
 		}
 		select {
@@ -69,15 +69,14 @@ func (h *Hub) Run(ctx context.Context) {
 	}
 }
 
-// give hands out what is in the log up to rev, or the first batch of it.
-func (h *Hub) give(rev int64) {
+// dispatch delivers the changes up to rev, or the first batch of them.
+func (h *Hub) dispatch(rev int64) {
 	changes, next, err := h.store.Events(h.next.Load(), rev, batchBytes)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if err != nil || next <= h.next.Load() {
-		// Compacted under our hands, or unreadable: each watcher will find out
-		// for itself, and its client be told.
-		h.scatter()
+		// The log was just compacted, or is unreadable. Each watcher will find that out itself, and tell its client.
+		h.unsyncAll()
 		next = rev + 1
 	}
 	for i := range changes {
@@ -85,17 +84,17 @@ func (h *Hub) give(rev int64) {
 	}
 	h.next.Store(next)
 	for r := range h.waiting {
-		r.stir()
+		r.signal()
 	}
 	clear(h.waiting)
 }
 
-// await has r woken once the hub is beyond revision upTo.
+// await wakes r once the hub is beyond revision upTo.
 func (h *Hub) await(r *Reader, upTo int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.next.Load() > upTo+1 {
-		r.stir()
+		r.signal()
 		return
 	}
 	h.waiting[r] = struct{}{}
@@ -146,8 +145,8 @@ func match(x *index, c *kv.Change, touched *[]*Watcher) {
 	}
 }
 
-// scatter makes all watchers fall behind, at where the hub is.
-func (h *Hub) scatter() {
+// unsyncAll makes all watchers unsynced at the hub's position.
+func (h *Hub) unsyncAll() {
 	next := h.next.Load()
 	for _, w := range h.index.all() {
 		w.reader.leave(w, max(next, w.next))
@@ -155,7 +154,7 @@ func (h *Hub) scatter() {
 	h.index = index{}
 }
 
-// enter makes w synced if it is where the hub is, or ahead of it.
+// enter makes w synced if it is at the hub's position, or ahead of it.
 func (h *Hub) enter(w *Watcher) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -176,10 +175,10 @@ func (h *Hub) remove(w *Watcher) {
 	}
 }
 
-// An Item is an event, shared by all who watch it. Nobody may change it.
+// An Item is an event that all its watchers share. It must not be changed.
 type Item struct {
 	Event *mvccpb.Event
-	prev  *kv.KeyValue // if the source has said
+	prev  *kv.KeyValue // set if the source has supplied it
 	once  sync.Once    // guards full and err
 	full  *mvccpb.Event
 	err   error
@@ -205,7 +204,7 @@ func newItem(e *kv.Event) *Item {
 // Revision returns the revision of the change.
 func (it *Item) Revision() int64 { return it.Event.Kv.ModRevision }
 
-// Size returns the bytes of the event, about.
+// Size returns the approximate size of the event.
 func (it *Item) Size() int {
 	return len(it.Event.Kv.Key) + len(it.Event.Kv.Value) + EventOverhead
 }
@@ -221,14 +220,13 @@ func (it *Item) Encoded(event *mvccpb.Event) ([]byte, error) {
 	return e.bytes, e.err
 }
 
-// WithPrevious returns the event with the version that it replaced, if there
-// was one and it is not compacted. It is looked up once for all watchers, by
-// the first that asks. Without a store it is what the source has said.
+// WithPrevious returns the event with the version that it replaced, unless there was none or it is compacted. The first
+// watcher that asks looks it up for all. If the store is nil, it is the version that the source has supplied.
 func (it *Item) WithPrevious(s *kv.Store) (*mvccpb.Event, error) {
 	it.once.Do(func() {
 		it.full = it.Event
 		if it.Event.Type == mvccpb.Event_PUT && it.Event.Kv.Version == 1 {
-			return // there was none
+			return // The key is new.
 		}
 		prev, err := it.prev, error(nil)
 		if s != nil {

@@ -188,7 +188,7 @@ func TestSlowReaderIsBounded(t *testing.T) {
 	for i := range 400 {
 		s.put("k", fmt.Sprintf("%0900d", i))
 		rev, _ := s.store.Revisions()
-		h.give(rev)
+		h.dispatch(rev)
 	}
 	if r.bytes > 10_000 || r.lag != 2 {
 		t.Fatalf("%d bytes wait, %d watchers are behind", r.bytes, r.lag)
@@ -225,7 +225,7 @@ func TestCompacted(t *testing.T) {
 	}
 	r.Watch(late, 7)
 	r.Watch(good, 8)
-	h.give(11) // from 2: compacted
+	h.dispatch(11) // from 2: compacted
 	lost := map[*Watcher]bool{}
 	to := seen{}
 	for range 20 {
@@ -246,7 +246,7 @@ func TestCompacted(t *testing.T) {
 		t.Fatalf("saw %v", to[good])
 	}
 	s.put("k", "12, which it is not to see")
-	h.give(12)
+	h.dispatch(12)
 	if given, _ := r.Take(); len(given) != 1 || given[0].Watcher != good {
 		t.Fatalf("given: %v", given)
 	}
@@ -269,7 +269,7 @@ func TestReached(t *testing.T) {
 	if _, upTo := r.Take(); upTo != 1 {
 		t.Fatalf("reached %d, which the hub has not given", upTo)
 	}
-	h.give(2)
+	h.dispatch(2)
 	given, upTo := r.Take()
 	if upTo != 2 || len(given) != 1 || !r.Reached(w, upTo) || r.Reached(future, upTo) || r.AllReached(upTo) {
 		t.Fatalf("reached %d with %d given", upTo, len(given))

@@ -15,7 +15,7 @@ type Ranges interface {
 	Hull(kv.Span) kv.Span
 	// Source returns the event log of a span, until ctx ends. With prev, events have the versions that they replaced.
 	Source(ctx context.Context, s kv.Span, prev bool) kv.EventLog
-	// Known returns a revision that has passed.
+	// Known returns a revision that the cluster has reached.
 	Known() int64
 }
 
@@ -49,7 +49,7 @@ func NewHubs(life context.Context, r Ranges) *Hubs {
 
 // Wait waits for the hubs to end.
 func (h *Hubs) Wait() {
-	h.mu.Lock() // none begins from now on
+	h.mu.Lock() // No hub starts from now on.
 	defer h.mu.Unlock()
 	h.work.Wait()
 }
@@ -162,13 +162,13 @@ func (r *Readers) AllReached(upTo int64) bool {
 
 func (r *Readers) Await(upTo int64) {
 	for _, x := range r.all {
-		if x.hub.next.Load() <= upTo+1 { // the others are ahead, and would wake the caller in vain
+		if x.hub.next.Load() <= upTo+1 { // The others are ahead, and would wake the caller in vain.
 			x.Await(upTo)
 			return
 		}
 	}
 	if len(r.all) > 0 {
-		r.all[0].stir()
+		r.all[0].signal()
 	}
 }
 

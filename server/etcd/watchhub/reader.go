@@ -86,7 +86,7 @@ func (r *Reader) Watch(w *Watcher, next int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.lag++
-	r.stir()
+	r.signal()
 }
 
 // Forget ends a watcher, and drops its pending events.
@@ -249,7 +249,7 @@ func (r *Reader) push(w *Watcher, rev int64) bool {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.stir()
+	r.signal()
 	if r.bytes > 0 && r.bytes+size > r.most {
 		r.fallBehind(w, rev)
 		return false
@@ -267,7 +267,7 @@ func (r *Reader) leave(w *Watcher, next int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.fallBehind(w, next)
-	r.stir()
+	r.signal()
 }
 
 func (r *Reader) fallBehind(w *Watcher, next int64) {
@@ -289,7 +289,7 @@ func (r *Reader) isSynced(w *Watcher) bool {
 	return w.synced
 }
 
-func (r *Reader) stir() {
+func (r *Reader) signal() {
 	select {
 	case r.wake <- struct{}{}:
 	default: // a wake-up is already pending
