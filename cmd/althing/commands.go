@@ -1,7 +1,6 @@
 package main
 
 import (
-	"althing/cmd/althing/manual"
 	"althing/cmd/internal/cli/backup"
 	"althing/cmd/internal/cli/beacon"
 	"althing/cmd/internal/cli/bench"
@@ -11,6 +10,7 @@ import (
 	"althing/cmd/internal/cli/cluster"
 	"althing/cmd/internal/cli/compare"
 	"althing/cmd/internal/cli/maelstrom"
+	"althing/cmd/internal/cli/manual"
 	"althing/cmd/internal/cli/oracle"
 	"althing/cmd/internal/cli/parts"
 	"althing/cmd/internal/cli/plan"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"althing/cmd/althing/manual"
+	"althing/cmd/internal/cli/manual"
 	"althing/cmd/internal/cli/serve"
 	"althing/cmd/internal/etcdcompat"
 	"althing/internal/terminal"

@@ -16,7 +16,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"althing/cmd/althing/manual"
+	"althing/cmd/internal/cli/manual"
 	"althing/cmd/internal/etcdcompat"
 	"althing/cmd/internal/flagutil"
 	"althing/internal/terminal"
