@@ -44,18 +44,16 @@ func runAs(name string, args []string, to terminal.Output) (code int) {
 		}
 	}()
 	c, line := new(commands), etcdcompat.NewCommandLine(name)
-	parser, err := kong.New(c, kong.Name("althing"), kong.UsageOnError(),
-		kong.Description("Consensus protocols: run clusters that serve the etcd API, simulate faults, "+
-			"explore all states of a small group, and plan a deployment."),
-		kong.Writers(to.Out, to.Err), kong.Exit(func(code int) { panic(exitCode(code)) }),
-		kong.ConfigureHelp(kong.HelpOptions{Compact: true}), kong.ValueFormatter(etcdcompat.FormatHelp),
-		kong.Bind(kong.HelpValueFormatter(etcdcompat.FormatHelp)), kong.PostBuild(line.Install), flagutil.Quantities(),
-		terminal.Explain(manual.Help))
+	parser, err := newParser(c, line, to)
 	if err != nil {
 		return to.Fail(err)
 	}
 	if args, err = line.Rewrite(args); err != nil {
 		return to.Fail(err)
+	}
+	if len(args) == 0 {
+		manual.Overview(to.Err, parser.Model)
+		return terminal.ExitUsage
 	}
 	if slices.Equal(args, []string{"--version"}) { // A global flag would collide with serve's --version.
 		args = []string{"version"}
@@ -66,4 +64,14 @@ func runAs(name string, args []string, to terminal.Output) (code int) {
 	}
 	c.Serve.SetOrigin(line.Origin(context))
 	return to.Fail(context.Run(&to))
+}
+
+// newParser returns the parser that fills c. Its help lists one level of commands at a time.
+func newParser(c *commands, line *etcdcompat.CommandLine, to terminal.Output) (*kong.Kong, error) {
+	return kong.New(c, kong.Name("althing"), kong.UsageOnError(),
+		kong.Description("Althing runs replicated clusters with the etcd API, and tests consensus protocols."),
+		kong.Writers(to.Out, to.Err), kong.Exit(func(code int) { panic(exitCode(code)) }),
+		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
+		kong.ValueFormatter(etcdcompat.FormatHelp), kong.Bind(kong.HelpValueFormatter(etcdcompat.FormatHelp)),
+		kong.PostBuild(line.Install), flagutil.Quantities(), terminal.Explain(manual.Help))
 }
