@@ -8,7 +8,7 @@ import (
 )
 
 // AtLock returns when some goroutine waits for a sync.Mutex within function, which is
-// named as in a stack: "(*Group).turn".
+// named as in a stack: "(*Group).processInbox".
 func AtLock(function string) {
 	for stacks := make([]byte, 1<<20); ; runtime.Gosched() {
 		for one := range strings.SplitSeq(string(stacks[:runtime.Stack(stacks, true)]), "\n\n") {
