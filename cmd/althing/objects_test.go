@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"althing/internal/freeport"
-	"althing/server/member"
+	"althing/server/mode/dynamo"
 )
 
 // A fleet is members of a store that always takes writes, each a process of its own.
@@ -279,7 +279,7 @@ func TestRingWhileAMemberHangs(t *testing.T) {
 	}
 	defer func() { _ = hung.Signal(syscall.SIGCONT) }()
 	code, out, err := command("ring", "http://"+f.clients[0], "--timeout=1m", "-o", "json")
-	var ring member.Ring
+	var ring dynamo.Ring
 	if fail := json.Unmarshal([]byte(out), &ring); fail != nil || code != exitOK || len(ring.Members) != 3 ||
 		!ring.Members[1].Reached || ring.Members[2].Reached {
 		t.Errorf("exit %d, %v\n%s%s", code, fail, out, err)

@@ -2,6 +2,7 @@ package member
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"net"
 	"net/url"
@@ -9,53 +10,61 @@ import (
 	"time"
 
 	"althing/server/capability"
+	"althing/server/member/core"
+	"althing/server/member/deploy"
 )
 
-// mode returns the cluster's row of the capability matrix. It works before the store is open.
-func (m *Member) mode() capability.Mode {
-	return capability.Of(m.c.Protocol.Name, m.store != nil && m.store.Sharded())
+// An advisor words the remedies in errors and warnings. It works at every step of the start.
+type advisor struct{ host *deploy.Host }
+
+// capabilities returns the cluster's row of the capability matrix.
+func (a *advisor) capabilities() capability.Mode {
+	h := a.host
+	return capability.Of(h.Protocol.Name, h.Store != nil && h.Store.Sharded())
 }
 
 // target describes this member for advice.
-func (m *Member) target() capability.Target {
-	return capability.Target{Member: m.c.Name, Endpoint: m.another()}
+func (a *advisor) target() capability.Target {
+	return capability.Target{Member: a.host.Name, Endpoint: a.otherClientURL()}
 }
 
-// wayOut says what to do about this member if its data are lost.
-func (m *Member) wayOut() string {
-	if m.isOnly() {
-		return "there is no other member, so " + m.mode().LostAll()
+// recovery says what to do about this member if its data are lost.
+func (a *advisor) recovery() string {
+	if a.isOnly() {
+		return "there is no other member, so " + a.capabilities().LostAll()
 	}
-	if m.id == nil { // Its identity is unreadable.
-		return m.mode().LostData(m.target()) + "; if there is no other member, " + m.mode().LostAll()
+	if a.host.Self == nil { // Its identity is unreadable.
+		return a.capabilities().LostData(a.target()) + "; if there is no other member, " + a.capabilities().LostAll()
 	}
-	return m.mode().LostData(m.target())
+	return a.capabilities().LostData(a.target())
 }
 
 // isOnly reports whether this member knows that it is the only one of its cluster.
-func (m *Member) isOnly() bool {
-	if m.id == nil {
+func (a *advisor) isOnly() bool {
+	h := a.host
+	if h.Self == nil {
 		return false
 	}
-	m.idMu.Lock()
-	defer m.idMu.Unlock()
-	return len(m.id.Peers) == 1 && m.id.Peers[m.id.Replica] != ""
+	id := h.Self.Identity()
+	return len(id.Peers) == 1 && id.Peers[id.Replica] != ""
 }
+
+// otherClientURL returns a client URL of another member, or "" if it knows none.
+func (a *advisor) otherClientURL() string { return firstListening(&a.host.Env, a.otherClientURLs()) }
 
 // probeTimeout bounds the connection attempt that shows whether a client URL is worth recommending.
 const probeTimeout = 500 * time.Millisecond
 
-// another returns a client URL of another member, or "" if it knows none.
-func (m *Member) another() string { return firstListening(m.otherClientURLs()) }
-
 // firstListening returns the first URL that accepts connections, or else the first one.
-func firstListening(urls []string) string {
+func firstListening(env *core.Env, urls []string) string {
 	for _, raw := range urls {
 		u, err := url.Parse(raw)
 		if err != nil {
 			continue
 		}
-		if conn, err := net.DialTimeout("tcp", u.Host, probeTimeout); err == nil {
+		ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
+		conn, err := env.DialContext(ctx, "tcp", u.Host)
+		if cancel(); err == nil {
 			_ = conn.Close() // Nothing was sent.
 			return raw
 		}
@@ -65,28 +74,52 @@ func firstListening(urls []string) string {
 
 // otherClientURLs returns where the other members may serve clients. A member that has lost its data knows only the
 // founders' peer addresses, some of which may be outdated, and assumes that they use the same client port as it does.
-func (m *Member) otherClientURLs() (urls []string) {
-	if m.id == nil {
+func (a *advisor) otherClientURLs() (urls []string) {
+	h := a.host
+	if h.Self == nil {
 		return nil
 	}
-	if m.store != nil {
-		for _, r := range m.store.Members() {
-			if r.ID != m.id.Member && len(r.ClientURLs) > 0 {
+	if h.Store != nil {
+		for _, r := range h.Store.Members() {
+			if r.ID != h.Self.Member() && len(r.ClientURLs) > 0 {
 				urls = append(urls, r.ClientURLs[0])
 			}
 		}
 	}
-	own, err := url.Parse(m.c.ClientURLs[0])
+	own, err := url.Parse(h.ClientURLs[0])
 	if len(urls) > 0 || err != nil || own.Port() == "" {
 		return urls
 	}
-	m.idMu.Lock()
-	defer m.idMu.Unlock()
-	ownHost, _, _ := net.SplitHostPort(m.id.Peers[m.id.Replica])
-	for _, id := range slices.Sorted(maps.Keys(m.id.Peers)) {
-		if host, _, err := net.SplitHostPort(m.id.Peers[id]); err == nil && host != ownHost {
+	id := h.Self.Identity()
+	ownHost, _, _ := net.SplitHostPort(id.Peers[id.Replica])
+	for _, peer := range slices.Sorted(maps.Keys(id.Peers)) {
+		if host, _, err := net.SplitHostPort(id.Peers[peer]); err == nil && host != ownHost {
 			urls = append(urls, own.Scheme+"://"+net.JoinHostPort(host, own.Port()))
 		}
 	}
 	return urls
+}
+
+// unacceptedElections is how many election timeouts a restored member waits for another founder before it logs the
+// likely cause.
+const unacceptedElections = 8
+
+// watchFounders logs the remedy for a restored member that no other founder accepts.
+func (a *advisor) watchFounders(ctx context.Context) {
+	h := a.host
+	if h.Self.Identity().Origin == nil || !h.Sleep(ctx, unacceptedElections*h.Election) {
+		return
+	}
+	switch id := h.Self.Identity(); {
+	case len(id.Peers) <= 1 || len(id.Incarnations) > 0:
+	case id.Converted():
+		h.Log.Error("no other member has accepted this one since its conversion. If the others run and have a "+
+			"leader, etcd had stopped here before it had all writes, and the others have them: stop this member; "+
+			a.recovery()+". If they have no leader, convert and start a majority of etcd's members",
+			"etcd revision", id.Origin.Etcd.Revision, "founders", id.Origin.Founders)
+	default:
+		h.Log.Error("no other member has accepted this one since its restore: restore all founders from the same "+
+			"file, with the same --initial-cluster, --bump-revision and --min-revision, and start them",
+			"founders", id.Origin.Founders)
+	}
 }

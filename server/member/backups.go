@@ -13,10 +13,12 @@ import (
 	"time"
 
 	"althing/server/etcd/backup"
+	"althing/server/member/core"
+	"althing/server/member/deploy"
 )
 
-// Backups say where a member puts backups by itself, how often, and how many of its own it
-// keeps. Each member of a cluster may, also in one directory; one that does is enough.
+// Backups configure periodic backups: where, how often, and how many of its own a member keeps. Several members may
+// share a directory, and backups of one member are enough.
 type Backups struct {
 	Dir   string // empty: none
 	Every time.Duration
@@ -24,44 +26,47 @@ type Backups struct {
 }
 
 const (
-	// backupTime begins the name of a backup: so names sort by time.
+	// backupTime is the prefix of a backup's name, so that names sort by time.
 	backupTime = "20060102T150405.000Z"
-	backupEnd  = ".db"
+	backupExt  = ".db"
 	// backupRetry is how long after a failure the next try is, unless Every is shorter.
 	backupRetry = time.Minute
 )
 
-// backUp makes backups until ctx ends. A failure is logged when it begins, when its cause
+// A backupScheduler writes periodic backups, and removes old ones.
+type backupScheduler struct {
+	Backups
+	host *deploy.Host
+	mode deploy.Operations
+}
+
+// run makes backups until ctx ends. A failure is logged when it begins, when its cause
 // changes, and when it is over; each try is counted.
-func (m *Member) backUp(ctx context.Context) {
-	if m.c.Backups.Dir == "" {
+func (s *backupScheduler) run(ctx context.Context) {
+	h := s.host
+	if s.Dir == "" {
 		return
 	}
-	if what := backup.Omits(m.c.Protocol.Name); what != "" && m.consortium == nil { // See exportBeside.
-		m.log.Warn("the backups in --backup-dir contain " + what)
+	if what := s.mode.BackupOmits(); what != "" {
+		h.Log.Warn("the backups in --backup-dir contain " + what)
 	}
 	select {
-	case <-m.server.CaughtUp():
+	case <-h.Server.CaughtUp():
 	case <-ctx.Done():
 		return
 	}
 	failing := ""
-	for wait := m.untilBackup(time.Now()); ; {
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
-			return
-		}
-		name, err := m.backUpOnce(ctx, time.Now())
+	for wait := s.untilBackup(h.Clock.Now()); h.Sleep(ctx, wait); {
+		name, err := s.backUpOnce(ctx, h.Clock.Now())
 		if ctx.Err() != nil {
 			return
 		}
-		m.metrics.BackedUp(err)
-		wait = m.c.Backups.Every
+		h.Metrics.BackedUp(err)
+		wait = s.Every
 		if err != nil {
 			wait = min(wait, backupRetry)
 			if now := causeOf(err); now != failing {
-				m.log.Error("could not write a backup", "directory", m.c.Backups.Dir, "again in", wait, "error", err)
+				h.Log.Error("could not write a backup", "directory", s.Dir, "again in", wait, "error", err)
 				failing = now
 			}
 			continue
@@ -70,7 +75,7 @@ func (m *Member) backUp(ctx context.Context) {
 		if failing != "" {
 			level, failing = slog.LevelInfo, ""
 		}
-		m.log.Log(ctx, level, "wrote a backup", "file", name)
+		h.Log.Log(ctx, level, "wrote a backup", "file", name)
 	}
 }
 
@@ -86,22 +91,23 @@ func causeOf(err error) string {
 	return err.Error()
 }
 
-// backupName is the name of a backup of this member. It has the member's number, so that no
+// backupName is the name of a backup of this member. It has the member ID, so that no
 // cluster removes backups of another.
-func (m *Member) backupName(at time.Time) string {
-	return at.UTC().Format(backupTime) + m.backupSuffix()
+func (s *backupScheduler) backupName(at time.Time) string {
+	return at.UTC().Format(backupTime) + s.backupSuffix()
 }
 
-func (m *Member) backupSuffix() string {
-	return fmt.Sprintf("-%s-%x%s", m.c.Name, m.id.Member, backupEnd)
+func (s *backupScheduler) backupSuffix() string {
+	h := s.host
+	return fmt.Sprintf("-%s-%x%s", h.Name, h.Self.Member(), backupExt)
 }
 
 // backups returns the names of this member's backups, the oldest first.
-func (m *Member) backups() ([]string, error) {
-	all, err := os.ReadDir(m.c.Backups.Dir)
+func (s *backupScheduler) backups() ([]string, error) {
+	all, err := os.ReadDir(s.Dir)
 	var names []string
 	for _, f := range all {
-		at, ok := strings.CutSuffix(f.Name(), m.backupSuffix())
+		at, ok := strings.CutSuffix(f.Name(), s.backupSuffix())
 		if _, err := time.Parse(backupTime, at); ok && err == nil {
 			names = append(names, f.Name())
 		}
@@ -112,8 +118,8 @@ func (m *Member) backups() ([]string, error) {
 
 // untilBackup returns how long it is until the first backup after a start: restarts do not make
 // backups more frequent.
-func (m *Member) untilBackup(now time.Time) time.Duration {
-	names, err := m.backups()
+func (s *backupScheduler) untilBackup(now time.Time) time.Duration {
+	names, err := s.backups()
 	if err != nil || len(names) == 0 {
 		return 0
 	}
@@ -121,15 +127,16 @@ func (m *Member) untilBackup(now time.Time) time.Duration {
 	if err != nil || last.After(now) {
 		return 0
 	}
-	return max(0, m.c.Backups.Every-now.Sub(last))
+	return max(0, s.Every-now.Sub(last))
 }
 
-// backUpOnce makes a backup, which appears under its name when it is whole and durable, and
-// removes those that are too many.
-func (m *Member) backUpOnce(ctx context.Context, now time.Time) (name string, err error) {
-	dir := m.c.Backups.Dir
-	part := filepath.Join(dir, fmt.Sprintf(".%s-%x.part", m.c.Name, m.id.Member))
-	err = os.RemoveAll(part) // a crash may have left it
+// backUpOnce makes a backup, which appears under its name when it is complete and durable, and
+// removes the oldest ones beyond Keep.
+func (s *backupScheduler) backUpOnce(ctx context.Context, now time.Time) (name string, err error) {
+	h := s.host
+	dir := s.Dir
+	part := filepath.Join(dir, fmt.Sprintf(".%s-%x.part", h.Name, h.Self.Member()))
+	err = os.RemoveAll(part) // A crash may have left it.
 	if err == nil {
 		err = os.MkdirAll(part, 0o700)
 	}
@@ -137,24 +144,25 @@ func (m *Member) backUpOnce(ctx context.Context, now time.Time) (name string, er
 		return "", err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(part)) }()
-	unfinished := filepath.Join(part, "backup"+backupEnd)
-	if _, err := m.server.Backup(ctx, unfinished); err != nil {
+	unfinished := filepath.Join(part, "backup"+backupExt)
+	if _, err := h.Server.Backup(ctx, unfinished); err != nil {
 		return "", err
 	}
-	name = filepath.Join(dir, m.backupName(now))
-	if err := m.exportBeside(name); err != nil {
+	name = filepath.Join(dir, s.backupName(now))
+	if err := s.mode.Backup(name); err != nil {
 		return "", err
 	}
 	if err := os.Rename(unfinished, name); err != nil {
 		return "", err
 	}
-	if err := syncDir(dir); err != nil {
+	if err := (core.OS{}).SyncDir(dir); err != nil {
 		return "", err
 	}
-	names, err := m.backups()
-	if keep := m.c.Backups.Keep; keep > 0 && len(names) > keep {
+	names, err := s.backups()
+	if keep := s.Keep; keep > 0 && len(names) > keep {
 		for _, old := range names[:len(names)-keep] {
-			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, old+exportEnd)), os.Remove(filepath.Join(dir, old)))
+			path := filepath.Join(dir, old)
+			err = errors.Join(err, os.RemoveAll(path+backup.ExportSuffix), os.Remove(path))
 		}
 	}
 	return name, err

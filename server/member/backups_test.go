@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"althing/server/etcd/backup"
+	"althing/server/member/core"
+	"althing/server/member/deploy"
 	"althing/server/telemetry"
 )
 
@@ -119,8 +121,8 @@ func wholeBackups(dir, others string) error {
 
 // TestUntilBackup: a member that is started again and again does not make more backups.
 func TestUntilBackup(t *testing.T) {
-	m := &Member{id: &identity{Member: 7}}
-	m.c.Name, m.c.Backups = "a", Backups{Dir: t.TempDir(), Every: time.Hour}
+	m := &backupScheduler{Backups: Backups{Dir: t.TempDir(), Every: time.Hour},
+		host: &deploy.Host{Name: "a", Self: core.NewSelf(core.Dir{}, &core.Identity{Member: 7})}}
 	now := time.Date(2026, 12, 18, 5, 0, 0, 0, time.UTC)
 	look := func(want time.Duration) {
 		t.Helper()
@@ -132,7 +134,7 @@ func TestUntilBackup(t *testing.T) {
 	for _, c := range []struct{ ago, want time.Duration }{
 		{2 * time.Hour, 0}, {20 * time.Minute, 40 * time.Minute}, {-time.Hour, 0},
 	} {
-		must(t, os.WriteFile(filepath.Join(m.c.Backups.Dir, m.backupName(now.Add(-c.ago))), nil, 0o600))
+		must(t, os.WriteFile(filepath.Join(m.Dir, m.backupName(now.Add(-c.ago))), nil, 0o600))
 		look(c.want)
 	}
 }

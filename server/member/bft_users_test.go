@@ -27,6 +27,8 @@ import (
 	"althing/protocol/pbft"
 	"althing/server/bftproxy"
 	"althing/server/etcd/token"
+	"althing/server/mode"
+	"althing/server/mode/bft"
 )
 
 // A wiretap notices a word in what a member reads from its clients.
@@ -70,7 +72,8 @@ func startBFT(t *testing.T, change func(i int, c *Config)) (seats []*seat, membe
 	}
 	for i, s := range seats {
 		m, err := s.start(t, func(c *Config) {
-			c.Protocol, c.Founders, c.Signing = pbft.Protocol, founders, Signing{Key: private[i], Members: public}
+			c.Protocol, c.Founders = pbft.Protocol, founders
+			c.Mode = mode.Settings{Signing: bft.Signing{Key: private[i], Members: public}}.New
 			c.PasswordCost = bcrypt.MinCost
 			change(i, c)
 		})
@@ -79,8 +82,8 @@ func startBFT(t *testing.T, change func(i int, c *Config)) (seats []*seat, membe
 	}
 	for _, m := range members {
 		eventually(t, "the cluster version", func(context.Context) error {
-			if m.store.ClusterVersion() == 0 {
-				return fmt.Errorf("the votes of %v are missing", m.store.MissingVotes())
+			if m.host.Store.ClusterVersion() == 0 {
+				return fmt.Errorf("the votes of %v are missing", m.host.Store.MissingVotes())
 			}
 			return nil
 		})
@@ -150,7 +153,7 @@ func TestUsersWithByzantineFaultTolerance(t *testing.T) {
 
 // refusesForgedToken tries a token that any member can make from the replicated secret.
 func refusesForgedToken(t *testing.T, s *seat, m *Member) {
-	table := m.store.Access()
+	table := m.host.Store.Access()
 	forged, err := token.Simple(time.Hour).Issue(table.Secret, token.Claims{User: "root", Revision: table.Revision})
 	must(t, err)
 	conn := s.dial(t, nil).ActiveConnection()
@@ -158,7 +161,7 @@ func refusesForgedToken(t *testing.T, s *seat, m *Member) {
 		ctx = metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, forged)
 		_, disable := pb.NewAuthClient(conn).AuthDisable(ctx, &pb.AuthDisableRequest{})
 		_, alarm := pb.NewMaintenanceClient(conn).Alarm(ctx, &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE,
-			MemberID: m.id.Member, Alarm: pb.AlarmType_CORRUPT})
+			MemberID: m.ID(), Alarm: pb.AlarmType_CORRUPT})
 		for _, err := range []error{disable, alarm} {
 			if status.Convert(err).Message() != rpctypes.ErrorDesc(rpctypes.ErrGRPCInvalidAuthToken) {
 				return fmt.Errorf("got %w", err)

@@ -5,50 +5,42 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"log/slog"
-	"net"
 	"os"
 	"sync"
 	"time"
+
+	"althing/server/member/deploy"
 )
 
 const (
-	// certificatesInterval is how often certificates are looked at, and complained of.
+	// certificatesInterval is how often certificates are checked, and warned about.
 	certificatesInterval = 6 * time.Hour
-	// renewWithin is how long before its end a certificate should have been renewed; of one
-	// with a short life, when a renewedPart of that is left.
+	// renewWithin is how long before its expiry a certificate should be renewed. For a short-lived one, it is the
+	// validity period divided by renewedPart.
 	renewWithin = 30 * 24 * time.Hour
 	renewedPart = 5
 )
 
-// watchCertificates warns of certificates that have expired, or soon will: then no member, or no client,
-// can connect any more.
-func (m *Member) watchCertificates(ctx context.Context) {
-	tick := time.NewTicker(certificatesInterval)
-	defer tick.Stop()
-	for {
-		now := time.Now()
+// watchCertificates warns of certificates that have expired or soon will, after which no connection succeeds.
+func watchCertificates(ctx context.Context, h *deploy.Host, sides ...*TLS) {
+	for now := range h.NowAndEvery(ctx, certificatesInterval) {
 		seen := make(map[string]bool)
-		for _, t := range []*TLS{&m.c.ClientTLS, &m.c.PeerTLS} {
+		for _, t := range sides {
 			for _, name := range []string{t.Cert, t.CA} {
 				if name != "" && !seen[name] {
 					seen[name] = true
-					if c := sayIfExpired(m.log, name, now); c != nil {
-						m.metrics.Expires(name, c.NotAfter, c.NotAfter.Add(-renewalTime(c)))
+					if c := warnIfExpiring(h.Log, name, now); c != nil {
+						h.Metrics.Expires(name, c.NotAfter, c.NotAfter.Add(-renewalTime(c)))
 					}
 				}
 			}
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
 	}
 }
 
-// sayIfExpired warns of each certificate in a file that has expired at a time, or soon will. It returns the
+// warnIfExpiring warns of each certificate in a file that has expired at a time, or soon will. It returns the
 // one that expires first, nil if the file has none.
-func sayIfExpired(log *slog.Logger, name string, now time.Time) (first *x509.Certificate) {
+func warnIfExpiring(log *slog.Logger, name string, now time.Time) (first *x509.Certificate) {
 	b, err := os.ReadFile(name)
 	if err != nil {
 		log.Warn("could not read a certificate: new connections will fail", "error", err)
@@ -57,7 +49,7 @@ func sayIfExpired(log *slog.Logger, name string, now time.Time) (first *x509.Cer
 	for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {
 		c, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {
-			continue // a key, or what else the file has
+			continue // The file may also have a key.
 		}
 		if first == nil || c.NotAfter.Before(first.NotAfter) {
 			first = c
@@ -80,40 +72,29 @@ func renewalTime(c *x509.Certificate) time.Duration {
 }
 
 const (
-	// strangersEvery is the shortest time between two equal warnings about the same host.
-	strangersEvery = time.Minute
-	// maxStrangers bounds the refusals that are remembered.
-	maxStrangers = 1000
+	// rejectionInterval is the shortest time between two equal warnings about the same host.
+	rejectionInterval = time.Minute
+	// maxRejections bounds the refusals that are remembered.
+	maxRejections = 1000
 )
 
-// Strangers are hosts whose connections were refused, each with the reason, and when that was last said.
-type strangers struct {
-	mu   sync.Mutex
-	said map[[2]string]time.Time
+// A rejectionLog limits the rate of warnings about rejected client connections, for each host and reason.
+type rejectionLog struct {
+	mu     sync.Mutex
+	logged map[[2]string]time.Time
 }
 
-// refused logs that a client's connection was refused.
-func (m *Member) refused(from net.Addr, why error) {
-	host, _, err := net.SplitHostPort(from.String())
-	if err != nil {
-		host = from.String()
-	}
-	if m.strange.isNews(host, why.Error(), time.Now()) {
-		m.log.Warn("rejected connection on client endpoint", "remote", host, "error", why)
-	}
-}
-
-// isNews reports whether a refusal has not been logged for a while.
-func (s *strangers) isNews(host, why string, now time.Time) bool {
+// shouldLog reports whether a refusal has not been logged for a while.
+func (s *rejectionLog) shouldLog(host, why string, now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	key := [2]string{host, why}
-	if at, ok := s.said[key]; ok && now.Sub(at) < strangersEvery {
+	if at, ok := s.logged[key]; ok && now.Sub(at) < rejectionInterval {
 		return false
 	}
-	if s.said == nil || len(s.said) >= maxStrangers {
-		s.said = make(map[[2]string]time.Time)
+	if s.logged == nil || len(s.logged) >= maxRejections {
+		s.logged = make(map[[2]string]time.Time)
 	}
-	s.said[key] = now
+	s.logged[key] = now
 	return true
 }

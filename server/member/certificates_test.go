@@ -31,7 +31,7 @@ func TestExpiringCertificates(t *testing.T) {
 			x.NotBefore = x.NotAfter.Add(-c.life)
 		})
 		log := new(lines)
-		sayIfExpired(telemetry.NewJournal("a", telemetry.Outlet{To: log}).Log(), file, time.Now())
+		warnIfExpiring(telemetry.NewJournal("a", telemetry.Outlet{To: log}).Log(), file, time.Now())
 		said := log.text.String()
 		if (c.want == "") != (said == "") || !strings.Contains(said, c.want) ||
 			said != "" && !strings.Contains(said, file) {
@@ -68,14 +68,14 @@ func TestRefusedClientIsInTheLog(t *testing.T) {
 	log.await(t, "certificate signed by unknown authority")
 }
 
-// TestStrangers: the same refusal of the same host is in the log once in a while, whatever others do.
-func TestStrangers(t *testing.T) {
-	var s strangers
+// TestRejectionLog: the same refusal of the same host is in the log once in a while, whatever others do.
+func TestRejectionLog(t *testing.T) {
+	var s rejectionLog
 	start := time.Now()
 	said := 0
 	for i := range 600 { // ten minutes
 		for _, host := range []string{"a", "b"} {
-			if s.isNews(host, "expired", start.Add(time.Duration(i)*time.Second)) {
+			if s.shouldLog(host, "expired", start.Add(time.Duration(i)*time.Second)) {
 				said++
 			}
 		}

@@ -13,6 +13,9 @@ import (
 
 	"althing/internal/signing"
 	"althing/protocol/nakamoto"
+	"althing/server/mode"
+	"althing/server/mode/bft"
+	"althing/server/mode/pow"
 )
 
 // Two pairs of miners confirm a write each while they are apart. When they meet, one pair goes back to an earlier
@@ -31,8 +34,9 @@ func TestChainsThatWereApart(t *testing.T) {
 	var met atomic.Bool
 	for i, s := range seats {
 		_, err := s.start(t, func(c *Config) {
-			c.Protocol, c.Founders, c.Signing = nakamoto.Protocol, founders, Signing{Key: private[i], Members: public}
-			c.Sealing = Sealing{Interval: 300 * time.Millisecond, Effort: 1 << 15, Depth: 3, Share: 0.05}
+			c.Protocol, c.Founders = nakamoto.Protocol, founders
+			c.Mode = mode.Settings{Signing: bft.Signing{Key: private[i], Members: public},
+				Sealing: pow.Settings{Interval: 300 * time.Millisecond, Effort: 1 << 15, Depth: 3, Share: 0.05}}.New
 			c.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 				if !met.Load() && address != seats[i^1].peer {
 					return nil, errors.New("the network is divided")

@@ -4,73 +4,50 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
-	"time"
 )
 
-// Close stops the member: no more clients, then the node, then the store. What
-// it acknowledged stays.
-func (m *Member) Close() (err error) {
-	m.closed.Do(func() {
-		m.end()
-		m.record.Close()
-		err = m.undo()
-		m.work.Wait()
+// Close stops the member: first the client servers, then the node, then the store. Acknowledged writes are durable.
+func (m *Member) Close() error {
+	return m.life.Close(func() error {
+		m.observer.recorder.Close()
+		return m.release()
 	})
-	return err
 }
 
-// undo closes what was opened, in the opposite order.
-func (m *Member) undo() (err error) {
-	keep := func(name string, e error) {
-		if e != nil && !errors.Is(e, net.ErrClosed) {
-			err = errors.Join(err, fmt.Errorf("close %s: %w", name, e))
-		}
+// release closes whatever the start has opened, in reverse order.
+func (m *Member) release() error {
+	h := m.host
+	var errs closeErrors
+	m.front.stop(&errs)
+	if m.mode != nil {
+		m.mode.Stop()
 	}
-	if m.page != nil {
-		m.page.Close()
-	}
-	if m.http != nil {
-		keep("HTTP", m.http.Close())
-	}
-	if m.server != nil {
-		keep("server", m.server.Close())
-	}
-	if m.front != nil {
-		late := time.AfterFunc(graceful, m.front.Stop)
-		m.front.GracefulStop()
-		late.Stop()
-	}
-	if m.web != nil {
-		keep("HTTP", m.web.Close())
-	}
-	if m.redis != nil {
-		m.redis.Close()
-	}
-	if m.gateway != nil {
-		keep("gateway", m.gateway.Close())
-	}
-	for _, l := range slices.Concat(m.c.Clients, m.c.Web, m.c.HTTP, m.c.Redis) {
-		keep("listener", l.Close())
-	}
-	if m.ranges != nil {
-		m.ranges.Stop()
-	}
+	m.front.close(&errs)
 	switch {
-	case m.node != nil:
-		keep("node", m.node.Close())
-	case m.c.Peer != nil:
-		keep("listener", m.c.Peer.Close())
+	case h.Node != nil:
+		errs.add("node", h.Node.Close())
+	case m.config.Peer != nil:
+		errs.add("listener", m.config.Peer.Close())
 	}
-	if m.store != nil {
-		keep("ranges", m.ranges.Close())
-		keep("store", m.store.Stop())
+	if h.Store != nil {
+		errs = append(errs, m.mode.Close())
+		errs.add("store", h.Store.Stop())
 	}
-	if m.id != nil {
-		keep("identity", m.saveLogs(0))
+	if m.peers != nil {
+		errs.add("identity", m.peers.SaveLogEnds(0))
 	}
-	if m.held != nil {
-		keep("directory", m.held.Close())
+	if m.lock != nil {
+		errs.add("directory", m.lock.Close())
 	}
-	return err
+	return errors.Join(errs...)
+}
+
+// closeErrors collects the errors of a shutdown.
+type closeErrors []error
+
+// add records an error, unless it only says that a listener was already closed.
+func (e *closeErrors) add(name string, err error) {
+	if err != nil && !errors.Is(err, net.ErrClosed) {
+		*e = append(*e, fmt.Errorf("close %s: %w", name, err))
+	}
 }

@@ -12,22 +12,11 @@ import (
 
 	"althing/server/etcd/backup"
 	"althing/server/kv"
+	"althing/server/member/core"
 )
 
 // ErrMembership says that a data directory of etcd cannot become the member that was asked for.
 var ErrMembership = errors.New("cannot convert this member")
-
-// An etcdState is the data directory of etcd at the time of its conversion.
-type etcdState struct {
-	Revision int64  `json:"revision"`
-	Index    uint64 `json:"index"`
-	// Access is the result of accessOf: changes of users and roles do not advance Revision.
-	Access string `json:"access,omitempty"`
-	// Begins is the first revision of the converted cluster.
-	Begins int64 `json:"begins,omitempty"`
-	// Passwords says that the founders may have different hashes of the same passwords.
-	Passwords bool `json:"passwords,omitempty"`
-}
 
 // accessOf returns a text that every change of users, roles or the authentication switch alters.
 func accessOf(f *backup.File) string { return fmt.Sprintf("%t %d", f.Access.On, f.Access.Revision) }
@@ -37,7 +26,7 @@ func accessOf(f *backup.File) string { return fmt.Sprintf("%t %d", f.Access.On, 
 // They are etcd's voters, as its database lists them. Its flags are not evidence: etcd ignores --initial-cluster and
 // --initial-cluster-token after its first start, so they may differ on every host. With the same voters, a quorum of
 // the new cluster is a quorum of the old one, and so has every acknowledged write: see backup.Open.
-func (r *Restoration) convert(f *backup.File, o *origin, done *Restored) (string, map[string][]string, error) {
+func (r *Restoration) convert(f *backup.File, o *core.Origin, done *Restored) (string, map[string][]string, error) {
 	self, err := r.etcdSelf(f)
 	if err != nil {
 		return "", nil, fmt.Errorf("%w: %w", ErrMembership, err)
@@ -48,13 +37,13 @@ func (r *Restoration) convert(f *backup.File, o *origin, done *Restored) (string
 		name := m.Name
 		namesake := func(x kv.Member) bool { return x.Name == name && x.ID != m.ID }
 		if name == "" || slices.ContainsFunc(f.Members, namesake) {
-			name = hex(m.ID)
+			name = core.Hex(m.ID)
 		}
 		if m.Learner {
 			done.Warnings = append(done.Warnings, fmt.Sprintf("the learner %s is left out: %s", name, addLearner(&m)))
 			continue
 		}
-		founders[name], o.Token = m.PeerURLs, o.Token+" "+hex(m.ID)
+		founders[name], o.Token = m.PeerURLs, o.Token+" "+core.Hex(m.ID)
 		if m.ID == self.ID {
 			founder = name
 		}
@@ -74,7 +63,7 @@ func (r *Restoration) convert(f *backup.File, o *origin, done *Restored) (string
 	// Members of etcd 3.4 salt a password differently, and keep those hashes through upgrades. So only the auth
 	// revision shows that one has missed a password change. Without passwords, the users and roles show every change.
 	passwords := slices.ContainsFunc(f.Access.Users(), func(u string) bool { return !f.Access.User(u).NoPassword })
-	o.Etcd = &etcdState{Revision: f.Revision, Index: f.Index, Access: accessOf(f),
+	o.Etcd = &core.EtcdState{Revision: f.Revision, Index: f.Index, Access: accessOf(f),
 		Passwords: len(founders) > 1 && passwords && !r.WithoutUsers}
 	if !passwords {
 		f.Access.Revision = 1
@@ -118,13 +107,10 @@ func peerURLs(founders map[string][]string) []string {
 	return slices.Sorted(slices.Values(slices.Concat(slices.Collect(maps.Values(founders))...)))
 }
 
-// converted reports whether the member's store was converted from a data directory of etcd.
-func (id *identity) converted() bool { return id.Origin != nil && id.Origin.Etcd != nil }
-
 // superseded returns an error if etcd has run on the directory since the conversion, and taken writes that the
 // member's store lacks.
-func (id *identity) superseded(dir string) error {
-	if !id.converted() || !backup.IsDirectory(dir) {
+func superseded(id *core.Identity, dir string) error {
+	if !id.Converted() || !backup.IsDirectory(dir) {
 		return nil
 	}
 	f, err := backup.Open(backup.Database(dir), backup.Options{SkipDigest: true})
@@ -154,6 +140,6 @@ func (id *identity) superseded(dir string) error {
 // HasData reports whether a directory belongs to a member of Althing or etcd, whose flags for founding a cluster then
 // have no effect.
 func HasData(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, identityFile))
+	_, err := os.Stat(filepath.Join(dir, core.IdentityFile))
 	return err == nil || backup.IsDirectory(dir)
 }

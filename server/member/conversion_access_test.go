@@ -79,14 +79,14 @@ func TestUsersChangedAfterConversion(t *testing.T) {
 	dir := filepath.Join(etcdData(t, "grown34"), "d1")
 	_, err := conversionOf(dir).Run()
 	must(t, err)
-	id, err := loadIdentity(dir)
+	id, err := load(dir)
 	must(t, err)
 	setAuth(t, dir, 1, 8)
-	if err := id.superseded(dir); !errors.Is(err, ErrEtcd) {
+	if err := superseded(id, dir); !errors.Is(err, ErrEtcd) {
 		t.Errorf("before the first start: %v", err)
 	}
 	id.Started = true
-	if err := id.superseded(dir); err == nil || !strings.Contains(err.Error(), "two histories") {
+	if err := superseded(id, dir); err == nil || !strings.Contains(err.Error(), "two histories") {
 		t.Errorf("after the first start: %v", err)
 	}
 }

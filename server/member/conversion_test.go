@@ -71,7 +71,7 @@ func TestConvertAgain(t *testing.T) {
 	first, err := conversionOf(dir).Run()
 	must(t, err)
 	swap()
-	if _, err := loadIdentity(dir); !errors.Is(err, ErrEtcd) {
+	if _, err := load(dir); !errors.Is(err, ErrEtcd) {
 		t.Fatalf("before the first start: %v", err)
 	}
 	second, err := conversionOf(dir).Run()
@@ -84,7 +84,7 @@ func TestConvertAgain(t *testing.T) {
 	must(t, err)
 	must(t, m.Close())
 	swap()
-	if _, err := loadIdentity(dir); err == nil || !strings.Contains(err.Error(), "two histories") {
+	if _, err := load(dir); err == nil || !strings.Contains(err.Error(), "two histories") {
 		t.Errorf("after the first start: %v", err)
 	}
 	if _, err := conversionOf(dir).Run(); !errors.Is(err, ErrNotEmpty) {
@@ -145,7 +145,7 @@ func TestRestoreKilled(t *testing.T) {
 		must(t, errors.Join(err, WriteFile(filepath.Join(scratch, restoringFile), nil)))
 		r := conversionOf(source)
 		r.Dir = dir
-		_, serve := loadIdentity(dir)
+		_, serve := load(dir)
 		_, restore := r.Run()
 		for _, err := range []error{serve, restore} {
 			if err == nil || !strings.Contains(err.Error(), "remove "+scratch+",") {

@@ -3,11 +3,13 @@ package member
 import (
 	"errors"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 
 	"althing/process"
 	"althing/server/kv"
-	"althing/server/mode/sharded"
+	"althing/server/member/core"
+	"althing/server/member/deploy"
 )
 
 // TestDiskCheckEndsWithSpace: a check ends when the disk is nearly full.
@@ -20,10 +22,12 @@ func TestDiskCheckEndsWithSpace(t *testing.T) {
 		es = append(es, process.Entry{Index: uint64(i) + 1, Req: process.Request{Cmd: kv.Encode(put)}})
 	}
 	store.Apply(es, func(int, any) {})
-	m := &Member{store: store, ranges: sharded.New(sharded.Options{})}
-	must(t, m.verify(t.Context(), 0))
-	m.room.low.Store(true)
-	if err := m.verify(t.Context(), 1); !errors.Is(err, errNoRoom) { // which would take weeks
+	var low atomic.Bool
+	s := &scrubber{host: &deploy.Host{Env: core.Env{}.WithDefaults(), Store: store}, stores: deploy.Base{}.Stores,
+		lowDisk: low.Load}
+	must(t, s.verify(t.Context(), 0))
+	low.Store(true)
+	if err := s.verify(t.Context(), 1); !errors.Is(err, errNoRoom) { // which would take weeks
 		t.Error(err)
 	}
 	must(t, store.Close())

@@ -1,30 +1,37 @@
-// Package member is one member of a cluster, whole: the store, the node that
-// replicates it, the server that clients speak to, and what operators watch.
+// Package member runs one member of a cluster: the store, the node that replicates it, the servers for clients, and
+// the metrics. It knows no protocol and no deployment mode; Config.Mode supplies a [deploy.Mode].
 //
-// # A directory
+// # Parts
 //
-//	member.json  which member this is, and where the others are reached
-//	wal/         the log of the node
+// [Member] only wires, starts and closes these parts. They share a [deploy.Host].
+//
+//	core.Self, core.Peers  the identity and the peer directory (package core)
+//	bootstrap              founds a cluster, joins one, or resumes
+//	membership             passes changes of the member list on
+//	removalDetector        notices a removal that the log does not show
+//	spaceMonitor           tracks free disk space
+//	backupScheduler        writes periodic backups
+//	scrubber               checks the store's files for corruption
+//	frontend, diagnostics  the listeners, and the routes for operators
+//	observer               feeds metrics and the journal
+//	advisor                words the remedies in errors
+//
+// [Restoration] creates a data directory from a backup, or from a data directory of etcd.
+//
+// # The data directory
+//
+//	member.json  the identity of the member, and the addresses of its peers
+//	wal/         the write-ahead log
 //	kv/          the store
-//	ranges/      the stores of its ranges, if the cluster is divided
-//	evidence/    proofs that other members lied, if there are any
+//	ranges/      the stores of the range replicas, in a sharded cluster
+//	data/        the records of a leaderless store
+//	evidence/    equivocation evidence, if there is any
 //	tmp/         files that are being sent to clients; emptied at each start
 //
-// A member begins in an empty directory, and there are two ways. A founder is
-// told of all founders and gets its replica number from the order of their
-// names. One that joins asks a running member for the record that somebody
-// has added for it, found by its peer URL, and waits until there is one. From
-// then on the directory says who it is, and what a cluster once was founded from
-// is not looked at any more.
+// A member starts in an empty directory in one of two ways. A founder is given all founders, and derives its replica ID
+// from the order of their names. A joining member asks a running one for the record with its peer URL, and waits until
+// an operator has added it. From then on the directory has the identity, and the founding settings are ignored.
 //
-// A directory that has lost its log or its store is refused. A member that
-// came back blank under its old number could vote twice in one term, and the
-// cluster could lose what it had acknowledged. It has to be removed and added
-// again, and then gets a new number.
-//
-// # Numbers
-//
-// Clients know a member by 64 bits. The low 16 are its replica number, so that
-// one that joins learns it from what any member list says; the others are a
-// digest or drawn.
+// A directory that has lost its log or its store is refused. A member that returned empty under its old ID could vote
+// twice in one term, and the cluster could lose acknowledged writes. It must be removed and added again, with a new ID.
 package member

@@ -15,6 +15,8 @@ import (
 	"althing/process"
 	"althing/protocol/pbft"
 	"althing/server/evidence"
+	"althing/server/mode"
+	"althing/server/mode/bft"
 	"althing/server/telemetry"
 )
 
@@ -37,7 +39,8 @@ func TestEvidenceIsKept(t *testing.T) {
 	settings := func(c *Config) {
 		c.Protocol = pbft.Protocol
 		c.Founders = map[string][]string{"a": a.peerURLs(), "b": {"http://127.0.0.1:1"}}
-		c.Signing = Signing{Key: k, Members: map[string]signing.Public{"a": signing.Of(k), "b": signing.Of(k)}}
+		keys := map[string]signing.Public{"a": signing.Of(k), "b": signing.Of(k)}
+		c.Mode = mode.Settings{Signing: bft.Signing{Key: k, Members: keys}}.New
 		c.Journal = telemetry.NewJournal("a", telemetry.Outlet{To: log, Format: telemetry.JSON})
 	}
 	m, err := a.start(t, func(c *Config) {

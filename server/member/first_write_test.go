@@ -36,7 +36,8 @@ func TestFirstWriteMeansListed(t *testing.T) {
 		}
 		return nil
 	})
-	if time.Since(began) < listingGrace { // Later the member serves in any case.
+	const listingGrace = 10 * time.Second // After this time, the member serves in any case.
+	if time.Since(began) < listingGrace {
 		requireListed(t, last, "a write")
 	}
 }

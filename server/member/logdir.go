@@ -8,22 +8,23 @@ import (
 	"path/filepath"
 
 	"althing/server/kv/engine"
+	"althing/server/member/core"
 )
 
-// ownLog is the part of LogDir that has the log. The rest may be etcd's, which can go on with it.
+// ownLog is the subdirectory of Config.LogDir that has the write-ahead log. The rest may be etcd's, and stays usable.
 const ownLog = "althing"
 
 // linkLog puts the log of a new member into a directory of its own, on a faster disk for example: the
-// data directory then has a symbolic link, which later starts follow by themselves.
-func (m *Member) linkLog() error {
-	if m.c.LogDir == "" {
+// data directory then has a symbolic link, which later starts follow.
+func linkLog(dataDir, walDir string) error {
+	if walDir == "" {
 		return nil
 	}
-	want, err := filepath.Abs(filepath.Join(m.c.LogDir, ownLog))
+	want, err := filepath.Abs(filepath.Join(walDir, ownLog))
 	if err != nil {
 		return err
 	}
-	link := filepath.Join(m.c.Dir, logDir)
+	link := filepath.Join(dataDir, logDir)
 	if is, err := filepath.EvalSymlinks(link); err == nil {
 		if wanted, err := filepath.EvalSymlinks(want); err == nil && is == wanted {
 			return nil
@@ -46,17 +47,17 @@ func (m *Member) linkLog() error {
 	if err := os.Symlink(want, link); err != nil {
 		return err
 	}
-	return syncDir(m.c.Dir)
+	return core.OS{}.SyncDir(dataDir)
 }
 
 // diskSpace returns the free bytes and the size of the smaller disk, if the log has one of its own.
-func (m *Member) diskSpace() (free, total int64, err error) {
-	if free, total, err = engine.Space(m.c.Dir); err != nil {
+func diskSpace(dataDir string) (free, total int64, err error) {
+	if free, total, err = engine.Space(dataDir); err != nil {
 		return 0, 0, err
 	}
-	logFree, logTotal, err := engine.Space(filepath.Join(m.c.Dir, logDir))
+	logFree, logTotal, err := engine.Space(filepath.Join(dataDir, logDir))
 	if errors.Is(err, fs.ErrNotExist) {
-		return free, total, nil // a new member
+		return free, total, nil // A new member has no log yet.
 	}
 	return min(free, logFree), min(total, logTotal), err
 }

@@ -31,6 +31,8 @@ import (
 	"althing/process"
 	"althing/protocol/raft"
 	"althing/protocol/vr"
+	"althing/server/member/core"
+	"althing/server/mode"
 	"althing/server/node"
 	"althing/server/node/transport"
 )
@@ -68,7 +70,7 @@ func (s *seat) peerURLs() []string { return []string{s.scheme + "://" + s.peer} 
 func (s *seat) start(t *testing.T, change func(*Config)) (*Member, error) {
 	t.Helper()
 	c := Config{Name: s.name, Dir: s.dir, PeerURLs: s.peerURLs(), ClientURLs: []string{s.scheme + "://" + s.client},
-		ClientTLS: s.tls, PeerTLS: s.tls, Version: "test"}
+		ClientTLS: s.tls, PeerTLS: s.tls, Version: "test", Protocol: raft.Protocol, Mode: mode.Settings{}.New}
 	listen := func(address string) net.Listener {
 		l, err := net.Listen("tcp", address)
 		must(t, err)
@@ -149,7 +151,7 @@ func joinAndLeave(t *testing.T, p process.Protocol) {
 	if got := b.get(t, "/debug/pprof/"); !strings.HasPrefix(got, "200") {
 		t.Errorf("profiles: %s", got)
 	}
-	if mb.ID() != added.Member.ID || replicaOf(mb.ID()) != 2 {
+	if mb.ID() != added.Member.ID || core.ReplicaOf(mb.ID()) != 2 {
 		t.Fatalf("it takes itself for %x, and was added as %x", mb.ID(), added.Member.ID)
 	}
 	eventually(t, "promote", func(ctx context.Context) error {
@@ -202,10 +204,10 @@ func TestLost(t *testing.T) {
 	_, err = a.dial(t, nil).Put(t.Context(), "k", "v")
 	must(t, err)
 	must(t, m.Close())
-	for _, part := range []string{logDir, storeDir, identityFile} {
+	for _, part := range []string{logDir, storeDir, core.IdentityFile} {
 		path := filepath.Join(a.dir, part)
 		must(t, os.Rename(path, path+".away"))
-		if m, err := a.start(t, founding); !errors.Is(err, ErrLost) {
+		if m, err := a.start(t, founding); !errors.Is(err, core.ErrLost) {
 			t.Errorf("without %s: %v, %v", part, m, err)
 		}
 		must(t, os.RemoveAll(path))
@@ -245,10 +247,7 @@ func TestBlank(t *testing.T) {
 	put := func(ctx context.Context) error { _, err := client.Put(ctx, "k", "v"); return err }
 	eventually(t, "put", put)
 	eventually(t, "meeting", func(context.Context) error {
-		a := members["a"]
-		a.idMu.Lock()
-		defer a.idMu.Unlock()
-		if a.id.Incarnations[3] == 0 {
+		if members["a"].host.Self.Identity().Incarnations[3] == 0 {
 			return errors.New("a has not met c")
 		}
 		return nil
@@ -265,7 +264,7 @@ func TestBlank(t *testing.T) {
 	must(t, members["a"].Close()) // it remembers whom it met
 	a, err := seats["a"].start(t, nil)
 	must(t, err)
-	if err := a.meet(3, 77); err == nil || !strings.Contains(err.Error(), "lost its data") {
+	if err := a.peers.CheckIncarnation(3, 77); err == nil || !strings.Contains(err.Error(), "lost its data") {
 		t.Errorf("the blank replica is let in: %v", err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
@@ -370,7 +369,7 @@ func handOver(t *testing.T, members map[string]*Member) {
 	leader := func() (name string) {
 		for _, n := range slices.Sorted(maps.Keys(members)) {
 			m := members[n]
-			if st, _ := m.Status(); st.Leader == m.id.Replica {
+			if st, _ := m.Status(); st.Leader == m.host.Self.Replica() {
 				name = n
 			}
 		}
@@ -388,7 +387,7 @@ func handOver(t *testing.T, members map[string]*Member) {
 			}
 			t.Fatal(err)
 		}
-		if st, _ := members[from].Status(); st.Leader == members[from].id.Replica {
+		if st, _ := members[from].Status(); st.Leader == members[from].host.Self.Replica() {
 			t.Fatalf("%s has handed over and leads", from)
 		}
 		for n, m := range members { // of one that does not lead it does nothing
@@ -441,7 +440,7 @@ func TestOlderMember(t *testing.T) {
 	must(t, err)
 	puts(t, s.dial(t, nil), "before")
 	newer := []byte{255, 1}
-	_, _ = m.group.Do(t.Context(), process.Command, newer) // which ends the member, or first the call
+	_, _ = m.host.Group.Do(t.Context(), process.Command, newer) // which ends the member, or first the call
 	<-m.Failed()
 	told := "upgrade this member to the release of the other members"
 	if !strings.Contains(m.Err().Error(), told) {

@@ -14,6 +14,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"althing/server/etcd"
+	"althing/server/mode"
+	"althing/server/mode/sharded"
 	"althing/server/ranges"
 )
 
@@ -22,13 +24,15 @@ func raise(ctx context.Context, client *clientv3.Client, revision int64) error {
 	return err
 }
 
-// startDivided starts a cluster of one member, and waits until it has ranges.
-func (s *seat) startDivided(t *testing.T, r Ranges) *Member {
+// startSharded starts a cluster of one member, and waits until it has ranges.
+func (s *seat) startSharded(t *testing.T, r sharded.Settings) *Member {
 	t.Helper()
-	m, err := s.start(t, func(c *Config) { c.Founders, c.Ranges = map[string][]string{s.name: s.peerURLs()}, r })
+	m, err := s.start(t, func(c *Config) {
+		c.Founders, c.Mode = map[string][]string{s.name: s.peerURLs()}, mode.Settings{Ranges: r}.New
+	})
 	must(t, err)
 	eventually(t, "divide the store", func(context.Context) error {
-		if !m.store.Sharded() {
+		if !m.host.Store.Sharded() {
 			return errors.New("it is one group")
 		}
 		return nil
@@ -90,7 +94,7 @@ func TestRaiseNeedsTheReleaseOfEveryMember(t *testing.T) {
 func TestRaiseWithRanges(t *testing.T) {
 	const revision = 1 << 40
 	s, settings := newSeat(t, "a"), ranges.DefaultSettings(2)
-	m, client := s.startDivided(t, Ranges{Shard: &settings}), s.dial(t, nil)
+	m, client := s.startSharded(t, sharded.Settings{Shard: &settings}), s.dial(t, nil)
 	last := continuesAbove(t, client, 1)
 	watch := client.Watch(t.Context(), "next", clientv3.WithRev(last+1))
 	must(t, raise(t.Context(), client, revision))
@@ -102,7 +106,7 @@ func TestRaiseWithRanges(t *testing.T) {
 		t.Errorf("a watch across the skipped revisions: %v", w.Err())
 	}
 	must(t, m.Close())
-	s.startDivided(t, Ranges{})
+	s.startSharded(t, sharded.Settings{})
 	continuesAbove(t, s.dial(t, nil), last)
 }
 
@@ -117,9 +121,9 @@ func TestClockRevisionsContinueAboveARestore(t *testing.T) {
 	settings.Clock = true
 	last := done.Revision
 	for range 2 {
-		m := s.startDivided(t, Ranges{Shard: &settings, Uncertainty: time.Millisecond})
+		m := s.startSharded(t, sharded.Settings{Shard: &settings, Uncertainty: time.Millisecond})
 		last = continuesAbove(t, s.dial(t, nil), last)
-		if d := m.ranges.Directory(); d.Format == 1 {
+		if d := m.mode.(*sharded.Mode).Directory(); d.Format == 1 {
 			t.Errorf("release 0.2 would read the directory, and ignore its offset of %d µs", d.ClockOffset)
 		}
 		must(t, m.Close())

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"testing"
 
+	"althing/server/mode"
+	"althing/server/mode/sharded"
 	"althing/server/ranges"
 )
 
@@ -21,7 +23,9 @@ func TestRemovedLeaderOfRangesHasASuccessor(t *testing.T) {
 	for i, s := range seats {
 		go func() {
 			var err error
-			members[i], err = s.start(t, func(c *Config) { c.Founders, c.Ranges.Shard = founders, &settings })
+			members[i], err = s.start(t, func(c *Config) {
+				c.Founders, c.Mode = founders, mode.Settings{Ranges: sharded.Settings{Shard: &settings}}.New
+			})
 			started <- err
 		}()
 	}
@@ -29,7 +33,7 @@ func TestRemovedLeaderOfRangesHasASuccessor(t *testing.T) {
 	leader := 0
 	eventually(t, "a leader of the sharded cluster", func(context.Context) error {
 		for i, m := range members {
-			if st, _ := m.group.Status(); st.Leader == m.id.Replica && m.store.Sharded() {
+			if m.host.Leads() && m.host.Store.Sharded() {
 				leader = i
 				return nil
 			}
@@ -39,11 +43,11 @@ func TestRemovedLeaderOfRangesHasASuccessor(t *testing.T) {
 	other := (leader + 1) % len(seats)
 	client := seats[other].dial(t, nil)
 	eventually(t, "remove the leader", func(ctx context.Context) error {
-		_, err := client.MemberRemove(ctx, members[leader].id.Member)
+		_, err := client.MemberRemove(ctx, members[leader].ID())
 		return err
 	})
 	status, err := client.Status(t.Context(), client.Endpoints()[0])
-	if must(t, err); status.Leader == 0 || status.Leader == members[leader].id.Member {
-		t.Errorf("the status names leader %x after %x was removed", status.Leader, members[leader].id.Member)
+	if must(t, err); status.Leader == 0 || status.Leader == members[leader].ID() {
+		t.Errorf("the status names leader %x after %x was removed", status.Leader, members[leader].ID())
 	}
 }

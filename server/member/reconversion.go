@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"althing/server/etcd/backup"
+	"althing/server/member/core"
 )
 
 // floorFile is in a directory of etcd whose conversion has been started. It is not among ownFiles, because it has to
@@ -16,8 +17,8 @@ const floorFile = "althing-min-revision"
 
 // saveFloor records where a later conversion of the directory must begin so that it reuses no revision of this one.
 // The value is rounded, so that a member which was a few writes behind records the same as the others.
-func (id *identity) saveFloor(dir string) error {
-	if !id.converted() || !backup.IsDirectory(dir) {
+func saveFloor(id *core.Identity, dir string) error {
+	if !id.Converted() || !backup.IsDirectory(dir) {
 		return nil
 	}
 	begins := id.Origin.Etcd.Begins

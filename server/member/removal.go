@@ -4,84 +4,85 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"althing/server/capability"
+	"althing/server/member/deploy"
 )
 
-// lonely is the number of election timeouts without a leader after which a member
-// asks the others whether it was removed.
-const lonely = 5
+// leaderlessElections is the number of election timeouts without a leader after which a member asks the others whether
+// it was removed.
+const leaderlessElections = 5
 
-// watchRemoval finds out that the member was removed, if its log does not say
-// so: a leader sends nothing more to one that it has removed, not even that.
-func (m *Member) watchRemoval(ctx context.Context) {
-	m.work.Go(func() { m.watchKeys(ctx) }) // A member that has missed a change may lack keys instead.
-	tick := time.NewTicker(watchInterval)
-	defer tick.Stop()
-	led, said := m.now(), false
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
-		if st, _ := m.group.Status(); st.Leader != 0 {
-			led, said = m.now(), false
-		}
-		if m.now()-led < lonely*m.c.Election {
-			continue
-		}
-		led = m.now() // ask again after as long
-		switch removed, err := m.askOthers(ctx); {
-		case err != nil:
-			m.log.Debug("could not find out whether this member was removed", "error", err)
-			if !said {
-				said = true
-				m.sayWhoIsMissing()
-			}
-		case removed:
-			m.fail(ErrRemoved)
-			return
-		}
-	}
+// A removalDetector finds out that the member was removed when its log does not say so: a leader sends nothing more to
+// a member that it has removed, not even the removal.
+type removalDetector struct {
+	host    *deploy.Host
+	cluster clusterClient
+	advice  *advisor
 }
 
-// askOthers reports whether a member list that is linearizable lacks this one.
-// It returns an error if no member answers.
-func (m *Member) askOthers(ctx context.Context) (removed bool, err error) {
+// run returns ErrRemoved, or nil when ctx ends.
+func (d *removalDetector) run(ctx context.Context) error {
+	h := d.host
+	since, warned := h.Clock.Now(), false // since the last leader, or the last question
+	for range h.Ticks(ctx, deploy.PollInterval) {
+		if st, _ := h.Group.Status(); st.Leader != 0 {
+			since, warned = h.Clock.Now(), false
+		}
+		if h.Since(since) < leaderlessElections*h.Election {
+			continue
+		}
+		since = h.Clock.Now()
+		switch removed, err := d.askOthers(ctx); {
+		case err != nil:
+			h.Log.Debug("could not find out whether this member was removed", "error", err)
+			if !warned {
+				warned = true
+				d.warnNoQuorum()
+			}
+		case removed:
+			return ErrRemoved
+		}
+	}
+	return nil
+}
+
+// askOthers reports whether a linearizable member list lacks this member. It fails if no member answers.
+func (d *removalDetector) askOthers(ctx context.Context) (removed bool, err error) {
+	h := d.host
 	var peers, clients []string
-	for _, r := range m.store.Members() {
-		if r.ID != m.id.Member {
+	for _, r := range h.Store.Members() {
+		if r.ID != h.Self.Member() {
 			peers, clients = append(peers, r.PeerURLs...), append(clients, r.ClientURLs...)
 		}
 	}
 	if len(peers) == 0 {
 		return false, errors.New("there are no other members to ask")
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 2*deploy.AskTimeout)
 	defer cancel()
-	r, err := m.askPeers(ctx, peers)
-	if err != nil && len(clients) > 0 { // members of earlier releases answer clients alone
-		r, err = m.askClients(ctx, clients)
+	r, err := d.cluster.askPeers(ctx, peers)
+	if err != nil && len(clients) > 0 { // Members of earlier releases answer only at their client URLs.
+		r, err = d.cluster.askClients(ctx, clients)
 	}
 	if err != nil {
 		return false, err
 	}
-	if r.Cluster != m.id.Cluster {
+	if r.Cluster != h.Self.Cluster() {
 		return false, errors.New("another cluster answers at that address")
 	}
-	here := slices.ContainsFunc(r.Members, func(o *pb.Member) bool { return o.ID == m.id.Member })
+	here := slices.ContainsFunc(r.Members, func(o *pb.Member) bool { return o.ID == h.Self.Member() })
 	return !here, nil
 }
 
-// sayWhoIsMissing logs why no request is answered, and which members are
+// warnNoQuorum logs why no request is answered, and which members are
 // unreachable.
-func (m *Member) sayWhoIsMissing() {
+func (d *removalDetector) warnNoQuorum() {
+	h := d.host
 	var connected, missing []string
-	for _, p := range m.node.Peers() {
+	for _, p := range h.Node.Peers() {
 		switch {
 		case p.Connected:
 			connected = append(connected, p.Addr)
@@ -89,8 +90,8 @@ func (m *Member) sayWhoIsMissing() {
 			missing = append(missing, p.Addr)
 		}
 	}
-	advice := m.mode().LostQuorum(capability.Target{Endpoint: m.c.ClientURLs[0]})
-	m.log.Warn("there is no leader, so the cluster accepts no writes: a quorum of the voters must run and reach "+
+	advice := d.advice.capabilities().LostQuorum(capability.Target{Endpoint: h.ClientURLs[0]})
+	h.Log.Warn("there is no leader, so the cluster accepts no writes: a quorum of the voters must run and reach "+
 		"each other. If too many are lost for good, "+advice,
 		"connected", connected, "not connected", missing)
 }

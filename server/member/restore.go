@@ -15,6 +15,8 @@ import (
 	"althing/server/evidence"
 	"althing/server/kv"
 	"althing/server/kv/auth"
+	"althing/server/member/core"
+	"althing/server/member/deploy"
 	"althing/server/node"
 )
 
@@ -67,7 +69,8 @@ const KeyFile = "signing.key"
 const restoringFile = "restoring"
 
 // ownFiles are all that a member creates in its directory.
-var ownFiles = []string{identityFile, storeDir, logDir, scratchDir, dataDir, rangesDir, evidence.Dir, node.CommitFile}
+var ownFiles = []string{core.IdentityFile, storeDir, logDir, scratchDir, deploy.DataDir, deploy.RangesDir,
+	evidence.Dir, node.CommitFile}
 
 // Run makes the directory of one founder. If it fails, it leaves nothing behind.
 func (r *Restoration) Run() (done *Restored, err error) {
@@ -113,7 +116,7 @@ func sameFile(a, b string) bool {
 
 // removeRestored removes what a restore writes. The identity goes first, so that an interruption leaves no member.
 func removeRestored(dir string) (err error) {
-	for _, part := range []string{identityFile, storeDir, scratchDir} {
+	for _, part := range []string{core.IdentityFile, storeDir, scratchDir} {
 		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, part)))
 	}
 	return err
@@ -122,7 +125,7 @@ func removeRestored(dir string) (err error) {
 // unfinished returns an error if a restore has begun to write a directory and has not saved the member's identity.
 func unfinished(dir string) error {
 	_, err := os.Stat(filepath.Join(dir, scratchDir, restoringFile))
-	if _, noIdentity := os.Stat(filepath.Join(dir, identityFile)); err != nil || noIdentity == nil {
+	if _, noIdentity := os.Stat(filepath.Join(dir, core.IdentityFile)); err != nil || noIdentity == nil {
 		return nil
 	}
 	return fmt.Errorf("a restore to %s was interrupted, or is still running. If it has ended, remove %s, and restore "+
@@ -151,12 +154,12 @@ func (r *Restoration) makeRoom(inPlace bool) error {
 	if !inPlace {
 		return fmt.Errorf("%w (%s): choose an empty or a new one", ErrNotEmpty, found[0])
 	}
-	if !slices.Contains(found, identityFile) {
+	if !slices.Contains(found, core.IdentityFile) {
 		return fmt.Errorf("%w under names that Althing needs: move %s elsewhere, and adapt --wal-dir if it is "+
 			"etcd's log", ErrNotEmpty, ownPaths(r.Dir, ownFiles...))
 	}
-	id, _ := loadIdentity(r.Dir) // Only an identity that can be read proves that nothing would be lost.
-	if id != nil && id.converted() && !id.Started && !slices.Contains(found, logDir) {
+	id, _ := core.LoadIdentity(osDir(r.Dir)) // Only an identity that can be read proves that nothing would be lost.
+	if id != nil && id.Converted() && !id.Started && !slices.Contains(found, logDir) {
 		return removeRestored(r.Dir)
 	}
 	return fmt.Errorf("%w of Althing: to give them up and convert etcd's data again, stop the member and remove %s",
@@ -194,10 +197,10 @@ func (r *Restoration) revisions(f *backup.File) (revision, compacted int64, err 
 	return revision, revision, nil
 }
 
-// build writes the store, and then who the member is: a directory without that is refused.
+// build writes the store, and then the identity, without which the directory is refused.
 func (r *Restoration) build(f *backup.File, inPlace bool, scratch string) (_ *Restored, err error) {
 	done := &Restored{Name: r.Name, Was: f.Revision, Leases: len(f.Leases)}
-	from, founder := &origin{Token: r.Token, Unbound: r.DefaultFounders}, r.Name
+	from, founder := &core.Origin{Token: r.Token, Unbound: r.DefaultFounders}, r.Name
 	founders := r.Founders
 	if f.Directory != nil && (inPlace || r.DefaultFounders) {
 		if founder, founders, err = r.convert(f, from, done); err != nil {
@@ -220,16 +223,16 @@ func (r *Restoration) build(f *backup.File, inPlace bool, scratch string) (_ *Re
 	if err != nil {
 		return nil, err
 	}
-	var id *identity
+	var id *core.Identity
 	if from.Digest, err = r.fill(w, f, done.Converted); err == nil {
-		id, err = from.found(founder, founders, w.Finish)
+		id, err = foundRestored(from, founder, founders, w.Finish)
 	}
 	if err = errors.Join(err, w.Close()); err != nil {
 		return nil, fmt.Errorf("restore %s: %w", r.File, err)
 	}
 	id.Name = done.Name
 	done.Cluster, done.Member, done.Founders, done.Revision = id.Cluster, id.Member, from.Founders, revision
-	return done, id.save(r.Dir)
+	return done, id.Save(osDir(r.Dir))
 }
 
 // warnOf adds what the operator has to know about a file.

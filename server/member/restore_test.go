@@ -14,6 +14,7 @@ import (
 
 	"althing/server/etcd/backup"
 	"althing/server/kv"
+	"althing/server/member/core"
 	"althing/server/ranges"
 )
 
@@ -31,7 +32,7 @@ func save(t *testing.T) (path string, revision int64) {
 	_, err = client.Put(t.Context(), "k", "v", clientv3.WithLease(lease.ID))
 	must(t, err)
 	path = filepath.Join(t.TempDir(), "backup.db")
-	revision, err = m.server.Backup(t.Context(), path)
+	revision, err = m.host.Server.Backup(t.Context(), path)
 	must(t, err)
 	must(t, m.Close())
 	return path, revision
@@ -111,7 +112,7 @@ func TestRestoredStranger(t *testing.T) {
 	file, _ := save(t)
 	founders := map[string][]string{"a": {"http://a:1"}, "b": {"http://b:1"}}
 	clusters := make(map[uint64]bool)
-	id, _, _, err := found("a", "t", founders)
+	id, _, err := core.Found("a", "t", founders)
 	must(t, err)
 	clusters[id.Cluster] = true
 	for _, bump := range []uint64{0, 5} {
@@ -153,7 +154,7 @@ func TestRestoreFails(t *testing.T) {
 	_, err = r.Run()
 	must(t, err)
 	must(t, os.RemoveAll(filepath.Join(dir, storeDir)))
-	if _, err := loadIdentity(dir); !errors.Is(err, ErrLost) {
+	if _, err := load(dir); !errors.Is(err, core.ErrLost) {
 		t.Errorf("restored, and the store was lost: %v", err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"althing/process"
 	"althing/protocol/dynamo"
+	dynamomode "althing/server/mode/dynamo"
 )
 
 // TestUnfinishedRemoval: a member whose removal was begun and abandoned is reported, and no second one is drained.
@@ -28,9 +29,9 @@ func TestUnfinishedRemoval(t *testing.T) {
 	must(t, errors.Join(errs...))
 	a := members[0]
 	drain := func(ctx context.Context, id process.ID) error {
-		for _, r := range a.store.Members() {
-			if process.ID(r.Replica) == id && r.Name != "" && a.node.Connected(id) {
-				return a.beforeRemoval(ctx, &r)
+		for _, r := range a.host.Store.Members() {
+			if process.ID(r.Replica) == id && r.Name != "" && a.host.Node.Connected(id) {
+				return a.mode.BeforeRemove(ctx, &r)
 			}
 		}
 		return errors.New("the member has not started")
@@ -46,7 +47,7 @@ func TestUnfinishedRemoval(t *testing.T) {
 		}
 		return nil
 	})
-	if got := seats[0].get(t, RingPath); strings.Count(got, `"draining":true`) != 1 {
+	if got := seats[0].get(t, dynamomode.RingPath); strings.Count(got, `"draining":true`) != 1 {
 		t.Errorf("the ring: %s", got)
 	}
 	for i, want := range []string{"0", "1", "0"} {

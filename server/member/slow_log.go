@@ -11,8 +11,8 @@ const slowInterval = time.Second
 
 // A slowLog logs calls that took long.
 type slowLog struct {
-	least   time.Duration   // that a call takes to be logged; 0: none is
-	patient map[string]bool // methods that may take as long as they like; set before the first call
+	threshold time.Duration   // 0: no call is logged
+	exempt    map[string]bool // methods that may take any time; set before the first call
 
 	mu       sync.Mutex
 	last     time.Time
@@ -20,7 +20,7 @@ type slowLog struct {
 }
 
 func (s *slowLog) ended(log *slog.Logger, method string, took time.Duration, now time.Time) {
-	if s.least == 0 || took < s.least || s.patient[method] {
+	if s.threshold == 0 || took < s.threshold || s.exempt[method] {
 		return
 	}
 	s.mu.Lock()

@@ -11,7 +11,7 @@ import (
 func TestSlowLog(t *testing.T) {
 	var b bytes.Buffer
 	log, now := slog.New(slog.NewTextHandler(&b, nil)), time.Unix(1, 0)
-	s := &slowLog{least: time.Second, patient: map[string]bool{"/Watch": true}}
+	s := &slowLog{threshold: time.Second, exempt: map[string]bool{"/Watch": true}}
 	s.ended(log, "/Put", time.Second-1, now)
 	s.ended(log, "/Watch", time.Hour, now)
 	if b.Len() > 0 {

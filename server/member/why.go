@@ -77,42 +77,44 @@ func AskWhy(ctx context.Context, client *http.Client, at string) (*Waiting, erro
 	return w, nil
 }
 
-func (m *Member) serveWhy(w http.ResponseWriter, r *http.Request) {
+func (d *diagnostics) serveWhy(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), whyTimeout)
 	defer cancel()
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(m.waiting(ctx)) // whoever asked is gone: nobody to tell
+	_ = json.NewEncoder(w).Encode(d.waiting(ctx)) // A write fails only if the client is gone.
 }
 
-func (m *Member) waiting(ctx context.Context) *Waiting {
-	titles := m.titles()
-	st, _ := m.group.Status()
-	w := &Waiting{Member: m.c.Name, Protocol: m.c.Protocol.Name, Leader: titles[st.Leader], Applied: m.group.Applied()}
-	w.PeerURLs = m.c.PeerURLs
-	for _, r := range m.store.Members() {
-		w.Members = append(w.Members, Contact{titles[process.ID(r.Replica)], r.ClientURLs})
+func (d *diagnostics) waiting(ctx context.Context) *Waiting {
+	h := d.host
+	names := h.Names()
+	st, _ := h.Group.Status()
+	w := &Waiting{Member: h.Name, Protocol: h.Protocol.Name, Leader: names[st.Leader], Applied: h.Group.Applied()}
+	w.PeerURLs = h.PeerURLs
+	for _, r := range h.Store.Members() {
+		w.Members = append(w.Members, Contact{names[process.ID(r.Replica)], r.ClientURLs})
 	}
-	why, err := m.group.Explain(ctx)
-	if why = evidence.Named(why, titles); err != nil {
+	why, err := h.Group.Explain(ctx)
+	if why = evidence.Named(why, names); err != nil {
 		why = fmt.Sprintf("the member is too busy to say what it waits for: %v", err)
 	}
 	if w.Text = why; why == "" {
-		w.Text = m.waitsFor(&st, w)
+		w.Text = d.waitsFor(&st, w)
 	}
 	if w.Waits = w.Text != ""; !w.Waits {
 		w.Text = fmt.Sprintf("nothing waits; %s leads, entry %d is applied", w.Leader, w.Applied)
 	}
 	if why == "" {
-		w.Text += m.silent(titles)
+		w.Text += d.silent(names)
 	}
-	w.Text += m.peerHints(titles)
-	w.Time = time.Now()
+	w.Text += d.peerHints(names)
+	w.Time = h.Clock.Now()
 	return w
 }
 
-// waitsFor says what a member waits for whose protocol does not; "" is nothing.
-func (m *Member) waitsFor(st *process.Status, w *Waiting) string {
-	requests := m.group.Pending()
+// waitsFor says what a member waits for if its protocol gives no explanation; "" means nothing.
+func (d *diagnostics) waitsFor(st *process.Status, w *Waiting) string {
+	h := d.host
+	requests := h.Group.Pending()
 	switch {
 	case st.Role == process.Recovering:
 		return "the member has lost its state, and waits for that of the others"
@@ -120,7 +122,7 @@ func (m *Member) waitsFor(st *process.Status, w *Waiting) string {
 		return fmt.Sprintf("no leader is known; requests that wait for one: %d", requests)
 	case st.Leader == 0:
 		return "no leader is known"
-	case st.Leader == m.id.Replica && st.Last > st.Commit:
+	case st.Leader == h.Self.Replica() && st.Last > st.Commit:
 		return fmt.Sprintf("entries after %d wait for more members to store them; the last one is %d", st.Commit,
 			st.Last)
 	case w.Applied < st.Commit:
@@ -136,16 +138,28 @@ func (m *Member) waitsFor(st *process.Status, w *Waiting) string {
 const silence = 3 * time.Second
 
 // silent names the other members that do not answer this one.
-func (m *Member) silent(titles map[process.ID]string) string {
+func (d *diagnostics) silent(names map[process.ID]string) string {
+	h := d.host
 	var b strings.Builder
-	for _, p := range m.node.Peers() {
-		gone, name := time.Since(p.Heard), titles[p.ID]
+	for _, p := range h.Node.Peers() {
+		gone, name := time.Since(p.Heard), names[p.ID]
 		switch {
-		case name == "" || p.ID == m.id.Replica || p.Connected && gone < silence:
+		case name == "" || p.ID == h.Self.Replica() || p.Connected && gone < silence:
 		case p.Heard.IsZero():
 			fmt.Fprintf(&b, "; nothing heard of %s yet", name)
 		default:
 			fmt.Fprintf(&b, "; nothing heard of %s for %v", name, gone.Round(time.Second/10))
+		}
+	}
+	return b.String()
+}
+
+// peerHints names each member whose peer URL seems to lead to an HTTP proxy, as clauses that each begin with "; ".
+func (d *diagnostics) peerHints(names map[process.ID]string) string {
+	var b strings.Builder
+	for _, p := range d.host.Node.Peers() {
+		if name := names[p.ID]; name != "" && p.Hint != "" {
+			fmt.Fprintf(&b, "; cannot reach %s at %s: %s", name, p.Addr, p.Hint)
 		}
 	}
 	return b.String()

@@ -9,12 +9,14 @@ import (
 
 	"althing/cmd/internal/listen"
 	"althing/server/member"
+	"althing/server/mode"
 	"althing/server/telemetry"
 )
 
 // A Config describes a member and what it needs from its host. The flags have been validated, and nothing is open yet.
 type Config struct {
 	Member member.Config // without the directory, listeners and journal, which Start adds
+	Mode   mode.Settings // of the deployment modes; Start sets Member.Mode from them
 	Dir    string        // the data directory
 
 	ClientURLs, HTTPURLs  []*url.URL

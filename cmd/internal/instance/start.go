@@ -61,7 +61,7 @@ func (c *Config) Start(ctx context.Context, outlets ...telemetry.Outlet) (_ *Mem
 		outlets = append(outlets, telemetry.Outlet{To: f, Format: c.LogFormat, Level: c.LogLevel})
 	}
 	mc := c.Member
-	mc.Dir = c.Dir
+	mc.Dir, mc.Mode = c.Dir, c.Mode.New
 	if mc.Version == "" {
 		mc.Version, _ = buildinfo.Read()
 	}

@@ -1,131 +1,184 @@
-package member
+package core
 
 import (
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
+	"time"
 
+	"althing/internal/tlsconfig"
 	"althing/process"
-	"althing/server/kv"
+	"althing/server/node"
 )
 
-// A table says where the members of the group are reached, this one too. The
-// directory keeps it, for the members must find one another before there is a
-// leader, and until then the store may be behind the log.
-type table struct {
+// A Record is an entry of the member list.
+type Record struct {
+	Replica  process.ID
+	ID       uint64
+	Name     string // for messages
+	PeerURLs []string
+}
+
+// Membership is the replicated member list, as far as this member has applied it.
+type Membership interface {
+	// Members returns the records. There are none until a new member has received its first snapshot.
+	Members() []Record
+	// LastReplica returns the highest replica ID that was ever assigned.
+	LastReplica() process.ID
+	// ClusterVersion returns the version that the members have agreed on, and the lowest wire version that a peer
+	// needs for it. Both are 0 if there is no such version yet.
+	ClusterVersion() (version, minWireVersion int)
+}
+
+// An AddressTable has the peer addresses of all members, including this one. It is a part of the identity, because
+// the members must find each other before there is a leader, and until then the store may be behind the log.
+type AddressTable struct {
 	// Peers are hosts and ports, by replica.
 	Peers map[process.ID]string `json:"peers,omitempty"`
-	// PeersAt is an index of the log that Peers are as of. The table with the
-	// higher one is the newer one, whoever has it.
+	// PeersAt is the log index at which Peers was read. Of two tables, the one with the higher index is newer.
 	PeersAt uint64 `json:"peersAt,omitempty"`
 }
 
-// tableOf makes a table of member records.
-func tableOf(index uint64, members []kv.Member) table {
-	t := table{Peers: make(map[process.ID]string), PeersAt: index}
-	for i := range members {
-		if address := hostOf(members[i].PeerURLs); address != "" {
-			t.Peers[process.ID(members[i].Replica)] = address
+func tableOf(index uint64, members []Record) AddressTable {
+	t := AddressTable{Peers: make(map[process.ID]string), PeersAt: index}
+	for _, r := range members {
+		if address := HostOf(r.PeerURLs...); address != "" {
+			t.Peers[r.Replica] = address
 		}
 	}
 	return t
 }
 
-// A machine is the store of a member. It has the directory keep the addresses of
-// the members before anybody is told that a change of the group is done.
-type machine struct {
-	*kv.Store
-	m *Member
+// PeersOptions configure a peer directory.
+type PeersOptions struct {
+	Env
+	Self       *Self
+	Membership Membership
+	URLs       []string // the peer URLs that this member was started with
+	TLS        *tlsconfig.Files
+	Log        *slog.Logger
+
+	// LowDisk reports whether this member's disk is nearly full. OnLowDisk receives what a peer reports of its own.
+	LowDisk   func() bool
+	OnLowDisk func(from process.ID, low bool)
 }
 
-func (a *machine) Apply(es []process.Entry, result func(i int, r any)) {
-	defer a.tellRanges()
-	if !slices.ContainsFunc(es, func(e process.Entry) bool { return e.Req.Kind == process.Members }) {
-		a.Store.Apply(es, result)
+// Peers is the peer directory of a member. It keeps the addresses and incarnations of the other members in the
+// identity, and keeps the node's transport in step with them.
+type Peers struct {
+	o             PeersOptions
+	self          *Self
+	reconfiguring atomic.Bool
+
+	// self.mu guards the rest.
+	node         *node.Node           // nil until Connect
+	saveError    string               // the last one that learn has logged
+	removed      map[process.ID]bool  // found by the last Prune
+	moves        map[process.ID]*move // peers that run at an address which the member list lacks
+	unsavedSince time.Time            // of the oldest log end that is only in memory; zero if there is none
+}
+
+// NewPeers returns the peer directory of a member whose node is not open yet.
+func NewPeers(o PeersOptions) *Peers {
+	return &Peers{o: o, self: o.Self, moves: make(map[process.ID]*move)}
+}
+
+// Configure sets the options of a node that follow from the identity, the peers and the environment.
+func (p *Peers) Configure(o *node.Options) (err error) {
+	id := p.self.Identity()
+	o.Self, o.Cluster, o.Dir, o.Started = id.Replica, id.channel(), p.self.dir.Path, id.Started
+	o.ForceNewCluster, o.Former = id.Alone, id.formerChannels()
+	o.Incarnation, o.CheckIncarnation, o.Heard, o.Recall = id.Incarnation, p.CheckIncarnation, p.onLogEnd, p.diskState
+	if !id.Started { // If a peer already knows a new member, that member has lost its data.
+		o.First = maps.Clone(id.Peers)
+		delete(o.First, id.Replica)
+	}
+	o.News, o.OnNews = p.gossip, p.onGossip
+	o.Config.Known = &process.Group{Voters: slices.Sorted(maps.Keys(id.Keys))}
+	o.WallClock, o.Dial, o.Disk, o.Sealer = p.o.Clock.Now, p.o.Dial, p.o.Disk, p.o.Sealer
+	o.TLS, err = p.o.TLS.Server()
+	return err
+}
+
+// Connect gives an open node the addresses of the peers, now and whenever they change.
+func (p *Peers) Connect(n *node.Node) {
+	p.self.mu.Lock()
+	defer p.self.mu.Unlock()
+	p.node = n
+	p.setAddresses(p.self.id.Peers)
+}
+
+// Node returns the node, or nil before Connect. Callbacks of the node need it, since they can run before node.Open
+// returns.
+func (p *Peers) Node() *node.Node {
+	p.self.mu.Lock()
+	defer p.self.mu.Unlock()
+	return p.node
+}
+
+// SetReconfiguring records whether a membership change is in progress that still needs the removed members.
+func (p *Peers) SetReconfiguring(on bool) { p.reconfiguring.Store(on) }
+
+// Refresh adopts the addresses in the member list, which includes at least the changes up to a log index.
+func (p *Peers) Refresh(index uint64) {
+	if p.reconfiguring.Load() {
 		return
 	}
-	results := make([]any, len(es))
-	a.Store.Apply(es, func(i int, r any) { results[i] = r })
-	a.m.readPeers()
-	for i, r := range results {
-		result(i, r)
+	if members := p.o.Membership.Members(); len(members) > 0 {
+		p.learn(tableOf(index, members))
 	}
 }
 
-func (a *machine) Load() error {
-	if err := a.Store.Load(); err != nil {
-		return err
-	}
-	a.m.readPeers()
-	a.tellRanges()
-	return nil
-}
-
-func (a *machine) tellRanges() {
-	if a.Sharded() {
-		a.m.ranges.Changed()
-	}
-}
-
-// readPeers takes the addresses that the store has, and the keys of members that have joined. While the group
-// changes, a member that was removed is still needed.
-func (m *Member) readPeers() {
-	if m.learnKeys(); m.regrouping.Load() {
-		return
-	}
-	index := m.store.State().Index
-	if members := m.store.Members(); len(members) > 0 { // none: the image is still to come
-		m.learnPeers(tableOf(index, members))
-	}
-}
-
-// learnPeers has the node use a table, and the directory keep it, unless a newer
-// one is there. If the disk refuses it, readPeers tries again each second.
-func (m *Member) learnPeers(t table) {
-	m.idMu.Lock()
-	defer m.idMu.Unlock()
-	old := m.id.table
-	if t.PeersAt < old.PeersAt || t.Peers[m.id.Replica] == "" {
+// learn saves a table and passes it to the node, unless a newer one is known. If the save fails, the next Refresh
+// tries again.
+func (p *Peers) learn(t AddressTable) {
+	p.self.mu.Lock()
+	defer p.self.mu.Unlock()
+	id := p.self.id
+	old := id.AddressTable
+	if t.PeersAt < old.PeersAt || t.Peers[id.Replica] == "" {
 		return
 	}
 	if maps.Equal(t.Peers, old.Peers) {
-		m.dial(t.Peers) // they may have other addresses beside these
+		p.setAddresses(t.Peers) // The alternative addresses may have changed.
 		return
 	}
-	m.id.table = t
-	err := m.id.save(m.c.Dir)
+	id.AddressTable = t
+	err := id.Save(p.self.dir)
 	if err != nil {
-		m.id.table = old
+		id.AddressTable = old
 	}
-	if text := fmt.Sprint(err); err != nil && text != m.said { // once, not once a second
-		m.log.Error("could not save the new addresses of the members in the data directory; retrying every second",
-			"file", identityFile, "error", err)
-		m.said = text
+	if text := fmt.Sprint(err); err != nil && text != p.saveError {
+		p.o.Log.Error("could not save the new addresses of the members in the data directory; retrying every second",
+			"file", IdentityFile, "error", err)
+		p.saveError = text
 	}
-	m.dial(t.Peers)
+	p.setAddresses(t.Peers)
 }
 
-// dial has the node reach members at these addresses. The caller holds idMu.
-func (m *Member) dial(peers map[process.ID]string) {
-	if m.linked == nil {
-		return // connect will
+// setAddresses passes addresses to the node, if it is open. The caller holds self.mu.
+func (p *Peers) setAddresses(peers map[process.ID]string) {
+	if p.node == nil {
+		return
 	}
 	for id, address := range peers {
-		m.linked.SetPeer(id, strings.Join(append([]string{address}, m.others(id, address)...), ","))
+		p.node.SetPeer(id, strings.Join(append([]string{address}, p.alternatives(id, address)...), ","))
 	}
 }
 
-// others returns where else a member is reached, if that is the address that it is best known by. The
-// table has one for each, as in earlier releases.
-func (m *Member) others(id process.ID, address string) (all []string) {
-	for _, r := range m.store.Members() {
-		if process.ID(r.Replica) != id || hostOf(r.PeerURLs) != address {
+// alternatives returns the further addresses of a member whose first one is address. The table has only one for each
+// member, because earlier releases read it.
+func (p *Peers) alternatives(id process.ID, address string) (all []string) {
+	for _, r := range p.o.Membership.Members() {
+		if r.Replica != id || HostOf(r.PeerURLs...) != address {
 			continue
 		}
 		for _, u := range r.PeerURLs {
-			if other := hostOf([]string{u}); other != "" && other != address {
+			if other := HostOf(u); other != "" && other != address {
 				all = append(all, other)
 			}
 		}
@@ -133,69 +186,50 @@ func (m *Member) others(id process.ID, address string) (all []string) {
 	return all
 }
 
-// connect has the node reach the other members, from now on.
-func (m *Member) connect() {
-	m.idMu.Lock()
-	defer m.idMu.Unlock()
-	m.linked = m.node
-	m.dial(m.id.Peers)
-}
-
-// dropPeers closes the connections with members that were removed. It does so
-// at the second look, for the leader may still have to tell them.
-func (m *Member) dropPeers() {
-	m.idMu.Lock()
-	defer m.idMu.Unlock()
-	gone := make(map[process.ID]bool)
-	for _, p := range m.node.Peers() {
-		m.sayIfGone(&p)
-		if p.Addr == "" || m.id.Peers[p.ID] != "" {
+// Prune disconnects removed members, and warns about members that have moved. It is called periodically after Connect.
+// A member is disconnected only by the second call that finds it removed, so that the leader can still notify it.
+func (p *Peers) Prune() {
+	p.self.mu.Lock()
+	defer p.self.mu.Unlock()
+	removed := make(map[process.ID]bool)
+	for _, peer := range p.node.Peers() {
+		p.warnIfUnreachable(&peer)
+		if peer.Addr == "" || p.self.id.Peers[peer.ID] != "" {
 			continue
 		}
-		if gone[p.ID] = true; m.gone[p.ID] {
-			m.node.RemovePeer(p.ID)
+		if removed[peer.ID] = true; p.removed[peer.ID] {
+			p.node.RemovePeer(peer.ID)
 		}
 	}
-	m.gone = gone
+	p.removed = removed
 }
 
-// newsOf is what members tell one another of themselves.
-type newsOf struct {
-	table
-	Low bool `json:"low,omitempty"` // the disk is nearly full
-	// At are the peer URLs that the member was started with, if the table has others.
+// A gossip is what a member tells each peer on connecting. From it, a member learns the addresses of peers that moved
+// while it was down. Its JSON form is a wire format.
+type gossip struct {
+	AddressTable
+	Low bool `json:"low,omitempty"` // the sender's disk is nearly full
+	// At are the peer URLs that the sender was started with, if the table has others.
 	At []string `json:"at,omitempty"`
 }
 
-// news is the table as other members are told it when they connect: one whose
-// peers have moved while it was down finds them so.
-func (m *Member) news() []byte {
-	m.idMu.Lock()
-	defer m.idMu.Unlock()
-	b, err := json.Marshal(newsOf{m.id.table, m.room.low.Load(), m.elsewhere()})
+func (p *Peers) gossip() []byte {
+	p.self.mu.Lock()
+	defer p.self.mu.Unlock()
+	b, err := json.Marshal(gossip{p.self.id.AddressTable, p.o.LowDisk(), p.unlistedURLs()})
 	if err != nil {
-		panic(err) // numbers and texts always have a form
+		panic(err) // Numbers and strings always encode.
 	}
 	return b
 }
 
-// onNews takes another member's table.
-func (m *Member) onNews(from process.ID, news []byte) {
-	var t newsOf
-	if err := json.Unmarshal(news, &t); err != nil {
-		m.log.Warn("a member reported invalid addresses", "peer", from, "error", err)
+func (p *Peers) onGossip(from process.ID, b []byte) {
+	var g gossip
+	if err := json.Unmarshal(b, &g); err != nil {
+		p.o.Log.Warn("a member reported invalid addresses", "peer", from, "error", err)
 		return
 	}
-	m.onSpace(from, t.Low)
-	m.noteMove(from, t.At)
-	m.learnPeers(t.table)
-}
-
-// levels returns what the other members have said of their releases.
-func (m *Member) levels() map[process.ID]int {
-	levels := make(map[process.ID]int)
-	for _, p := range m.node.Peers() {
-		levels[p.ID] = p.WireVersion
-	}
-	return levels
+	p.o.OnLowDisk(from, g.Low)
+	p.onMove(from, g.At)
+	p.learn(g.AddressTable)
 }

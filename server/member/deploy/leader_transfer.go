@@ -1,4 +1,4 @@
-package member
+package deploy
 
 import (
 	"context"
@@ -8,38 +8,30 @@ import (
 	"althing/process"
 )
 
-// HandOver has the member that has the most of the log lead in place of this
-// one, if this one leads: then a stop is no outage. It does nothing if there
-// is nobody else.
-func (m *Member) HandOver(ctx context.Context) error {
-	m.ranges.HandOver(ctx)
-	return m.handOver(ctx, func(process.ID) bool { return true })
-}
-
-// handOver is HandOver to one of the members that fit.
-func (m *Member) handOver(ctx context.Context, fits func(process.ID) bool) error {
-	st, _ := m.group.Status()
-	if st.Leader != m.id.Replica {
+// TransferLeadership makes the most up-to-date eligible voter the leader of Group. It does nothing if this member
+// does not lead, or if no such voter is connected.
+func (h *Host) TransferLeadership(ctx context.Context, eligible func(process.ID) bool) error {
+	if !h.Leads() {
 		return nil
 	}
 	up := make(map[process.ID]bool)
-	for _, p := range m.node.Peers() {
+	for _, p := range h.Node.Peers() {
 		up[p.ID] = p.Connected
 	}
 	var to process.Progress
-	for _, p := range m.group.Progress() {
-		if !p.Learner && up[p.ID] && fits(p.ID) && (to.ID == 0 || p.Match > to.Match) {
+	for _, p := range h.Group.Progress() {
+		if !p.Learner && up[p.ID] && eligible(p.ID) && (to.ID == 0 || p.Match > to.Match) {
 			to = p
 		}
 	}
 	if to.ID == 0 {
 		return nil
 	}
-	m.server.BeforeHandOver(ctx)
-	_, err := m.group.Do(ctx, process.Transfer, binary.AppendUvarint(nil, uint64(to.ID)))
+	h.Server.BeforeHandOver(ctx)
+	_, err := h.Group.Do(ctx, process.Transfer, binary.AppendUvarint(nil, uint64(to.ID)))
 	for err == nil {
-		st, changed := m.group.Status()
-		if st.Leader != m.id.Replica {
+		st, changed := h.Group.Status()
+		if st.Leader != h.Self.Replica() {
 			break
 		}
 		select {
@@ -52,4 +44,9 @@ func (m *Member) handOver(ctx context.Context, fits func(process.ID) bool) error
 		return fmt.Errorf("hand over to replica %d: %w", to.ID, err)
 	}
 	return nil
+}
+
+// LeaveFullDisk is TransferLeadership to a member whose disk is not nearly full.
+func (h *Host) LeaveFullDisk(ctx context.Context) error {
+	return h.TransferLeadership(ctx, func(id process.ID) bool { return !h.Space.Low(id) })
 }

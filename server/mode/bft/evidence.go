@@ -1,105 +1,101 @@
-package member
+package bft
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"althing/process"
 	"althing/server/evidence"
+	"althing/server/member/core"
+	"althing/server/member/deploy"
 )
 
-// proofs says how far a member is with writing what one of its processes has found.
-type proofs struct {
-	kept   int  // number of accusations that are in files
+// An evidenceWriter saves equivocation evidence in the data directory, one file for each Byzantine member.
+type evidenceWriter struct {
+	host    *deploy.Host
+	sources []*evidenceSource
+}
+
+// An evidenceSource is a process that finds evidence.
+type evidenceSource struct {
+	group  uint32
+	proofs func() []process.Proof
+	saved  int  // number of proofs that are in files
 	failed bool // the next one could not be written
 }
 
-// keepEvidence writes each new proof that another member lied to a file, and tells of it. One goroutine calls
-// it, regularly: it tries again what failed.
-func (m *Member) keepEvidence() {
-	if !byzantine(m.c.Protocol) {
-		return
-	}
-	m.keepProofs(groupID, m.group.Accusations(), &m.proofs)
-	if m.consortium != nil {
-		var all []process.Proof
-		err := m.consortium.Look(func(p process.Process) {
-			if a, ok := p.(process.Accuser); ok {
-				all = a.Accusations()
-			}
-		})
-		if err == nil {
-			m.keepProofs(storeID, all, &m.storeProofs)
-		}
-	}
-	if files, err := evidence.List(m.c.Dir); err == nil { // else the disk fails, and others say so
-		m.metrics.Equivocators(len(files))
-	}
+// CollectEvidence makes Run save the proofs of a group. proofs returns all that were found so far, or nil if it cannot
+// tell. It must be called before Run.
+func (m *Mode) CollectEvidence(group uint32, proofs func() []process.Proof) {
+	m.evidence.sources = append(m.evidence.sources, &evidenceSource{group: group, proofs: proofs})
 }
 
-func (m *Member) keepProofs(group uint32, all []process.Proof, at *proofs) {
-	for ; at.kept < len(all); at.kept++ {
-		lie := evidence.Named(all[at.kept].Text, m.titles())
-		name, err := m.convict(group, &all[at.kept])
-		if err != nil {
-			if !at.failed {
-				m.log.Error(lie+", and the proof cannot be written: trying again each second", "error", err)
-			}
-			at.failed = true
-			return
-		}
-		at.failed = false
-		m.log.Warn(lie+", which no honest member does: look at its machine, and check the proof with althing evidence",
-			"proof", name)
-	}
-}
-
-// signers returns the members whose keys this one knows.
-func (m *Member) signers() (all []evidence.Member) {
-	m.idMu.Lock()
-	known := m.id.Keys
-	m.idMu.Unlock()
-	titles := m.titles()
-	for _, id := range slices.Sorted(maps.Keys(known)) {
-		all = append(all, evidence.Member{Name: titles[id], Replica: id, Key: known[id]})
+// Signers returns the members whose keys this member knows.
+func Signers(h *deploy.Host) (all []evidence.Member) {
+	keys, names := h.Self.Identity().Keys, h.Names()
+	for _, id := range slices.Sorted(maps.Keys(keys)) {
+		all = append(all, evidence.Member{Name: names[id], Replica: id, Key: keys[id]})
 	}
 	return all
 }
 
-// convict writes the proof to a file, in place of an earlier one against the same member.
-func (m *Member) convict(group uint32, p *process.Proof) (name string, err error) {
-	f, err := evidence.New(m.id.protocol(), group, p)
+// run saves and logs each new proof, and retries the writes that failed.
+func (w *evidenceWriter) run(ctx context.Context) {
+	h := w.host
+	for range h.NowAndEvery(ctx, deploy.PollInterval) {
+		for _, s := range w.sources {
+			w.saveNew(s)
+		}
+		if files, err := evidence.List(h.Dir.Path); err == nil { // A failing disk is reported elsewhere.
+			h.Metrics.Equivocators(len(files))
+		}
+	}
+}
+
+func (w *evidenceWriter) saveNew(s *evidenceSource) {
+	h := w.host
+	for all := s.proofs(); s.saved < len(all); s.saved++ {
+		fault := evidence.Named(all[s.saved].Text, h.Names())
+		name, err := w.save(s.group, &all[s.saved])
+		if err != nil {
+			if !s.failed {
+				h.Log.Error(fault+", and the proof cannot be written: trying again each second", "error", err)
+			}
+			s.failed = true
+			return
+		}
+		s.failed = false
+		h.Log.Warn(fault+", which no honest member does: look at its machine, and check the proof with "+
+			"althing evidence", "proof", name)
+	}
+}
+
+// save writes a proof to a file, which replaces an earlier one against the same member.
+func (w *evidenceWriter) save(group uint32, p *process.Proof) (name string, err error) {
+	h, id := w.host, w.host.Self.Identity()
+	f, err := evidence.New(id.ProtocolName(), group, p)
 	if err != nil {
 		return "", err
 	}
-	f.Cluster, f.FoundBy, f.FoundAt = hex(m.id.Cluster), m.c.Name, time.Now().UTC().Truncate(time.Second)
-	f.Lie, f.Members = evidence.Named(f.Lie, m.titles()), m.signers()
+	f.Cluster, f.FoundBy, f.FoundAt = core.Hex(id.Cluster), h.Name, h.Clock.Now().UTC().Truncate(time.Second)
+	f.Lie, f.Members = evidence.Named(f.Lie, h.Names()), Signers(h)
 	b, err := json.MarshalIndent(f, "", "  ")
 	if err != nil {
 		return "", err
 	}
-	name = filepath.Join(m.c.Dir, evidence.Name(p.Liar))
-	err = os.Mkdir(filepath.Dir(name), 0o700)
+	name = h.Dir.Join(evidence.Name(p.Liar))
+	err = h.FS.Mkdir(filepath.Dir(name))
 	if err == nil {
-		err = syncDir(m.c.Dir)
+		err = h.FS.SyncDir(h.Dir.Path)
 	}
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return "", err
 	}
-	return name, WriteFile(name, append(b, '\n'))
-}
-
-// titles returns what the members are called.
-func (m *Member) titles() map[process.ID]string {
-	titles := make(map[process.ID]string)
-	for _, r := range m.store.Members() {
-		titles[process.ID(r.Replica)] = m.nameOf(&r)
-	}
-	return titles
+	return name, h.FS.WriteFile(name, append(b, '\n'))
 }

@@ -1,4 +1,4 @@
-package member
+package bft
 
 import (
 	"cmp"
@@ -14,11 +14,10 @@ import (
 
 	"althing/internal/signing"
 	"althing/process"
-	"althing/server/node"
+	"althing/server/member/core"
 )
 
-// Signing is how a member signs, and whose signatures it takes. Only members whose protocol survives
-// liars need it.
+// Signing has a member's private key, and the public keys that it trusts.
 type Signing struct {
 	Key ed25519.PrivateKey
 	// Members has public keys by name: for a founder those of all founders, and for a joiner those of the founders or
@@ -28,18 +27,15 @@ type Signing struct {
 	Operators []signing.Public
 }
 
-// byzantine reports whether members of a protocol sign what they say.
-func byzantine(p process.Protocol) bool { return p.Facts.Faults == process.Byzantine }
-
-// takeKeys gives the identity of a founding member the keys of all. A key belongs to a member for good.
-func (s *Signing) takeKeys(id *identity, founders map[string][]string) error {
+// founderKeys gives the identity of a founding member the keys of all. A member's key never changes.
+func (s *Signing) founderKeys(id *core.Identity, founders map[string][]string) error {
 	if len(founders) == 0 {
 		return errors.New("this member starts for the first time: add --initial-cluster and --member-keys, with all " +
 			"founding members")
 	}
 	id.Keys = make(map[process.ID]signing.Public)
 	var missing []string
-	for i, name := range slices.Sorted(maps.Keys(founders)) { // in the order of their numbers; see found
+	for i, name := range slices.Sorted(maps.Keys(founders)) { // in the order of their replica IDs; see core.Found
 		k, ok := s.Members[name]
 		if !ok {
 			missing = append(missing, name)
@@ -53,8 +49,8 @@ func (s *Signing) takeKeys(id *identity, founders map[string][]string) error {
 	return nil
 }
 
-// keyIn returns the public key that stands before the address in one of a member's peer URLs: so an added
-// member's key gets to the others, as in http://KEY@host:2380.
+// keyIn returns the public key in one of a member's peer URLs, as in http://KEY@host:2380. This is how the key of an
+// added member reaches the others.
 func keyIn(urls []string) (k signing.Public, ok bool) {
 	for _, raw := range urls {
 		if u, err := url.Parse(raw); err == nil && u.User != nil && k.UnmarshalText([]byte(u.User.Username())) == nil {
@@ -90,9 +86,9 @@ func (s *Signing) others(name string) (all []signing.Public) {
 // errUnconfirmed is wrapped by the error for keys that a later attempt to join may still get confirmed.
 var errUnconfirmed = errors.New("too few members have confirmed them")
 
-// joinKeys gives the identity of a joiner the keys of all members, if no roster was confirmed. The member list then is
-// the word of one member, so it may only say which replica has which of the keys that the operator has named.
-func (s *Signing) joinKeys(id *identity, members []*pb.Member) error {
+// joinKeys gives the identity of a joiner the keys of all members, if no roster was confirmed. The member list then
+// comes from one member, so it may only say which replica has which of the keys that the operator has named.
+func (s *Signing) joinKeys(id *core.Identity, members []*pb.Member) error {
 	id.Keys = map[process.ID]signing.Public{id.Replica: signing.Of(s.Key)}
 	unused := s.others(id.Name)
 	named := len(unused)
@@ -109,10 +105,10 @@ func (s *Signing) joinKeys(id *identity, members []*pb.Member) error {
 		if !listed {
 			k = s.Members[m.Name]
 		}
-		if i := slices.Index(unused, k); i >= 0 && id.Keys[replicaOf(m.ID)] == (signing.Public{}) {
-			id.Keys[replicaOf(m.ID)], unused = k, slices.Delete(unused, i, i+1)
+		if i := slices.Index(unused, k); i >= 0 && id.Keys[core.ReplicaOf(m.ID)] == (signing.Public{}) {
+			id.Keys[core.ReplicaOf(m.ID)], unused = k, slices.Delete(unused, i, i+1)
 		} else {
-			unknown = append(unknown, cmp.Or(m.Name, hostOf(m.PeerURLs)))
+			unknown = append(unknown, cmp.Or(m.Name, core.HostOf(m.PeerURLs...)))
 		}
 	}
 	current, need := len(id.Keys)-1, witnesses(max(named+1, len(members)))
@@ -123,79 +119,65 @@ func (s *Signing) joinKeys(id *identity, members []*pb.Member) error {
 	if len(unknown) == 0 {
 		what = fmt.Sprintf("--member-keys has %d keys that are not in the member list", len(unused))
 	}
-	const wayOut = "start this member with --member-keys of exactly the current members, which althing keys show " +
+	const remedy = "start this member with --member-keys of exactly the current members, which althing keys show " +
 		"prints on each of them"
 	if current < need {
 		return fmt.Errorf("%s, and only %d of its keys belong to current members, where %d must confirm the others: %s",
-			what, current, need, wayOut)
+			what, current, need, remedy)
 	}
-	return fmt.Errorf("%s, and %w (%d must run this release and answer): %s", what, errUnconfirmed, need, wayOut)
-}
-
-// learnKeys takes in the keys of members that have joined. A key belongs to a member for good.
-func (m *Member) learnKeys() {
-	if m.ring == nil {
-		return
-	}
-	m.idMu.Lock()
-	defer m.idMu.Unlock()
-	added := make(map[process.ID]signing.Public)
-	for _, r := range m.store.Members() {
-		k, ok := keyIn(r.PeerURLs)
-		if _, known := m.id.Keys[process.ID(r.Replica)]; ok && !known {
-			added[process.ID(r.Replica)] = k
-		}
-	}
-	if len(added) > 0 {
-		m.saveKeys(maps.Clone(m.id.Keys), added)
-	}
-}
-
-// saveKeys adds keys to all, and makes that the keys of the identity. The caller holds idMu.
-func (m *Member) saveKeys(all, added map[process.ID]signing.Public) {
-	for id, k := range added {
-		if err := m.ring.Learn(id, k); err != nil {
-			m.log.Warn("an added member has no valid key", "error", err)
-			continue
-		}
-		all[id] = k
-	}
-	if maps.Equal(all, m.id.Keys) {
-		return
-	}
-	m.id.Keys = all
-	if err := m.id.save(m.c.Dir); err != nil { // After a restart they are learned again.
-		m.log.Error("could not save the keys of added members in the data directory", "file", identityFile,
-			"error", err)
-	}
+	return fmt.Errorf("%s, and %w (%d must run this release and answer): %s", what, errUnconfirmed, need, remedy)
 }
 
 var errNoKey = errors.New("members sign what they say with this protocol, and this one has no key: create one with " +
 	"althing keys new")
 
-// keysFor returns the keys of the member for node.Options, nil if its protocol needs none.
-func (m *Member) keysFor() (func(group uint32) node.Keys, error) {
-	if !byzantine(m.c.Protocol) {
-		return nil, nil
-	}
-	k, id := m.c.Signing.Key, m.id
+// NewKeyring returns a keyring with the keys in the identity. Its signatures are valid only for one group.
+func (m *Mode) NewKeyring(group uint32) (*signing.Keyring, error) {
+	k, id := m.signing.Key, m.Host.Self.Identity()
 	if k == nil {
 		return nil, errNoKey
 	}
 	if own := id.Keys[id.Replica]; own != signing.Of(k) {
 		return nil, fmt.Errorf("the signing key has the public key %s, and the cluster knows member %s by %s: bring "+
-			"back the member's own key", signing.Of(k), m.c.Name, own)
+			"back the member's own key", signing.Of(k), m.Host.Name, own)
 	}
-	ring, err := signing.NewKeyring(k, id.Keys, id.Cluster, id.protocol(), groupID)
-	if err != nil {
-		return nil, err
+	return signing.NewKeyring(k, id.Keys, id.Cluster, id.ProtocolName(), group)
+}
+
+// RefreshMembers learns the keys of added members from their peer URLs. It never replaces a known key.
+func (m *Mode) RefreshMembers() {
+	if m.keyring == nil {
+		return
 	}
-	m.ring = ring
-	store, err := signing.NewKeyring(k, id.Keys, id.Cluster, id.protocol(), storeID)
-	return func(group uint32) node.Keys {
-		if group == storeID {
-			return store
+	m.updateKeys(func(all map[process.ID]signing.Public) {
+		for _, r := range m.Host.Store.Members() {
+			k, ok := keyIn(r.PeerURLs)
+			if _, known := all[process.ID(r.Replica)]; ok && !known {
+				m.learnKey(all, process.ID(r.Replica), k)
+			}
 		}
-		return ring
-	}, err
+	})
+}
+
+// learnKey adds a key to the keyring and to all, if it is valid.
+func (m *Mode) learnKey(all map[process.ID]signing.Public, id process.ID, k signing.Public) {
+	if err := m.keyring.Learn(id, k); err != nil {
+		m.Host.Log.Warn("an added member has no valid key", "error", err)
+		return
+	}
+	all[id] = k
+}
+
+// updateKeys calls change with a copy of the identity's keys, and saves the result if it differs.
+func (m *Mode) updateKeys(change func(all map[process.ID]signing.Public)) {
+	err := m.Host.Self.Update(func(id *core.Identity) bool {
+		before, all := id.Keys, maps.Clone(id.Keys)
+		change(all)
+		id.Keys = all
+		return !maps.Equal(all, before)
+	})
+	if err != nil { // After a restart, the keys are learned again.
+		m.Host.Log.Error("could not save the keys of added members in the data directory", "file", core.IdentityFile,
+			"error", err)
+	}
 }

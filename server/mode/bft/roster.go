@@ -1,4 +1,4 @@
-package member
+package bft
 
 import (
 	"context"
@@ -13,7 +13,8 @@ import (
 	"althing/internal/signing"
 	"althing/process"
 	"althing/quorum"
-	"althing/server/node/transport"
+	"althing/server/member/core"
+	"althing/server/member/deploy"
 )
 
 // A roster is the member list of a Byzantine fault-tolerant cluster, with the public keys. A member that lacks keys,
@@ -90,15 +91,16 @@ func (t *tally) add(r *roster, signer signing.Public) bool {
 
 // poll asks all addresses at once, and those that the answers name. It returns the first roster that enough of the
 // trusted members have signed and that is wanted, since an old one can be replayed; nil if there is none.
-func (m *Member) poll(ctx context.Context, addresses []string, t *tally, wanted func(*roster) bool) *roster {
-	config, err := m.c.PeerTLS.Server()
+func (m *Mode) poll(ctx context.Context, addresses []string, t *tally, wanted func(*roster) bool) *roster {
+	h := m.Host
+	config, err := h.PeerTLS.Server()
 	if err != nil {
-		return nil // Opening the links reports it.
+		return nil // Opening the node reports the error.
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, deploy.AskTimeout)
 	defer cancel()
 	answers, asked := make(chan *signedRoster, maxPolled), make(map[string]bool)
-	asked[hostOf(m.c.PeerURLs)] = true
+	asked[core.HostOf(h.PeerURLs...)] = true
 	pending := 0
 	ask := func(address string) {
 		if address == "" || asked[address] || len(asked) == maxPolled {
@@ -107,11 +109,11 @@ func (m *Member) poll(ctx context.Context, addresses []string, t *tally, wanted 
 		asked[address] = true
 		pending++
 		go func() {
-			var r roll
-			if b, err := transport.Ask(ctx, address, config); err != nil || json.Unmarshal(b, &r) != nil {
-				r.Signed = nil
+			var s *signedRoster
+			if answer, err := h.Ask(ctx, address, config); err != nil || json.Unmarshal(answer.Signed, &s) != nil {
+				s = nil
 			}
-			answers <- r.Signed
+			answers <- s
 		}()
 	}
 	for _, address := range addresses {
@@ -127,40 +129,19 @@ func (m *Member) poll(ctx context.Context, addresses []string, t *tally, wanted 
 			return r
 		}
 		for _, member := range r.Members {
-			ask(hostOf(member.PeerURLs))
+			ask(core.HostOf(member.PeerURLs...))
 		}
 	}
 	return nil
 }
 
-// signRoster returns this member's statement of the roster that has these members.
-func (m *Member) signRoster(members []*pb.Member) (*signedRoster, error) {
-	m.idMu.Lock()
-	r := roster{m.id.Cluster, m.id.protocol(), members, make(map[process.ID]signing.Public)}
-	for _, member := range members {
-		if k, ok := m.id.Keys[replicaOf(member.ID)]; ok {
-			r.Keys[replicaOf(member.ID)] = k
-		}
-	}
-	m.idMu.Unlock()
-	return r.sign(m.c.Signing.Key)
-}
-
 // watchKeys polls the other members for their keys whenever a signature did not verify. A member that has missed a
 // change needs the new members' keys to verify the state that contains them.
-func (m *Member) watchKeys(ctx context.Context) {
-	if m.ring == nil {
-		return
-	}
+func (m *Mode) watchKeys(ctx context.Context) {
 	var seen uint64
-	for pause := watchInterval; ; {
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return
-		}
-		pause = watchInterval
-		if failures := m.ring.Failures(); failures != seen {
+	for pause := deploy.PollInterval; m.Host.Sleep(ctx, pause); {
+		pause = deploy.PollInterval
+		if failures := m.keyring.Failures(); failures != seen {
 			seen, pause = failures, refreshPause
 			m.refreshKeys(ctx)
 		}
@@ -168,37 +149,37 @@ func (m *Member) watchKeys(ctx context.Context) {
 }
 
 // refreshKeys adds the keys that this member lacks, and corrects those that it was given in error.
-func (m *Member) refreshKeys(ctx context.Context) {
-	m.idMu.Lock()
-	known, addresses := m.id.Keys, slices.Collect(maps.Values(m.id.Peers))
-	m.idMu.Unlock()
+func (m *Mode) refreshKeys(ctx context.Context) {
+	h, self := m.Host, m.Host.Self.Identity()
+	known, addresses := self.Keys, slices.Collect(maps.Values(self.Peers))
 	group := slices.Collect(maps.Keys(known))
-	if members := m.store.Members(); len(members) > 0 { // The keys of removed members are kept, but not trusted.
+	if members := h.Store.Members(); len(members) > 0 { // The keys of removed members are kept, but not trusted.
 		group = nil
 		for _, r := range members {
-			group, addresses = append(group, process.ID(r.Replica)), append(addresses, hostOf(r.PeerURLs))
+			group, addresses = append(group, process.ID(r.Replica)), append(addresses, core.HostOf(r.PeerURLs...))
 		}
 	}
 	t := &tally{need: witnesses(len(group))}
 	for _, id := range group {
-		if k, ok := known[id]; ok && id != m.id.Replica {
+		if k, ok := known[id]; ok && id != self.Replica {
 			t.trusted = append(t.trusted, k)
 		}
 	}
 	r := m.poll(ctx, addresses, t, func(r *roster) bool {
 		differs := func(id process.ID) bool { return r.Keys[id] != known[id] }
-		return r.Cluster == m.id.Cluster && r.Keys[m.id.Replica] == known[m.id.Replica] &&
+		return r.Cluster == self.Cluster && r.Keys[self.Replica] == known[self.Replica] &&
 			slices.ContainsFunc(slices.Collect(maps.Keys(r.Keys)), differs)
 	})
 	if r == nil {
 		return
 	}
-	m.log.Info("learned the public keys of the current members from the others", "members", len(r.Keys))
-	m.idMu.Lock()
-	defer m.idMu.Unlock()
-	all := maps.Clone(m.id.Keys)
-	if len(m.store.Members()) == 0 { // A joiner trusts all whose keys it has saved.
-		clear(all)
-	}
-	m.saveKeys(all, r.Keys)
+	h.Log.Info("learned the public keys of the current members from the others", "members", len(r.Keys))
+	m.updateKeys(func(all map[process.ID]signing.Public) {
+		if len(h.Store.Members()) == 0 { // A joiner trusts all members whose keys it has saved.
+			clear(all)
+		}
+		for id, k := range r.Keys {
+			m.learnKey(all, id, k)
+		}
+	})
 }

@@ -1,39 +1,16 @@
-package member
+package consortium
 
 import (
-	"bytes"
 	"slices"
 
 	"althing/process"
-	"althing/protocol/pnyx"
-	"althing/server/consortium/api"
-	"althing/server/etcd/backup"
 )
 
-// exportEnd follows the name of a backup in that of the consortium's data: a file of etcd has no place for them.
-const exportEnd = backup.ExportSuffix
-
-// exportBeside writes the data of the consortium, if there is one, beside a backup.
-func (m *Member) exportBeside(name string) error {
-	if m.consortium == nil {
-		return nil
-	}
-	var items []pnyx.Item
-	if err := m.consortium.Look(func(p process.Process) { items = p.(*pnyx.Replica).Items() }); err != nil {
-		return err
-	}
-	var b bytes.Buffer
-	if err := api.WriteExport(&b, items); err != nil {
-		return err
-	}
-	return WriteFile(name+exportEnd, b.Bytes())
-}
-
-// A fixedGroup refuses to add and remove members. In a consortium the group beside the store could, but the store
-// would go on with the founders: a new member would have no data, and a removed one would count as failed for good.
+// A fixedGroup refuses to add and remove members. The log could change its members, but the store would continue
+// with the founders: a new member would have no data, and a removed one would count as failed permanently.
 type fixedGroup struct{ voter }
 
-// A voter is a process of a group whose members may lie, with all that a node asks of one.
+// A voter is a Byzantine fault-tolerant process, with the optional interfaces that a node uses.
 type voter interface {
 	process.Process
 	process.Explainer

@@ -1,4 +1,4 @@
-package member
+package dynamo
 
 import (
 	"strings"
@@ -6,6 +6,7 @@ import (
 
 	"althing/process"
 	"althing/server/kv"
+	"althing/server/member"
 	"althing/server/node/transport"
 	"althing/server/objects"
 )
@@ -49,7 +50,7 @@ func TestRingChangeNeedsUpgradedMembers(t *testing.T) {
 		refused bool
 	}{
 		"release 0.2":   {transport.Peer{ID: 2, Connected: true, WireVersion: 5}, true},
-		"upgraded":      {transport.Peer{ID: 2, Connected: true, WireVersion: WireVersion}, false},
+		"upgraded":      {transport.Peer{ID: 2, Connected: true, WireVersion: member.WireVersion}, false},
 		"lost with 0.2": {transport.Peer{ID: 2, WireVersion: 5}, false},
 		"never seen":    {transport.Peer{ID: 2, WireVersion: -1}, false},
 		"removed":       {transport.Peer{ID: 3, Connected: true, WireVersion: 5}, false},

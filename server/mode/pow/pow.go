@@ -1,27 +1,79 @@
-package member
+// Package pow is the deployment mode in which a proof-of-work chain is the log. Members sign as in package bft. The
+// mode adds the mining settings, and routes for the chain's headers and for writes that are not yet confirmed.
+package pow
 
 import (
+	"fmt"
 	"net/http"
+	"sync/atomic"
 	"time"
-)
 
-// Sealing has the settings of protocols that seal blocks by work. All members need the same Interval and Effort.
-type Sealing struct {
-	Interval time.Duration // from block to block
-	Effort   uint64        // hashes that the first blocks take
-	Depth    int           // blocks that confirm a write before it is answered
-	Share    float64       // of one processor; see node.Limits
-}
+	"althing/process"
+	"althing/protocol/nakamoto"
+	"althing/server/member/deploy"
+	"althing/server/mode/bft"
+	"althing/server/node"
+	"althing/server/objects"
+)
 
 // HeadersPath is where a member serves the headers of its chain over HTTP: 80 bytes each, the oldest first.
 const HeadersPath = "/headers"
 
-func (m *Member) serveHeaders(w http.ResponseWriter, r *http.Request) {
-	b, err := m.group.Headers(r.Context())
+// Settings configure mining. All members need the same Interval and Effort.
+type Settings struct {
+	Interval time.Duration // target time between blocks
+	Effort   uint64        // expected hashes for each of the first blocks
+	Depth    int           // confirmations before a write is acknowledged
+	Share    float64       // of one processor; see node.Limits
+}
+
+// Mode is the deployment mode of a proof-of-work chain.
+type Mode struct {
+	*bft.Mode
+	settings Settings
+	newest   atomic.Pointer[[]nakamoto.Recent] // see watchedChain
+}
+
+// Runs reports whether p seals blocks by proof of work.
+func Runs(p process.Protocol) bool { return p.Facts.Seals }
+
+// New returns the mode for a member.
+func New(h *deploy.Host, keys bft.Signing, s Settings) *Mode {
+	return &Mode{Mode: bft.New(h, keys), settings: s}
+}
+
+// VariantError takes a variant for a block time.
+func (m *Mode) VariantError(created string) error {
+	return fmt.Errorf("%s was created with %s, and not with %s: members that differ refuse each other's blocks: "+
+		"start with the same one", m.Host.Dir.Path, created, m.Host.Protocol.Variant)
+}
+
+// ConfigureNode adds the mining settings.
+func (m *Mode) ConfigureNode(o *node.Options) error {
+	s := m.settings
+	o.Config.Interval, o.Config.Effort, o.Config.Depth, o.SealShare = s.Interval, s.Effort, s.Depth, s.Share
+	return m.Mode.ConfigureNode(o)
+}
+
+// Register adds HeadersPath.
+func (m *Mode) Register(e deploy.Endpoints) {
+	e.Diagnostics.HandleFunc("GET "+HeadersPath, m.serveHeaders)
+}
+
+// ClientHandler adds UnconfirmedPath.
+func (m *Mode) ClientHandler(next http.Handler) http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("GET "+UnconfirmedPath, m.serveUnconfirmed(objects.NewUsers(m.Host.Store)))
+	mux.Handle("/", next)
+	return mux
+}
+
+func (m *Mode) serveHeaders(w http.ResponseWriter, r *http.Request) {
+	b, err := m.Host.Group.Headers(r.Context())
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
-	_, _ = w.Write(b) // whoever asked is gone: nobody to tell
+	_, _ = w.Write(b) // A write fails only if the client is gone.
 }

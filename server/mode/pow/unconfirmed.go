@@ -1,4 +1,4 @@
-package member
+package pow
 
 import (
 	"encoding/json"
@@ -13,7 +13,7 @@ import (
 	"althing/server/objects"
 )
 
-// UnconfirmedPath is where a member shows its clients the writes in blocks that are not deep enough yet.
+// UnconfirmedPath is where a member shows its clients the writes in blocks that lack confirmations.
 const UnconfirmedPath = "/unconfirmed"
 
 // An Unconfirmed is a write in such a block. It has not been applied, so it may still fail, or lose its block.
@@ -46,8 +46,9 @@ func (c watchedChain) Step(in process.Input, out *process.Output) {
 	}
 }
 
-// watched returns the protocol, with a process that publishes its newest blocks if it has any.
-func (m *Member) watched(p process.Protocol) process.Protocol {
+// LogProtocol returns the configured protocol, with a process that publishes its newest blocks.
+func (m *Mode) LogProtocol() process.Protocol {
+	p := m.Host.Protocol
 	plain := p.New
 	p.New = func(c process.Config) process.Process {
 		proc := plain(c)
@@ -60,10 +61,10 @@ func (m *Member) watched(p process.Protocol) process.Protocol {
 }
 
 // serveUnconfirmed answers with the writes whose keys the user may read, the oldest first.
-func (m *Member) serveUnconfirmed(users *objects.Users) http.HandlerFunc {
+func (m *Mode) serveUnconfirmed(users *objects.Users) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		name, password, _ := r.BasicAuth()
-		t := m.store.Access()
+		t := m.Host.Store.Access()
 		if t.On && users.Login(r.Context(), name, password) != nil {
 			w.Header().Set("WWW-Authenticate", `Basic realm="althing"`)
 			http.Error(w, "this server needs the name and the password of a user", http.StatusUnauthorized)
@@ -74,11 +75,11 @@ func (m *Member) serveUnconfirmed(users *objects.Users) http.HandlerFunc {
 			return t.On && t.Permit(who, auth.Read, []byte(u.Key), []byte(u.End)) != nil
 		})
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(all) // whoever asked is gone: nobody to tell
+		_ = json.NewEncoder(w).Encode(all) // A write fails only if the client is gone.
 	}
 }
 
-func (m *Member) unconfirmed() []Unconfirmed {
+func (m *Mode) unconfirmed() []Unconfirmed {
 	all, newest := []Unconfirmed{}, m.newest.Load()
 	if newest == nil {
 		return all

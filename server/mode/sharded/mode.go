@@ -1,112 +1,219 @@
-package member
+package sharded
 
 import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"althing/process"
 	"althing/protocol/raft"
+	"althing/server/etcd"
 	"althing/server/kv"
-	"althing/server/mode/sharded"
+	"althing/server/member/core"
+	"althing/server/member/deploy"
+	"althing/server/mode/sharded/admin"
+	"althing/server/node"
 	"althing/server/ranges"
+	"althing/server/telemetry"
 )
 
 const (
-	rangesDir = "ranges"
-	// levelRanges is the first level of members that know ranges.
-	levelRanges = 5
-	// levelRelays is the first level of members that relay the packets of ranges.
-	levelRelays = 6
+	// wireVersionRanges is the first wire version of members that support ranges.
+	wireVersionRanges = 5
+	// wireVersionRelays is the first wire version of members that relay the packets of ranges.
+	wireVersionRelays = 6
 )
 
-// Ranges has the settings of a member that concern ranges.
-type Ranges struct {
-	// Shard has the cluster divided, unless it is. Nil: it stays as it is.
+// Settings are a member's settings for ranges.
+type Settings struct {
+	// Shard makes the member shard the cluster, unless it is sharded. Nil: the cluster stays as it is.
 	Shard *ranges.Settings
-	// Uncertainty is that of this member's clock; see sharded.Options.
+	// Uncertainty is that of this member's clock; see Options.
 	Uncertainty time.Duration
 }
 
-// newRanges returns the ranges of a member, which may have none yet.
-func (m *Member) newRanges() *sharded.Ranges {
-	election := 2 * m.c.Election
-	return sharded.New(sharded.Options{
-		Self: m.id.Replica, Dir: filepath.Join(m.c.Dir, rangesDir), Protocol: m.c.Protocol, Roster: m.id.Replicas,
-		Save: m.saveRoster, Election: election, Timeout: 5*time.Second + 2*election,
-		Uncertainty: m.c.Ranges.Uncertainty, MayShard: m.mayDivide, Coming: m.c.Ranges.Shard, Log: m.log,
-		Full: m.isLow, Relays: func(id process.ID) bool { return m.node.WireVersion(id) >= levelRelays },
-		Resign: func(ctx context.Context) error {
-			return m.handOver(ctx, func(id process.ID) bool { return !m.isLow(id) })
-		},
+// Mode is the deployment mode of a Raft cluster, whether it is sharded yet or not.
+type Mode struct {
+	deploy.Base
+	settings Settings
+	ranges   *Ranges // nil before Init
+}
+
+// Runs reports whether p is Raft, the only protocol that ranges support.
+func Runs(p process.Protocol) bool { return p.Name == raft.Protocol.Name }
+
+// New returns the mode for a member.
+func New(h *deploy.Host, s Settings) *Mode { return &Mode{Base: deploy.Base{Host: h}, settings: s} }
+
+// Directory returns the range directory as this member has applied it; nil if the cluster is not sharded.
+func (m *Mode) Directory() *ranges.Directory { return m.ranges.Directory() }
+
+// RequiredDirs returns the stores of the member's range replicas.
+func (m *Mode) RequiredDirs(id *core.Identity) (dirs []string) {
+	for group, replica := range id.Replicas.Running {
+		dirs = append(dirs, filepath.Join(deploy.RangesDir, replicaDir(group, replica)))
+	}
+	return dirs
+}
+
+// ConfigureStore lets the store create the stores of the first ranges.
+func (m *Mode) ConfigureStore(o *kv.Options) {
+	o.Child = func(c kv.Child, build func(dir string) error) error { return m.ranges.Child(c, build) }
+}
+
+// Init creates the member's ranges, of which there may be none yet.
+func (m *Mode) Init() {
+	h := m.Host
+	election := 2 * h.Election
+	m.ranges = newRanges(Options{
+		Self: h.Self.Replica(), Dir: h.Dir.Join(deploy.RangesDir), Protocol: h.Protocol,
+		Roster: Roster(h.Self.Identity().Replicas), Save: m.saveRoster, Election: election, Timeout: timeout(h),
+		Uncertainty: m.settings.Uncertainty, MayShard: m.mayShard, Coming: m.settings.Shard, Log: h.Log,
+		Full: h.Space.Low, Resign: h.LeaveFullDisk,
+		Relays: func(id process.ID) bool { return h.Node.WireVersion(id) >= wireVersionRelays },
 	})
 }
 
-func (m *Member) saveRoster(r sharded.Roster) error {
-	m.idMu.Lock()
-	defer m.idMu.Unlock()
-	m.id.Replicas = r
-	return m.id.save(m.c.Dir)
+// timeout returns how long an operation is tried: five seconds and two of the longest election timeouts.
+func timeout(h *deploy.Host) time.Duration { return 5*time.Second + 4*h.Election }
+
+func (m *Mode) saveRoster(r Roster) error {
+	return m.Host.Self.Update(func(id *core.Identity) bool {
+		id.Replicas = core.Replicas(r)
+		return true
+	})
 }
 
-// mayDivide returns why the store cannot be divided now. A member of an earlier release would stop at the entry.
-func (m *Member) mayDivide() error {
-	if name := m.c.Protocol.Name; name != raft.Protocol.Name {
-		return fmt.Errorf("ranges need --protocol=raft, and this cluster has %s", name)
+// ConfigureNode opens the range replicas as dynamic groups. The logs and metrics about leaders and terms remain those
+// of the meta group.
+func (m *Mode) ConfigureNode(o *node.Options) (err error) {
+	meta := o.Hooks
+	o.Hooks.Status = func(group uint32, was, is process.Status) {
+		if m.ranges.Changed(); group == kv.MetaGroup {
+			meta.Status(group, was, is)
+		}
 	}
-	levels := m.levels()
-	for _, r := range m.store.Members() {
-		switch level, met := levels[process.ID(r.Replica)]; {
-		case process.ID(r.Replica) == m.id.Replica:
-		case !met || level < 0:
+	o.Hooks.Applied = func(group uint32, entries int, index uint64, took time.Duration) {
+		if group == kv.MetaGroup {
+			meta.Applied(group, entries, index, took)
+		}
+	}
+	o.FirstDynamicGroup, o.OnNote = ranges.SequencerGroup, m.ranges.OnNote
+	o.DynamicGroups, err = m.ranges.Open(m.Host.Store)
+	return err
+}
+
+// Start starts the ranges.
+func (m *Mode) Start() { m.ranges.Start(m.Host.Node) }
+
+// ConfigureServer gives the server the ranges, which it uses once the cluster is sharded.
+func (m *Mode) ConfigureServer(o *etcd.Options) { o.Ranges = m.ranges }
+
+// Register adds the admin service.
+func (m *Mode) Register(e deploy.Endpoints) { admin.Register(e.GRPC, m.ranges) }
+
+// Run shards the cluster if the settings ask for it, and reports a failure of the ranges.
+func (m *Mode) Run(ctx context.Context) {
+	var sharding sync.WaitGroup
+	defer sharding.Wait()
+	if s := m.settings.Shard; s != nil {
+		sharding.Go(func() { m.shard(ctx, s) })
+	}
+	select {
+	case <-m.ranges.Failed():
+		m.Host.Fail(m.ranges.Err())
+	case <-ctx.Done():
+	}
+}
+
+// Stop stops the ranges.
+func (m *Mode) Stop() {
+	if m.ranges != nil {
+		m.ranges.Stop()
+	}
+}
+
+// Close closes the stores of the ranges.
+func (m *Mode) Close() error {
+	if err := m.ranges.Close(); err != nil {
+		return fmt.Errorf("close ranges: %w", err)
+	}
+	return nil
+}
+
+// Applied wakes the ranges, because the directory may have changed.
+func (m *Mode) Applied() {
+	if m.Host.Store.Sharded() {
+		m.ranges.Changed()
+	}
+}
+
+// BeforeRemove moves a member's range replicas to the other members.
+func (m *Mode) BeforeRemove(ctx context.Context, r *kv.Member) error {
+	if !m.Host.Store.Sharded() {
+		return nil
+	}
+	return m.ranges.Release(ctx, process.ID(r.Replica), m.Host.NameOf(r))
+}
+
+// HandOver transfers the leadership of the ranges that this member leads.
+func (m *Mode) HandOver(ctx context.Context) { m.ranges.HandOver(ctx) }
+
+// Stores returns the stores of the member's range replicas.
+func (m *Mode) Stores() []*kv.Store { return m.ranges.Stores() }
+
+// Sample adds the number of ranges, and of those without a leader.
+func (m *Mode) Sample(s *telemetry.Sample) { s.Ranges, s.Leaderless = m.ranges.Count() }
+
+// mayDivide returns why the store cannot be sharded now. A member of an earlier release would stop at the entry.
+func (m *Mode) mayShard() error {
+	h := m.Host
+	versions := h.WireVersions()
+	for _, r := range h.Store.Members() {
+		switch version, met := versions[process.ID(r.Replica)]; {
+		case process.ID(r.Replica) == h.Self.Replica():
+		case !met || version < 0:
 			return fmt.Errorf("member %s has not been reached yet, so its release is unknown: start it, or remove it",
-				m.nameOf(&r))
-		case level < levelRanges:
+				h.NameOf(&r))
+		case version < wireVersionRanges:
 			return fmt.Errorf("member %s runs an earlier release, which does not know ranges: upgrade it first",
-				m.nameOf(&r))
+				h.NameOf(&r))
 		}
 	}
 	return nil
 }
 
-// divide divides the store as soon as that is possible, if the settings ask for it.
-func (m *Member) divide(ctx context.Context) {
-	s := m.c.Ranges.Shard
-	if s == nil {
-		return
-	}
-	tick := time.NewTicker(m.c.Heartbeat / 2)
-	defer tick.Stop()
-	for said := ""; m.ranges.Directory() == nil; {
-		if st, _ := m.group.Status(); st.Leader != 0 {
-			short, cancel := context.WithTimeout(ctx, 10*m.c.Election)
-			_, err := m.group.Barrier(short) // so that it knows the members, and whether there are keys
-			if err == nil && m.ranges.Directory() == nil {
-				err = m.ranges.Shard(short, *s)
+// shard shards the cluster as soon as that is possible.
+func (m *Mode) shard(ctx context.Context, s *ranges.Settings) {
+	h, logged := m.Host, ""
+	for range h.NowAndEvery(ctx, h.Heartbeat/2) {
+		if d := m.Directory(); d != nil {
+			if has := d.Settings; has.Ranges != s.Ranges || has.Clock != s.Clock {
+				h.Log.Warn("the cluster was divided with other settings than --ranges and --range-order say, and "+
+					"keeps them: see \"althing ranges set\"", "ranges", has.Ranges, "by clock", has.Clock)
 			}
-			if cancel(); err != nil && err.Error() != said && ctx.Err() == nil {
-				said = err.Error()
-				m.log.Warn("the store is not divided into ranges yet", "reason", said)
-			}
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
 			return
 		}
-	}
-	if has := m.ranges.Directory().Settings; has.Ranges != s.Ranges || has.Clock != s.Clock {
-		m.log.Warn("the cluster was divided with other settings than --ranges and --range-order say, and keeps them: "+
-			"see \"althing ranges set\"", "ranges", has.Ranges, "by clock", has.Clock)
+		if err := m.tryShard(ctx, s); err != nil && err.Error() != logged && ctx.Err() == nil {
+			logged = err.Error()
+			h.Log.Warn("the store is not divided into ranges yet", "reason", logged)
+		}
 	}
 }
 
-// stores returns all stores of this member.
-func (m *Member) stores() []*kv.Store { return append([]*kv.Store{m.store}, m.ranges.Stores()...) }
-
-// isRange reports whether a group of the node is a range or the sequencer. Logs and metrics of leaders and terms are
-// those of the home group.
-func (m *Member) isRange(group uint32) bool {
-	return group != groupID && m.c.Protocol.Name == raft.Protocol.Name
+// tryShard makes one attempt, if there is a leader.
+func (m *Mode) tryShard(ctx context.Context, s *ranges.Settings) error {
+	h := m.Host
+	if st, _ := h.Group.Status(); st.Leader == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 10*h.Election)
+	defer cancel()
+	// After the barrier, the store has the current members, and shows whether there are keys.
+	if _, err := h.Group.Barrier(ctx); err != nil || m.Directory() != nil {
+		return err
+	}
+	return m.ranges.Shard(ctx, *s)
 }

@@ -142,7 +142,7 @@ func (r *Ranges) Bytes() (here, all int64) { return r.here.Load(), r.all.Load() 
 func (r *Ranges) Hull(s kv.Span) kv.Span   { return r.Directory().Hull(s) }
 
 func (r *Ranges) Stores() (all []*kv.Store) {
-	for _, x := range r.replicasNow() {
+	for _, x := range r.allReplicas() {
 		all = append(all, x.Store)
 	}
 	return all
@@ -220,7 +220,7 @@ func (r *Ranges) HandOver(ctx context.Context) {
 		return
 	}
 	r.post((*ranges.Node).Retire)
-	for group := range r.replicasNow() {
+	for group := range r.allReplicas() {
 		g := r.node.Group(group)
 		if g == nil {
 			continue

@@ -17,6 +17,7 @@ import (
 	"althing/process"
 	"althing/server/kv"
 	"althing/server/mode/sharded/admin"
+	"althing/server/node"
 	"althing/server/ranges"
 )
 
@@ -26,7 +27,7 @@ func refused(err error) error {
 	return status.Error(codes.FailedPrecondition, "etcdserver: "+err.Error())
 }
 
-var errWhole = refused(errors.New("this cluster is one group: divide it with \"althing ranges set --ranges=N\""))
+var errNotSharded = refused(errors.New("this cluster is one group: divide it with \"althing ranges set --ranges=N\""))
 
 // Do implements admin.Handler.
 func (r *Ranges) Do(ctx context.Context, q *admin.Request) (*admin.Listing, error) {
@@ -44,7 +45,7 @@ func (r *Ranges) Do(ctx context.Context, q *admin.Request) (*admin.Listing, erro
 				cmp.Or(r.MayShard(), errors.New("try again")))
 		}
 	case r.Directory() == nil:
-		err = errWhole
+		err = errNotSharded
 	case q.Verb != admin.List:
 		err = r.change(ctx, func(d *ranges.Directory) error { return r.apply(q, d) })
 	}
@@ -54,14 +55,17 @@ func (r *Ranges) Do(ctx context.Context, q *admin.Request) (*admin.Listing, erro
 	return r.list(ctx)
 }
 
-func (r *Ranges) barrier(ctx context.Context) error {
-	if _, err := r.node.Group(kv.MetaGroup).Barrier(ctx); err != nil {
+func (r *Ranges) barrier(ctx context.Context) error { return barrier(ctx, r.node.Group(kv.MetaGroup)) }
+
+// barrier waits until this member has applied the current directory.
+func barrier(ctx context.Context, meta *node.Group) error {
+	if _, err := meta.Barrier(ctx); err != nil {
 		return status.Errorf(codes.Unavailable, "etcdserver: no leader confirms the directory: %v", err)
 	}
 	return nil
 }
 
-// propose has the home group do a command. It returns false if another has come first.
+// propose has the meta group do a command. It returns false if another has come first.
 func (r *Ranges) propose(ctx context.Context, c kv.Command) (bool, error) {
 	v, err := r.node.Group(kv.MetaGroup).Do(ctx, process.Command, kv.Encode(c))
 	if err == nil {
@@ -72,7 +76,7 @@ func (r *Ranges) propose(ctx context.Context, c kv.Command) (bool, error) {
 	return false, status.Errorf(codes.Unavailable, "etcdserver: change the directory: %v", err)
 }
 
-// Shard divides the store into ranges, unless it is divided.
+// Shard shards the store into ranges, unless it is sharded.
 func (r *Ranges) Shard(ctx context.Context, s ranges.Settings) error {
 	if err := r.MayShard(); err != nil {
 		return refused(err)
@@ -240,7 +244,7 @@ func (r *Ranges) Release(ctx context.Context, id process.ID, name string) error 
 	return nil
 }
 
-// resign leaves the removal of this member, which leads the home group, to its successor. A leader that removes itself
+// resign leaves the removal of this member, which leads the meta group, to its successor. A leader that removes itself
 // leaves the group without one for an election timeout, while the ranges go on answering: clients would be served by a
 // cluster whose status names no leader.
 func (r *Ranges) resign(ctx context.Context) error {

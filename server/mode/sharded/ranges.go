@@ -1,7 +1,3 @@
-// Package sharded runs a ranges.Node in a member: over the member's node, its disk and its clock.
-//
-// One goroutine gives the Node its inputs. Another starts and removes replicas as the directory says. Each replica has
-// a store in a directory of its own, named after its group and its ID.
 package sharded
 
 import (
@@ -22,7 +18,7 @@ import (
 	"althing/server/ranges"
 )
 
-// Options say whose ranges these are.
+// Options configure the Ranges of a member.
 type Options struct {
 	Self     process.ID
 	Dir      string // of the stores
@@ -39,17 +35,17 @@ type Options struct {
 
 	// Relays and Full are those of ranges.Host.
 	Relays, Full func(process.ID) bool
-	// Resign has another member lead the home group, if this one does.
+	// Resign has another member lead the meta group, if this one does.
 	Resign func(context.Context) error
 
 	// MayShard returns why the cluster cannot have ranges now.
 	MayShard func() error
-	// Coming are the settings with which the member divides the cluster as soon as it may; nil if it does not.
+	// Coming are the settings with which the member shards the cluster as soon as it may; nil if it does not.
 	Coming *ranges.Settings
 	Log    *slog.Logger
 }
 
-// Ranges are the ranges of one member. Until the store is divided, they only wait for that.
+// Ranges are the ranges of one member. Until the store is sharded, they only wait for that.
 type Ranges struct {
 	Options
 	home   *kv.Store
@@ -62,14 +58,14 @@ type Ranges struct {
 	here, all  atomic.Int64 // see Bytes
 	leaderless atomic.Int64 // see Count
 
-	shelf
+	replicaSet
 
 	mu      sync.Mutex
 	inbox   []func(*ranges.Node)
 	wake    chan struct{} // holds one
-	changed atomic.Bool   // the node has to look
+	changed atomic.Bool   // the node must re-read its Host
 
-	kernel kernelClock // the loop's own
+	kernel kernelClock // used only by run
 
 	life     context.Context
 	end      context.CancelFunc
@@ -79,19 +75,19 @@ type Ranges struct {
 	err      error // set before failed is closed
 }
 
-// New returns ranges that wait for Open.
-func New(o Options) *Ranges {
+// newRanges returns ranges that wait for Open.
+func newRanges(o Options) *Ranges {
 	r := &Ranges{Options: o, origin: time.Now(), wake: make(chan struct{}, 1), failed: make(chan struct{})}
-	r.rearrange = make(chan struct{}, 1)
+	r.reconcile = make(chan struct{}, 1)
 	r.life, r.end = context.WithCancel(context.Background())
 	return r
 }
 
-// Start begins to serve. The node was opened with the guests of Open, and with OnNote.
+// Start starts serving. The node was opened with the groups of Open, and with OnNote.
 func (r *Ranges) Start(n *node.Node) {
 	r.node = n
 	r.work.Go(r.run)
-	r.work.Go(r.keepArranged)
+	r.work.Go(r.reconcileLoop)
 }
 
 // Stop ends all work. Then the node can be closed, and after it the ranges.
@@ -100,7 +96,7 @@ func (r *Ranges) Stop() {
 	r.work.Wait()
 }
 
-// Failed is closed when the ranges can go on no longer; Err then says why.
+// Failed is closed when the ranges have failed; Err then says why.
 func (r *Ranges) Failed() <-chan struct{} { return r.failed }
 
 // Err returns why the ranges failed.
@@ -116,7 +112,7 @@ func (r *Ranges) fail(err error) {
 	})
 }
 
-// Changed is told when the home store or the leader of a group has changed.
+// Changed is called when the meta store or the leader of a group has changed.
 func (r *Ranges) Changed() {
 	r.changed.Store(true)
 	signal(r.wake)
@@ -132,7 +128,7 @@ func signal(c chan struct{}) {
 // OnNote is node.Options.OnNote.
 func (r *Ranges) OnNote(from process.ID, note []byte) error {
 	p, err := ranges.DecodePacket(note)
-	if err == nil && r.directory.Load() != nil { // or it is sent again
+	if err == nil && r.directory.Load() != nil { // Otherwise the sender retries.
 		r.post(func(n *ranges.Node) { n.Receive(from, p) })
 	}
 	return err
@@ -149,7 +145,7 @@ func (r *Ranges) post(f func(*ranges.Node)) {
 	}
 }
 
-// Directory returns the directory as this member has applied it; nil if the store is not divided.
+// Directory returns the directory as this member has applied it; nil if the store is not sharded.
 func (r *Ranges) Directory() *ranges.Directory {
 	p, d := r.home.RangeState().RangeDescriptor, r.directory.Load()
 	if p == nil || d != nil && d.Version >= p.Version {
@@ -161,7 +157,7 @@ func (r *Ranges) Directory() *ranges.Directory {
 		return d
 	}
 	if r.directory.CompareAndSwap(d, next) {
-		signal(r.rearrange)
+		signal(r.reconcile)
 	}
 	return r.Directory()
 }
@@ -197,7 +193,7 @@ func (r *Ranges) run() {
 		case <-r.life.Done():
 			return
 		}
-		runtime.Gosched() // whoever else can run brings more first: fewer, larger batches
+		runtime.Gosched() // Let other goroutines add inputs first, for fewer and larger batches.
 		r.mu.Lock()
 		inputs, r.inbox = r.inbox, inputs[:0]
 		r.mu.Unlock()

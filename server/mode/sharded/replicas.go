@@ -13,33 +13,30 @@ import (
 
 	"althing/process"
 	"althing/server/kv"
+	"althing/server/member/core"
 	"althing/server/node"
 	"althing/server/ranges"
 )
 
-// A Roster says which replicas a member has, by their groups. It keeps a replica from ever starting twice without its
-// data: that one could vote twice.
-type Roster struct {
-	Running map[uint32]process.ID `json:"running,omitempty"` // their stores and their records in the log must be there
-	Gone    map[uint32]process.ID `json:"gone,omitempty"`    // the last one that was removed
-}
+// A Roster lists the range replicas of a member. It is saved in the identity.
+type Roster core.Replicas
 
 func (r Roster) clone() Roster {
-	c := Roster{make(map[uint32]process.ID), make(map[uint32]process.ID)}
+	c := Roster{Running: make(map[uint32]process.ID), Gone: make(map[uint32]process.ID)}
 	maps.Copy(c.Running, r.Running)
 	maps.Copy(c.Gone, r.Gone)
 	return c
 }
 
-// DirOf returns the name of the directory of a replica's store.
-func DirOf(group uint32, id process.ID) string { return fmt.Sprintf("%d-%d", group, id) }
+// replicaDir returns the name of the directory of a replica's store.
+func replicaDir(group uint32, id process.ID) string { return fmt.Sprintf("%d-%d", group, id) }
 
-// shelf has the replicas of a member.
-type shelf struct {
+// replicaSet has the replicas of a member.
+type replicaSet struct {
 	// files is held while a store is made or opened, and while Roster changes.
 	files     sync.Mutex
 	replicas  atomic.Pointer[map[uint32]*replica]
-	rearrange chan struct{}     // holds one
+	reconcile chan struct{}     // holds one
 	tidied    *ranges.Directory // for which stores were last looked for
 }
 
@@ -49,19 +46,19 @@ type replica struct {
 	closed chan struct{}
 }
 
-func (s *shelf) replicasNow() map[uint32]*replica {
+func (s *replicaSet) allReplicas() map[uint32]*replica {
 	if all := s.replicas.Load(); all != nil {
 		return *all
 	}
 	return nil
 }
 
-func (s *shelf) replica(group uint32) *replica { return s.replicasNow()[group] }
+func (s *replicaSet) replica(group uint32) *replica { return s.allReplicas()[group] }
 
-// shelve adds a replica, or removes it if x is nil.
-func (s *shelf) shelve(group uint32, x *replica) {
+// setReplica adds a replica, or removes it if x is nil.
+func (s *replicaSet) setReplica(group uint32, x *replica) {
 	next := make(map[uint32]*replica)
-	maps.Copy(next, s.replicasNow())
+	maps.Copy(next, s.allReplicas())
 	if next[group] = x; x == nil {
 		delete(next, group)
 	}
@@ -69,10 +66,10 @@ func (s *shelf) shelve(group uint32, x *replica) {
 }
 
 func (r *Ranges) path(group uint32, id process.ID) string {
-	return filepath.Join(r.Dir, DirOf(group, id))
+	return filepath.Join(r.Dir, replicaDir(group, id))
 }
 
-// Child is kv.Options.Child, for the home store too.
+// Child is kv.Options.Child, for the meta store too.
 func (r *Ranges) Child(c kv.Child, build func(dir string) error) error {
 	r.files.Lock()
 	defer r.files.Unlock()
@@ -98,18 +95,18 @@ func (r *Ranges) makeDir() error {
 	return errors.Join(parent.Sync(), parent.Close())
 }
 
-// Open opens the stores of the roster, and returns them as the guests of the member's node.
+// Open opens the stores of the roster, and returns them as the dynamic groups of the member's node.
 func (r *Ranges) Open(home *kv.Store) (map[uint32]node.DynamicGroup, error) {
 	r.home = home
-	guests := make(map[uint32]node.DynamicGroup)
+	groups := make(map[uint32]node.DynamicGroup)
 	for group, id := range r.Roster.Running {
 		g, err := r.open(group, id, false)
 		if err != nil {
 			return nil, err
 		}
-		guests[group] = g
+		groups[group] = g
 	}
-	return guests, nil
+	return groups, nil
 }
 
 func (r *Ranges) open(group uint32, id process.ID, eager bool) (node.DynamicGroup, error) {
@@ -124,7 +121,7 @@ func (r *Ranges) open(group uint32, id process.ID, eager bool) (node.DynamicGrou
 	if x.Store, err = kv.Open(o); err != nil {
 		return node.DynamicGroup{}, fmt.Errorf("range %d: %w", group, err)
 	}
-	r.shelve(group, x)
+	r.setReplica(group, x)
 	go func() {
 		select {
 		case <-x.Failed():
@@ -132,12 +129,13 @@ func (r *Ranges) open(group uint32, id process.ID, eager bool) (node.DynamicGrou
 		case <-x.closed:
 		}
 	}()
-	return node.DynamicGroup{Machine: x.Store, Protocol: ranges.Protocol(r.Protocol, id, eager), DeferApply: kv.IsSteps}, nil
+	protocol := ranges.Protocol(r.Protocol, id, eager)
+	return node.DynamicGroup{Machine: x.Store, Protocol: protocol, DeferApply: kv.IsSteps}, nil
 }
 
 // Close closes the stores, after the node.
 func (r *Ranges) Close() error {
-	replicas := slices.Collect(maps.Values(r.replicasNow()))
+	replicas := slices.Collect(maps.Values(r.allReplicas()))
 	errs := make([]error, len(replicas))
 	var work sync.WaitGroup
 	for i, x := range replicas {
@@ -151,7 +149,7 @@ func (r *Ranges) Close() error {
 // arrangeEvery is how often the replicas are looked at without a new directory: a split may have made a store.
 const arrangeEvery = 100 * time.Millisecond
 
-func (r *Ranges) keepArranged() {
+func (r *Ranges) reconcileLoop() {
 	for {
 		var tick <-chan time.Time
 		if d := r.directory.Load(); d != nil {
@@ -163,7 +161,7 @@ func (r *Ranges) keepArranged() {
 		}
 		select {
 		case <-tick:
-		case <-r.rearrange:
+		case <-r.reconcile:
 		case <-r.life.Done():
 			return
 		}
@@ -173,7 +171,7 @@ func (r *Ranges) keepArranged() {
 // arrange runs the replicas that a directory names, and no others.
 func (r *Ranges) arrange(d *ranges.Directory) error {
 	held, inUse := make(map[uint32]ranges.Held), int64(0)
-	for group, x := range r.replicasNow() {
+	for group, x := range r.allReplicas() {
 		held[group] = ranges.Held{ID: x.id, Part: x.RangeState().RangeDescriptor}
 		inUse += x.InUse()
 	}
@@ -255,7 +253,7 @@ func (r *Ranges) remove(group uint32) error {
 	if err := r.node.Remove(group); err != nil {
 		return err
 	}
-	r.shelve(group, nil)
+	r.setReplica(group, nil)
 	r.Changed()
 	close(x.closed)
 	return errors.Join(x.Close(), os.RemoveAll(r.path(group, x.id)))
@@ -272,7 +270,7 @@ func (r *Ranges) tidy(d *ranges.Directory) error {
 	for _, e := range entries {
 		var group uint32
 		var id process.ID
-		if _, bad := fmt.Sscanf(e.Name(), "%d-%d", &group, &id); bad != nil || e.Name() != DirOf(group, id) {
+		if _, bad := fmt.Sscanf(e.Name(), "%d-%d", &group, &id); bad != nil || e.Name() != replicaDir(group, id) {
 			continue // not ours
 		}
 		if of := d.Group(group); of != nil && of.Retired(id) && r.Roster.Running[group] != id {

@@ -11,6 +11,7 @@ import (
 	"althing/internal/terminal"
 	"althing/server/capability"
 	"althing/server/member"
+	"althing/server/mode/dynamo"
 )
 
 // A removeCommand removes a member, and waits until its data are at the others where that is needed.
@@ -76,7 +77,7 @@ func (c *memberClient) checkHandoff(ctx context.Context, old *pb.Member) error {
 		if err != nil {
 			return fmt.Errorf("ask the leader %s whether it reaches %s: %w", m.Name, old.Name, err)
 		}
-		if slices.ContainsFunc(ring.Members, func(r member.RingMember) bool {
+		if slices.ContainsFunc(ring.Members, func(r dynamo.RingMember) bool {
 			return r.ID == fmt.Sprintf("%x", old.ID) && !r.Reached
 		}) {
 			return fmt.Errorf("member %s is running, but the leader %s cannot reach it, so it cannot hand off its "+

@@ -11,6 +11,7 @@ import (
 
 	"althing/server/capability"
 	"althing/server/member"
+	"althing/server/mode/dynamo"
 )
 
 // TestRemoveWithoutHandoff: a Dynamo member that runs, but is partitioned from the leader, may hold the only replicas
@@ -30,8 +31,8 @@ func TestRemoveWithoutHandoff(t *testing.T) {
 		serve := func(name string) *httptest.Server {
 			s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				var answer any = member.Waiting{Member: name, Leader: "n1"}
-				if r.URL.Path == member.RingPath {
-					answer = member.Ring{Members: []member.RingMember{{ID: "1", Reached: true},
+				if r.URL.Path == dynamo.RingPath {
+					answer = dynamo.Ring{Members: []dynamo.RingMember{{ID: "1", Reached: true},
 						{ID: "2", Reached: c.reached}}}
 				}
 				_ = json.NewEncoder(w).Encode(answer)

@@ -20,7 +20,7 @@ import (
 	"althing/internal/connect"
 	"althing/internal/printable"
 	"althing/internal/terminal"
-	"althing/server/member"
+	"althing/server/mode/dynamo"
 )
 
 // RingCommand is "althing ring".
@@ -113,7 +113,7 @@ func (c *RingCommand) Run(to *terminal.Output) error {
 
 // pendingRebalance returns why rebalancing is not complete, or "". A member of release 0.2 does not report that, so its
 // counts decide.
-func pendingRebalance(r *member.Ring) string {
+func pendingRebalance(r *dynamo.Ring) string {
 	parts := 0
 	for i := range r.Members {
 		parts += r.Members[i].Leaving
@@ -124,12 +124,12 @@ func pendingRebalance(r *member.Ring) string {
 	return fmt.Sprintf("%d parts are still to be handed over", parts)
 }
 
-func (c *RingCommand) ask(ctx context.Context, client *http.Client) (*member.Ring, error) {
+func (c *RingCommand) ask(ctx context.Context, client *http.Client) (*dynamo.Ring, error) {
 	query := url.Values{"without": c.Without}
 	if c.With > 0 {
 		query.Set("with", strconv.Itoa(c.With))
 	}
-	q, err := http.NewRequestWithContext(ctx, http.MethodGet, c.URL+member.RingPath+"?"+query.Encode(), nil)
+	q, err := http.NewRequestWithContext(ctx, http.MethodGet, c.URL+dynamo.RingPath+"?"+query.Encode(), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -147,11 +147,11 @@ func (c *RingCommand) ask(ctx context.Context, client *http.Client) (*member.Rin
 	case answer.StatusCode != http.StatusOK:
 		return nil, errors.New(printable.String(strings.TrimSpace(string(b))))
 	}
-	r := new(member.Ring)
+	r := new(dynamo.Ring)
 	return r, json.Unmarshal(b, r)
 }
 
-func (c *RingCommand) print(w io.Writer, r *member.Ring) error {
+func (c *RingCommand) print(w io.Writer, r *dynamo.Ring) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "MEMBER\tPARTS\tLEAVING\tHINTS")
 	for _, m := range r.Members {

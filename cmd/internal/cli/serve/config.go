@@ -100,7 +100,7 @@ func (s *Command) configureLimits(cfg *instance.Config) error {
 	if s.DataCacheBytes < minDataCache {
 		return terminal.Wrong("data-cache-bytes", s.DataCacheBytes, "expected at least %d", minDataCache)
 	}
-	c.Acks, c.DataCache = s.Acks, s.DataCacheBytes
+	c.Acks, cfg.Mode.DataCache = s.Acks, s.DataCacheBytes
 	if s.QuotaBackendBytes < 0 { // no quota, as in etcd; 0 is the default
 		s.QuotaBackendBytes = maxQuota
 	}

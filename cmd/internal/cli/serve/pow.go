@@ -7,7 +7,7 @@ import (
 	"althing/cmd/internal/instance"
 	"althing/confirm"
 	"althing/internal/terminal"
-	"althing/server/member"
+	"althing/server/mode/pow"
 )
 
 // powFlags are for proof-of-work protocols.
@@ -101,7 +101,7 @@ func (s *Command) configureMining(cfg *instance.Config) error {
 	if err := CheckBlocks(s.BlockTime, s.Confirmations); err != nil {
 		return err
 	}
-	c.Sealing = member.Sealing{Interval: s.BlockTime, Effort: uint64(s.BlockTime.Seconds() * hashesPerSecond),
+	cfg.Mode.Sealing = pow.Settings{Interval: s.BlockTime, Effort: uint64(s.BlockTime.Seconds() * hashesPerSecond),
 		Depth: s.Confirmations, Share: s.SealCPU}
 	c.Election = max(c.Election, time.Duration(s.Confirmations)*s.BlockTime) // Timeouts derive from it.
 	c.Protocol.Variant = "--block-time=" + s.BlockTime.String()

@@ -52,9 +52,9 @@ func (s *Command) configureSharding(cfg *instance.Config) error {
 	case byClock && s.Ranges == 0:
 		return terminal.Wrong("range-order", s.RangeOrder, "needs --ranges")
 	}
-	if cfg.Member.Ranges.Uncertainty = s.ClockUncertainty; s.Ranges > 0 {
+	if cfg.Mode.Ranges.Uncertainty = s.ClockUncertainty; s.Ranges > 0 {
 		settings := ranges.DefaultSettings(s.Ranges)
-		settings.Copies, settings.Clock, cfg.Member.Ranges.Shard = s.RangeCopies, byClock, &settings
+		settings.Copies, settings.Clock, cfg.Mode.Ranges.Shard = s.RangeCopies, byClock, &settings
 	}
 	return CheckRanges(s.Ranges, s.Protocol)
 }

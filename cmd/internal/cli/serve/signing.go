@@ -10,6 +10,7 @@ import (
 	"althing/internal/signing"
 	"althing/internal/terminal"
 	"althing/process"
+	"althing/server/mode/bft"
 )
 
 // signingFlags are for Byzantine fault-tolerant protocols.
@@ -57,6 +58,6 @@ func (s *Command) configureSigning(cfg *instance.Config) error {
 		return terminal.Wrong("signing-key", name, "the file does not exist; create the member's key with\n\n"+
 			"    althing keys new %s", name)
 	}
-	c.Signing.Key, c.Signing.Members, c.Signing.Operators = k, s.MemberKeys, s.OperatorKeys
+	cfg.Mode.Signing = bft.Signing{Key: k, Members: s.MemberKeys, Operators: s.OperatorKeys}
 	return err
 }

@@ -12,7 +12,7 @@ import (
 	"althing/confirm"
 	"althing/internal/terminal"
 	"althing/protocol/pnyx"
-	"althing/server/member"
+	"althing/server/mode/pow"
 )
 
 // printUsage prints the addresses, the files and how to try the cluster.
@@ -66,9 +66,9 @@ func chainExamples(c *localcluster.Layout, endpoints string) string {
 	fmt.Fprintf(&b, "  etcdctl --command-timeout=%v --endpoints %s put greeting hello\n", 5*wait, endpoints)
 	fmt.Fprintf(&b, "  # Answered immediately, with what has as many confirmations:\n")
 	fmt.Fprintf(&b, "  etcdctl --endpoints %s get greeting --consistency=s\n", endpoints)
-	fmt.Fprintf(&b, "  # Writes in newer blocks:\n  curl -s http://%s%s\n", c.Members[0].Client, member.UnconfirmedPath)
+	fmt.Fprintf(&b, "  # Writes in newer blocks:\n  curl -s http://%s%s\n", c.Members[0].Client, pow.UnconfirmedPath)
 	fmt.Fprintf(&b, "  # The headers of the chain:\n")
 	fmt.Fprintf(&b, "  curl -s http://%s%s -o headers.bin && althing check headers headers.bin\n", c.Members[0].Metrics,
-		member.HeadersPath)
+		pow.HeadersPath)
 	return b.String()
 }

@@ -1,12 +1,12 @@
-package member
+package leaderless
 
 import (
 	"context"
 	"net"
 	"net/http"
-	"slices"
-	"strings"
 	"time"
+
+	"althing/server/member/deploy"
 )
 
 // listingGrace bounds how long after its start a member of a leaderless store delays clients until it is listed. Such
@@ -14,42 +14,42 @@ import (
 // it serves anyway, because it must stay available without a quorum.
 const listingGrace = 10 * time.Second
 
-// awaitListing returns once the member list has this member's name, or listingGrace after opened.
-func (m *Member) awaitListing(ctx context.Context, opened time.Time) {
-	if time.Since(opened) >= listingGrace {
-		return
-	}
-	ctx, cancel := context.WithDeadline(ctx, opened.Add(listingGrace))
-	defer cancel()
-	m.server.AwaitRecord(ctx)
+// A ListingGate delays the clients of a leaderless store until the member list has this member's name.
+type ListingGate struct {
+	host   *deploy.Host
+	opened time.Time
 }
 
-// delayUntilListed makes the APIs of a leaderless store wait for awaitListing: the Redis listeners, and the store's
-// routes in api.
-func (m *Member) delayUntilListed(api http.Handler) http.Handler {
-	if !keeps(m.c.Protocol) {
-		return api
+// NewListingGate returns a gate whose grace period starts now.
+func NewListingGate(h *deploy.Host) *ListingGate { return &ListingGate{h, h.Clock.Now()} }
+
+func (g *ListingGate) wait(ctx context.Context) {
+	left := listingGrace - g.host.Since(g.opened)
+	if left <= 0 {
+		return
 	}
-	opened := time.Now()
-	for i, l := range m.c.Redis {
-		m.c.Redis[i] = &delayedListener{l, func() { m.awaitListing(context.Background(), opened) }}
-	}
+	ctx, cancel := context.WithTimeout(ctx, left)
+	defer cancel()
+	g.host.Server.AwaitRecord(ctx)
+}
+
+// Handler returns api behind the gate.
+func (g *ListingGate) Handler(api http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		first, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
-		if first == "tx" || slices.Contains(ofObjects, first) {
-			m.awaitListing(r.Context(), opened)
-		}
+		g.wait(r.Context())
 		api.ServeHTTP(w, r)
 	})
 }
 
-// A delayedListener calls wait before it accepts a connection.
-type delayedListener struct {
+// Listener returns l behind the gate.
+func (g *ListingGate) Listener(l net.Listener) net.Listener { return &gatedListener{l, g} }
+
+type gatedListener struct {
 	net.Listener
-	wait func()
+	gate *ListingGate
 }
 
-func (l *delayedListener) Accept() (net.Conn, error) {
-	l.wait()
+func (l *gatedListener) Accept() (net.Conn, error) {
+	l.gate.wait(context.Background())
 	return l.Listener.Accept()
 }

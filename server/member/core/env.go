@@ -1,0 +1,100 @@
+package core
+
+import (
+	"context"
+	"iter"
+	"net"
+	"time"
+
+	"althing/server/node"
+	"althing/server/node/transport"
+	"althing/server/node/wal"
+)
+
+// An Env is a member's access to its surroundings. Simulations and fault injectors replace its fields.
+type Env struct {
+	Clock  Clock               // for periodic tasks and timestamps; nil: the system clock
+	Dial   transport.Dial      // for connections to peers; nil: a net.Dialer
+	FS     FS                  // for the identity, the directory lock and evidence; nil: OS
+	Disk   func(wal.FS) wal.FS // wraps the file system of the write-ahead log; nil: no wrapper
+	Sealer node.Sealer         // finds proofs of work; nil: the node's miner
+}
+
+// WithDefaults returns e with the real clock and file system in place of those that are nil. Dial stays nil, because
+// the peer transport then uses a dialer with its own timeout and keep-alive.
+func (e Env) WithDefaults() Env {
+	if e.Clock == nil {
+		e.Clock = systemClock{}
+	}
+	if e.FS == nil {
+		e.FS = OS{}
+	}
+	return e
+}
+
+// DialContext connects with Dial, or else with a net.Dialer.
+func (e *Env) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	if e.Dial == nil {
+		return new(net.Dialer).DialContext(ctx, network, address)
+	}
+	return e.Dial(ctx, network, address)
+}
+
+// A Clock tells the time and makes timers.
+type Clock interface {
+	Now() time.Time
+	// After returns a channel that receives once, after d.
+	After(d time.Duration) <-chan time.Time
+	// Tick returns a channel that receives every d, until stop is called.
+	Tick(d time.Duration) (ticks <-chan time.Time, stop func())
+}
+
+type systemClock struct{}
+
+func (systemClock) Now() time.Time                         { return time.Now() }
+func (systemClock) After(d time.Duration) <-chan time.Time { return time.After(d) }
+
+func (systemClock) Tick(d time.Duration) (<-chan time.Time, func()) {
+	t := time.NewTicker(d)
+	return t.C, t.Stop
+}
+
+// Since returns the time that has passed since t.
+func (e *Env) Since(t time.Time) time.Duration { return e.Clock.Now().Sub(t) }
+
+// Sleep waits for d. It returns false if ctx ends first.
+func (e *Env) Sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-e.Clock.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// Ticks yields the time after every interval d, until ctx ends.
+func (e *Env) Ticks(ctx context.Context, d time.Duration) iter.Seq[time.Time] {
+	return func(yield func(time.Time) bool) {
+		ticks, stop := e.Clock.Tick(d)
+		defer stop()
+		for {
+			select {
+			case now := <-ticks:
+				if !yield(now) {
+					return
+				}
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
+}
+
+// NowAndEvery is like Ticks, but also yields once immediately.
+func (e *Env) NowAndEvery(ctx context.Context, d time.Duration) iter.Seq[time.Time] {
+	return func(yield func(time.Time) bool) {
+		if yield(e.Clock.Now()) {
+			e.Ticks(ctx, d)(yield)
+		}
+	}
+}

@@ -1,0 +1,95 @@
+package core
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+)
+
+// ErrInUse means that another process runs a member in the same directory.
+var ErrInUse = errors.New("is in use by another process: stop that one first, or give this member a directory " +
+	"of its own with --data-dir")
+
+// An FS has the file operations of a member outside its log and its stores. Errors are like those of package os.
+type FS interface {
+	ReadFile(name string) ([]byte, error)
+	// WriteFile replaces a file atomically and durably: a crash leaves the old content or the new.
+	WriteFile(name string, data []byte) error
+	ReadDir(name string) ([]fs.DirEntry, error)
+	Stat(name string) (fs.FileInfo, error)
+	Mkdir(name string) error
+	// SyncDir makes the entries of a directory durable.
+	SyncDir(name string) error
+	// Lock keeps other processes out of a directory until the result is closed. It fails with ErrInUse.
+	Lock(dir string) (io.Closer, error)
+}
+
+// A Dir is the data directory of a member.
+type Dir struct {
+	FS   FS
+	Path string
+}
+
+// Join returns the path of an entry of the directory.
+func (d Dir) Join(name string) string { return filepath.Join(d.Path, name) }
+
+// OS is the file system of the operating system.
+type OS struct{}
+
+// ReadFile implements FS.
+func (OS) ReadFile(name string) ([]byte, error) { return os.ReadFile(name) }
+
+// ReadDir implements FS.
+func (OS) ReadDir(name string) ([]fs.DirEntry, error) { return os.ReadDir(name) }
+
+// Stat implements FS.
+func (OS) Stat(name string) (fs.FileInfo, error) { return os.Stat(name) }
+
+// Mkdir implements FS.
+func (OS) Mkdir(name string) error { return os.Mkdir(name, 0o700) }
+
+// WriteFile implements FS.
+func (o OS) WriteFile(name string, data []byte) error {
+	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*")
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(data)
+	if err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = os.Rename(f.Name(), name)
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(f.Name()))
+	}
+	return o.SyncDir(filepath.Dir(name))
+}
+
+// SyncDir implements FS.
+func (OS) SyncDir(name string) error {
+	d, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	return errors.Join(d.Sync(), d.Close())
+}
+
+// Lock implements FS. It creates no file, because the disk may be full. Where directories cannot be locked it
+// succeeds, and the lock of the write-ahead log protects the data.
+func (OS) Lock(dir string) (io.Closer, error) {
+	d, err := os.Open(dir)
+	if err != nil {
+		return nil, err
+	}
+	if err := unix.Flock(int(d.Fd()), unix.LOCK_EX|unix.LOCK_NB); errors.Is(err, unix.EWOULDBLOCK) {
+		return nil, errors.Join(fmt.Errorf("%s %w", dir, ErrInUse), d.Close())
+	}
+	return d, nil
+}

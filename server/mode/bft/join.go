@@ -1,0 +1,112 @@
+package bft
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"althing/internal/signing"
+	"althing/process"
+	"althing/retry"
+	"althing/server/member/core"
+	"althing/server/member/deploy"
+)
+
+// barrierTimeout is how long a member waits for a quorum before it answers with its signed roster alone. It is short
+// enough for the asking member to get to the next peer.
+const barrierTimeout = time.Second
+
+// JoinURLs returns the member's peer URLs with its public key in them.
+func (m *Mode) JoinURLs() (urls []string, err error) {
+	if err := m.signing.mayJoin(); err != nil {
+		return nil, err
+	}
+	for _, u := range m.Host.PeerURLs {
+		urls = append(urls, strings.ReplaceAll(u, "://", "://"+signing.Of(m.signing.Key).String()+"@"))
+	}
+	return urls, nil
+}
+
+// Join prefers a roster that f+1 members have signed to the answer of one member, which may be Byzantine.
+func (m *Mode) Join(ctx context.Context, a deploy.JoinAttempt) (*core.Identity, error) {
+	answer, confirmed := a.Answer, m.confirmJoin(ctx, a)
+	if confirmed != nil {
+		answer = &deploy.Introduction{Cluster: confirmed.Cluster, Protocol: confirmed.Protocol,
+			Members: confirmed.Members}
+	} else if a.Err != nil {
+		return nil, a.Err
+	}
+	id, err := a.Identify(answer)
+	switch {
+	case err != nil:
+	case confirmed != nil && confirmed.Keys[id.Replica] == signing.Of(m.signing.Key):
+		id.Keys = confirmed.Keys
+	default:
+		if err = m.signing.joinKeys(id, answer.Members); errors.Is(err, errUnconfirmed) {
+			return nil, err
+		}
+	}
+	return id, retry.Permanent(err)
+}
+
+// confirmJoin returns a roster with this member's key that enough of the members named by its operator have signed;
+// nil if there is none. The unverified answer only supplies more addresses to ask.
+func (m *Mode) confirmJoin(ctx context.Context, a deploy.JoinAttempt) *roster {
+	var addresses []string
+	for _, u := range a.PeerURLs {
+		addresses = append(addresses, core.HostOf(u))
+	}
+	if a.Answer != nil {
+		for _, member := range a.Answer.Members {
+			addresses = append(addresses, core.HostOf(member.PeerURLs...))
+		}
+	}
+	return m.poll(ctx, addresses, joinTally(m.signing.others(m.Host.Name)), func(r *roster) bool {
+		return slices.Contains(slices.Collect(maps.Values(r.Keys)), signing.Of(m.signing.Key))
+	})
+}
+
+// Introduce adds this member's signed roster to the member list. Without a quorum, it answers with the roster alone.
+func (m *Mode) Introduce(
+	ctx context.Context, list func(context.Context) (*deploy.Introduction, error),
+) (*deploy.Introduction, error) {
+	ctx, cancel := context.WithTimeout(ctx, barrierTimeout)
+	defer cancel()
+	answer, stale := list(ctx)
+	if len(answer.Members) == 0 {
+		return answer, stale
+	}
+	signed, err := m.signRoster(answer.Members)
+	if err != nil {
+		return nil, fmt.Errorf("sign the member list: %w", err)
+	}
+	if stale != nil {
+		answer = new(deploy.Introduction)
+	}
+	answer.Signed = signed
+	return answer, nil
+}
+
+// signRoster returns this member's signedRoster for a member list, in JSON.
+func (m *Mode) signRoster(members []*pb.Member) (json.RawMessage, error) {
+	id := m.Host.Self.Identity()
+	r := roster{id.Cluster, id.ProtocolName(), members, make(map[process.ID]signing.Public)}
+	for _, member := range members {
+		replica := core.ReplicaOf(member.ID)
+		if k, ok := id.Keys[replica]; ok {
+			r.Keys[replica] = k
+		}
+	}
+	signed, err := r.sign(m.signing.Key)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(signed)
+}

@@ -1,0 +1,157 @@
+// Package dynamo is the deployment mode of the Dynamo-style (leaderless) store, and of the multi-leader stores. Clients
+// use the Riak and Redis APIs. A Raft log holds the members, users and buckets, and its leader keeps the ring in step
+// with the member list.
+package dynamo
+
+import (
+	"context"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+
+	"althing/process"
+	protocol "althing/protocol/dynamo"
+	"althing/protocol/raft"
+	"althing/server/etcd/backup"
+	"althing/server/member/core"
+	"althing/server/member/deploy"
+	"althing/server/mode/internal/leaderless"
+	"althing/server/node"
+	"althing/server/objects"
+	"althing/server/objects/redis"
+	"althing/server/objects/riak"
+)
+
+const (
+	// checkpointRecords is the number of log records between two checkpoints, each of which flushes the database.
+	checkpointRecords = 1 << 17
+	// antiEntropyBytes is how much two members compare in one step, which waits for both of their disks.
+	antiEntropyBytes = 256 << 10
+)
+
+// riakRoots are the first path segments of Riak's API.
+var riakRoots = []string{"buckets", "types", "riak", "ping", "stats"}
+
+// Mode is the deployment mode of a leaderless store whose members trust each other.
+type Mode struct {
+	deploy.Base
+	storage *leaderless.Storage
+
+	// Start sets these.
+	replica *node.LeaderlessReplica
+	objects *objects.Local
+
+	// ClientHandler sets these.
+	gate  *leaderless.ListingGate
+	redis *redis.Server
+}
+
+// Runs reports whether p holds data without a replicated log.
+func Runs(p process.Protocol) bool { return p.Facts.Stores }
+
+// New returns the mode for a member. cacheBytes is the size of the record cache; 0 selects the default.
+func New(h *deploy.Host, cacheBytes int64) *Mode {
+	return &Mode{Base: deploy.Base{Host: h}, storage: leaderless.NewStorage(h, cacheBytes)}
+}
+
+// LogProtocol returns Raft.
+func (m *Mode) LogProtocol() process.Protocol { return raft.Protocol }
+
+// RequiredDirs returns the directory of the records, if the member has created it.
+func (m *Mode) RequiredDirs(id *core.Identity) []string {
+	if id.Protocol == protocol.Protocol.Name && id.Started {
+		return []string{deploy.DataDir}
+	}
+	return nil
+}
+
+// Resume warns a restored member of what the backup lacks.
+func (m *Mode) Resume(id *core.Identity, _ map[string][]string) error {
+	if what := m.BackupOmits(); what != "" && !id.Started {
+		m.Host.Log.Warn("the restored backup contains " + what)
+	}
+	return nil
+}
+
+// BackupOmits says that backups have none of the store's data.
+func (m *Mode) BackupOmits() string { return backup.Omits(m.Host.Protocol.Name) }
+
+// ConfigureNode adds the store.
+func (m *Mode) ConfigureNode(o *node.Options) error {
+	p, config := m.Host.Protocol, process.Config{}
+	if p.Name == protocol.Protocol.Name {
+		config.Trailing, config.BatchBytes = checkpointRecords, antiEntropyBytes
+		p.New = protocol.Salted(1 + rand.N[uint16](protocol.MaxSalt)).New
+	}
+	return m.storage.Open(o, p, config)
+}
+
+// Start creates the object layer that both APIs use.
+func (m *Mode) Start() {
+	h := m.Host
+	m.replica = h.Node.Leaderless(leaderless.Group)
+	m.objects = objects.NewLocal(m.replica, h.Self.Replica(), func() (all []process.ID) {
+		for _, r := range h.Store.Members() {
+			all = append(all, process.ID(r.Replica))
+		}
+		return all
+	})
+	m.objects.OnServed(leaderless.CountRequests(h))
+	m.objects.Full = m.diskFull
+	h.Metrics.Registry().MustRegister(m.objects.Collector())
+}
+
+// diskFull returns why there is no space for writes, or "".
+func (m *Mode) diskFull() string {
+	switch s := m.Host.Space.State(); {
+	case s.Here != "":
+		return "the disk of this member is nearly full, ask another one: " + s.Here
+	case s.Refuses:
+		return "the disks of most members are nearly full"
+	}
+	return ""
+}
+
+// Register adds RingPath, and the dashboard's view of it.
+func (m *Mode) Register(e deploy.Endpoints) {
+	e.Diagnostics.HandleFunc("GET "+RingPath, m.serveRing)
+	e.Dashboard.Stores = true
+}
+
+// ClientHandler adds the Riak API, and creates the Redis server, which shares its buckets and users.
+func (m *Mode) ClientHandler(next http.Handler) http.Handler {
+	h := m.Host
+	buckets, guard := objects.NewAgreed(h.Group, h.Store), objects.NewUsers(h.Store)
+	m.gate, m.redis = leaderless.NewListingGate(h), redis.New(m.objects, buckets, guard)
+	riakAPI := m.gate.Handler(riak.New(riak.Options{Store: m.objects, Buckets: buckets, Guard: guard, Node: h.Name,
+		Now: m.objects.Now}))
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		root, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
+		if slices.Contains(riakRoots, root) {
+			riakAPI.ServeHTTP(w, r)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// Run maintains the ring and watches the storage.
+func (m *Mode) Run(ctx context.Context) {
+	var tasks sync.WaitGroup
+	tasks.Go(func() { m.storage.Watch(ctx) })
+	m.followMembers(ctx)
+	tasks.Wait()
+}
+
+// Serve serves the Redis protocol.
+func (m *Mode) Serve(l net.Listener) error { return m.redis.Serve(m.gate.Listener(l)) }
+
+// Stop stops the Redis server.
+func (m *Mode) Stop() {
+	if m.redis != nil {
+		m.redis.Close()
+	}
+}
