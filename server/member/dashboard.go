@@ -82,8 +82,8 @@ func (d *diagnostics) hostNames() (names []string) {
 	return append(names, d.config.Access.Hosts...)
 }
 
-// serveReport serves the report that the dashboards of other members fetch. It has
-// nothing that /metrics and /why do not have.
+// serveReport serves the report that the dashboards of other members fetch. It reveals nothing that
+// /metrics and /why do not.
 func (d *diagnostics) serveReport(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), whyTimeout)
 	defer cancel()

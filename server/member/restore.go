@@ -20,14 +20,14 @@ import (
 	"althing/server/node"
 )
 
-// A Restoration says how a new cluster begins with a backup. Each of its founders is restored
-// from the same file, with the same Token, Founders, Bump and MinRevision, and then started as usual.
-// Or each converts its own data directory of etcd: see convert.
+// A Restoration creates a member of a new cluster from a backup. Each founder is restored from the same file, with the
+// same Token, Founders, Bump and MinRevision, and then started as usual. Alternatively, each founder converts its own
+// data directory of etcd; see convert.
 type Restoration struct {
 	File       string // or the data directory of a member of etcd, which may be Dir
 	SkipDigest bool   // see backup.Options
 
-	Dir      string // of the member; must be empty or not there
+	Dir      string // of the member; must be empty or absent
 	Name     string
 	Token    string
 	Founders map[string][]string
@@ -35,10 +35,9 @@ type Restoration struct {
 	// supplies them; after a restore from a file, the member's first start does.
 	DefaultName, DefaultFounders bool
 
-	// Bump is how far the revisions begin above those of the backup, so that none is given
-	// out again that clients of the old cluster have seen after it was taken. All revisions
-	// below count as compacted, so that watchers learn that they missed something. 0: the
-	// revisions go on, and so does the history. Nil: backup.DefaultBump.
+	// Bump is added to the backup's revision, so that no revision is reused that clients of the old cluster saw after
+	// the backup. All lower revisions count as compacted, so that watchers learn that they missed events. 0 continues
+	// the revisions and keeps the history. Nil selects backup.DefaultBump.
 	Bump *uint64
 	// MinRevision is the lowest revision at which the new cluster may begin.
 	MinRevision int64
@@ -46,7 +45,7 @@ type Restoration struct {
 	WithoutUsers bool
 }
 
-// A Restored is what came of a Restoration.
+// A Restored is the result of a Restoration.
 type Restored struct {
 	Cluster, Member uint64
 	Name            string

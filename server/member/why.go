@@ -15,7 +15,7 @@ import (
 	"althing/server/evidence"
 )
 
-// WhyPath is where a member says over HTTP what it waits for, as a Waiting in JSON.
+// WhyPath is the route at which a member reports what it is waiting for, as a Waiting in JSON.
 const WhyPath = "/why"
 
 // whyTimeout bounds how long the member's group may take to explain itself.
@@ -25,8 +25,8 @@ const whyTimeout = 2 * time.Second
 type Waiting struct {
 	Member   string `json:"member"`
 	Protocol string `json:"protocol"`
-	Waits    bool   `json:"waits"` // there is something that is not committed or applied here
-	Text     string `json:"text"`  // a sentence for people
+	Waits    bool   `json:"waits"` // an entry is not yet committed, or not applied here
+	Text     string `json:"text"`  // the explanation
 	Leader   string `json:"leader"`
 	Applied  uint64 `json:"applied"` // index of an entry
 

@@ -13,10 +13,10 @@ import (
 	"althing/server/evidence"
 )
 
-// Format is that of receipts.
+// Format identifies the format of receipts.
 const Format = 1
 
-// A Receipt proves what became of a transaction, to anybody who knows the public keys of the members.
+// A Receipt proves the outcome of a transaction, to anybody who knows the public keys of the members.
 type Receipt struct {
 	Format      int               `json:"format"`
 	Cluster     string            `json:"cluster"` // its ID, as etcdctl prints it
@@ -90,7 +90,7 @@ func (r *Receipt) Check() (Proven, error) {
 	return p, nil
 }
 
-// String tells it in a sentence or two.
+// String summarizes what was proven.
 func (p *Proven) String() string {
 	if p.Outcome != "done" {
 		return fmt.Sprintf("transaction %s of %s was dropped, and nothing of it will ever be done. Signed by %s.",

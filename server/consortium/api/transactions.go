@@ -1,13 +1,13 @@
-// Package api is the HTTP API of a store that a consortium keeps: package pnyx.
+// Package api is the HTTP API of a consortium's store, which package pnyx replicates.
 //
 //	POST /tx               operations, as pnyx.ParseCommand reads them: an Answer, when they are done or refused
 //	GET  /tx?key=KEY       a Value
-//	GET  /tx/ID            an Answer: what became of a transaction, or what it waits for
+//	GET  /tx/ID            an Answer: the outcome of a transaction, or what it waits for
 //	GET  /tx/ID/receipt    a Receipt
 //	GET  /tx/troubled      Answers about the last transactions that changed nothing, and those that are open
 //	GET  /tx/export        all data; see WriteExport
 //
-// A client that asks one member trusts that member; but a Receipt proves by itself what became of a transaction.
+// A client that asks one member trusts that member, but a Receipt proves the outcome of a transaction by itself.
 package api
 
 import (
@@ -29,17 +29,17 @@ import (
 // maxBody bounds the operations of a request, in bytes.
 const maxBody = 4 << 20
 
-// Options are what the API needs.
+// Options configure the API.
 type Options struct {
 	Store *node.LeaderlessReplica
 	Guard objects.Guard
 	// Receipt returns one without its proof: with the cluster and the keys of its members.
 	Receipt func() Receipt
-	// Served is told of each transaction that is done and of each read, with the time that it took.
+	// Served is called with the latency of each completed transaction and of each read.
 	Served func(kind process.Kind, took time.Duration)
 }
 
-// An Answer says what became of a transaction.
+// An Answer reports the outcome of a transaction.
 type Answer struct {
 	ID string `json:"id,omitempty"`
 	// Outcome is "done", "refused", "dropped" or "void": nothing of it was or will be done; "open", "unknown", or
@@ -100,7 +100,7 @@ func (a *api) reads(r *http.Request, key string) bool {
 	return !a.Guard.Enabled() || a.Guard.Allows(name, "/tx/"+key, false)
 }
 
-// sees is reads for all keys of a transaction: its receipt and its explanation show them, with values.
+// sees applies reads to all keys of a transaction, because its receipt and its explanation show them, with values.
 func (a *api) sees(r *http.Request, t *pnyx.Transaction) bool {
 	return t == nil || !slices.ContainsFunc(t.Ops, func(o pnyx.Op) bool { return !isNonce(&o) && !a.reads(r, o.Key) })
 }
@@ -108,7 +108,7 @@ func (a *api) sees(r *http.Request, t *pnyx.Transaction) bool {
 func answer(w http.ResponseWriter, code int, x any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
-	_ = json.NewEncoder(w).Encode(x) // whoever asked is gone: nobody to tell
+	_ = json.NewEncoder(w).Encode(x) // A write fails only if the client is gone.
 }
 
 func (a *api) submit(w http.ResponseWriter, r *http.Request) {
@@ -148,7 +148,7 @@ func (a *api) submit(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// look has f see the store.
+// look calls f with the replica.
 func (a *api) look(w http.ResponseWriter, f func(*pnyx.Replica)) bool {
 	known := false
 	err := a.Store.Look(func(p process.Process) {

@@ -41,7 +41,7 @@ func (h *Host) TransferLeadership(ctx context.Context, eligible func(process.ID)
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("hand over to replica %d: %w", to.ID, err)
+		return fmt.Errorf("transfer the leadership to replica %d: %w", to.ID, err)
 	}
 	return nil
 }

@@ -66,8 +66,8 @@ func (s *Signing) mayJoin() error {
 	case s.Key == nil:
 		return errNoKey
 	case len(s.Members) == 0:
-		return errors.New("this member joins a cluster whose members may lie: add --member-keys with their public " +
-			"keys")
+		return errors.New("this member joins a Byzantine fault-tolerant cluster: add --member-keys with the " +
+			"public keys of its members")
 	}
 	return nil
 }
@@ -128,8 +128,8 @@ func (s *Signing) joinKeys(id *core.Identity, members []*pb.Member) error {
 	return fmt.Errorf("%s, and %w (%d must run this release and answer): %s", what, errUnconfirmed, need, remedy)
 }
 
-var errNoKey = errors.New("members sign what they say with this protocol, and this one has no key: create one with " +
-	"althing keys new")
+var errNoKey = errors.New("members sign their messages with this protocol, and this one has no key: create one " +
+	"with althing keys new")
 
 // NewKeyring returns a keyring with the keys in the identity. Its signatures are valid only for one group.
 func (m *Mode) NewKeyring(group uint32) (*signing.Keyring, error) {

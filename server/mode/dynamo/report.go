@@ -15,10 +15,10 @@ import (
 	"althing/server/objects"
 )
 
-// RingPath is where a member tells who holds the data.
+// RingPath is where a member serves a Ring over HTTP.
 const RingPath = "/ring"
 
-// A Ring says who holds the data.
+// A Ring describes the consistent-hash ring, and the progress of rebalancing.
 type Ring struct {
 	Partitions int          `json:"partitions"`
 	Copies     int          `json:"copies"` // the default replication factor

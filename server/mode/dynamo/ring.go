@@ -32,7 +32,7 @@ func (m *Mode) followMembers(ctx context.Context) {
 			continue
 		}
 		if err := m.alignRing(ctx); err != nil && ctx.Err() == nil {
-			h.Log.Warn("could not change who holds the data; retrying every second", "error", err)
+			h.Log.Warn("could not change the ring; retrying every second", "error", err)
 		}
 	}
 }
@@ -107,7 +107,7 @@ func (m *Mode) leaving(r *kv.Member) bool {
 }
 
 func (m *Mode) setRing(ctx context.Context, want []process.ID) error {
-	m.Host.Log.Info("changing who holds the data", "replicas", want)
+	m.Host.Log.Info("changing the ring", "replicas", want)
 	_, err := m.replica.Do(ctx, process.Members, process.AppendGroup(nil, process.Group{Voters: want}))
 	return err
 }

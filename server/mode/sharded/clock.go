@@ -3,7 +3,7 @@ package sharded
 import "time"
 
 const (
-	// kernelEvery is how often the kernel is asked how good its clock is.
+	// kernelEvery is how often the kernel is asked for the error bound of its clock.
 	kernelEvery = 100 * time.Millisecond
 	// kernelSlack is what the kernel may not have added to its bound yet: it adds 500 ppm, once a second.
 	kernelSlack = 550 * time.Microsecond
@@ -18,7 +18,8 @@ type kernelClock struct {
 	known bool
 }
 
-// bounds returns between which times since 1970 the true one is. A stated uncertainty replaces the kernel's.
+// bounds returns the interval, since the Unix epoch, that contains the true time. A stated uncertainty replaces the
+// kernel's.
 func (k *kernelClock) bounds(stated time.Duration) (earliest, latest time.Duration, ok bool) {
 	now, by := time.Now(), stated
 	if ok = stated > 0; !ok {

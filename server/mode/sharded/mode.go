@@ -178,7 +178,7 @@ func (m *Mode) mayShard() error {
 			return fmt.Errorf("member %s has not been reached yet, so its release is unknown: start it, or remove it",
 				h.NameOf(&r))
 		case version < wireVersionRanges:
-			return fmt.Errorf("member %s runs an earlier release, which does not know ranges: upgrade it first",
+			return fmt.Errorf("member %s runs an earlier release, which does not support ranges: upgrade it first",
 				h.NameOf(&r))
 		}
 	}
@@ -191,14 +191,14 @@ func (m *Mode) shard(ctx context.Context, s *ranges.Settings) {
 	for range h.NowAndEvery(ctx, h.Heartbeat/2) {
 		if d := m.Directory(); d != nil {
 			if has := d.Settings; has.Ranges != s.Ranges || has.Clock != s.Clock {
-				h.Log.Warn("the cluster was divided with other settings than --ranges and --range-order say, and "+
+				h.Log.Warn("the cluster was sharded with other settings than --ranges and --range-order say, and "+
 					"keeps them: see \"althing ranges set\"", "ranges", has.Ranges, "by clock", has.Clock)
 			}
 			return
 		}
 		if err := m.tryShard(ctx, s); err != nil && err.Error() != logged && ctx.Err() == nil {
 			logged = err.Error()
-			h.Log.Warn("the store is not divided into ranges yet", "reason", logged)
+			h.Log.Warn("the cluster is not sharded yet", "reason", logged)
 		}
 	}
 }

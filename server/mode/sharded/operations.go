@@ -38,13 +38,13 @@ func (r *Ranges) operate(do func(*ranges.Node, kv.Op, func(*kv.Result)), op kv.O
 	})
 }
 
-// maxOperations bounds the operations that are under way. Further ones are refused.
+// maxOperations bounds the operations in flight. Further ones are refused.
 const maxOperations = 1 << 14
 
-// operations are those that have no answer yet. Each gets one also if the node stops: its caller has no time limit.
+// operations are those in flight. Each is answered even if the node stops, because its caller has no timeout.
 type operations struct {
 	mu      sync.Mutex
-	done    []func(*kv.Result) // nil: the place is free
+	done    []func(*kv.Result) // nil: the slot is free
 	free    []int
 	stopped bool
 }
@@ -84,7 +84,7 @@ func (o *operations) stop() {
 	}
 }
 
-// call has the node begin something, and waits until it is done.
+// call starts an operation in the node, and waits for its result.
 func call[T any](ctx context.Context, r *Ranges, begin func(n *ranges.Node, done func(T, error))) (v T, err error) {
 	type outcome struct {
 		v   T
@@ -169,7 +169,7 @@ type source struct {
 const quietTime = 5 * time.Millisecond
 
 func (s *source) Revisions() (current, compacted int64) {
-	current, compacted = s.r.home.Revisions()
+	current, compacted = s.r.meta.Revisions()
 	return max(current, s.r.Known()), compacted
 }
 
@@ -195,7 +195,7 @@ func (s *source) Events(from, to int64, _ int) (cs []kv.Change, next int64, err 
 		changes []kv.Change
 		through int64
 	}
-	from = max(from, 2) // the first revision there is a change for
+	from = max(from, 2) // Revision 2 is the first with an event.
 	if _, compacted := s.Revisions(); from < compacted {
 		return nil, from, kv.ErrCompacted
 	}
@@ -214,7 +214,7 @@ func (s *source) Events(from, to int64, _ int) (cs []kv.Change, next int64, err 
 	return e.changes, max(from, e.through+1), err
 }
 
-// HandOver has other members lead the groups that this one leads, for it stops.
+// HandOver transfers the leadership of the groups that this member leads, before it stops.
 func (r *Ranges) HandOver(ctx context.Context) {
 	if r.Directory() == nil {
 		return
@@ -225,10 +225,10 @@ func (r *Ranges) HandOver(ctx context.Context) {
 		if g == nil {
 			continue
 		}
-		for st, changed := g.Status(); st.Leader == r.Self && r.hasHeir(g); st, changed = g.Status() {
+		for st, changed := g.Status(); st.Leader == r.Self && r.hasSuccessor(g); st, changed = g.Status() {
 			select {
 			case <-changed:
-			case <-time.After(arrangeEvery):
+			case <-time.After(reconcileEvery):
 			case <-ctx.Done():
 				return
 			}
@@ -236,8 +236,8 @@ func (r *Ranges) HandOver(ctx context.Context) {
 	}
 }
 
-// hasHeir reports whether another voter of a group that this member leads is connected.
-func (r *Ranges) hasHeir(g *node.Group) bool {
+// hasSuccessor reports whether another voter of a group that this member leads is connected.
+func (r *Ranges) hasSuccessor(g *node.Group) bool {
 	for _, p := range g.Progress() {
 		if !p.Learner && r.node.Connected(ranges.NodeOf(p.ID)) {
 			return true

@@ -21,13 +21,13 @@ import (
 	"althing/server/ranges"
 )
 
-// This file does what operators ask for.
+// This file implements the admin service.
 
 func refused(err error) error {
 	return status.Error(codes.FailedPrecondition, "etcdserver: "+err.Error())
 }
 
-var errNotSharded = refused(errors.New("this cluster is one group: divide it with \"althing ranges set --ranges=N\""))
+var errNotSharded = refused(errors.New("this cluster is one group: shard it with \"althing ranges set --ranges=N\""))
 
 // Do implements admin.Handler.
 func (r *Ranges) Do(ctx context.Context, q *admin.Request) (*admin.Listing, error) {
@@ -41,7 +41,7 @@ func (r *Ranges) Do(ctx context.Context, q *admin.Request) (*admin.Listing, erro
 	case err != nil:
 	case r.Directory() == nil && r.Coming != nil:
 		if err = r.checkClock(r.Coming); err == nil {
-			err = status.Errorf(codes.Unavailable, "etcdserver: the cluster is not divided yet: %v",
+			err = status.Errorf(codes.Unavailable, "etcdserver: the cluster is not sharded yet: %v",
 				cmp.Or(r.MayShard(), errors.New("try again")))
 		}
 	case r.Directory() == nil:
@@ -65,7 +65,7 @@ func barrier(ctx context.Context, meta *node.Group) error {
 	return nil
 }
 
-// propose has the meta group do a command. It returns false if another has come first.
+// propose commits a command in the meta group. It returns false if a concurrent change made it stale.
 func (r *Ranges) propose(ctx context.Context, c kv.Command) (bool, error) {
 	v, err := r.node.Group(kv.MetaGroup).Do(ctx, process.Command, kv.Encode(c))
 	if err == nil {
@@ -76,7 +76,7 @@ func (r *Ranges) propose(ctx context.Context, c kv.Command) (bool, error) {
 	return false, status.Errorf(codes.Unavailable, "etcdserver: change the directory: %v", err)
 }
 
-// Shard shards the store into ranges, unless it is sharded.
+// Shard splits the keyspace into ranges, unless the cluster is already sharded.
 func (r *Ranges) Shard(ctx context.Context, s ranges.Settings) error {
 	if err := r.MayShard(); err != nil {
 		return refused(err)
@@ -87,24 +87,24 @@ func (r *Ranges) Shard(ctx context.Context, s ranges.Settings) error {
 	if s.Clock {
 		s.ClockOffset = r.clockOffset()
 	}
-	for _, m := range r.home.Members() { // Release 0.2, which does not relay, would ignore the offset.
+	for _, m := range r.meta.Members() { // Release 0.2, which does not relay, would ignore the offset.
 		if id := process.ID(m.Replica); s.ClockOffset > 0 && id != r.Self && !r.Relays(id) {
 			return refused(fmt.Errorf("the revision is ahead of the clock, which member %s does not support: "+
 				"upgrade it first", r.names([]process.ID{id})[0]))
 		}
 	}
-	c, err := ranges.Shard(s, r.home.State().Group.Voters, r.home.InUse() == 0)
+	c, err := ranges.Shard(s, r.meta.State().Group.Voters, r.meta.InUse() == 0)
 	if err != nil {
 		return refused(err)
 	}
 	done, err := r.propose(ctx, c)
 	if done {
-		r.Log.Info("divided the store into ranges", "ranges", s.Ranges, "copies", s.Copies)
+		r.Log.Info("sharded the cluster into ranges", "ranges", s.Ranges, "copies", s.Copies)
 	}
 	return err
 }
 
-// change changes the directory.
+// change applies f to the directory, and commits the result.
 func (r *Ranges) change(ctx context.Context, f func(*ranges.Directory) error) error {
 	for {
 		d := r.Directory().Clone()
@@ -124,7 +124,7 @@ func (r *Ranges) change(ctx context.Context, f func(*ranges.Directory) error) er
 
 func pause(ctx context.Context) bool {
 	select {
-	case <-time.After(arrangeEvery):
+	case <-time.After(reconcileEvery):
 		return true
 	case <-ctx.Done():
 		return false
@@ -162,7 +162,7 @@ func (r *Ranges) apply(q *admin.Request, d *ranges.Directory) error {
 }
 
 func (r *Ranges) someRemain(d *ranges.Directory) error {
-	for _, id := range r.home.State().Group.Voters {
+	for _, id := range r.meta.State().Group.Voters {
 		if !slices.Contains(d.Draining, id) {
 			return nil
 		}
@@ -170,9 +170,9 @@ func (r *Ranges) someRemain(d *ranges.Directory) error {
 	return errors.New("no member would be left for the ranges")
 }
 
-// find returns the voters that have some names, or IDs as etcdctl prints them.
+// find returns the voters with the given names, or IDs as etcdctl prints them.
 func (r *Ranges) find(names []string) (nodes []process.ID, err error) {
-	members, group := r.home.Members(), r.home.State().Group
+	members, group := r.meta.Members(), r.meta.State().Group
 	for _, name := range names {
 		i := slices.IndexFunc(members, func(m kv.Member) bool {
 			return m.Name == name || strings.EqualFold(strconv.FormatUint(m.ID, 16), name)
@@ -187,7 +187,7 @@ func (r *Ranges) find(names []string) (nodes []process.ID, err error) {
 }
 
 func (r *Ranges) names(nodes []process.ID) []string {
-	members, names := r.home.Members(), make([]string, len(nodes))
+	members, names := r.meta.Members(), make([]string, len(nodes))
 	for i, id := range nodes {
 		names[i] = "(removed)"
 		for _, m := range members {
@@ -230,7 +230,7 @@ func (r *Ranges) Release(ctx context.Context, id process.ID, name string) error 
 	}); err != nil {
 		return err
 	}
-	short, cancel := context.WithTimeout(ctx, r.Timeout/2) // the removal itself needs time, too
+	short, cancel := context.WithTimeout(ctx, r.Timeout/2) // The removal itself needs time too.
 	defer cancel()
 	for r.Directory().Holds(id) > 0 {
 		if !pause(short) {
@@ -245,7 +245,7 @@ func (r *Ranges) Release(ctx context.Context, id process.ID, name string) error 
 }
 
 // resign leaves the removal of this member, which leads the meta group, to its successor. A leader that removes itself
-// leaves the group without one for an election timeout, while the ranges go on answering: clients would be served by a
+// leaves the group without one for an election timeout, while the ranges keep answering: clients would be served by a
 // cluster whose status names no leader.
 func (r *Ranges) resign(ctx context.Context) error {
 	short, cancel := context.WithTimeout(ctx, 2*r.Election)

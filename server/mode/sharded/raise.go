@@ -17,7 +17,7 @@ func (r *Ranges) Raise(ctx context.Context, revision int64) error {
 // clockOffset returns the offset for a store that is about to be sharded. A restored store may be ahead of the
 // clock, and without an offset every write would wait for the clock to catch up.
 func (r *Ranges) clockOffset() int64 {
-	revision, _ := r.home.Revisions()
+	revision, _ := r.meta.Revisions()
 	earliest, _, _ := new(kernelClock).bounds(r.Uncertainty)
 	return ranges.ClockOffset(revision, earliest)
 }

@@ -48,7 +48,7 @@ type Options struct {
 // Ranges are the ranges of one member. Until the store is sharded, they only wait for that.
 type Ranges struct {
 	Options
-	home   *kv.Store
+	meta   *kv.Store
 	node   *node.Node
 	origin time.Time
 
@@ -62,7 +62,7 @@ type Ranges struct {
 
 	mu      sync.Mutex
 	inbox   []func(*ranges.Node)
-	wake    chan struct{} // holds one
+	wake    chan struct{} // buffers one wake-up
 	changed atomic.Bool   // the node must re-read its Host
 
 	kernel kernelClock // used only by run
@@ -147,7 +147,7 @@ func (r *Ranges) post(f func(*ranges.Node)) {
 
 // Directory returns the directory as this member has applied it; nil if the store is not sharded.
 func (r *Ranges) Directory() *ranges.Directory {
-	p, d := r.home.RangeState().RangeDescriptor, r.directory.Load()
+	p, d := r.meta.RangeState().RangeDescriptor, r.directory.Load()
 	if p == nil || d != nil && d.Version >= p.Version {
 		return d
 	}
@@ -221,12 +221,12 @@ func (h *host) Relays(id process.ID) bool            { return h.Options.Relays(i
 func (h *host) Full(id process.ID) bool              { return h.Options.Full(id) }
 
 func (h *host) Home() ranges.MetaGroup {
-	state := h.home.RangeState()
+	state := h.meta.RangeState()
 	status, _ := h.node.Group(kv.MetaGroup).Status()
 	home := ranges.MetaGroup{Directory: (*Ranges)(h).Directory(), Compacted: state.Compacted, Leader: status.Leader,
 		Members: state.Members.Voters}
 	if home.Leader == h.Self {
-		home.Ending = h.home.Ending()
+		home.Ending = h.meta.Ending()
 	}
 	return home
 }
@@ -251,7 +251,7 @@ func (h *host) RaftStatus(group uint32) process.Status {
 	return ranges.NoStanding
 }
 
-func (h *host) Tenancy(lease int64) (kv.LeaseSpans, bool) { return h.home.LeaseSpans(lease) }
+func (h *host) Tenancy(lease int64) (kv.LeaseSpans, bool) { return h.meta.LeaseSpans(lease) }
 
 func (h *host) Progress(group uint32) []process.Progress {
 	if g := h.node.Group(group); g != nil {

@@ -36,8 +36,8 @@ type replicaSet struct {
 	// files is held while a store is made or opened, and while Roster changes.
 	files     sync.Mutex
 	replicas  atomic.Pointer[map[uint32]*replica]
-	reconcile chan struct{}     // holds one
-	tidied    *ranges.Directory // for which stores were last looked for
+	reconcile chan struct{}     // buffers one wake-up
+	swept     *ranges.Directory // for which stale stores were last removed
 }
 
 type replica struct {
@@ -96,8 +96,8 @@ func (r *Ranges) makeDir() error {
 }
 
 // Open opens the stores of the roster, and returns them as the dynamic groups of the member's node.
-func (r *Ranges) Open(home *kv.Store) (map[uint32]node.DynamicGroup, error) {
-	r.home = home
+func (r *Ranges) Open(meta *kv.Store) (map[uint32]node.DynamicGroup, error) {
+	r.meta = meta
 	groups := make(map[uint32]node.DynamicGroup)
 	for group, id := range r.Roster.Running {
 		g, err := r.open(group, id, false)
@@ -117,7 +117,7 @@ func (r *Ranges) open(group uint32, id process.ID, eager bool) (node.DynamicGrou
 		return node.DynamicGroup{}, err
 	}
 	x := &replica{id: id, closed: make(chan struct{})}
-	o := kv.Options{Dir: r.path(group, id), Home: r.home, Heir: group == ranges.SequencerGroup+1, Child: r.Child}
+	o := kv.Options{Dir: r.path(group, id), Home: r.meta, Heir: group == ranges.SequencerGroup+1, Child: r.Child}
 	if x.Store, err = kv.Open(o); err != nil {
 		return node.DynamicGroup{}, fmt.Errorf("range %d: %w", group, err)
 	}
@@ -146,18 +146,18 @@ func (r *Ranges) Close() error {
 	return errors.Join(errs...)
 }
 
-// arrangeEvery is how often the replicas are looked at without a new directory: a split may have made a store.
-const arrangeEvery = 100 * time.Millisecond
+// reconcileEvery is how often the replicas are reconciled without a new directory, since a split may have made a store.
+const reconcileEvery = 100 * time.Millisecond
 
 func (r *Ranges) reconcileLoop() {
 	for {
 		var tick <-chan time.Time
 		if d := r.directory.Load(); d != nil {
-			if err := r.arrange(d); err != nil {
+			if err := r.reconcileReplicas(d); err != nil {
 				r.fail(err)
 				return
 			}
-			tick = time.After(arrangeEvery)
+			tick = time.After(reconcileEvery)
 		}
 		select {
 		case <-tick:
@@ -168,15 +168,15 @@ func (r *Ranges) reconcileLoop() {
 	}
 }
 
-// arrange runs the replicas that a directory names, and no others.
-func (r *Ranges) arrange(d *ranges.Directory) error {
+// reconcileReplicas runs the replicas that a directory names, and no others.
+func (r *Ranges) reconcileReplicas(d *ranges.Directory) error {
 	held, inUse := make(map[uint32]ranges.Held), int64(0)
 	for group, x := range r.allReplicas() {
 		held[group] = ranges.Held{ID: x.id, Part: x.RangeState().RangeDescriptor}
 		inUse += x.InUse()
 	}
 	r.here.Store(inUse)
-	r.post(r.sumUp)
+	r.post(r.aggregateReports)
 	start, remove := ranges.Arrange(d, r.Self, held, func(group uint32, id process.ID) bool {
 		_, err := os.Stat(r.path(group, id))
 		return err == nil
@@ -191,15 +191,15 @@ func (r *Ranges) arrange(d *ranges.Directory) error {
 			return fmt.Errorf("start a replica of range %d: %w", group, err)
 		}
 	}
-	if r.tidied == d {
+	if r.swept == d {
 		return nil
 	}
-	r.tidied = d
-	return r.tidy(d)
+	r.swept = d
+	return r.removeStaleStores(d)
 }
 
-// sumUp adds up what the leaders have reported.
-func (r *Ranges) sumUp(n *ranges.Node) {
+// aggregateReports adds up what the leaders have reported.
+func (r *Ranges) aggregateReports(n *ranges.Node) {
 	all, reports := int64(0), n.Survey().Reports
 	for _, report := range reports {
 		all += max(report.Bytes, 0)
@@ -208,7 +208,7 @@ func (r *Ranges) sumUp(n *ranges.Node) {
 	r.leaderless.Store(int64(max(0, len(r.Directory().Groups)-len(reports))))
 }
 
-// Count returns how many ranges the cluster has, and of how many groups no leader is heard.
+// Count returns how many ranges the cluster has, and how many groups have no known leader.
 func (r *Ranges) Count() (all, leaderless int) {
 	if d := r.directory.Load(); d != nil {
 		all = len(d.WithKeys())
@@ -259,8 +259,9 @@ func (r *Ranges) remove(group uint32) error {
 	return errors.Join(x.Close(), os.RemoveAll(r.path(group, x.id)))
 }
 
-// tidy removes the stores of replicas that have moved away before they ran, or whose removal a crash has interrupted.
-func (r *Ranges) tidy(d *ranges.Directory) error {
+// removeStaleStores removes the stores of replicas that have moved away before they ran, or whose removal a crash has
+// interrupted.
+func (r *Ranges) removeStaleStores(d *ranges.Directory) error {
 	r.files.Lock()
 	defer r.files.Unlock()
 	entries, err := os.ReadDir(r.Dir)
@@ -271,7 +272,7 @@ func (r *Ranges) tidy(d *ranges.Directory) error {
 		var group uint32
 		var id process.ID
 		if _, bad := fmt.Sscanf(e.Name(), "%d-%d", &group, &id); bad != nil || e.Name() != replicaDir(group, id) {
-			continue // not ours
+			continue // This is not a replica's store.
 		}
 		if of := d.Group(group); of != nil && of.Retired(id) && r.Roster.Running[group] != id {
 			err = errors.Join(err, os.RemoveAll(r.path(group, id)))

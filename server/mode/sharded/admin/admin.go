@@ -1,5 +1,5 @@
-// Package admin is the gRPC service with which operators look at the ranges of a cluster and change them. It has one
-// method, whose request and response are JSON in a google.protobuf.StringValue. With users, it is for root.
+// Package admin is the gRPC service with which operators list the ranges of a cluster and change them. It has one
+// method, whose request and response are JSON in a google.protobuf.StringValue. With auth, only root may call it.
 package admin
 
 import (
@@ -24,7 +24,7 @@ const (
 // The verbs of requests, with the fields that they read.
 const (
 	List  = "list"
-	Set   = "set"   // Settings; it divides a cluster of one group
+	Set   = "set"   // Settings; it shards a cluster of one group
 	Split = "split" // Key
 	Pin   = "pin"   // Key: a prefix
 	Unpin = "unpin" // Key
@@ -72,7 +72,7 @@ type Range struct {
 	End       []byte   `json:"end,omitempty"` // none: to the end
 	Members   []string `json:"members"`
 	Leaving   []string `json:"leaving,omitempty"`
-	Leader    string   `json:"leader,omitempty"` // none is heard of
+	Leader    string   `json:"leader,omitempty"` // empty if none is known
 	Bytes     int64    `json:"bytes"`
 	Rate      int64    `json:"requestsPerSecond"`
 	Pinned    bool     `json:"pinned,omitempty"`
@@ -81,7 +81,7 @@ type Range struct {
 	SplitAt   []byte   `json:"splitAt,omitempty"`
 }
 
-// A Handler does requests.
+// A Handler serves requests.
 type Handler interface {
 	Do(context.Context, *Request) (*Listing, error)
 }
