@@ -96,7 +96,8 @@ func (m *Member) openStore(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	h.Founders, h.Self = c.Founders, core.NewSelf(h.Dir, id)
+	h.Founders, h.PeerURLs = c.Founders, c.PeerURLs // Discovery may have replaced both.
+	h.Self = core.NewSelf(h.Dir, id)
 	m.peers = core.NewPeers(core.PeersOptions{Env: c.Env, Self: h.Self, Membership: storedMembers{h},
 		URLs: c.PeerURLs, TLS: h.PeerTLS, Log: h.Log, LowDisk: m.space.low.Load, OnLowDisk: m.space.onPeerReport})
 	m.observer = &observer{host: h, mode: m.mode, peers: m.peers, space: m.space, front: m.front}

@@ -96,7 +96,7 @@ func explain(err error) error {
 	case errors.As(err, &unsure):
 		return fmt.Errorf("%w: %s", ErrUnsure, unsure.Text)
 	case errors.Is(err, node.ErrBusy):
-		return &Refusal{Why: Busy, Text: "too many requests are in flight"}
+		return &Refusal{Why: Busy, Text: "too many requests are under way"}
 	case errors.Is(err, node.ErrLost), errors.Is(err, node.ErrClosed):
 		return errors.Join(ErrUnsure, err)
 	}
