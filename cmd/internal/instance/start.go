@@ -15,8 +15,8 @@ import (
 	"go.etcd.io/etcd/client/pkg/v3/transport"
 	"go.uber.org/zap"
 
-	"althing/cmd/internal/buildinfo"
 	"althing/cmd/internal/flagutil"
+	"althing/internal/version"
 	"althing/server/member"
 	"althing/server/telemetry"
 )
@@ -63,7 +63,7 @@ func (c *Config) Start(ctx context.Context, outlets ...telemetry.Outlet) (_ *Mem
 	mc := c.Member
 	mc.Dir, mc.Mode = c.Dir, c.Mode.New
 	if mc.Version == "" {
-		mc.Version, _ = buildinfo.Read()
+		mc.Version = version.Build()
 	}
 	mc.Journal = telemetry.NewJournal(mc.Name, outlets...)
 	m.Log = mc.Journal.Log()
