@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 	"althing/protocol/pbft"
 )
 
@@ -32,13 +32,13 @@ func lagBehind(c *testCluster, caughtUp func(last process.ID)) {
 	last := process.ID(len(c.ids))
 	c.mustCommit(1, 20)
 	c.replicas[last].down = true
-	c.mustCommit(1, 5*bft.CheckpointEvery)
+	c.mustCommit(1, 5*signed.CheckpointEvery)
 	c.restart(last)
 	for c.replicas[last].state.Index < c.replicas[1].state.Index && c.now < time.Hour {
 		c.run(50 * time.Millisecond)
 	}
 	caughtUp(last)
-	for i := range process.ID(bft.Group(c.ids).Faults()) {
+	for i := range process.ID(signed.Group(c.ids).Faults()) {
 		c.replicas[3+i].down = true
 	}
 }
@@ -51,7 +51,7 @@ func TestCaughtUpReplicaCompletesQuorum(t *testing.T) {
 				c := newCluster(t, p, n, process.Config{})
 				lagBehind(c, func(process.ID) { c.run(time.Second) })
 				view := c.replicas[1].Status().Epoch
-				c.mustCommit(1, 2*bft.CheckpointEvery)
+				c.mustCommit(1, 2*signed.CheckpointEvery)
 				if p.Name == "pbft" && c.replicas[1].Status().Epoch != view {
 					t.Errorf("it took a view change: %v", c)
 				}
@@ -63,10 +63,10 @@ func TestCaughtUpReplicaCompletesQuorum(t *testing.T) {
 // withoutAnswers returns a network that loses the answers to the outdated Checkpoint votes of lagBehind.
 func withoutAnswers(c *testCluster, lagging process.ID) func(*packet) bool {
 	return func(p *packet) bool {
-		_, state := p.msg.(*bft.State)
-		v, vote := p.msg.(*bft.Vote)
+		_, state := p.msg.(*signed.State)
+		v, vote := p.msg.(*signed.Vote)
 		return p.to == lagging && p.from != lagging &&
-			(state || vote && v.Phase == bft.Stable && v.N < 7*bft.CheckpointEvery && c.now > 0)
+			(state || vote && v.Phase == signed.Stable && v.N < 7*signed.CheckpointEvery && c.now > 0)
 	}
 }
 
@@ -75,7 +75,7 @@ func TestViewChangeBringsStableCheckpoint(t *testing.T) {
 	c := newCluster(t, pbft.Protocol, 4, process.Config{})
 	c.drop = withoutAnswers(c, 4)
 	lagBehind(c, func(process.ID) {})
-	c.mustCommit(1, 2*bft.CheckpointEvery)
+	c.mustCommit(1, 2*signed.CheckpointEvery)
 }
 
 // A restart loses the checkpoints that are not stable, and the application is past them.
@@ -84,5 +84,5 @@ func TestRestartAfterCatchingUp(t *testing.T) {
 	c.drop = withoutAnswers(c, 4)
 	lagBehind(c, c.restart)
 	c.drop = nil
-	c.mustCommit(1, 2*bft.CheckpointEvery)
+	c.mustCommit(1, 2*signed.CheckpointEvery)
 }

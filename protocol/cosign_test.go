@@ -7,7 +7,7 @@ import (
 
 	"althing/process"
 	"althing/process/simsig"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 	"althing/protocol/pbft"
 )
 
@@ -16,19 +16,19 @@ import (
 func TestNoCosignatureForSlotsThatAreStillOffered(t *testing.T) {
 	c := newCluster(t, pbft.Protocol, 4, process.Config{})
 	c.replicas[2].down = true
-	var first *bft.Vote
+	var first *signed.Vote
 	c.drop = func(p *packet) bool {
-		if v, ok := p.msg.(*bft.Vote); ok && v.Phase == bft.Stable && first == nil {
-			first = &bft.Vote{Phase: v.Phase, By: 2, N: v.N, Digest: v.Digest}
+		if v, ok := p.msg.(*signed.Vote); ok && v.Phase == signed.Stable && first == nil {
+			first = &signed.Vote{Phase: v.Phase, By: 2, N: v.N, Digest: v.Digest}
 		}
 		return p.state != nil // Replica 1 crashes before a transfer completes.
 	}
-	for n := uint64(1); n <= bft.CheckpointEvery+1; n++ {
-		b := &bft.Bundle{By: 2, Life: 1, Number: n, Reqs: []process.Request{{Cmd: fmt.Append(nil, "put ", n)}}}
-		m := &pbft.PrePrepare{By: 2, View: 1, N: n, Batch: []*bft.Bundle{simsig.Sign(b, 2).(*bft.Bundle)}}
+	for n := uint64(1); n <= signed.CheckpointEvery+1; n++ {
+		b := &signed.Bundle{By: 2, Life: 1, Number: n, Reqs: []process.Request{{Cmd: fmt.Append(nil, "put ", n)}}}
+		m := &pbft.PrePrepare{By: 2, View: 1, N: n, Batch: []*signed.Bundle{simsig.Sign(b, 2).(*signed.Bundle)}}
 		c.send(2, 1, m)
 		c.send(2, 3, m)
-		c.send(2, 1, &bft.Vote{Phase: bft.Commit, By: 2, View: 1, N: n, Digest: bft.DigestOf(m.Batch)})
+		c.send(2, 1, &signed.Vote{Phase: signed.Commit, By: 2, View: 1, N: n, Digest: signed.DigestOf(m.Batch)})
 		c.settle()
 	}
 	if first == nil || c.replicas[3].state.Index > 0 {
@@ -50,7 +50,7 @@ func TestNoCosignatureForSlotsThatAreStillOffered(t *testing.T) {
 func TestCosignatureIfOnlySomeOfferTheSlots(t *testing.T) {
 	c := newCluster(t, pbft.Protocol, 4, process.Config{})
 	c.replicas[4].down = true
-	c.mustCommit(1, bft.CheckpointEvery+4)
+	c.mustCommit(1, signed.CheckpointEvery+4)
 	s := c.replicas[1].state
 	c.step(1, process.Input{Kind: process.Compact, State: &s})
 	for _, id := range []process.ID{1, 3, 4} {

@@ -8,7 +8,7 @@ import (
 	"althing/internal/testsuite"
 	"althing/process"
 	"althing/protocol"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 	"althing/sim"
 	"althing/world"
 )
@@ -16,22 +16,22 @@ import (
 // A listener hears all votes that arrive at honest replicas, and notes who contradicted itself: to one
 // of them, or to two.
 type listener struct {
-	said  map[ballot]bft.Digest
+	said  map[ballot]signed.Digest
 	twice map[process.ID]bool
 }
 
 type ballot struct {
-	phase   bft.Phase
+	phase   signed.Phase
 	by      process.ID
 	view, n uint64
 }
 
 func (l *listener) Stepped(_ process.ID, _ process.Process, in *process.Input, _ []process.Effect) error {
-	v, ok := in.Msg.(*bft.Vote)
-	if p, is := in.Msg.(interface{ Vote() *bft.Vote }); is {
+	v, ok := in.Msg.(*signed.Vote)
+	if p, is := in.Msg.(interface{ Vote() *signed.Vote }); is {
 		v, ok = p.Vote(), true
 	}
-	if in.Kind != process.Receive || !ok || v.Phase == bft.Decided || v.Phase == bft.Stable {
+	if in.Kind != process.Receive || !ok || v.Phase == signed.Decided || v.Phase == signed.Stable {
 		return nil
 	}
 	b := ballot{v.Phase, v.By, v.View, v.N}
@@ -55,7 +55,7 @@ func TestLiarsAreAccused(t *testing.T) {
 		t.Run(p.Name, func(t *testing.T) {
 			lied, accused := 0, 0
 			for seed := range uint64(60) {
-				l := &listener{map[ballot]bft.Digest{}, map[process.ID]bool{}}
+				l := &listener{map[ballot]signed.Digest{}, map[process.ID]bool{}}
 				p.Monitor = func() process.Monitor { return l }
 				o := sim.Options{Seed: seed, Nodes: 4, Liars: 1, TwinsOnly: true, Faults: sim.All,
 					Duration: 3 * time.Second}

@@ -6,8 +6,8 @@ import (
 
 	"althing/process"
 	"althing/protocol/hotstuff"
-	"althing/protocol/internal/bft"
-	"althing/protocol/internal/bft/reconfig"
+	"althing/protocol/internal/signed"
+	"althing/protocol/internal/signed/reconfig"
 	"althing/protocol/pbft"
 	"althing/protocol/tendermint"
 )
@@ -16,9 +16,9 @@ import (
 // it, although the instance that checks the proof believes that the application has that index already.
 func TestJoinerComparesTheStateOfACheckpoint(t *testing.T) {
 	const linked = 37
-	genuine, votes := []byte("genuine"), []bft.Voter{{By: 1}, {By: 2}, {By: 3}}
-	link := &reconfig.Link{Era: 2, Index: linked, Content: genuine, Former: bft.Group{1, 2, 3, 4},
-		Voters: bft.Group{1, 2, 3, 5}, Last: 5, Votes: votes}
+	genuine, votes := []byte("genuine"), []signed.Voter{{By: 1}, {By: 2}, {By: 3}}
+	link := &reconfig.Link{Era: 2, Index: linked, Content: genuine, Former: signed.Group{1, 2, 3, 4},
+		Voters: signed.Group{1, 2, 3, 5}, Last: 5, Votes: votes}
 	for _, p := range []process.Protocol{pbft.Protocol, hotstuff.Protocol, tendermint.Protocol} {
 		for _, c := range []struct {
 			index uint64
@@ -36,11 +36,11 @@ func TestJoinerComparesTheStateOfACheckpoint(t *testing.T) {
 			joiner.Step(process.Input{Kind: process.Start, State: &process.State{}}, &out)
 			joiner.Step(process.Input{Kind: process.Receive, From: 1,
 				Msg: &reconfig.News{By: 1, Links: []*reconfig.Link{link}}}, &out)
-			summary := bft.Summary{N: bft.CheckpointEvery, Index: c.index}
-			cp := bft.Checkpoint{Summary: summary, Content: genuine}
-			proof := &bft.Certificate{Phase: bft.Stable, N: cp.Summary.N, Digest: cp.Digest(), Votes: votes}
+			summary := signed.Summary{N: signed.CheckpointEvery, Index: c.index}
+			cp := signed.Checkpoint{Summary: summary, Content: genuine}
+			proof := &signed.Certificate{Phase: signed.Stable, N: cp.Summary.N, Digest: cp.Digest(), Votes: votes}
 			joiner.Step(process.Input{Kind: process.Receive, From: 2, State: &c.sent,
-				Msg: &reconfig.In{Era: 2, Msg: &bft.State{By: 2, Proof: proof, Checkpoint: cp}}}, &out)
+				Msg: &reconfig.In{Era: 2, Msg: &signed.State{By: 2, Proof: proof, Checkpoint: cp}}}, &out)
 			isLoad := func(x process.Effect) bool { return x.Kind == process.LoadState }
 			loads := slices.ContainsFunc(out.Effects, isLoad)
 			if loads != c.loads {

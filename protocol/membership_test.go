@@ -7,16 +7,16 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/protocol/internal/bft"
-	"althing/protocol/internal/bft/reconfig"
+	"althing/protocol/internal/signed"
+	"althing/protocol/internal/signed/reconfig"
 	"althing/protocol/pbft"
 )
 
 // linkSignedBy returns a link with votes that no host has verified.
-func linkSignedBy(era uint64, voters bft.Group, by ...process.ID) *reconfig.Link {
+func linkSignedBy(era uint64, voters signed.Group, by ...process.ID) *reconfig.Link {
 	l := &reconfig.Link{Era: era, Index: 100 * era, Content: []byte("state"), Voters: voters, Last: slices.Max(voters)}
 	for _, id := range by {
-		l.Votes = append(l.Votes, bft.Voter{By: id})
+		l.Votes = append(l.Votes, signed.Voter{By: id})
 	}
 	return l
 }
@@ -45,7 +45,7 @@ func TestJoinerNeedsOneHonestSignature(t *testing.T) {
 				r := pbft.Protocol.New(process.Config{Self: self, Known: &process.Group{Voters: c.known}})
 				r.Step(process.Input{Kind: process.Start, State: &process.State{}}, &out)
 				from := process.ID(min(votes, 1))
-				l := linkSignedBy(9, bft.Group{1, self}, c.known[:votes]...)
+				l := linkSignedBy(9, signed.Group{1, self}, c.known[:votes]...)
 				m := &reconfig.News{By: from, Links: []*reconfig.Link{l}}
 				vouched := r.(*reconfig.Replica).Vouched(m, l.Index)
 				r.Step(process.Input{Kind: process.Receive, From: from, Msg: m,
@@ -71,7 +71,7 @@ func (c *testCluster) reconfigure(voters ...process.ID) process.Group {
 
 // withView changes the view of a Succeed vote, which its signature covers.
 func withView(m process.Msg) process.Msg {
-	if v, ok := m.(*bft.Vote); ok && v.Phase == bft.Succeed {
+	if v, ok := m.(*signed.Vote); ok && v.Phase == signed.Succeed {
 		odd := *v
 		odd.View = 1
 		return &odd
@@ -105,7 +105,7 @@ func corruptLinks(r *testReplica) (n int) {
 		bad.Votes = slices.Clone(l.Votes)
 		for i := range bad.Votes {
 			if bad.Votes[i].By == 2 {
-				bad.Votes[i].Sig, n = bft.Signature("bad view"), n+1
+				bad.Votes[i].Sig, n = signed.Signature("bad view"), n+1
 			}
 		}
 		return &bad
@@ -168,8 +168,8 @@ func TestRestartedReplicaQuotesVotesOnRepeatedRequest(t *testing.T) {
 
 // A replica stores, and so relays, only what an honest replica has vouched for.
 func TestOnlyBelievedLinksAreStored(t *testing.T) {
-	four := bft.Group{1, 2, 3, 4}
-	forged, genuine := linkSignedBy(2, bft.Group{2}, 2), linkSignedBy(3, four, 2, 3, 2, 2, 9, 3)
+	four := signed.Group{1, 2, 3, 4}
+	forged, genuine := linkSignedBy(2, signed.Group{2}, 2), linkSignedBy(3, four, 2, 3, 2, 2, 9, 3)
 	genuine.Former = four
 	c := newCluster(t, pbft.Protocol, 4, process.Config{})
 	c.step(1, process.Input{Kind: process.Receive, From: 2,
@@ -202,7 +202,7 @@ func TestClaimsProveLink(t *testing.T) {
 	} {
 		c := newCluster(t, pbft.Protocol, 4, process.Config{})
 		for _, n := range tc.sent {
-			l := linkSignedBy(2, bft.Group{1, 2, 3, 9})
+			l := linkSignedBy(2, signed.Group{1, 2, 3, 9})
 			l.Era = n.era
 			c.send(n.from, 1, &reconfig.News{By: n.from, Links: []*reconfig.Link{l}})
 		}
@@ -226,7 +226,7 @@ func TestJoinerOutlivesReplayedLink(t *testing.T) {
 	c.replicas[3].down, c.replicas[4].down = true, true
 	c.join(7, next)
 	c.queue = nil
-	old := linkSignedBy(2, bft.Group{1, 2, 3, 4}, 1, 2)
+	old := linkSignedBy(2, signed.Group{1, 2, 3, 4}, 1, 2)
 	c.step(7, process.Input{Kind: process.Receive, From: 2, Msg: &reconfig.News{By: 2, Links: []*reconfig.Link{old}}})
 	if c.run(10 * time.Second); c.replicas[7].state.Index == 0 {
 		t.Error(c)
@@ -269,7 +269,7 @@ func TestOfferNeedsSeveralSenders(t *testing.T) {
 	c.run(time.Second)
 	forged := &process.State{Index: 9, Digest: []byte("forged")}
 	for i, from := range []process.ID{2, 2, 8, 3} {
-		m := &bft.State{By: from, Proof: &bft.Certificate{}}
+		m := &signed.State{By: from, Proof: &signed.Certificate{}}
 		m.Summary.Index, m.Content = forged.Index, forged.Digest
 		offer := &reconfig.In{Era: 2, Msg: m}
 		vouched := c.replicas[5].Process.(*reconfig.Replica).Vouched(offer, forged.Index)

@@ -6,26 +6,26 @@ import (
 	"althing/process"
 	"althing/process/processtest"
 	"althing/process/simsig"
-	"althing/protocol/internal/bft"
-	"althing/protocol/internal/bft/reconfig"
+	"althing/protocol/internal/signed"
+	"althing/protocol/internal/signed/reconfig"
 	"althing/protocol/pbft"
 )
 
 func FuzzEras(f *testing.F) {
-	link := &reconfig.Link{Era: 2, Epoch: 3, Index: 4, Content: []byte("c"), Former: bft.Group{1, 2},
-		Voters: bft.Group{2, 3}, Last: 3, Votes: []bft.Voter{{By: 1, Sig: bft.Signature("s")}}}
-	vote := &bft.Vote{Phase: bft.Stable, By: 2, N: 16, Sig: bft.Signature("s")}
+	link := &reconfig.Link{Era: 2, Epoch: 3, Index: 4, Content: []byte("c"), Former: signed.Group{1, 2},
+		Voters: signed.Group{2, 3}, Last: 3, Votes: []signed.Voter{{By: 1, Sig: signed.Signature("s")}}}
+	vote := &signed.Vote{Phase: signed.Stable, By: 2, N: 16, Sig: signed.Signature("s")}
 	processtest.Fuzz(f, pbft.Protocol, link, &reconfig.In{Era: 2, Msg: vote},
-		&reconfig.Accusation{In: reconfig.In{Era: 2, Msg: &bft.Contradiction{One: vote, Other: vote}}},
+		&reconfig.Accusation{In: reconfig.In{Era: 2, Msg: &signed.Contradiction{One: vote, Other: vote}}},
 		&reconfig.News{By: 1, Links: []*reconfig.Link{link}},
-		&reconfig.Lacks{By: 1, Era: 2, Index: 3, Knows: bft.Group{1}},
-		&reconfig.Ending{Voters: bft.Group{1}}, &reconfig.Ended{Era: 1},
+		&reconfig.Lacks{By: 1, Era: 2, Index: 3, Knows: signed.Group{1}},
+		&reconfig.Ending{Voters: signed.Group{1}}, &reconfig.Ended{Era: 1},
 		&reconfig.Snapshot{Links: []*reconfig.Link{link}, Msg: &pbft.Position{Life: 1, View: 2}})
 }
 
 // A signature of one era is worth nothing in another, nor without one.
 func TestASignatureCountsInItsEra(t *testing.T) {
-	vote := &bft.Vote{Phase: bft.Prepare, By: 2, View: 1, N: 1}
+	vote := &signed.Vote{Phase: signed.Prepare, By: 2, View: 1, N: 1}
 	two := simsig.Sign(&reconfig.In{Era: 2, Msg: vote}, 2).(*reconfig.In)
 	for _, c := range []struct {
 		name string
@@ -51,9 +51,9 @@ func joins(t *testing.T, votes ...process.ID) bool {
 	known := &process.Group{Voters: []process.ID{1, 2, 3, 4, 5}}
 	r := pbft.Protocol.New(process.Config{Self: 5, Known: known})
 	r.Step(process.Input{Kind: process.Start, State: &process.State{}}, &out)
-	link := &reconfig.Link{Era: 9, Index: 100, Former: bft.Group{1, 2, 3, 4}, Voters: known.Voters, Last: 5}
+	link := &reconfig.Link{Era: 9, Index: 100, Former: signed.Group{1, 2, 3, 4}, Voters: known.Voters, Last: 5}
 	for _, id := range votes {
-		link.Votes = append(link.Votes, bft.Voter{By: id})
+		link.Votes = append(link.Votes, signed.Voter{By: id})
 	}
 	out.Reset()
 	r.Step(process.Input{Kind: process.Receive, From: 1,
@@ -84,11 +84,11 @@ func TestStatesNeedVouchers(t *testing.T) {
 	r := pbft.Protocol.New(process.Config{Self: 1}).(*reconfig.Replica)
 	group := process.Group{Voters: []process.ID{1, 2, 3, 4}}
 	r.Step(process.Input{Kind: process.Start, State: &process.State{Group: group}}, new(process.Output))
-	votes := []bft.Voter{{By: 2}, {By: 3}, {By: 4}}
+	votes := []signed.Voter{{By: 2}, {By: 3}, {By: 4}}
 	state := func(signedAt, claimed uint64, voters int) process.Msg {
-		m := &bft.State{By: 2}
+		m := &signed.State{By: 2}
 		m.Summary.Index = signedAt
-		m.Proof = &bft.Certificate{Phase: bft.Stable, Digest: m.Checkpoint.Digest(), Votes: votes[:voters]}
+		m.Proof = &signed.Certificate{Phase: signed.Stable, Digest: m.Checkpoint.Digest(), Votes: votes[:voters]}
 		m.Summary.Index = claimed
 		return m
 	}
@@ -107,7 +107,7 @@ func TestStatesNeedVouchers(t *testing.T) {
 		"a link":                   {news(9, 2), true},
 		"a link of one replica":    {news(9, 1), false},
 		"a link to another state":  {news(5, 3), false},
-		"a message with no proofs": {&bft.Vote{}, false},
+		"a message with no proofs": {&signed.Vote{}, false},
 	} {
 		if got := r.Vouched(c.m, 9); got != c.want {
 			t.Errorf("%s: vouched is %v", name, got)
@@ -120,9 +120,9 @@ func TestStatesNeedVouchers(t *testing.T) {
 func TestLiarsFoundNoEra(t *testing.T) {
 	const forged, real = 666, 7 // indexes
 	link := func(index uint64, votes ...process.ID) *reconfig.Link {
-		l := &reconfig.Link{Era: 2, Index: index, Voters: bft.Group{1, 2, 3, 4}}
+		l := &reconfig.Link{Era: 2, Index: index, Voters: signed.Group{1, 2, 3, 4}}
 		for _, id := range votes {
-			l.Votes = append(l.Votes, bft.Voter{By: id})
+			l.Votes = append(l.Votes, signed.Voter{By: id})
 		}
 		return l
 	}

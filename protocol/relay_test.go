@@ -6,39 +6,39 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 	"althing/protocol/pbft"
 )
 
 // Whatever bundles a Byzantine backup sends to whom, an honest primary keeps its view.
 func TestBackupCannotDeposePrimary(t *testing.T) {
 	const primary, byzantine, frame = 2, 4, 64 << 10
-	bundle := func(life, number uint64, size int) *bft.Bundle {
-		return &bft.Bundle{By: byzantine, Life: life, Number: number,
+	bundle := func(life, number uint64, size int) *signed.Bundle {
+		return &signed.Bundle{By: byzantine, Life: life, Number: number,
 			Reqs: []process.Request{{Cmd: make([]byte, size)}}}
 	}
-	largest := bft.LimitsOf(&process.Config{FrameBytes: frame}).Command()
+	largest := signed.LimitsOf(&process.Config{FrameBytes: frame}).Command()
 	// An attack returns the bundles of the i-th round for one replica.
-	for name, attack := range map[string]func(to process.ID, i uint64) []*bft.Bundle{
-		"omits the primary": func(to process.ID, i uint64) []*bft.Bundle {
+	for name, attack := range map[string]func(to process.ID, i uint64) []*signed.Bundle{
+		"omits the primary": func(to process.ID, i uint64) []*signed.Bundle {
 			return only(to != primary, bundle(9, i, 1))
 		},
-		"tells one backup": func(to process.ID, i uint64) []*bft.Bundle {
+		"tells one backup": func(to process.ID, i uint64) []*signed.Bundle {
 			return only(uint64(to) == 1+i%2*2, bundle(9, i, 1))
 		},
-		"equivocates": func(to process.ID, i uint64) []*bft.Bundle {
+		"equivocates": func(to process.ID, i uint64) []*signed.Bundle {
 			return only(true, bundle(9, i, int(to)))
 		},
-		"numbers differ": func(to process.ID, i uint64) []*bft.Bundle {
+		"numbers differ": func(to process.ID, i uint64) []*signed.Bundle {
 			return only(true, bundle(i<<60+uint64(to), uint64(to)<<40, 1))
 		},
-		"fills the shares": func(to process.ID, i uint64) []*bft.Bundle {
+		"fills the shares": func(to process.ID, i uint64) []*signed.Bundle {
 			if to == primary {
 				return only(true, bundle(1, 2*i, largest), bundle(1, 2*i+1, largest))
 			}
 			return only(true, bundle(9, 2*i, largest), bundle(9, 2*i+1, frame/8))
 		},
-		"too large": func(to process.ID, i uint64) []*bft.Bundle {
+		"too large": func(to process.ID, i uint64) []*signed.Bundle {
 			return only(to != primary, bundle(9, i, largest+1))
 		},
 	} {
@@ -65,7 +65,7 @@ func TestBackupCannotDeposePrimary(t *testing.T) {
 	}
 }
 
-func only(condition bool, bundles ...*bft.Bundle) []*bft.Bundle {
+func only(condition bool, bundles ...*signed.Bundle) []*signed.Bundle {
 	if !condition {
 		return nil
 	}
@@ -90,12 +90,12 @@ func TestCensoringPrimaryIsReplaced(t *testing.T) {
 	c := newCluster(t, pbft.Protocol, 4, process.Config{})
 	c.byzantine = primary
 	c.drop = func(p *packet) bool {
-		b, direct := p.msg.(*bft.Bundle)
+		b, direct := p.msg.(*signed.Bundle)
 		return p.to == primary && (direct && b.By == victim || p.msg.Kind() == "Batch")
 	}
 	for i := range uint64(100) {
 		for _, to := range []process.ID{1, 3, 4} {
-			c.send(primary, to, &bft.Bundle{By: primary, Life: 1, Number: i + 1})
+			c.send(primary, to, &signed.Bundle{By: primary, Life: 1, Number: i + 1})
 		}
 	}
 	c.put(victim)

@@ -15,8 +15,8 @@ import (
 	"althing/process"
 	"althing/process/simsig"
 	"althing/protocol/hotstuff"
-	"althing/protocol/internal/bft"
-	"althing/protocol/internal/bft/reconfig"
+	"althing/protocol/internal/signed"
+	"althing/protocol/internal/signed/reconfig"
 	"althing/protocol/nakamoto"
 	"althing/protocol/ocr"
 	"althing/protocol/pbft"
@@ -27,7 +27,7 @@ import (
 // signedTypes has every signed message type; TestAllSignedTypesAreListed keeps it complete.
 func signedTypes() []process.Signed {
 	return []process.Signed{
-		&bft.Vote{}, &bft.Bundle{}, &bft.State{}, &bft.Contradiction{},
+		&signed.Vote{}, &signed.Bundle{}, &signed.State{}, &signed.Contradiction{},
 		&reconfig.In{Msg: &pbft.NewView{}}, &reconfig.News{}, &reconfig.Lacks{},
 		&pbft.PrePrepare{}, &pbft.ViewChange{}, &pbft.NewView{}, &pbft.Status{}, &pbft.Batch{},
 		&hotstuff.Proposal{}, &hotstuff.Timeout{}, &hotstuff.Advance{}, &hotstuff.Status{}, &hotstuff.Blocks{},
@@ -102,7 +102,7 @@ func (f *filler) fill(v reflect.Value, path string) {
 	case v.Type() == reflect.TypeFor[oracle.Signature]():
 		v.FieldByName("Operator").SetInt(1)
 		f.signature(v.FieldByName("Bytes"), path)
-	case v.Type() == reflect.TypeFor[bft.Signature]():
+	case v.Type() == reflect.TypeFor[signed.Signature]():
 		f.signature(v, path)
 	case v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface:
 		if v.IsNil() {

@@ -9,7 +9,7 @@ import (
 	"althing/process"
 	"althing/process/simsig"
 	"althing/protocol/hotstuff"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 	"althing/protocol/tendermint"
 )
 
@@ -17,10 +17,10 @@ import (
 var smallFrames = process.Config{FrameBytes: 32 << 10}
 
 // fillFrame returns the largest message that fits in a frame, of those that build makes from a bundle of a replica.
-func fillFrame(by process.ID, build func(*bft.Bundle) process.Msg) process.Msg {
+func fillFrame(by process.ID, build func(*signed.Bundle) process.Msg) process.Msg {
 	sized := func(n int) process.Msg {
-		b := &bft.Bundle{By: by, Life: 9, Number: 1, Reqs: []process.Request{{Cmd: make([]byte, n)}}}
-		return build(simsig.Sign(b, by).(*bft.Bundle))
+		b := &signed.Bundle{By: by, Life: 9, Number: 1, Reqs: []process.Request{{Cmd: make([]byte, n)}}}
+		return build(simsig.Sign(b, by).(*signed.Bundle))
 	}
 	n := smallFrames.Frame() * 3 / 4
 	wire, _ := simsig.Sign(sized(n), by).AppendBinary(nil)
@@ -34,7 +34,7 @@ func TestBundleThatFillsAFrame(t *testing.T) {
 			c := newCluster(t, p, 4, smallFrames)
 			c.byzantine, c.replicas[4].down = 4, true
 			for id := range process.ID(3) {
-				c.send(4, id+1, fillFrame(4, func(b *bft.Bundle) process.Msg { return b }))
+				c.send(4, id+1, fillFrame(4, func(b *signed.Bundle) process.Msg { return b }))
 			}
 			c.run(5 * time.Second)
 			if c.mustCommit(1, 5); len(c.oversized) > 0 {
@@ -56,7 +56,7 @@ func TestProposalThatFillsAFrame(t *testing.T) {
 					return m
 				}
 				filled++
-				return fillFrame(2, func(b *bft.Bundle) process.Msg { return withBatch(m, b) })
+				return fillFrame(2, func(b *signed.Bundle) process.Msg { return withBatch(m, b) })
 			}
 			c.mustCommit(1, 8)
 			c.run(time.Second)
@@ -69,7 +69,7 @@ func TestProposalThatFillsAFrame(t *testing.T) {
 }
 
 // withBatch returns a copy of a proposal with another batch.
-func withBatch(proposal process.Msg, batch ...*bft.Bundle) process.Msg {
+func withBatch(proposal process.Msg, batch ...*signed.Bundle) process.Msg {
 	if m, ok := proposal.(*tendermint.Proposal); ok {
 		return &tendermint.Proposal{By: m.By, N: m.N, Round: m.Round, Batch: batch}
 	}
@@ -81,7 +81,7 @@ func withBatch(proposal process.Msg, batch ...*bft.Bundle) process.Msg {
 
 // The largest loads that a replica accepts are committed, and reach a replica that was down.
 func TestLargestRequestsAreCommitted(t *testing.T) {
-	limits := bft.LimitsOf(&smallFrames)
+	limits := signed.LimitsOf(&smallFrames)
 	loads := [][]process.Request{
 		{{Cmd: make([]byte, limits.Command())}},
 		slices.Repeat([]process.Request{{Cmd: make([]byte, limits.Command()/5)}}, 6),
@@ -111,8 +111,8 @@ func TestVoteForADistantRound(t *testing.T) {
 	c := newCluster(t, tendermint.Protocol, 4, process.Config{})
 	c.byzantine, c.replicas[4].down = 4, true
 	for id := range process.ID(3) {
-		c.send(4, id+1, &bft.Vote{Phase: bft.Prevote, By: 4, N: 1, View: 1 << 60})
-		c.send(4, id+1, &bft.Vote{Phase: bft.Precommit, By: 4, N: 1, View: 1 << 60})
+		c.send(4, id+1, &signed.Vote{Phase: signed.Prevote, By: 4, N: 1, View: 1 << 60})
+		c.send(4, id+1, &signed.Vote{Phase: signed.Precommit, By: 4, N: 1, View: 1 << 60})
 		c.send(4, id+1, &tendermint.Proposal{By: 4, N: 1, Round: 1<<60 + 2})
 	}
 	if c.run(10 * time.Second); c.sent["Prevote"] > 0 {
@@ -124,15 +124,15 @@ func TestVoteForADistantRound(t *testing.T) {
 // An overlong signature does not decode in a message, but a log that holds one still opens.
 func TestOverlongSignatures(t *testing.T) {
 	for _, length := range []int{process.MaxSignatureBytes, process.MaxSignatureBytes + 1} {
-		sig := make(bft.Signature, length)
-		batch, c := []*bft.Bundle{{Sig: sig}}, &bft.Certificate{Votes: []bft.Voter{{Sig: sig}}}
+		sig := make(signed.Signature, length)
+		batch, c := []*signed.Bundle{{Sig: sig}}, &signed.Certificate{Votes: []signed.Voter{{Sig: sig}}}
 		for _, x := range []struct {
 			p      process.Protocol
 			m      process.Msg
 			record bool
 		}{
 			{hotstuff.Protocol, batch[0], false},
-			{hotstuff.Protocol, &bft.Vote{Sig: sig}, false},
+			{hotstuff.Protocol, &signed.Vote{Sig: sig}, false},
 			{hotstuff.Protocol, &hotstuff.Proposal{Block: &hotstuff.Block{Parent: c}}, false},
 			{hotstuff.Protocol, &hotstuff.Timeout{High: c}, false},
 			{hotstuff.Protocol, &hotstuff.Kept{Block: &hotstuff.Block{Parent: c, Batch: batch}}, true},

@@ -9,7 +9,7 @@ import (
 	"althing/process"
 	"althing/process/simsig"
 	"althing/protocol/hotstuff"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 	"althing/protocol/pbft"
 	"althing/protocol/tendermint"
 )
@@ -18,7 +18,7 @@ import (
 func checkpointsInView(c *testCluster) {
 	c.byzantine = 2
 	c.tamper = func(_ process.ID, m process.Msg) process.Msg {
-		if v, ok := m.(*bft.Vote); ok && v.Phase == bft.Stable {
+		if v, ok := m.(*signed.Vote); ok && v.Phase == signed.Stable {
 			odd := *v
 			odd.View = 1
 			return &odd
@@ -33,7 +33,7 @@ func TestCheckpointVoteWithView(t *testing.T) {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			c := newCluster(t, pbft.Protocol, n, process.Config{})
 			checkpointsInView(c)
-			c.mustCommit(1, bft.CheckpointEvery)
+			c.mustCommit(1, signed.CheckpointEvery)
 			c.replicas[2].down = true
 			if !c.commits(1, time.Minute) || len(c.unverifiable) > 0 {
 				t.Error(c)
@@ -52,9 +52,9 @@ func spoil(c *testCluster, id process.ID) (spoiled int) {
 			c.t.Fatal(err)
 		}
 		c.replicas[id].records[i] = copied
-		var stable *bft.State
+		var stable *signed.State
 		switch m := copied.(type) {
-		case *bft.State:
+		case *signed.State:
 			stable = m
 		case *pbft.Snapshot:
 			stable = m.Stable
@@ -69,8 +69,8 @@ func spoil(c *testCluster, id process.ID) (spoiled int) {
 		voters := stable.Proof.Votes
 		odd := stable.Proof.Vote(2)
 		odd.View = 1
-		voters[slices.IndexFunc(voters, func(v bft.Voter) bool { return v.By == 2 })].Sig =
-			simsig.Sign(odd, 2).(*bft.Vote).Sig
+		voters[slices.IndexFunc(voters, func(v signed.Voter) bool { return v.By == 2 })].Sig =
+			simsig.Sign(odd, 2).(*signed.Vote).Sig
 		spoiled++
 	}
 	return spoiled

@@ -7,7 +7,7 @@ import (
 
 	"althing/process"
 	"althing/protocol/hotstuff"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 	"althing/protocol/tendermint"
 )
 
@@ -20,15 +20,15 @@ func TestBundleWithheldFromARotatingLeader(t *testing.T) {
 				c, lost := newCluster(t, p, n, process.Config{}), 0
 				c.byzantine = 4
 				c.drop = func(p *packet) bool {
-					v, ok := p.msg.(*bft.Vote)
-					if p.msg.Kind() == "Timeout" || ok && v.Digest == (bft.Digest{}) {
+					v, ok := p.msg.(*signed.Vote)
+					if p.msg.Kind() == "Timeout" || ok && v.Digest == (signed.Digest{}) {
 						lost++
 					}
 					return false
 				}
 				const bundles = 12
 				for i := range bundles {
-					b := &bft.Bundle{By: 4, Life: 9, Number: uint64(i), Reqs: []process.Request{{Cmd: []byte("x")}}}
+					b := &signed.Bundle{By: 4, Life: 9, Number: uint64(i), Reqs: []process.Request{{Cmd: []byte("x")}}}
 					for _, to := range c.ids {
 						if int(to) != 1+(i+2)%n {
 							c.send(4, to, b)

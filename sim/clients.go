@@ -30,11 +30,11 @@ type client struct {
 	began   time.Duration
 	again   bool // it was refused, and asks the present target next
 	target  process.ID
-	seen    [maxKeys]string   // the last value it saw, by key
-	quiet   bool              // it asks no more
-	fresh   int               // operations that began after the faults ended, and were answered
-	guest   storeclient.Guest // of a store
-	reread  int               // keys that it has read after all was over
+	seen    [maxKeys]string    // the last value it saw, by key
+	quiet   bool               // it asks no more
+	fresh   int                // operations that began after the faults ended, and were answered
+	guest   storeclient.Client // of a store
+	reread  int                // keys that it has read after all was over
 }
 
 const (

@@ -58,7 +58,7 @@ type sim struct {
 	mines   bool       // its replicas seal blocks
 	strayed process.ID // who has forgotten a session
 	w       *world.World
-	heap    eventqueue.Agenda
+	heap    eventqueue.Queue
 	now     time.Duration
 
 	protocol  process.Protocol

@@ -15,8 +15,8 @@ type disk struct {
 	first   uint64 // position of records[0]; 0 stands for 1, so that the zero disk is empty
 	durable uint64 // position of the last durable record
 	kept    *Machine
-	data    memrecords.Shelf // of a Keeper: the durable records
-	held    []held           // messages that wait, in order; those before next have left
+	data    memrecords.Records // of a Keeper: the durable records
+	held    []held             // messages that wait, in order; those before next have left
 	next    int
 
 	decided committed // the last that is durable

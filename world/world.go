@@ -160,9 +160,9 @@ type replica struct {
 	app     *Machine
 	waits   []process.Request // whose clients wait for an answer from here
 	reads   []read
-	kept    []*Machine       // the last states that it certified
-	data    memrecords.Shelf // of a Keeper: as its last Step left them
-	fetches []fetch          // inputs that wait for records, in the order in which they came
+	kept    []*Machine         // the last states that it certified
+	data    memrecords.Records // of a Keeper: as its last Step left them
+	fetches []fetch            // inputs that wait for records, in the order in which they came
 	dice    *rand.PCG
 	status  process.Status // after the last Step
 	proofs  int            // of its Accusations that were checked
@@ -233,7 +233,7 @@ func (w *World) add(g process.Group) *replica {
 	r := &replica{id: id, name: id, dice: rand.NewPCG(w.seed, uint64(id)), deliveries: map[submission]uint64{},
 		did: map[place]struct{}{}, said: map[place]struct{}{}}
 	r.disk.kept = &Machine{state: process.State{Group: g.Clone()}}
-	r.disk.data = memrecords.Shelf{}
+	r.disk.data = memrecords.Records{}
 	w.replicas = append(w.replicas, r)
 	return r
 }

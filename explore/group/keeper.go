@@ -28,9 +28,9 @@ func (x *stage) keep(in *process.Input, e *process.Effect) {
 }
 
 // changed returns a copy of s with changes.
-func changed(s memrecords.Shelf, records []process.Record, erase *process.Range) memrecords.Shelf {
+func changed(s memrecords.Records, records []process.Record, erase *process.Range) memrecords.Records {
 	if s = maps.Clone(s); s == nil {
-		s = memrecords.Shelf{}
+		s = memrecords.Records{}
 	}
 	s.Write(records)
 	s.Erase(erase)
@@ -38,7 +38,7 @@ func changed(s memrecords.Shelf, records []process.Record, erase *process.Range)
 }
 
 // appendShelf appends nothing if there are no records: other protocols have none.
-func appendShelf(b []byte, s memrecords.Shelf) []byte {
+func appendShelf(b []byte, s memrecords.Records) []byte {
 	for _, r := range s.Records() {
 		b = binary.AppendUvarint(b, uint64(len(r.Key)))
 		b = append(b, r.Key...)

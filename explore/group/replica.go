@@ -18,15 +18,15 @@ import (
 type replica struct {
 	id      process.ID
 	proc    process.Process
-	timers  uint16           // set of process.Timer
-	now     time.Duration    // one for each timer that has fired
-	durable []record         // what a crash leaves
-	pending []pending        // what waits for the disk; the first is a record
-	app     process.State    // of the application
-	kept    process.State    // of the application, durably
-	waits   []uint64         // numbers of the requests whose clients wait here
-	data    memrecords.Shelf // of a process.Keeper; replaced by a copy when it changes
-	stored  memrecords.Shelf // of data, what a crash leaves
+	timers  uint16             // set of process.Timer
+	now     time.Duration      // one for each timer that has fired
+	durable []record           // what a crash leaves
+	pending []pending          // what waits for the disk; the first is a record
+	app     process.State      // of the application
+	kept    process.State      // of the application, durably
+	waits   []uint64           // numbers of the requests whose clients wait here
+	data    memrecords.Records // of a process.Keeper; replaced by a copy when it changes
+	stored  memrecords.Records // of data, what a crash leaves
 
 	mines process.Sealed // what it has sealed
 }

@@ -8,11 +8,11 @@ import (
 	"althing/process"
 )
 
-// A Shelf has records by key.
-type Shelf map[string][]byte
+// A Records has records by key.
+type Records map[string][]byte
 
 // Write changes records, as a process.Write does.
-func (s Shelf) Write(records []process.Record) {
+func (s Records) Write(records []process.Record) {
 	for _, r := range records {
 		if len(r.Value) == 0 {
 			delete(s, r.Key)
@@ -23,14 +23,14 @@ func (s Shelf) Write(records []process.Record) {
 }
 
 // Erase removes the records of a range. There may be no range.
-func (s Shelf) Erase(r *process.Range) {
+func (s Records) Erase(r *process.Range) {
 	if r != nil {
 		maps.DeleteFunc(s, func(key string, _ []byte) bool { return r.Has(key) })
 	}
 }
 
 // Scan returns the first records of a range, and the rest of the range.
-func (s Shelf) Scan(r process.Range) ([]process.Record, process.Range) {
+func (s Records) Scan(r process.Range) ([]process.Record, process.Range) {
 	var found []process.Record
 	size := 0
 	for _, x := range s.Records() {
@@ -48,10 +48,10 @@ func (s Shelf) Scan(r process.Range) ([]process.Record, process.Range) {
 }
 
 // Records returns all records, ascending by key.
-func (s Shelf) Records() []process.Record { return s.Read(slices.Sorted(maps.Keys(s))) }
+func (s Records) Records() []process.Record { return s.Read(slices.Sorted(maps.Keys(s))) }
 
 // Read returns the records under these keys, in this order.
-func (s Shelf) Read(keys []string) []process.Record {
+func (s Records) Read(keys []string) []process.Record {
 	all := make([]process.Record, len(keys))
 	for i, key := range keys {
 		all[i] = process.Record{Key: key, Value: s[key]}

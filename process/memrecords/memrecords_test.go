@@ -8,7 +8,7 @@ import (
 )
 
 func TestScan(t *testing.T) {
-	s := Shelf{}
+	s := Records{}
 	s.Write([]process.Record{{Key: "a", Value: []byte("1")}, {Key: "b", Value: []byte("22")},
 		{Key: "c", Value: []byte("3")}, {Key: "d", Value: []byte("4")}})
 	s.Write([]process.Record{{Key: "d"}})

@@ -12,7 +12,7 @@ import (
 
 // keeps is the disk of a Keeper but for its log, and the inputs that wait for records.
 type keeps struct {
-	now, durable memrecords.Shelf
+	now, durable memrecords.Records
 	waits        []waiting // in the order in which they came
 }
 
@@ -21,7 +21,7 @@ type waiting struct {
 	keys []string
 }
 
-func newKeeps() keeps { return keeps{now: memrecords.Shelf{}, durable: memrecords.Shelf{}} }
+func newKeeps() keeps { return keeps{now: memrecords.Records{}, durable: memrecords.Records{}} }
 
 // settle makes the changes of saves durable.
 func (k *keeps) settle(all []saved) {

@@ -14,7 +14,7 @@ import (
 // is left is what the protocol costs.
 type direct struct {
 	nodes   [3]process.Process
-	shelves [3]memrecords.Shelf
+	shelves [3]memrecords.Records
 	queue   []parcel
 	out     process.Output
 	now     time.Duration
@@ -30,7 +30,7 @@ func newDirect() *direct {
 	d := &direct{}
 	for i := range d.nodes {
 		id := process.ID(i + 1)
-		d.nodes[i], d.shelves[i] = Protocol.New(process.Config{Self: id}), memrecords.Shelf{}
+		d.nodes[i], d.shelves[i] = Protocol.New(process.Config{Self: id}), memrecords.Records{}
 		group := process.State{Group: process.Group{Voters: []process.ID{1, 2, 3}}}
 		d.step(id, process.Input{Kind: process.Start, State: &group})
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // A Block has a batch of requests, and a place after another block. All of it is part of its digest.
@@ -35,14 +35,14 @@ type TimeoutVote struct {
 }
 
 // first certifies what is before the first block.
-var first = &Certificate{Phase: bft.Endorse}
+var first = &Certificate{Phase: signed.Endorse}
 
 func (b *Block) hash() Digest {
 	if b.Round == 0 {
 		return Digest{} // it is before the first block
 	}
-	d := bft.DigestOf(b.Batch)
-	return bft.Hash("block", append(appendHeader(nil, b), d[:]...))
+	d := signed.DigestOf(b.Batch)
+	return signed.Hash("block", append(appendHeader(nil, b), d[:]...))
 }
 
 // digest does not store what it computes: several goroutines may have the block.
@@ -57,7 +57,7 @@ func (b *Block) digest() Digest {
 // nobody verifies them once the block is certified, so the sender of Blocks could use them to fill the frame.
 func (b *Block) unpadded() *Block {
 	c := *b
-	c.Batch = bft.Unpadded(b.Batch)
+	c.Batch = signed.Unpadded(b.Batch)
 	return &c
 }
 
@@ -129,9 +129,9 @@ func (r *HotStuff) speaker(b *Block) process.ID {
 // certified reports whether c has the votes of a quorum for a block, or is for what is before the first.
 func (r *HotStuff) certified(c *Certificate) bool {
 	if c.View == 0 {
-		return c.Phase == bft.Endorse && c.N == 0 && c.Digest == Digest{} && len(c.Votes) == 0
+		return c.Phase == signed.Endorse && c.N == 0 && c.Digest == Digest{} && len(c.Votes) == 0
 	}
-	return c.N > 0 && r.group.Valid(c, bft.Endorse)
+	return c.N > 0 && r.group.Valid(c, signed.Endorse)
 }
 
 // ends reports whether c and t end a round together: t, if there is one, is later than c, and nobody in
@@ -155,7 +155,7 @@ func (r *HotStuff) ends(c *Certificate, t *TimeoutCertificate) bool {
 // after a lost round follows the highest certificate that a quorum had seen when it ended the round.
 func (r *HotStuff) valid(b *Block) bool {
 	return r.ends(b.Parent, b.Timeouts) && b.Round == ended(b.Parent, b.Timeouts)+1 && b.N == b.Parent.N+1 &&
-		len(b.Line) == len(r.group) && bft.Sensible(b.Batch, r.group) && r.pool.Limits.Fits(b.Batch)
+		len(b.Line) == len(r.group) && signed.Sensible(b.Batch, r.group) && r.pool.Limits.Fits(b.Batch)
 }
 
 // last returns the slot of the last decided block.

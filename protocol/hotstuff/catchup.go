@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // maxCatchUp bounds the blocks that one Status is answered with, and the bundles that are repeated.
@@ -150,7 +150,7 @@ func (r *HotStuff) sendBlocks(m *Status, out *process.Output) {
 	var blocks []*Block
 	size, encoded := 0, 0
 	for b := r.block(c); b != nil && b.Round > 0; b = r.block(b.Parent) {
-		size, encoded = size+bft.Size(b.Batch), encoded+b.encodedSize()
+		size, encoded = size+signed.Size(b.Batch), encoded+b.encodedSize()
 		if len(blocks) == maxCatchUp ||
 			len(blocks) > 0 && (size > r.cfg.BatchBytes || encoded > r.pool.Limits.Batch()) {
 			break

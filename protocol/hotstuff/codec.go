@@ -3,12 +3,12 @@ package hotstuff
 import (
 	"althing/internal/wire"
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // The first byte of every message and record. Numbers are never reused: disks remember them.
 const (
-	tagProposal byte = iota + bft.FirstTag
+	tagProposal byte = iota + signed.FirstTag
 	tagTimeout
 	tagAdvance
 	tagStatus
@@ -20,18 +20,18 @@ const (
 )
 
 // A decoder reads the parts that messages share.
-type decoder struct{ *bft.Decoder }
+type decoder struct{ *signed.Decoder }
 
 func appendID(b []byte, id process.ID) []byte { return wire.AppendUints(b, uint64(id)) }
 
 func appendTimeouts(b []byte, t *TimeoutCertificate) []byte {
-	return bft.AppendList(wire.AppendUints(b, t.Round), t.Votes, func(b []byte, v TimeoutVote) []byte {
+	return signed.AppendList(wire.AppendUints(b, t.Round), t.Votes, func(b []byte, v TimeoutVote) []byte {
 		return wire.AppendBytes(wire.AppendUints(b, uint64(v.By), v.High), v.Sig)
 	})
 }
 
 func (d *decoder) timeouts() *TimeoutCertificate {
-	return &TimeoutCertificate{Round: d.Uint(), Votes: bft.List(d.Decoder, func() TimeoutVote {
+	return &TimeoutCertificate{Round: d.Uint(), Votes: signed.List(d.Decoder, func() TimeoutVote {
 		return TimeoutVote{By: d.ID(), High: d.Uint(), Sig: d.Signature()}
 	})}
 }
@@ -39,18 +39,18 @@ func (d *decoder) timeouts() *TimeoutCertificate {
 // appendHeader appends all of a block but its batch.
 func appendHeader(b []byte, x *Block) []byte {
 	b = x.Parent.Append(wire.AppendUints(b, x.Round, x.N))
-	b = wire.AppendUints(bft.AppendOptional(b, x.Timeouts, appendTimeouts), x.Epoch)
-	return bft.AppendList(b, x.Line, appendID)
+	b = wire.AppendUints(signed.AppendOptional(b, x.Timeouts, appendTimeouts), x.Epoch)
+	return signed.AppendList(b, x.Line, appendID)
 }
 
-func appendBlock(b []byte, x *Block) []byte { return bft.AppendBatch(appendHeader(b, x), x.Batch) }
+func appendBlock(b []byte, x *Block) []byte { return signed.AppendBatch(appendHeader(b, x), x.Batch) }
 
 // encodedSize returns an upper bound on the header and the bundles of a block.
-func (b *Block) encodedSize() int { return len(appendHeader(nil, b)) + bft.EncodedSize(b.Batch) }
+func (b *Block) encodedSize() int { return len(appendHeader(nil, b)) + signed.EncodedSize(b.Batch) }
 
 func (d *decoder) block() *Block {
-	b := &Block{Round: d.Uint(), N: d.Uint(), Parent: d.Certificate(), Timeouts: bft.Optional(d.Decoder, d.timeouts),
-		Epoch: d.Uint(), Line: bft.List(d.Decoder, d.ID), Batch: d.Batch()}
+	b := &Block{Round: d.Uint(), N: d.Uint(), Parent: d.Certificate(), Timeouts: signed.Optional(d.Decoder, d.timeouts),
+		Epoch: d.Uint(), Line: signed.List(d.Decoder, d.ID), Batch: d.Batch()}
 	if !d.Bad {
 		b.sum = b.hash()
 	}
@@ -70,12 +70,12 @@ func (m *Proposal) AppendBinary(b []byte) ([]byte, error) {
 
 func (m *Timeout) AppendBinary(b []byte) ([]byte, error) {
 	b = m.High.Append(wire.AppendUints(append(b, tagTimeout), uint64(m.By), m.Round))
-	return wire.AppendBytes(bft.AppendOptional(b, m.Timeouts, appendTimeouts), m.Sig), nil
+	return wire.AppendBytes(signed.AppendOptional(b, m.Timeouts, appendTimeouts), m.Sig), nil
 }
 
 func (m *Advance) AppendBinary(b []byte) ([]byte, error) {
 	b = m.High.Append(appendID(append(b, tagAdvance), m.By))
-	return wire.AppendBytes(bft.AppendOptional(b, m.Timeouts, appendTimeouts), m.Sig), nil
+	return wire.AppendBytes(signed.AppendOptional(b, m.Timeouts, appendTimeouts), m.Sig), nil
 }
 
 func (m *Status) AppendBinary(b []byte) ([]byte, error) {
@@ -84,7 +84,7 @@ func (m *Status) AppendBinary(b []byte) ([]byte, error) {
 }
 
 func (m *Blocks) AppendBinary(b []byte) ([]byte, error) {
-	b = bft.AppendList(appendID(append(b, tagBlocks), m.By), m.Blocks, appendBlock)
+	b = signed.AppendList(appendID(append(b, tagBlocks), m.By), m.Blocks, appendBlock)
 	return wire.AppendBytes(b, m.Sig), nil
 }
 
@@ -102,15 +102,15 @@ func (t *TimeoutCertificate) AppendBinary(b []byte) ([]byte, error) {
 
 func (m *Snapshot) AppendBinary(b []byte) ([]byte, error) {
 	b = m.High.Append(m.Position.append(append(b, tagSnapshot)))
-	b = m.Base.Append(bft.AppendOptional(b, m.Timeouts, appendTimeouts))
-	b = bft.AppendOptional(b, m.Stable, bft.Append)
-	b = bft.AppendList(b, m.Marks, func(b []byte, c bft.Checkpoint) []byte { return c.Append(b) })
-	return bft.AppendList(bft.AppendList(b, m.Decided, appendBlock), m.Open, appendBlock), nil
+	b = m.Base.Append(signed.AppendOptional(b, m.Timeouts, appendTimeouts))
+	b = signed.AppendOptional(b, m.Stable, signed.Append)
+	b = signed.AppendList(b, m.Marks, func(b []byte, c signed.Checkpoint) []byte { return c.Append(b) })
+	return signed.AppendList(signed.AppendList(b, m.Decided, appendBlock), m.Open, appendBlock), nil
 }
 
 // Decode reads what AppendBinary wrote. Commands share b, which must not change from then on.
 func Decode(b []byte) (process.Msg, error) {
-	tag, o := bft.Open(b)
+	tag, o := signed.Open(b)
 	d := decoder{o}
 	return d.Close("hotstuff", d.message(tag))
 }
@@ -123,15 +123,15 @@ func (d *decoder) message(tag byte) process.Msg {
 		return &Proposal{By: d.ID(), Block: d.block(), Sig: d.Signature()}
 	case tagTimeout:
 		return &Timeout{By: d.ID(), Round: d.Uint(), High: d.Certificate(),
-			Timeouts: bft.Optional(d.Decoder, d.timeouts), Sig: d.Signature()}
+			Timeouts: signed.Optional(d.Decoder, d.timeouts), Sig: d.Signature()}
 	case tagAdvance:
-		return &Advance{By: d.ID(), High: d.Certificate(), Timeouts: bft.Optional(d.Decoder, d.timeouts),
+		return &Advance{By: d.ID(), High: d.Certificate(), Timeouts: signed.Optional(d.Decoder, d.timeouts),
 			Sig: d.Signature()}
 	case tagStatus:
 		return &Status{By: d.ID(), Round: d.Uint(), High: d.Uint(), Voted: d.Uint(), Executed: d.Uint(),
 			N: d.Uint(), Lacks: d.Digest(), Sig: d.Signature()}
 	case tagBlocks:
-		return &Blocks{By: d.ID(), Blocks: bft.List(d.Decoder, d.block), Sig: d.Signature()}
+		return &Blocks{By: d.ID(), Blocks: signed.List(d.Decoder, d.block), Sig: d.Signature()}
 	case tagPosition:
 		p := d.position()
 		return &p
@@ -141,9 +141,9 @@ func (d *decoder) message(tag byte) process.Msg {
 		return d.timeouts()
 	case tagSnapshot:
 		return &Snapshot{Position: d.position(), High: d.Certificate(),
-			Timeouts: bft.Optional(d.Decoder, d.timeouts), Base: d.Summary(),
-			Stable: bft.Optional(d.Decoder, d.State), Marks: bft.List(d.Decoder, d.Checkpoint),
-			Decided: bft.List(d.Decoder, d.block), Open: bft.List(d.Decoder, d.block)}
+			Timeouts: signed.Optional(d.Decoder, d.timeouts), Base: d.Summary(),
+			Stable: signed.Optional(d.Decoder, d.State), Marks: signed.List(d.Decoder, d.Checkpoint),
+			Decided: signed.List(d.Decoder, d.block), Open: signed.List(d.Decoder, d.block)}
 	}
 	return d.Shared(tag)
 }

@@ -93,7 +93,7 @@
 //
 // # Limits
 //
-// A replica votes only for a block whose batch leaves room in a frame for certificates; see bft.Limits. Each
+// A replica votes only for a block whose batch leaves room in a frame for certificates; see signed.Limits. Each
 // proposer has its own share of the spare blocks.
 //
 // The group of an instance is fixed: package reconfig starts another one for each new group. A leader may use all

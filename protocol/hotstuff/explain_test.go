@@ -6,7 +6,7 @@ import (
 
 	"althing/process"
 	"althing/process/simsig"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // A leader that proposes two blocks is accused, and one whose vote in a certificate is not for the block that
@@ -24,10 +24,10 @@ func TestAccusations(t *testing.T) {
 	r = replica(1, 4)
 	receive(r, 2, &Proposal{By: 2, Block: one})
 	next := after(r, other, 2, "")
-	next.Parent = &Certificate{Phase: bft.Endorse, View: 1, N: 1, Digest: other.digest()}
+	next.Parent = &Certificate{Phase: signed.Endorse, View: 1, N: 1, Digest: other.digest()}
 	for _, id := range []process.ID{2, 3, 4} {
 		v := simsig.Sign(other.vote(id), id).(*Vote)
-		next.Parent.Votes = append(next.Parent.Votes, bft.Voter{By: id, Sig: v.Sig})
+		next.Parent.Votes = append(next.Parent.Votes, signed.Voter{By: id, Sig: v.Sig})
 	}
 	next.sum = next.hash()
 	receive(r, next.Line[0], &Proposal{By: next.Line[0], Block: next})

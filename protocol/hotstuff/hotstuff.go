@@ -5,9 +5,9 @@ import (
 
 	"althing/internal/wire"
 	"althing/process"
-	"althing/protocol/internal/bft"
-	"althing/protocol/internal/bft/reconfig"
 	"althing/protocol/internal/settings"
+	"althing/protocol/internal/signed"
+	"althing/protocol/internal/signed/reconfig"
 )
 
 // Protocol is the row of the catalog.
@@ -38,7 +38,7 @@ const (
 const (
 	// maxOpen bounds the blocks that are kept before one of them is decided. A block of a round that is
 	// so much later than the last decided one must be empty.
-	maxOpen = 4 * bft.CheckpointEvery
+	maxOpen = 4 * signed.CheckpointEvery
 	// maxPatience bounds how often the time for a round is doubled: 8 election timeouts are enough for a
 	// round on any link that is fast enough to serve.
 	maxPatience = 3
@@ -47,7 +47,7 @@ const (
 // A HotStuff is one replica.
 type HotStuff struct {
 	cfg   process.Config
-	group bft.Group
+	group signed.Group
 
 	// Saved, with the life of the pool, and with what the ledger says.
 	voted, timedOut uint64
@@ -65,22 +65,22 @@ type HotStuff struct {
 	timed   uint64     // the round for which roundTimer is set; 0: it is not
 	epoch   uint64     // that of the highest block with a certificate
 	told    told
-	overdue bft.Overdue
+	overdue signed.Overdue
 
-	led    bft.Ledger
-	pool   bft.Pool
-	images bft.Images
+	led    signed.Ledger
+	pool   signed.Pool
+	images signed.Images
 
 	proposed *Vote // of the last leader who proposed something here; for evidence alone
-	evidence bft.Evidence
-	contacts bft.Contacts
+	evidence signed.Evidence
+	contacts signed.Contacts
 }
 
 // New returns a replica that has never run.
 func New(c process.Config) process.Process {
 	assert(c.Self != 0, "a replica needs an ID")
 	return &HotStuff{cfg: settings.Complete(c), high: first, decided: []*Block{{Parent: first}},
-		pool: bft.NewPool(&c)}
+		pool: signed.NewPool(&c)}
 }
 
 // round returns the present round: the one after the last that has ended.
@@ -93,7 +93,7 @@ func (r *HotStuff) Step(in process.Input, out *process.Output) {
 		r.recover(in.Msg)
 	case process.Start:
 		r.start(in.State, out)
-		r.contacts = bft.NewContacts(r.group, in.Now)
+		r.contacts = signed.NewContacts(r.group, in.Now)
 	case process.Submit:
 		for _, b := range r.pool.Accept(in.Reqs, r.group, out) {
 			r.toAll(b, out)
@@ -192,9 +192,9 @@ func (r *HotStuff) onReceive(in *process.Input, out *process.Output) {
 		r.onProposal(m, out)
 	case *Vote:
 		switch m.Phase {
-		case bft.Endorse:
+		case signed.Endorse:
 			r.onVote(m, out)
-		case bft.Stable:
+		case signed.Stable:
 			r.onStable(m, out)
 		}
 	case *Timeout:
@@ -235,7 +235,7 @@ func (r *HotStuff) Status() process.Status {
 }
 
 // Parts implements reconfig.Instance.
-func (r *HotStuff) Parts() (*bft.Ledger, *bft.Pool) { return &r.led, &r.pool }
+func (r *HotStuff) Parts() (*signed.Ledger, *signed.Pool) { return &r.led, &r.pool }
 
 // Progress implements process.Process. A leader counts votes for a block, and keeps no account of each
 // replica.
@@ -257,7 +257,7 @@ func (r *HotStuff) AppendState(b []byte) []byte {
 	b = r.overdue.AppendState(append(b, r.told.lacks[:]...))
 	b = append(b, wire.Flag(r.told.stalled, 1)|wire.Flag(r.told.moved, 2)|wire.Flag(r.told.asked, 4))
 	b, _ = r.snapshot().AppendBinary(b) // never fails, by its contract
-	b = bft.AppendList(appendMsgs(appendMsgs(b, r.votes), r.endings), r.spare, appendBlock)
+	b = signed.AppendList(appendMsgs(appendMsgs(b, r.votes), r.endings), r.spare, appendBlock)
 	if r.waits != nil {
 		b, _ = r.waits.AppendBinary(b)
 	}

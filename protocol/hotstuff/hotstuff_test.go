@@ -8,20 +8,20 @@ import (
 	"althing/process"
 	"althing/process/processtest"
 	"althing/process/simsig"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 func FuzzDecode(f *testing.F) {
 	batch := batchOf("x")
-	c := &Certificate{Phase: bft.Endorse, View: 2, N: 7,
-		Votes: []bft.Voter{{By: 1, Sig: Signature("s")}, {By: 2}}}
+	c := &Certificate{Phase: signed.Endorse, View: 2, N: 7,
+		Votes: []signed.Voter{{By: 1, Sig: Signature("s")}, {By: 2}}}
 	t := &TimeoutCertificate{Round: 3, Votes: []TimeoutVote{{By: 1, High: 2, Sig: Signature("s")}, {By: 3, High: 1}}}
 	b := &Block{Round: 4, N: 8, Parent: c, Timeouts: t, Line: []process.ID{2, 1, 3}, Batch: batch}
 	state := &State{By: 1, Proof: c,
-		Checkpoint: bft.Checkpoint{Content: []byte("c"),
-			Summary: Summary{N: 16, Index: 20, Done: []bft.Mark{{By: 1, Life: 2, Number: 3}}}}}
+		Checkpoint: signed.Checkpoint{Content: []byte("c"),
+			Summary: Summary{N: 16, Index: 20, Done: []signed.Mark{{By: 1, Life: 2, Number: 3}}}}}
 	processtest.Fuzz(f, Protocol, batch[0], &Proposal{By: 2, Block: b, Sig: Signature("s")},
-		&Vote{Phase: bft.Endorse, By: 2, View: 4, N: 8, Sig: Signature("s")}, c, t, state,
+		&Vote{Phase: signed.Endorse, By: 2, View: 4, N: 8, Sig: Signature("s")}, c, t, state,
 		&Timeout{By: 1, Round: 4, High: c, Timeouts: t, Sig: Signature("s")}, &Advance{By: 1, High: first},
 		&Status{By: 1, Round: 4, High: 2, Voted: 4, Executed: 5, N: 6, Lacks: Digest{1}},
 		&Blocks{By: 1, Blocks: []*Block{b}}, &Position{Life: 1, Voted: 4, TimedOut: 3}, &Kept{Voted: true, Block: b},
@@ -75,8 +75,8 @@ func certificate(b *Block) *Certificate {
 	if b.Round == 0 {
 		return first
 	}
-	return &Certificate{Phase: bft.Endorse, View: b.Round, N: b.N, Digest: b.digest(),
-		Votes: []bft.Voter{{By: 1}, {By: 2}, {By: 3}}}
+	return &Certificate{Phase: signed.Endorse, View: b.Round, N: b.N, Digest: b.digest(),
+		Votes: []signed.Voter{{By: 1}, {By: 2}, {By: 3}}}
 }
 
 // receive steps r with a message, and returns what it does.
@@ -267,7 +267,7 @@ func TestStateFillsTheGap(t *testing.T) {
 	chain, sum := []*Block{r.head()}, Summary{}
 	for n := range uint64(20) {
 		b := after(r, chain[n], n+1, "")
-		if chain = append(chain, b); b.N <= bft.CheckpointEvery {
+		if chain = append(chain, b); b.N <= signed.CheckpointEvery {
 			sum, _ = sum.Next(nil, nil, 0, nil)
 		}
 	}
@@ -276,8 +276,8 @@ func TestStateFillsTheGap(t *testing.T) {
 	if r.last() != 0 {
 		t.Fatalf("%d blocks are decided without those before them", r.last())
 	}
-	c := bft.Checkpoint{Summary: sum}
-	proof := &Certificate{Phase: bft.Stable, N: sum.N, Digest: c.Digest(), Votes: certificate(chain[1]).Votes}
+	c := signed.Checkpoint{Summary: sum}
+	proof := &Certificate{Phase: signed.Stable, N: sum.N, Digest: c.Digest(), Votes: certificate(chain[1]).Votes}
 	r.Step(process.Input{Kind: process.Receive, From: 2, Msg: &State{By: 2, Proof: proof, Checkpoint: c},
 		State: &process.State{}}, new(process.Output))
 	if r.last() != 19 || r.led.At.N != 19 {
@@ -289,12 +289,12 @@ func TestStateFillsTheGap(t *testing.T) {
 func TestBounds(t *testing.T) {
 	r := replica(1, 4)
 	one := after(r, r.head(), 1, "a")
-	receive(r, 4, &Vote{Phase: bft.Endorse, By: 4, View: 1})
-	receive(r, 4, &Vote{Phase: bft.Stable, By: 4, N: 16})
+	receive(r, 4, &Vote{Phase: signed.Endorse, By: 4, View: 1})
+	receive(r, 4, &Vote{Phase: signed.Stable, By: 4, N: 16})
 	size := len(r.AppendState(nil))
 	for i := range uint64(1000) {
-		receive(r, 4, &Vote{Phase: bft.Endorse, By: 4, View: 2 + i%100, N: i % 100})
-		receive(r, 4, &Vote{Phase: bft.Stable, By: 4, N: 16 * (i + 5)})
+		receive(r, 4, &Vote{Phase: signed.Endorse, By: 4, View: 2 + i%100, N: i % 100})
+		receive(r, 4, &Vote{Phase: signed.Stable, By: 4, N: 16 * (i + 5)})
 		receive(r, 4, &Proposal{By: 4, Block: after(r, one, 1+i%10, "b", i)})
 		receive(r, 4, &Blocks{By: 4, Blocks: []*Block{after(r, r.head(), i+1, "b")}})
 		receive(r, 4, &Timeout{By: 4, Round: 1 + i, High: first})

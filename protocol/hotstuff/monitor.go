@@ -7,7 +7,7 @@ import (
 
 	"althing/internal/wire"
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // monitor checks what must hold of all honest replicas of a group:
@@ -19,7 +19,7 @@ import (
 //	No Second Vote   no replica votes for two blocks of a round, in any of its lives
 //	No Oblivion      a replica that ends a round names no lower certificate than when it ended an earlier one
 type monitor struct {
-	bft.Witness
+	signed.Witness
 	ended   map[process.ID]ending
 	liars   []process.ID
 	checked map[process.ID]uint64 // the last decided slot of each replica: nothing that AppendState lacks
@@ -30,7 +30,7 @@ type monitor struct {
 type ending struct{ round, high uint64 }
 
 func newMonitor() process.Monitor {
-	return &monitor{Witness: bft.NewWitness(), ended: map[process.ID]ending{}, checked: map[process.ID]uint64{},
+	return &monitor{Witness: signed.NewWitness(), ended: map[process.ID]ending{}, checked: map[process.ID]uint64{},
 		slots: map[uint64]uint64{}}
 }
 
@@ -63,7 +63,7 @@ func (m *monitor) Stepped(id process.ID, p process.Process, in *process.Input, _
 	if r, ok := p.(*HotStuff); ok && in.Kind != process.Recover {
 		for n := max(m.checked[id], r.low) + 1; n <= r.last(); n++ {
 			d := r.decided[n-r.low].digest()
-			if err := m.Alike("one chain", &Vote{Phase: bft.Decided, N: n, Digest: d}); err != nil {
+			if err := m.Alike("one chain", &Vote{Phase: signed.Decided, N: n, Digest: d}); err != nil {
 				return err
 			}
 		}
@@ -95,7 +95,7 @@ func (m *monitor) Stepped(id process.ID, p process.Process, in *process.Input, _
 }
 
 func (m *monitor) vote(v *Vote) error {
-	if v.Phase == bft.Stable {
+	if v.Phase == signed.Stable {
 		return m.Alike("one state", v)
 	}
 	return m.Alone("no second vote", &Vote{Phase: v.Phase, By: v.By, View: v.View, Digest: v.Digest})

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // Leaders take turns, so their proposals come by different connections. A replica that the quorum does not wait for
@@ -32,7 +32,7 @@ func (r *HotStuff) hold(b *Block) {
 		if o.Line[0] != b.Line[0] {
 			continue
 		}
-		count, size, encoded = count+1, size+bft.Size(o.Batch), encoded+bft.EncodedSize(o.Batch)
+		count, size, encoded = count+1, size+signed.Size(o.Batch), encoded+signed.EncodedSize(o.Batch)
 		if count > max(maxSpare/r.front(), 1) || size > maxSpareBatches*r.cfg.BatchBytes ||
 			encoded > r.pool.Limits.Share() {
 			r.spare = slices.Delete(r.spare, i, i+1)

@@ -5,12 +5,12 @@ import (
 	"althing/internal/wire"
 	"althing/oplog"
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // The first bytes of messages and records. They are never reused: disks remember them.
 const (
-	tagTransaction byte = iota + bft.FirstTag
+	tagTransaction byte = iota + signed.FirstTag
 	tagTemplate
 	tagHeaders
 	tagLocate
@@ -27,7 +27,7 @@ const (
 	tagSnapshot
 )
 
-type decoder struct{ *bft.Decoder }
+type decoder struct{ *signed.Decoder }
 
 func (p Place) append(b []byte) []byte { return append(wire.AppendUints(b, p.Height), p.Hash[:]...) }
 
@@ -50,13 +50,13 @@ func (d *decoder) header() (h blocks.Header) {
 // Append appends the form on the wire, like those below.
 func (t *Transaction) Append(b []byte) []byte {
 	b = t.Since.append(wire.AppendUints(b, uint64(t.By), t.Life, t.Number))
-	b = bft.AppendList(b, t.Reqs, func(b []byte, q process.Request) []byte { return oplog.AppendRequest(b, &q) })
+	b = signed.AppendList(b, t.Reqs, func(b []byte, q process.Request) []byte { return oplog.AppendRequest(b, &q) })
 	return wire.AppendBytes(b, t.Sig)
 }
 
 func (d *decoder) transaction() *Transaction {
 	return &Transaction{By: d.ID(), Life: d.Uint(), Number: d.Uint(), Since: d.place(),
-		Reqs: bft.List(d.Decoder, d.Request), Sig: d.Bytes()}
+		Reqs: signed.List(d.Decoder, d.Request), Sig: d.Bytes()}
 }
 
 // first appends what the first leaf of the tree covers.
@@ -76,7 +76,7 @@ func (b *Block) root() (blocks.Hash, error) {
 }
 
 func appendBlock(to []byte, b Block) []byte {
-	return bft.AppendList(b.first(b.Header.Append(to)), b.Txs, bft.Append)
+	return signed.AppendList(b.first(b.Header.Append(to)), b.Txs, signed.Append)
 }
 
 func (d *decoder) block() Block {
@@ -84,20 +84,20 @@ func (d *decoder) block() Block {
 	extra := d.Uint()
 	d.Require(extra < 1<<32)
 	b.Extra, b.Vote = uint32(extra), Vote{d.Uint(), d.Digest()}
-	b.Txs = bft.List(d.Decoder, d.transaction)
+	b.Txs = signed.List(d.Decoder, d.transaction)
 	return b
 }
 
 func (l Ledger) append(b []byte) []byte {
 	b = wire.AppendUints(l.Place.append(b), l.Index)
-	return bft.AppendList(b, l.Done, func(b []byte, a Account) []byte {
+	return signed.AppendList(b, l.Done, func(b []byte, a Account) []byte {
 		return wire.AppendUints(b, uint64(a.By), a.Life, a.Number)
 	})
 }
 
 func (d *decoder) ledger() Ledger {
 	return Ledger{Place: d.place(), Index: d.Uint(),
-		Done: bft.List(d.Decoder, func() Account { return Account{d.ID(), d.Uint(), d.Uint()} })}
+		Done: signed.List(d.Decoder, func() Account { return Account{d.ID(), d.Uint(), d.Uint()} })}
 }
 
 func (c Checkpoint) append(b []byte) []byte { return wire.AppendBytes(c.Ledger.append(b), c.Content) }
@@ -114,15 +114,15 @@ func (m *Template) AppendBinary(b []byte) ([]byte, error) {
 }
 
 func (m *Headers) AppendBinary(b []byte) ([]byte, error) {
-	return bft.AppendList(append(b, tagHeaders), m.Headers, appendHeader), nil
+	return signed.AppendList(append(b, tagHeaders), m.Headers, appendHeader), nil
 }
 
 func (m *Locate) AppendBinary(b []byte) ([]byte, error) {
-	return bft.AppendList(append(b, tagLocate), m.Known, appendHash), nil
+	return signed.AppendList(append(b, tagLocate), m.Known, appendHash), nil
 }
 
 func (m *Fetch) AppendBinary(b []byte) ([]byte, error) {
-	return bft.AppendList(append(b, tagFetch), m.Blocks, appendHash), nil
+	return signed.AppendList(append(b, tagFetch), m.Blocks, appendHash), nil
 }
 
 func (m *Content) AppendBinary(b []byte) ([]byte, error) {
@@ -131,7 +131,7 @@ func (m *Content) AppendBinary(b []byte) ([]byte, error) {
 }
 
 func (m *Relay) AppendBinary(b []byte) ([]byte, error) {
-	b = bft.AppendList(wire.AppendUints(append(b, tagRelay), uint64(m.By)), m.Txs, bft.Append)
+	b = signed.AppendList(wire.AppendUints(append(b, tagRelay), uint64(m.By)), m.Txs, signed.Append)
 	return wire.AppendBytes(b, m.Sig), nil
 }
 
@@ -167,15 +167,15 @@ func (m *Adrift) Append(b []byte) []byte { return wire.AppendUints(m.Fork.append
 func (d *decoder) adrift() *Adrift { return &Adrift{d.place(), d.Uint()} }
 
 func (m *Snapshot) AppendBinary(b []byte) ([]byte, error) {
-	b = bft.AppendOptional(wire.AppendUints(append(b, tagSnapshot), m.Life), m.Adrift, bft.Append)
-	b = bft.AppendList(m.Settled.append(m.Base.append(b)), m.Headers, appendHeader)
-	b = bft.AppendList(b, m.Blocks, appendBlock)
-	return bft.AppendList(b, m.Beside, appendBlock), nil
+	b = signed.AppendOptional(wire.AppendUints(append(b, tagSnapshot), m.Life), m.Adrift, signed.Append)
+	b = signed.AppendList(m.Settled.append(m.Base.append(b)), m.Headers, appendHeader)
+	b = signed.AppendList(b, m.Blocks, appendBlock)
+	return signed.AppendList(b, m.Beside, appendBlock), nil
 }
 
 // Decode reads what AppendBinary wrote. Commands share b, which must not change from then on.
 func Decode(b []byte) (process.Msg, error) {
-	tag, o := bft.Open(b)
+	tag, o := signed.Open(b)
 	d := decoder{o}
 	return d.Close("nakamoto", d.message(tag))
 }
@@ -187,15 +187,15 @@ func (d *decoder) message(tag byte) process.Msg {
 	case tagTemplate:
 		return &Template{d.block()}
 	case tagHeaders:
-		return &Headers{bft.List(d.Decoder, d.header)}
+		return &Headers{signed.List(d.Decoder, d.header)}
 	case tagLocate:
-		return &Locate{bft.List(d.Decoder, d.hash)}
+		return &Locate{signed.List(d.Decoder, d.hash)}
 	case tagFetch:
-		return &Fetch{bft.List(d.Decoder, d.hash)}
+		return &Fetch{signed.List(d.Decoder, d.hash)}
 	case tagContent:
 		return &Content{By: d.ID(), Block: d.block(), Sig: d.Bytes()}
 	case tagRelay:
-		return &Relay{By: d.ID(), Txs: bft.List(d.Decoder, d.transaction), Sig: d.Bytes()}
+		return &Relay{By: d.ID(), Txs: signed.List(d.Decoder, d.transaction), Sig: d.Bytes()}
 	case tagPruned:
 		return &Pruned{d.place()}
 	case tagNeed:
@@ -218,9 +218,9 @@ func (d *decoder) record(tag byte) process.Msg {
 	case tagAdrift:
 		return d.adrift()
 	case tagSnapshot:
-		return &Snapshot{Life: d.Uint(), Adrift: bft.Optional(d.Decoder, d.adrift), Base: d.ledger(),
-			Settled: d.place(), Headers: bft.List(d.Decoder, d.header), Blocks: bft.List(d.Decoder, d.block),
-			Beside: bft.List(d.Decoder, d.block)}
+		return &Snapshot{Life: d.Uint(), Adrift: signed.Optional(d.Decoder, d.adrift), Base: d.ledger(),
+			Settled: d.place(), Headers: signed.List(d.Decoder, d.header), Blocks: signed.List(d.Decoder, d.block),
+			Beside: signed.List(d.Decoder, d.block)}
 	}
 	return nil
 }

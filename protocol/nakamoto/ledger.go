@@ -6,8 +6,8 @@ import (
 
 	"althing/blocks"
 	"althing/process"
-	"althing/protocol/internal/bft"
 	"althing/protocol/internal/requests"
+	"althing/protocol/internal/signed"
 )
 
 // A Ledger is what the blocks up to a place lead to: the same at all replicas that have these blocks.
@@ -30,7 +30,7 @@ type Checkpoint struct {
 }
 
 // Digest is what miners vote for.
-func (c *Checkpoint) Digest() bft.Digest { return bft.Hash("checkpoint", c.append(nil)) }
+func (c *Checkpoint) Digest() signed.Digest { return signed.Hash("checkpoint", c.append(nil)) }
 
 // next reports whether t is the one after a, or the first of a later life.
 func (a Account) next(t *Transaction) bool {

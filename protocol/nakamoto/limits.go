@@ -5,7 +5,7 @@ import (
 
 	"althing/blocks"
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // Upper bounds on what the encoding adds.
@@ -19,7 +19,7 @@ const (
 )
 
 // maxBatch bounds the bytes of a transaction, and of those in one Relay or in a block that this replica seals.
-func (r *Nakamoto) maxBatch() int { return bft.LimitsOf(&r.cfg).Batch() }
+func (r *Nakamoto) maxBatch() int { return signed.LimitsOf(&r.cfg).Batch() }
 
 // fits reports whether every replica can pass a block on. One that is larger could reach only some of them.
 func (r *Nakamoto) fits(b *Block) bool { return len(appendBlock(nil, *b))+envelope <= r.cfg.Frame() }

@@ -7,7 +7,7 @@ import (
 
 	"althing/blocks"
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // A Transaction is what clients asked of replica By at one time, and signed by it. Life and Number give the
@@ -18,7 +18,7 @@ type Transaction struct {
 	Life, Number uint64
 	Since        Place // the last block that By had committed
 	Reqs         []process.Request
-	Sig          bft.Signature
+	Sig          signed.Signature
 }
 
 // A Place is a block of a chain.
@@ -30,7 +30,7 @@ type Place struct {
 // A Vote is what a miner says of the state after a checkpoint: a block is a vote, and costs what a block costs.
 type Vote struct {
 	Height uint64 // 0: it has none
-	Digest bft.Digest
+	Digest signed.Digest
 }
 
 // A Block is a header with its content. The root of the header covers By, Extra, Vote, and each of Txs.
@@ -58,14 +58,14 @@ type Fetch struct{ Blocks []blocks.Hash }
 type Content struct {
 	By    process.ID
 	Block Block
-	Sig   bft.Signature
+	Sig   signed.Signature
 }
 
 // Relay passes transactions on.
 type Relay struct {
 	By  process.ID
 	Txs []*Transaction
-	Sig bft.Signature
+	Sig signed.Signature
 }
 
 // Pruned says that the content of the blocks up to a checkpoint is gone at the sender.
@@ -78,7 +78,7 @@ type Need struct{ Height uint64 }
 type State struct {
 	By process.ID
 	Checkpoint
-	Sig bft.Signature
+	Sig signed.Signature
 }
 
 // Records on the disk of a replica, besides State.
@@ -128,14 +128,14 @@ func (*Snapshot) Kind() string { return "Snapshot" }
 // Sign implements process.Signed.
 func (t *Transaction) Sign(s process.Signer) process.Msg {
 	c := *t
-	c.Sig = bft.Sign(s, bft.Unsigned(t, t.Sig))
+	c.Sig = signed.Sign(s, signed.Unsigned(t, t.Sig))
 	return &c
 }
 
 // Verify implements process.Signed. A transaction with a request that makes no sense is worth as little as one with a
 // forged signature.
 func (t *Transaction) Verify(v process.Verifier) bool {
-	if !bft.Verify(v, t.By, bft.Unsigned(t, t.Sig), t.Sig) {
+	if !signed.Verify(v, t.By, signed.Unsigned(t, t.Sig), t.Sig) {
 		return false
 	}
 	c, ok := v.(process.Checker)
@@ -145,25 +145,25 @@ func (t *Transaction) Verify(v process.Verifier) bool {
 // Sign implements process.Signed.
 func (m *Content) Sign(s process.Signer) process.Msg {
 	c := *m
-	c.Sig = bft.Sign(s, bft.Unsigned(m, m.Sig))
+	c.Sig = signed.Sign(s, signed.Unsigned(m, m.Sig))
 	return &c
 }
 
 // Verify implements process.Signed.
 func (m *Content) Verify(v process.Verifier) bool {
-	return bft.Verify(v, m.By, bft.Unsigned(m, m.Sig), m.Sig) && bft.VerifyAll(m.Block.Txs, v)
+	return signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig) && signed.VerifyAll(m.Block.Txs, v)
 }
 
 // Sign implements process.Signed.
 func (m *Relay) Sign(s process.Signer) process.Msg {
 	c := *m
-	c.Sig = bft.Sign(s, bft.Unsigned(m, m.Sig))
+	c.Sig = signed.Sign(s, signed.Unsigned(m, m.Sig))
 	return &c
 }
 
 // Verify implements process.Signed.
 func (m *Relay) Verify(v process.Verifier) bool {
-	return bft.Verify(v, m.By, bft.Unsigned(m, m.Sig), m.Sig) && bft.VerifyAll(m.Txs, v)
+	return signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig) && signed.VerifyAll(m.Txs, v)
 }
 
 // Bulk implements process.Bulk.
@@ -172,13 +172,13 @@ func (*Relay) Bulk() {}
 // Sign implements process.Signed.
 func (m *State) Sign(s process.Signer) process.Msg {
 	c := *m
-	c.Sig = bft.Sign(s, bft.Unsigned(m, m.Sig))
+	c.Sig = signed.Sign(s, signed.Unsigned(m, m.Sig))
 	return &c
 }
 
 // Verify implements process.Signed.
 func (m *State) Verify(v process.Verifier) bool {
-	return bft.Verify(v, m.By, bft.Unsigned(m, m.Sig), m.Sig)
+	return signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig)
 }
 
 // Work implements process.Sealed.

@@ -6,8 +6,8 @@ import (
 
 	"althing/internal/wire"
 	"althing/process"
-	"althing/protocol/internal/bft"
 	"althing/protocol/internal/settings"
+	"althing/protocol/internal/signed"
 )
 
 // Protocol is the row of the catalog.
@@ -45,7 +45,7 @@ const ticksPerInterval = 4
 // A Nakamoto is one replica.
 type Nakamoto struct {
 	cfg   process.Config
-	group bft.Group
+	group signed.Group
 	peers []process.ID // with whom it exchanges blocks and transactions
 
 	// Saved. Of the tree, linked blocks are.
@@ -62,7 +62,7 @@ type Nakamoto struct {
 	given   []process.Entry // since base
 	points  []Ledger        // checkpoints since base
 	states  []keptState     // one for each state that the host keeps, the oldest first
-	images  bft.Images
+	images  signed.Images
 	pool    pool
 	date    int64
 	lag     int64 // seconds by which the time of new blocks is before date; see setDate
@@ -341,10 +341,10 @@ func (r *Nakamoto) AppendState(b []byte) []byte {
 	b = r.settled.append(r.base.append(b))
 	b = wire.AppendUints(r.ledger.append(b), r.applied, uint64(r.opened), uint64(r.turn))
 	b = wire.AppendUints(b, uint64(r.missed), uint64(r.silent), uint64(r.stalled), uint64(r.lag))
-	b = bft.AppendOptional(b, r.adrift, bft.Append)
+	b = signed.AppendOptional(b, r.adrift, signed.Append)
 	b = append(b, wire.Flag(r.stale, 2)|wire.Flag(r.mining, 4)|wire.Flag(r.lone, 8))
-	b = bft.AppendList(b, r.points, func(b []byte, l Ledger) []byte { return l.append(b) })
-	b = bft.AppendList(b, r.states, func(b []byte, s keptState) []byte {
+	b = signed.AppendList(b, r.points, func(b []byte, l Ledger) []byte { return l.append(b) })
+	b = signed.AppendList(b, r.states, func(b []byte, s keptState) []byte {
 		return append(s.append(b), wire.Flag(s.usable, 1))
 	})
 	for _, id := range r.peers {

@@ -8,8 +8,8 @@ import (
 
 	"althing/internal/wire"
 	"althing/process"
-	"althing/protocol/internal/bft"
 	"althing/protocol/internal/requests"
+	"althing/protocol/internal/signed"
 )
 
 const (
@@ -210,7 +210,7 @@ func (p *pool) clone() pool {
 }
 
 func (p *pool) appendState(b []byte) []byte {
-	b = bft.AppendList(wire.AppendUints(b, p.number), p.txs, bft.Append)
+	b = signed.AppendList(wire.AppendUints(b, p.number), p.txs, signed.Append)
 	b = wire.AppendUints(b, uint64(len(p.own)))
 	for _, a := range p.own {
 		t := Transaction{Number: a.number, Reqs: slices.Concat(a.reqs, a.reads)}

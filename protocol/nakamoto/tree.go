@@ -12,7 +12,7 @@ import (
 
 	"althing/blocks"
 	"althing/internal/wire"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // A node is a block that a replica knows: its header, and its content if that has come.
@@ -269,5 +269,5 @@ func (t *tree) appendState(b []byte) []byte {
 	}
 	tip := t.tip()
 	b = wire.AppendUints(b, t.ticks)
-	return bft.AppendList(append(b, tip.Hash[:]...), t.path, appendHash)
+	return signed.AppendList(append(b, tip.Hash[:]...), t.path, appendHash)
 }

@@ -6,7 +6,7 @@ import (
 	"althing/internal/wire"
 	"althing/oracle"
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // The first byte of each message. Numbers are never reused.
@@ -28,7 +28,7 @@ func appendReading(b []byte, r Reading) []byte {
 
 func appendObservation(b []byte, m *Observation) []byte {
 	b = wire.AppendUints(b, uint64(m.By), uint64(m.Leader), m.Round)
-	return wire.AppendBytes(bft.AppendList(b, m.Readings, appendReading), m.Sig)
+	return wire.AppendBytes(signed.AppendList(b, m.Readings, appendReading), m.Sig)
 }
 
 func appendHead(b []byte, h oracle.Head) []byte {
@@ -49,7 +49,7 @@ func (m *Vote) AppendBinary(b []byte) ([]byte, error) { return appendVote(append
 
 // AppendBinary implements process.Msg.
 func (m *Proposal) AppendBinary(b []byte) ([]byte, error) {
-	return bft.AppendList(appendVote(append(b, tagProposal), m.Vote), m.Observations, appendObservation), nil
+	return signed.AppendList(appendVote(append(b, tagProposal), m.Vote), m.Observations, appendObservation), nil
 }
 
 // AppendBinary implements process.Msg.
@@ -61,7 +61,7 @@ func (m *Report) AppendBinary(b []byte) ([]byte, error) {
 // AppendBinary implements process.Msg.
 func (m *Status) AppendBinary(b []byte) ([]byte, error) {
 	b = wire.AppendUints(append(b, tagStatus), uint64(m.By), m.Round)
-	b = bft.AppendList(b, m.Feeds, func(b []byte, m Mark) []byte {
+	b = signed.AppendList(b, m.Feeds, func(b []byte, m Mark) []byte {
 		return wire.AppendUints(wire.AppendString(b, m.Feed), m.Round)
 	})
 	return wire.AppendBytes(b, m.Sig), nil
@@ -77,7 +77,7 @@ func (m *Conflict) AppendBinary(b []byte) ([]byte, error) {
 	return appendVote(appendVote(append(b, tagConflict), m.First), m.Second), nil
 }
 
-type decoder struct{ *bft.Decoder }
+type decoder struct{ *signed.Decoder }
 
 // list reads at most so many items.
 func list[T any](d decoder, most int, read func() T) []T {
@@ -126,7 +126,7 @@ func (d decoder) report() *oracle.Report {
 func (d decoder) mark() Mark { return Mark{d.text(oracle.MaxName), d.Uint()} }
 
 func decode(b []byte) (m process.Msg, err error) {
-	tag, rest := bft.Open(b)
+	tag, rest := signed.Open(b)
 	switch d := (decoder{rest}); tag {
 	case tagObservation:
 		m = d.observation()

@@ -5,7 +5,7 @@ import (
 
 	"althing/oracle"
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // A Reading is one operator's value of one feed.
@@ -20,14 +20,14 @@ type Observation struct {
 	By, Leader process.ID
 	Round      uint64
 	Readings   []Reading // ascending by feed
-	Sig        bft.Signature
+	Sig        signed.Signature
 }
 
 // A Vote is the signature of operator By for a report.
 type Vote struct {
 	By   process.ID
 	Head oracle.Head
-	Sig  bft.Signature
+	Sig  signed.Signature
 }
 
 // A Proposal has the leader's vote for a report, and the observations from which the report follows.
@@ -40,7 +40,7 @@ type Proposal struct {
 type Report struct {
 	By     process.ID
 	Report *oracle.Report
-	Sig    bft.Signature
+	Sig    signed.Signature
 }
 
 // A Status asks for the reports before Round that operator By lacks.
@@ -48,7 +48,7 @@ type Status struct {
 	By    process.ID
 	Round uint64
 	Feeds []Mark
-	Sig   bft.Signature
+	Sig   signed.Signature
 }
 
 // A Mark is the round of the last report that an operator has of a feed; 0: none.
@@ -87,23 +87,23 @@ func (*Conflict) Kind() string { return "Conflict" }
 // Sign implements process.Signed.
 func (m *Observation) Sign(s process.Signer) process.Msg {
 	c := *m
-	c.Sig = bft.Sign(s, bft.Unsigned(m, m.Sig))
+	c.Sig = signed.Sign(s, signed.Unsigned(m, m.Sig))
 	return &c
 }
 
 // Verify implements process.Signed.
 func (m *Observation) Verify(v process.Verifier) bool {
-	return bft.Verify(v, m.By, bft.Unsigned(m, m.Sig), m.Sig)
+	return signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig)
 }
 
 // Sign implements process.Signed. The signature is the one that readers of the report verify.
 func (m *Vote) Sign(s process.Signer) process.Msg {
-	return &Vote{m.By, m.Head, bft.Sign(s, bft.Digest(m.Head.Digest()))}
+	return &Vote{m.By, m.Head, signed.Sign(s, signed.Digest(m.Head.Digest()))}
 }
 
 // Verify implements process.Signed.
 func (m *Vote) Verify(v process.Verifier) bool {
-	return bft.Verify(v, m.By, bft.Digest(m.Head.Digest()), m.Sig)
+	return signed.Verify(v, m.By, signed.Digest(m.Head.Digest()), m.Sig)
 }
 
 // Sign implements process.Signed.
@@ -113,20 +113,20 @@ func (m *Proposal) Sign(s process.Signer) process.Msg {
 
 // Verify implements process.Signed.
 func (m *Proposal) Verify(v process.Verifier) bool {
-	return m.Vote.Verify(v) && bft.VerifyAll(m.Observations, v)
+	return m.Vote.Verify(v) && signed.VerifyAll(m.Observations, v)
 }
 
 // Sign implements process.Signed.
 func (m *Report) Sign(s process.Signer) process.Msg {
-	return &Report{m.By, m.Report, bft.Sign(s, bft.Unsigned(m, m.Sig))}
+	return &Report{m.By, m.Report, signed.Sign(s, signed.Unsigned(m, m.Sig))}
 }
 
 // Verify implements process.Signed.
 func (m *Report) Verify(v process.Verifier) bool {
-	if !bft.Verify(v, m.By, bft.Unsigned(m, m.Sig), m.Sig) {
+	if !signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig) {
 		return false
 	}
-	return bft.VerifyAll(votes(m.Report), v)
+	return signed.VerifyAll(votes(m.Report), v)
 }
 
 // votes returns the signatures of a report as votes.
@@ -141,13 +141,13 @@ func votes(r *oracle.Report) []*Vote {
 // Sign implements process.Signed.
 func (m *Status) Sign(s process.Signer) process.Msg {
 	c := *m
-	c.Sig = bft.Sign(s, bft.Unsigned(m, m.Sig))
+	c.Sig = signed.Sign(s, signed.Unsigned(m, m.Sig))
 	return &c
 }
 
 // Verify implements process.Signed.
 func (m *Status) Verify(v process.Verifier) bool {
-	return bft.Verify(v, m.By, bft.Unsigned(m, m.Sig), m.Sig)
+	return signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig)
 }
 
 // Sign implements process.Signed. The signatures are the accused operator's, so nothing is added.

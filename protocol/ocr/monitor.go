@@ -9,7 +9,7 @@ import (
 	"althing/internal/wire"
 	"althing/oracle"
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // A monitor checks what honest operators do:
@@ -108,7 +108,7 @@ func (m *monitor) Clone() process.Monitor {
 
 func (m *monitor) AppendState(b []byte) []byte {
 	return appendSorted(appendSorted(b, m.heads, appendHead), m.readings, func(b []byte, rs []Reading) []byte {
-		return bft.AppendList(b, rs, appendReading)
+		return signed.AppendList(b, rs, appendReading)
 	})
 }
 
@@ -116,7 +116,7 @@ func appendSorted[V any](b []byte, m map[author]V, write func([]byte, V) []byte)
 	authors := slices.SortedFunc(maps.Keys(m), func(a, b author) int {
 		return cmp.Or(cmp.Compare(a.round, b.round), cmp.Compare(a.by, b.by))
 	})
-	return bft.AppendList(b, authors, func(b []byte, a author) []byte {
+	return signed.AppendList(b, authors, func(b []byte, a author) []byte {
 		return write(wire.AppendUints(b, a.round, uint64(a.by)), m[a])
 	})
 }

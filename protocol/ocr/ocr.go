@@ -8,7 +8,7 @@ import (
 	"althing/internal/wire"
 	"althing/oracle"
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // Name is that of the protocol on the command line.
@@ -33,7 +33,7 @@ func New(o Options) process.Protocol {
 		Name:  Name,
 		Paper: "Breidenbach, Cachin, Coventry, Juels and Miller, Chainlink Off-chain Reporting Protocol, 2021",
 		New: func(c process.Config) process.Process {
-			return &Operator{self: c.Self, options: &o, batch: bft.LimitsOf(&c).Batch(), voted: o.After,
+			return &Operator{self: c.Self, options: &o, batch: signed.LimitsOf(&c).Batch(), voted: o.After,
 				latest: make([]*oracle.Report, len(o.Feeds))}
 		},
 		Decode:  decode,
@@ -61,7 +61,7 @@ type Operator struct {
 	self    process.ID
 	options *Options
 	batch   int // bytes that the observations of a Proposal may have together
-	group   bft.Group
+	group   signed.Group
 	applied uint64 // index of the host's application, which stays as it is
 
 	// Saved.
@@ -169,7 +169,7 @@ func (o *Operator) feed(name string) (int, bool) {
 func (o *Operator) turn(round uint64) uint64 { return round / uint64(o.options.Period.Milliseconds()) }
 
 // quorate reports whether the items are from a quorum, in ascending order, and so each from another operator.
-func quorate[T any](g bft.Group, items []T, by func(T) process.ID) bool {
+func quorate[T any](g signed.Group, items []T, by func(T) process.ID) bool {
 	for i, x := range items {
 		if !g.Has(by(x)) || i > 0 && by(items[i-1]) >= by(x) {
 			return false
@@ -206,11 +206,11 @@ func (o *Operator) AppendState(b []byte) []byte {
 	appendID := func(b []byte, id process.ID) []byte { return wire.AppendUints(b, uint64(id)) }
 	b = wire.AppendUints(b, uint64(o.self), o.applied, o.voted, o.settled, o.gathering, uint64(o.loggedItems))
 	b = wire.AppendUints(b, o.endorsed...)
-	b = bft.AppendList(bft.AppendList(b, o.group, appendID), o.helped, appendID)
-	b = bft.AppendList(b, distinct(o.latest), bft.Append)
-	b = bft.AppendOptional(b, o.observed, appendObservation)
-	b = bft.AppendOptional(b, o.awaited, appendVote)
-	b = bft.AppendList(b, o.heard, appendObservation)
-	b = bft.AppendOptional(b, o.draft, bft.Append)
-	return bft.AppendList(b, o.proofs, func(b []byte, p process.Proof) []byte { return appendID(b, p.Liar) })
+	b = signed.AppendList(signed.AppendList(b, o.group, appendID), o.helped, appendID)
+	b = signed.AppendList(b, distinct(o.latest), signed.Append)
+	b = signed.AppendOptional(b, o.observed, appendObservation)
+	b = signed.AppendOptional(b, o.awaited, appendVote)
+	b = signed.AppendList(b, o.heard, appendObservation)
+	b = signed.AppendOptional(b, o.draft, signed.Append)
+	return signed.AppendList(b, o.proofs, func(b []byte, p process.Proof) []byte { return appendID(b, p.Liar) })
 }

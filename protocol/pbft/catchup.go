@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // maxCatchUp bounds the slots that one Status is answered with.
@@ -106,7 +106,7 @@ func (r *PBFT) sendBatch(to process.ID, n uint64, now time.Duration, out *proces
 	batch, known := s.batch(d)
 	switch {
 	case !known || !s.Decided && s.View == 0:
-	case !r.afford(to, now, func() int { return bft.EncodedSize(batch) }):
+	case !r.afford(to, now, func() int { return signed.EncodedSize(batch) }):
 	case r.leads() && s.View == r.view && d == s.Digest:
 		out.Send(to, &PrePrepare{By: r.cfg.Self, View: r.view, N: n, Batch: batch})
 	case len(batch) > 0:
@@ -125,12 +125,12 @@ func (r *PBFT) repeatVotes(to []process.ID, n uint64, out *process.Output) {
 	s := r.slot(n)
 	var votes []*Vote
 	if s.Decided && n <= r.led.At.N {
-		votes = append(votes, r.ballot(bft.Decided, n, s.Decision))
+		votes = append(votes, r.ballot(signed.Decided, n, s.Decision))
 	}
 	if r.active && s.View == r.view {
-		votes = append(votes, r.ballot(bft.Prepare, n, s.Digest))
+		votes = append(votes, r.ballot(signed.Prepare, n, s.Digest))
 		if s.Prepared != nil && s.Prepared.View == r.view {
-			votes = append(votes, r.ballot(bft.Commit, n, s.Digest))
+			votes = append(votes, r.ballot(signed.Commit, n, s.Digest))
 		}
 	}
 	for _, v := range votes {
@@ -145,7 +145,7 @@ func (r *PBFT) offer(n uint64, batch []*Bundle, out *process.Output) {
 	if !r.near(n) {
 		return
 	}
-	s, d := r.slot(n), bft.DigestOf(batch)
+	s, d := r.slot(n), signed.DigestOf(batch)
 	_, known := s.batch(d)
 	if known || !(s.Decided && s.Decision == d || !s.Decided && s.View > 0 && s.Digest == d) {
 		return

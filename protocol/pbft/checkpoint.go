@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // onStable counts a checkpoint vote: a quorum of matching ones makes the checkpoint stable.
@@ -26,14 +26,14 @@ func (r *PBFT) adopt(m *ViewChange, out *process.Output) {
 
 // noteStable remembers that a checkpoint is stable elsewhere. c may be nil.
 func (r *PBFT) noteStable(c *Certificate) {
-	if c != nil && c.N > max(r.covered, r.led.At.N) && r.group.Valid(c, bft.Stable) {
+	if c != nil && c.N > max(r.covered, r.led.At.N) && r.group.Valid(c, signed.Stable) {
 		r.covered = c.N
 	}
 }
 
 // noteOffer keeps this replica from co-signing a checkpoint while a view change could still decide the next slot.
 func (r *PBFT) noteOffer(v *Vote) {
-	if v.Phase == bft.Decided && v.N == r.led.At.N+1 && v.N > r.covered {
+	if v.Phase == signed.Decided && v.N == r.led.At.N+1 && v.N > r.covered {
 		r.led.Offered(v.By)
 	}
 }

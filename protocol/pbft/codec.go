@@ -3,12 +3,12 @@ package pbft
 import (
 	"althing/internal/wire"
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // The first byte of every message and record. Numbers are never reused: disks remember them.
 const (
-	tagPrePrepare byte = iota + bft.FirstTag
+	tagPrePrepare byte = iota + signed.FirstTag
 	tagViewChange
 	tagNewView
 	tagStatus
@@ -19,37 +19,37 @@ const (
 )
 
 // A decoder reads the parts that messages share.
-type decoder struct{ *bft.Decoder }
+type decoder struct{ *signed.Decoder }
 
 func appendViewChange(b []byte, m *ViewChange) []byte {
-	b = bft.AppendOptional(wire.AppendUints(b, uint64(m.By), m.View), m.Stable, bft.Append)
-	return wire.AppendBytes(bft.AppendList(b, m.Prepared, bft.Append), m.Sig)
+	b = signed.AppendOptional(wire.AppendUints(b, uint64(m.By), m.View), m.Stable, signed.Append)
+	return wire.AppendBytes(signed.AppendList(b, m.Prepared, signed.Append), m.Sig)
 }
 
 func (d *decoder) viewChange() *ViewChange {
-	return &ViewChange{By: d.ID(), View: d.Uint(), Stable: bft.Optional(d.Decoder, d.Certificate),
-		Prepared: bft.List(d.Decoder, d.Certificate), Sig: d.Bytes()}
+	return &ViewChange{By: d.ID(), View: d.Uint(), Stable: signed.Optional(d.Decoder, d.Certificate),
+		Prepared: signed.List(d.Decoder, d.Certificate), Sig: d.Bytes()}
 }
 
 func appendNewView(b []byte, m *NewView) []byte {
-	b = bft.AppendList(wire.AppendUints(b, uint64(m.By), m.View), m.Changes, appendViewChange)
+	b = signed.AppendList(wire.AppendUints(b, uint64(m.By), m.View), m.Changes, appendViewChange)
 	return wire.AppendBytes(b, m.Sig)
 }
 
 func (d *decoder) newView() *NewView {
-	return &NewView{By: d.ID(), View: d.Uint(), Changes: bft.List(d.Decoder, d.viewChange), Sig: d.Bytes()}
+	return &NewView{By: d.ID(), View: d.Uint(), Changes: signed.List(d.Decoder, d.viewChange), Sig: d.Bytes()}
 }
 
 func appendSlot(b []byte, s Slot) []byte {
 	b = append(wire.AppendUints(b, s.View), s.Digest[:]...)
-	b = bft.AppendOptional(bft.AppendList(b, s.Batches, bft.AppendBatch), s.Prepared, bft.Append)
+	b = signed.AppendOptional(signed.AppendList(b, s.Batches, signed.AppendBatch), s.Prepared, signed.Append)
 	b = append(b, wire.Flag(s.Decided, 1))
 	return append(b, s.Decision[:]...)
 }
 
 func (d *decoder) slot() Slot {
-	return Slot{View: d.Uint(), Digest: d.Digest(), Batches: bft.List(d.Decoder, d.Batch),
-		Prepared: bft.Optional(d.Decoder, d.Certificate), Decided: d.Flag(), Decision: d.Digest()}
+	return Slot{View: d.Uint(), Digest: d.Digest(), Batches: signed.List(d.Decoder, d.Batch),
+		Prepared: signed.Optional(d.Decoder, d.Certificate), Decided: d.Flag(), Decision: d.Digest()}
 }
 
 func (p *Position) append(b []byte) []byte {
@@ -62,7 +62,7 @@ func (d *decoder) position() Position {
 
 // AppendBinary implements process.Msg, like those below.
 func (m *PrePrepare) AppendBinary(b []byte) ([]byte, error) {
-	b = bft.AppendBatch(wire.AppendUints(append(b, tagPrePrepare), uint64(m.By), m.View, m.N), m.Batch)
+	b = signed.AppendBatch(wire.AppendUints(append(b, tagPrePrepare), uint64(m.By), m.View, m.N), m.Batch)
 	return wire.AppendBytes(b, m.Sig), nil
 }
 
@@ -81,7 +81,7 @@ func (m *Status) AppendBinary(b []byte) ([]byte, error) {
 }
 
 func (m *Batch) AppendBinary(b []byte) ([]byte, error) {
-	b = bft.AppendBatch(wire.AppendUints(append(b, tagBatch), uint64(m.By), m.N), m.Batch)
+	b = signed.AppendBatch(wire.AppendUints(append(b, tagBatch), uint64(m.By), m.N), m.Batch)
 	return wire.AppendBytes(b, m.Sig), nil
 }
 
@@ -91,19 +91,19 @@ func (p *Position) AppendBinary(b []byte) ([]byte, error) {
 
 func (m *Accepted) AppendBinary(b []byte) ([]byte, error) {
 	b = append(wire.AppendUints(append(b, tagAccepted), m.View, m.N), m.Digest[:]...)
-	return bft.AppendBatch(b, m.Batch), nil
+	return signed.AppendBatch(b, m.Batch), nil
 }
 
 func (m *Snapshot) AppendBinary(b []byte) ([]byte, error) {
-	b = bft.AppendOptional(m.Position.append(append(b, tagSnapshot)), m.NewView, appendNewView)
-	b = bft.AppendOptional(m.Base.Append(b), m.Stable, bft.Append)
-	b = bft.AppendList(b, m.Marks, func(b []byte, c bft.Checkpoint) []byte { return c.Append(b) })
-	return bft.AppendList(b, m.Slots, appendSlot), nil
+	b = signed.AppendOptional(m.Position.append(append(b, tagSnapshot)), m.NewView, appendNewView)
+	b = signed.AppendOptional(m.Base.Append(b), m.Stable, signed.Append)
+	b = signed.AppendList(b, m.Marks, func(b []byte, c signed.Checkpoint) []byte { return c.Append(b) })
+	return signed.AppendList(b, m.Slots, appendSlot), nil
 }
 
 // Decode reads what AppendBinary wrote. Commands share b, which must not change from then on.
 func Decode(b []byte) (process.Msg, error) {
-	tag, o := bft.Open(b)
+	tag, o := signed.Open(b)
 	d := decoder{o}
 	return d.Close("pbft", d.message(tag))
 }
@@ -118,7 +118,7 @@ func (d *decoder) message(tag byte) process.Msg {
 		return d.newView()
 	case tagStatus:
 		return &Status{By: d.ID(), View: d.Uint(), Active: d.Flag(), Executed: d.Uint(), Last: d.Uint(),
-			Lacks: bft.List(d.Decoder, d.Uint), Sig: d.Bytes()}
+			Lacks: signed.List(d.Decoder, d.Uint), Sig: d.Bytes()}
 	case tagBatch:
 		return &Batch{By: d.ID(), N: d.Uint(), Batch: d.Batch(), Sig: d.Bytes()}
 	case tagPosition:
@@ -127,9 +127,9 @@ func (d *decoder) message(tag byte) process.Msg {
 	case tagAccepted:
 		return &Accepted{View: d.Uint(), N: d.Uint(), Digest: d.Digest(), Batch: d.Batch()}
 	case tagSnapshot:
-		return &Snapshot{Position: d.position(), NewView: bft.Optional(d.Decoder, d.newView), Base: d.Summary(),
-			Stable: bft.Optional(d.Decoder, d.State), Marks: bft.List(d.Decoder, d.Checkpoint),
-			Slots: bft.List(d.Decoder, d.slot)}
+		return &Snapshot{Position: d.position(), NewView: signed.Optional(d.Decoder, d.newView), Base: d.Summary(),
+			Stable: signed.Optional(d.Decoder, d.State), Marks: signed.List(d.Decoder, d.Checkpoint),
+			Slots: signed.List(d.Decoder, d.slot)}
 	}
 	return d.Shared(tag)
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // Accusations implements process.Accuser.
@@ -55,9 +55,9 @@ func (r *PBFT) Explain(now time.Duration) string {
 	case n > r.last() || r.slots[n-r.low-1].View < r.view:
 		why = fmt.Sprintf("slot %d waits for a proposal of the primary, replica %d", n, r.group.Turn(r.view))
 	default:
-		s, phase := &r.slots[n-r.low-1], bft.Prepare
+		s, phase := &r.slots[n-r.low-1], signed.Prepare
 		if s.Prepared != nil && s.Prepared.View == r.view {
-			phase = bft.Commit
+			phase = signed.Commit
 		}
 		votes := s.count(r.ballot(phase, n, s.Digest))
 		why = fmt.Sprintf("slot %d has %d of %d %vs", n, votes, r.group.Quorum(), phase)

@@ -6,7 +6,7 @@ import (
 
 	"althing/internal/wire"
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // admits reports whether this replica has room for a batch that the primary proposes for slot n. The batch must fit in
@@ -19,10 +19,10 @@ func (r *PBFT) admits(n uint64, batch []*Bundle) bool {
 	if n <= r.led.At.N+maxInFlight {
 		return true
 	}
-	size := bft.EncodedSize(batch)
+	size := signed.EncodedSize(batch)
 	for i := r.led.At.N - r.low; i < uint64(len(r.slots)); i++ {
 		for _, b := range r.slots[i].Batches {
-			size += bft.EncodedSize(b)
+			size += signed.EncodedSize(b)
 		}
 	}
 	return size <= r.pool.Limits.Share()
@@ -60,7 +60,7 @@ func (r *PBFT) afford(to process.ID, now time.Duration, size func() int) bool {
 }
 
 func (q *quota) appendState(b []byte) []byte {
-	return bft.AppendList(wire.AppendUints(b, uint64(q.since)), q.used, func(b []byte, n int) []byte {
+	return signed.AppendList(wire.AppendUints(b, uint64(q.since)), q.used, func(b []byte, n int) []byte {
 		return wire.AppendUints(b, uint64(n))
 	})
 }

@@ -7,7 +7,7 @@ import (
 
 	"althing/process"
 	"althing/process/simsig"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 const smallFrame = 16 << 10
@@ -38,7 +38,7 @@ func certificate(statement Vote) *Certificate {
 // newViewAfter returns a NewView for view 2 that proposes digest d again, for the slot after a stable checkpoint.
 func newViewAfter(stable *Certificate, d Digest) *NewView {
 	m := &NewView{By: 3, View: 2}
-	prepared := certificate(Vote{Phase: bft.Prepare, View: 1, N: stable.N + 1, Digest: d})
+	prepared := certificate(Vote{Phase: signed.Prepare, View: 1, N: stable.N + 1, Digest: d})
 	for by := process.ID(2); by <= 4; by++ {
 		m.Changes = append(m.Changes, &ViewChange{By: by, View: 2, Stable: stable, Prepared: []*Certificate{prepared}})
 	}
@@ -47,8 +47,8 @@ func newViewAfter(stable *Certificate, d Digest) *NewView {
 
 func TestDistantNewViewAllocatesNoSlots(t *testing.T) {
 	r := replica(1, 4)
-	stable := certificate(Vote{Phase: bft.Stable, N: 100_000})
-	receive(r, 3, newViewAfter(stable, Digest{1}), bft.Prepare)
+	stable := certificate(Vote{Phase: signed.Stable, N: 100_000})
+	receive(r, 3, newViewAfter(stable, Digest{1}), signed.Prepare)
 	if r.view != 2 || len(r.slots) > logWindow {
 		t.Errorf("view %d with %d slots", r.view, len(r.slots))
 	}
@@ -57,15 +57,15 @@ func TestDistantNewViewAllocatesNoSlots(t *testing.T) {
 // What a NewView proposed beyond the window gets its vote when the window has moved.
 func TestReproposalIsAcceptedAfterStateTransfer(t *testing.T) {
 	r := replica(1, 4)
-	c := bft.Checkpoint{Summary: Summary{N: 2 * logWindow, Index: 7}, Content: []byte("state")}
-	stable := certificate(Vote{Phase: bft.Stable, N: c.Summary.N, Digest: c.Digest()})
-	if v := receive(r, 3, newViewAfter(stable, Digest{1}), bft.Prepare); len(v) > 0 {
+	c := signed.Checkpoint{Summary: Summary{N: 2 * logWindow, Index: 7}, Content: []byte("state")}
+	stable := certificate(Vote{Phase: signed.Stable, N: c.Summary.N, Digest: c.Digest()})
+	if v := receive(r, 3, newViewAfter(stable, Digest{1}), signed.Prepare); len(v) > 0 {
 		t.Fatalf("a vote beyond the window: %+v", v[0])
 	}
 	var out process.Output
 	r.Step(process.Input{Kind: process.Receive, From: 2, Msg: &State{By: 2, Proof: stable, Checkpoint: c},
 		State: &process.State{Index: 7, Digest: c.Content}}, &out)
-	want := &Vote{Phase: bft.Prepare, View: 2, N: stable.N + 1, Digest: Digest{1}}
+	want := &Vote{Phase: signed.Prepare, View: 2, N: stable.N + 1, Digest: Digest{1}}
 	if !slices.ContainsFunc(out.Effects, func(e process.Effect) bool {
 		v, ok := e.Msg.(*Vote)
 		return ok && want.Agrees(v)
@@ -77,10 +77,10 @@ func TestReproposalIsAcceptedAfterStateTransfer(t *testing.T) {
 func TestProposalMustFitInAFrame(t *testing.T) {
 	r := smallReplica()
 	longest := r.pool.Limits.Command()
-	if v := receive(r, 2, proposal(1, longest+1), bft.Prepare); len(v) != 0 {
+	if v := receive(r, 2, proposal(1, longest+1), signed.Prepare); len(v) != 0 {
 		t.Error("a vote for a batch that is too large")
 	}
-	if v := receive(r, 2, proposal(1, longest), bft.Prepare); len(v) != 1 {
+	if v := receive(r, 2, proposal(1, longest), signed.Prepare); len(v) != 1 {
 		t.Error("no vote for the largest batch")
 	}
 }
@@ -89,25 +89,25 @@ func TestProposalMustFitInAFrame(t *testing.T) {
 func TestUnexecutedBatchesAreBounded(t *testing.T) {
 	r := smallReplica()
 	for n := uint64(logWindow); n > 1; n-- {
-		receive(r, 2, proposal(n, smallFrame/2), bft.Prepare)
+		receive(r, 2, proposal(n, smallFrame/2), signed.Prepare)
 	}
 	if size := len(r.AppendState(nil)); size > 3*smallFrame {
 		t.Errorf("the replica holds %d bytes", size)
 	}
-	if v := receive(r, 2, proposal(1, smallFrame/2), bft.Prepare); len(v) != 1 {
+	if v := receive(r, 2, proposal(1, smallFrame/2), signed.Prepare); len(v) != 1 {
 		t.Error("no vote for the next slot")
 	}
 }
 
 func TestDecidedSlotKeepsOneBatch(t *testing.T) {
 	r := smallReplica()
-	receive(r, 2, proposal(1, smallFrame/2), bft.Prepare)
+	receive(r, 2, proposal(1, smallFrame/2), signed.Prepare)
 	for n := range uint64(2) {
 		for by := process.ID(3); by <= 4; by++ {
-			receive(r, by, &Vote{Phase: bft.Decided, By: by, N: n + 1, Digest: bft.Null}, bft.Prepare)
+			receive(r, by, &Vote{Phase: signed.Decided, By: by, N: n + 1, Digest: signed.Null}, signed.Prepare)
 		}
 	}
-	receive(r, 2, proposal(2, smallFrame/2), bft.Prepare)
+	receive(r, 2, proposal(2, smallFrame/2), signed.Prepare)
 	if size := len(r.AppendState(nil)); r.led.At.N != 2 || size > smallFrame/2 {
 		t.Errorf("after slot %d the replica holds %d bytes", r.led.At.N, size)
 	}
@@ -117,10 +117,10 @@ func TestVotesOfOneReplicaAreBounded(t *testing.T) {
 	r := replica(1, 4)
 	flood := func(from, to uint64) int {
 		for i := from; i < to; i++ {
-			for p := bft.Prepare; p <= bft.Stable; p++ {
+			for p := signed.Prepare; p <= signed.Stable; p++ {
 				receive(r, 4, &Vote{Phase: p, By: 4, View: i, N: i}, p)
 			}
-			receive(r, 4, &ViewChange{By: 4, View: i}, bft.Prepare)
+			receive(r, 4, &ViewChange{By: 4, View: i}, signed.Prepare)
 		}
 		return len(r.AppendState(nil))
 	}
@@ -132,7 +132,7 @@ func TestVotesOfOneReplicaAreBounded(t *testing.T) {
 // A Status of a few bytes asks for whole batches.
 func TestRetransmissionIsRateLimited(t *testing.T) {
 	r := smallReplica()
-	receive(r, 2, proposal(1, smallFrame/2), bft.Prepare)
+	receive(r, 2, proposal(1, smallFrame/2), signed.Prepare)
 	batches := func(by process.ID, now time.Duration) (n int) {
 		var out process.Output
 		for range 100 {
@@ -156,9 +156,9 @@ func TestRetransmissionIsRateLimited(t *testing.T) {
 func TestClaimedProgressDelaysViewChangeOnce(t *testing.T) {
 	for ahead, want := range map[process.ID]uint64{2: 2, 3: 1} {
 		r := replica(1, 4)
-		receive(r, 1, batchOf("a")[0], bft.Prepare)
+		receive(r, 1, batchOf("a")[0], signed.Prepare)
 		for i := range ahead {
-			receive(r, 2+i, &Status{By: 2 + i, View: 1, Active: true, Executed: 2}, bft.Prepare)
+			receive(r, 2+i, &Status{By: 2 + i, View: 1, Active: true, Executed: 2}, signed.Prepare)
 		}
 		for range 2 {
 			r.Step(process.Input{Kind: process.Timeout, Timer: progressTimer}, new(process.Output))

@@ -2,25 +2,25 @@ package pbft
 
 import (
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // These types are shared by the BFT protocols; see package bft.
 type (
 	// A Bundle is what clients asked of one replica at one time.
-	Bundle = bft.Bundle
+	Bundle = signed.Bundle
 	// A Vote is the statement of one replica about one slot.
-	Vote = bft.Vote
+	Vote = signed.Vote
 	// A Certificate is a quorum of equal votes.
-	Certificate = bft.Certificate
+	Certificate = signed.Certificate
 	// State comes with the application's state, at a checkpoint.
-	State = bft.State
+	State = signed.State
 	// A Summary is what the batches up to a slot lead to.
-	Summary = bft.Summary
+	Summary = signed.Summary
 	// A Digest is the SHA-256 of a batch, or of the state after a slot.
-	Digest = bft.Digest
+	Digest = signed.Digest
 	// A Signature is that of the replica that a message names as By.
-	Signature = bft.Signature
+	Signature = signed.Signature
 )
 
 // PrePrepare proposes a batch for slot N. Its signature is also the primary's Prepare.
@@ -85,10 +85,10 @@ type Accepted struct {
 type Snapshot struct {
 	Position
 	NewView *NewView
-	Base    Summary          // the application's durable state contains all slots up to here
-	Stable  *State           // nil: none yet
-	Marks   []bft.Checkpoint // at checkpoints that are not stable yet
-	Slots   []Slot           // after the earlier of the two
+	Base    Summary             // the application's durable state contains all slots up to here
+	Stable  *State              // nil: none yet
+	Marks   []signed.Checkpoint // at checkpoints that are not stable yet
+	Slots   []Slot              // after the earlier of the two
 }
 
 // A Slot is what a replica must remember of a slot.
@@ -127,66 +127,66 @@ func (*Snapshot) Kind() string { return "Snapshot" }
 
 // Vote returns the vote that the signature stands for.
 func (m *PrePrepare) Vote() *Vote {
-	return &Vote{Phase: bft.Prepare, By: m.By, View: m.View, N: m.N, Digest: bft.DigestOf(m.Batch), Sig: m.Sig}
+	return &Vote{Phase: signed.Prepare, By: m.By, View: m.View, N: m.N, Digest: signed.DigestOf(m.Batch), Sig: m.Sig}
 }
 
 // Sign implements process.Signed.
 func (m *PrePrepare) Sign(s process.Signer) process.Msg {
 	c := *m
-	c.Sig = bft.Sign(s, m.Vote().Signed())
+	c.Sig = signed.Sign(s, m.Vote().Signed())
 	return &c
 }
 
 // Verify implements process.Signed.
 func (m *PrePrepare) Verify(v process.Verifier) bool {
-	return m.Vote().Verify(v) && bft.VerifyAll(m.Batch, v)
+	return m.Vote().Verify(v) && signed.VerifyAll(m.Batch, v)
 }
 
 // Sign implements process.Signed.
 func (m *ViewChange) Sign(s process.Signer) process.Msg {
 	c := *m
-	c.Sig = bft.Sign(s, bft.Unsigned(m, m.Sig))
+	c.Sig = signed.Sign(s, signed.Unsigned(m, m.Sig))
 	return &c
 }
 
 // Verify implements process.Signed.
 func (m *ViewChange) Verify(v process.Verifier) bool {
-	return bft.Verify(v, m.By, bft.Unsigned(m, m.Sig), m.Sig) && (m.Stable == nil || m.Stable.Verify(v)) &&
-		bft.VerifyAll(m.Prepared, v)
+	return signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig) && (m.Stable == nil || m.Stable.Verify(v)) &&
+		signed.VerifyAll(m.Prepared, v)
 }
 
 // Sign implements process.Signed.
 func (m *NewView) Sign(s process.Signer) process.Msg {
 	c := *m
-	c.Sig = bft.Sign(s, bft.Unsigned(m, m.Sig))
+	c.Sig = signed.Sign(s, signed.Unsigned(m, m.Sig))
 	return &c
 }
 
 // Verify implements process.Signed.
 func (m *NewView) Verify(v process.Verifier) bool {
-	return bft.Verify(v, m.By, bft.Unsigned(m, m.Sig), m.Sig) && bft.VerifyAll(m.Changes, v)
+	return signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig) && signed.VerifyAll(m.Changes, v)
 }
 
 // Sign implements process.Signed.
 func (m *Status) Sign(s process.Signer) process.Msg {
 	c := *m
-	c.Sig = bft.Sign(s, bft.Unsigned(m, m.Sig))
+	c.Sig = signed.Sign(s, signed.Unsigned(m, m.Sig))
 	return &c
 }
 
 // Verify implements process.Signed.
 func (m *Status) Verify(v process.Verifier) bool {
-	return bft.Verify(v, m.By, bft.Unsigned(m, m.Sig), m.Sig)
+	return signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig)
 }
 
 // Sign implements process.Signed.
 func (m *Batch) Sign(s process.Signer) process.Msg {
 	c := *m
-	c.Sig = bft.Sign(s, bft.Unsigned(m, m.Sig))
+	c.Sig = signed.Sign(s, signed.Unsigned(m, m.Sig))
 	return &c
 }
 
 // Verify implements process.Signed.
 func (m *Batch) Verify(v process.Verifier) bool {
-	return bft.Verify(v, m.By, bft.Unsigned(m, m.Sig), m.Sig) && bft.VerifyAll(m.Batch, v)
+	return signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig) && signed.VerifyAll(m.Batch, v)
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // monitor checks what must hold of all honest replicas of a group:
@@ -17,13 +17,13 @@ import (
 //	One State       checkpoints of one slot are equal
 //	No Second Vote  no replica accepts two digests for a slot in a view, in any of its lives
 type monitor struct {
-	bft.Witness
+	signed.Witness
 	liars  []process.ID
 	latest map[uint64]*Vote // by slot, the Commit of the highest view; it follows from the Witness
 }
 
 func newMonitor() process.Monitor {
-	return &monitor{Witness: bft.NewWitness(), latest: map[uint64]*Vote{}}
+	return &monitor{Witness: signed.NewWitness(), latest: map[uint64]*Vote{}}
 }
 
 // Clone returns an independent copy.
@@ -47,27 +47,27 @@ func (m *monitor) Stepped(_ process.ID, p process.Process, in *process.Input, _ 
 	if p, is := in.Msg.(*PrePrepare); is {
 		v, ok = p.Vote(), true
 	}
-	if !ok || v.Phase > bft.Stable {
+	if !ok || v.Phase > signed.Stable {
 		return nil
 	}
 	if err := m.kept(p, v); err != nil {
 		return err
 	}
-	if v.Phase == bft.Prepare {
+	if v.Phase == signed.Prepare {
 		return m.Alone("no second vote", v)
 	}
-	return m.Alike([...]string{bft.Commit: "one digest", bft.Decided: "one decision",
-		bft.Stable: "one state"}[v.Phase], v)
+	return m.Alike([...]string{signed.Commit: "one digest", signed.Decided: "one decision",
+		signed.Stable: "one state"}[v.Phase], v)
 }
 
 // kept checks the invariant of the view change, which fails long before two replicas execute different batches. A
 // decision needs an honest Commit, so its view is at most the latest view with one.
 func (m *monitor) kept(p process.Process, v *Vote) error {
 	latest := m.latest[v.N]
-	if v.Phase > bft.Commit || latest != nil && v.View <= latest.View {
+	if v.Phase > signed.Commit || latest != nil && v.View <= latest.View {
 		return nil
 	}
-	if v.Phase == bft.Commit {
+	if v.Phase == signed.Commit {
 		m.latest[v.N] = v
 	}
 	r, ok := p.(*PBFT)

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // last returns the last slot of which something is known.
@@ -29,7 +29,7 @@ func (r *PBFT) slot(n uint64) *slot {
 
 // batch returns the batch with a digest, if it is known.
 func (s *slot) batch(d Digest) (batch []*Bundle, known bool) {
-	if d == bft.Null {
+	if d == signed.Null {
 		return nil, true
 	}
 	if i := slices.Index(s.digests, d); i >= 0 {
@@ -102,7 +102,7 @@ func (r *PBFT) propose(out *process.Output) {
 			return
 		}
 		// Saved before it leaves: or, after a crash, the slot could get another batch.
-		r.accept(n, bft.DigestOf(batch), batch, out)
+		r.accept(n, signed.DigestOf(batch), batch, out)
 		r.toAll(&PrePrepare{By: r.cfg.Self, View: r.view, N: n, Batch: batch}, out)
 	}
 }
@@ -111,7 +111,7 @@ func (r *PBFT) propose(out *process.Output) {
 func (r *PBFT) requests(n uint64) int {
 	s := r.slot(n)
 	batch, _ := s.batch(s.Digest)
-	return bft.Requests(batch)
+	return signed.Requests(batch)
 }
 
 // accept binds this replica to one digest for slot n in this view.
@@ -133,12 +133,12 @@ func (r *PBFT) onPrePrepare(m *PrePrepare, out *process.Output) {
 	case s == nil || !r.proposed(m.N, vote.Digest):
 		return
 	case s.View < r.view:
-		if !bft.Sensible(m.Batch, r.group) || !r.admits(m.N, m.Batch) || s.Decided && s.Decision != vote.Digest {
+		if !signed.Sensible(m.Batch, r.group) || !r.admits(m.N, m.Batch) || s.Decided && s.Decision != vote.Digest {
 			return
 		}
 		r.accept(m.N, vote.Digest, m.Batch, out)
 		r.markProposed()
-		r.vote(bft.Prepare, m.N, vote.Digest, out)
+		r.vote(signed.Prepare, m.N, vote.Digest, out)
 		r.execute(out) // the slot may be decided, and have waited for its batch
 	case s.Digest != vote.Digest:
 		r.examine(vote)
@@ -154,13 +154,13 @@ func (r *PBFT) proposed(n uint64, d Digest) bool {
 	return n > r.from+uint64(len(r.again)) || n > r.from && r.again[n-r.from-1] == d
 }
 
-func (r *PBFT) vote(p bft.Phase, n uint64, d Digest, out *process.Output) {
+func (r *PBFT) vote(p signed.Phase, n uint64, d Digest, out *process.Output) {
 	r.toAll(r.ballot(p, n, d), out)
 }
 
-func (r *PBFT) ballot(p bft.Phase, n uint64, d Digest) *Vote {
+func (r *PBFT) ballot(p signed.Phase, n uint64, d Digest) *Vote {
 	v := &Vote{Phase: p, By: r.cfg.Self, N: n, Digest: d}
-	if p == bft.Prepare || p == bft.Commit {
+	if p == signed.Prepare || p == signed.Commit {
 		v.View = r.view
 	}
 	return v
@@ -204,23 +204,23 @@ func (r *PBFT) advance(n uint64, out *process.Output) {
 	s := r.slot(n)
 	if _, known := s.batch(s.Digest); known && r.active && s.View == r.view &&
 		(s.Prepared == nil || s.Prepared.View < r.view) {
-		if v := r.ballot(bft.Prepare, n, s.Digest); s.count(v) >= r.group.Quorum() {
-			s.Prepared = v.Collect(s.votes[bft.Prepare])
+		if v := r.ballot(signed.Prepare, n, s.Digest); s.count(v) >= r.group.Quorum() {
+			s.Prepared = v.Collect(s.votes[signed.Prepare])
 			out.Save(s.Prepared)
-			r.vote(bft.Commit, n, s.Digest, out)
+			r.vote(signed.Commit, n, s.Digest, out)
 		}
 	}
 	if s.Decided {
 		return
 	}
 	var last *Vote
-	for _, v := range slices.Concat(s.votes[bft.Commit], s.votes[bft.Decided]) {
+	for _, v := range slices.Concat(s.votes[signed.Commit], s.votes[signed.Decided]) {
 		if last != nil && last.Agrees(v) {
 			continue // counted
 		}
 		last = v
 		need := r.group.Quorum()
-		if v.Phase == bft.Decided {
+		if v.Phase == signed.Decided {
 			need = r.group.Faults() + 1 // one of them is honest
 		}
 		if !s.Decided && s.count(v) >= need {
@@ -241,7 +241,7 @@ func (r *PBFT) execute(out *process.Output) {
 		if !s.Decided || !known {
 			break
 		}
-		out.Save(&Vote{Phase: bft.Decided, By: r.cfg.Self, N: r.led.At.N + 1, Digest: s.Decision})
+		out.Save(&Vote{Phase: signed.Decided, By: r.cfg.Self, N: r.led.At.N + 1, Digest: s.Decision})
 		s.dropUndecided()
 		r.led.Execute(batch, &r.pool, out)
 	}

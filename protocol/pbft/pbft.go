@@ -5,9 +5,9 @@ import (
 
 	"althing/internal/wire"
 	"althing/process"
-	"althing/protocol/internal/bft"
-	"althing/protocol/internal/bft/reconfig"
 	"althing/protocol/internal/settings"
+	"althing/protocol/internal/signed"
+	"althing/protocol/internal/signed/reconfig"
 )
 
 // Protocol is the row of the catalog.
@@ -21,7 +21,7 @@ var Protocol = reconfig.Of(process.Protocol{
 		Faults:   process.Byzantine,
 		Order:    process.Total,
 		Replicas: func(f int) int { return 3*f + 1 },
-		Rounds:   3,                                          // PrePrepare, bft.Prepare, Commit
+		Rounds:   3,                                          // PrePrepare, signed.Prepare, Commit
 		Messages: func(n int) int { return 2 * n * (n - 1) }, // request, PrePrepare, and all to all twice
 
 		StableLeader: true,
@@ -38,7 +38,7 @@ const (
 const (
 	// logWindow bounds the slots after the last stable checkpoint: a Byzantine primary cannot
 	// fill memory with distant ones.
-	logWindow = 4 * bft.CheckpointEvery
+	logWindow = 4 * signed.CheckpointEvery
 	// maxInFlight bounds the proposals on their way: each costs as many signatures, however many
 	// requests it has. With 256 clients, 2 gave twice the throughput of 64. The second one must have
 	// as many requests as the first.
@@ -56,7 +56,7 @@ const (
 // A PBFT is one replica.
 type PBFT struct {
 	cfg   process.Config
-	group bft.Group
+	group signed.Group
 
 	// Saved, with the life of the pool, and with what the ledger says.
 	view    uint64 // no message of an earlier view gets a vote
@@ -82,26 +82,26 @@ type PBFT struct {
 	helped  uint64        // last slot that others send when they hear its last Status
 	told    uint64        // last slot in its last Status: what it lacks up to there is not just on its way
 
-	led    bft.Ledger
-	pool   bft.Pool
-	images bft.Images
+	led    signed.Ledger
+	pool   signed.Pool
+	images signed.Images
 	quota  quota
 
-	evidence bft.Evidence
-	contacts bft.Contacts
+	evidence signed.Evidence
+	contacts signed.Contacts
 }
 
 // A slot is one position in the order of batches.
 type slot struct {
 	Slot
-	digests []Digest            // of Batches
-	votes   [bft.Stable][]*Vote // by phase: the latest of each replica, ascending
+	digests []Digest               // of Batches
+	votes   [signed.Stable][]*Vote // by phase: the latest of each replica, ascending
 }
 
 // New returns a replica that has never run.
 func New(c process.Config) process.Process {
 	assert(c.Self != 0, "a replica needs an ID")
-	return &PBFT{cfg: settings.Complete(c), view: 1, active: true, pool: bft.NewPool(&c)}
+	return &PBFT{cfg: settings.Complete(c), view: 1, active: true, pool: signed.NewPool(&c)}
 }
 
 // Step implements process.Process.
@@ -111,7 +111,7 @@ func (r *PBFT) Step(in process.Input, out *process.Output) {
 		r.recover(in.Msg)
 	case process.Start:
 		r.start(in.State, out)
-		r.contacts = bft.NewContacts(r.group, in.Now)
+		r.contacts = signed.NewContacts(r.group, in.Now)
 	case process.Submit:
 		for _, b := range r.pool.Accept(in.Reqs, r.group, out) {
 			r.toAll(b, out)
@@ -169,7 +169,7 @@ func (r *PBFT) recover(m process.Msg) {
 func newSlot(saved Slot) slot {
 	s := slot{Slot: saved}
 	for _, b := range saved.Batches {
-		s.digests = append(s.digests, bft.DigestOf(b))
+		s.digests = append(s.digests, signed.DigestOf(b))
 	}
 	return s
 }
@@ -219,9 +219,9 @@ func (r *PBFT) onReceive(in *process.Input, out *process.Output) {
 		r.onPrePrepare(m, out)
 	case *Vote:
 		switch {
-		case m.Phase == bft.Stable:
+		case m.Phase == signed.Stable:
 			r.onStable(m, out)
-		case m.Phase < bft.Stable: // else of another protocol
+		case m.Phase < signed.Stable: // else of another protocol
 			r.noteOffer(m)
 			r.onVote(m, out)
 		}
@@ -261,7 +261,7 @@ func (r *PBFT) Status() process.Status {
 }
 
 // Parts implements reconfig.Instance.
-func (r *PBFT) Parts() (*bft.Ledger, *bft.Pool) { return &r.led, &r.pool }
+func (r *PBFT) Parts() (*signed.Ledger, *signed.Pool) { return &r.led, &r.pool }
 
 // Progress implements process.Process. A primary counts votes for each slot, and keeps no
 // account of each replica.
@@ -291,7 +291,7 @@ func (r *PBFT) AppendState(b []byte) []byte {
 	b = wire.AppendUints(b, uint64(r.demand.By), r.demand.Life, r.demand.Number, r.demand.passed)
 	b = append(b, wire.Flag(r.demand.relayed, 1)|wire.Flag(r.heard, 2))
 	b = r.quota.appendState(wire.AppendUints(b, r.reached...))
-	b = bft.AppendList(b, r.stays, func(b []byte, s stay) []byte {
+	b = signed.AppendList(b, r.stays, func(b []byte, s stay) []byte {
 		return wire.AppendUints(b, uint64(s.by), s.view, s.ticks)
 	})
 	return r.images.AppendState(append(b, wire.Flag(r.begun, 1)|wire.Flag(r.timed, 2)))

@@ -6,21 +6,21 @@ import (
 	"althing/process"
 	"althing/process/processtest"
 	"althing/process/simsig"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 func FuzzDecode(f *testing.F) {
 	batch := []*Bundle{{By: 1, Life: 2, Number: 3, Reqs: []process.Request{{Client: 1, Seq: 2, Cmd: []byte("x")}},
 		Sig: Signature("s")}}
-	c := &Certificate{Phase: bft.Prepare, View: 2, N: 7,
-		Votes: []bft.Voter{{By: 1, Sig: Signature("s")}, {By: 2}}}
-	change := &ViewChange{By: 1, View: 3, Stable: &Certificate{Phase: bft.Stable}, Prepared: []*Certificate{c}}
+	c := &Certificate{Phase: signed.Prepare, View: 2, N: 7,
+		Votes: []signed.Voter{{By: 1, Sig: Signature("s")}, {By: 2}}}
+	change := &ViewChange{By: 1, View: 3, Stable: &Certificate{Phase: signed.Stable}, Prepared: []*Certificate{c}}
 	state := &State{By: 1, Proof: c,
-		Checkpoint: bft.Checkpoint{Content: []byte("c"),
-			Summary: Summary{N: 16, Index: 20, Done: []bft.Mark{{By: 1, Life: 2, Number: 3}}}}}
+		Checkpoint: signed.Checkpoint{Content: []byte("c"),
+			Summary: Summary{N: 16, Index: 20, Done: []signed.Mark{{By: 1, Life: 2, Number: 3}}}}}
 	view := &NewView{By: 1, View: 3, Changes: []*ViewChange{change}, Sig: Signature("s")}
 	processtest.Fuzz(f, Protocol, batch[0], &PrePrepare{By: 1, View: 2, N: 3, Batch: batch},
-		&Vote{Phase: bft.Stable, By: 2, N: 16, Sig: Signature("s")}, c, change, view, state,
+		&Vote{Phase: signed.Stable, By: 2, N: 16, Sig: Signature("s")}, c, change, view, state,
 		&Status{By: 1, View: 2, Active: true, Executed: 3, Last: 5, Lacks: []uint64{4}},
 		&Batch{By: 1, N: 4, Batch: batch}, &Position{Life: 1, View: 2, Active: true},
 		&Accepted{View: 1, N: 2, Batch: batch}, &Snapshot{NewView: view, Stable: state,
@@ -39,7 +39,7 @@ func replica(id process.ID, n int) *PBFT {
 }
 
 // receive steps r with a message, and returns the votes of one phase that it casts.
-func receive(r *PBFT, from process.ID, m process.Msg, p bft.Phase) (votes []*Vote) {
+func receive(r *PBFT, from process.ID, m process.Msg, p signed.Phase) (votes []*Vote) {
 	var out process.Output
 	r.Step(process.Input{Kind: process.Receive, From: from, Msg: simsig.Sign(m, from)}, &out)
 	for i := range out.Effects {
@@ -70,10 +70,10 @@ func TestQuorums(t *testing.T) {
 func TestAReplicaAcceptsOneProposalForASlot(t *testing.T) {
 	r := replica(1, 4)
 	first := &PrePrepare{By: 2, View: 1, N: 1, Batch: batchOf("a")}
-	if v := receive(r, 2, first, bft.Prepare); len(v) != 1 || v[0].Digest != bft.DigestOf(first.Batch) {
+	if v := receive(r, 2, first, signed.Prepare); len(v) != 1 || v[0].Digest != signed.DigestOf(first.Batch) {
 		t.Fatalf("the first proposal: %v", v)
 	}
-	if v := receive(r, 2, &PrePrepare{By: 2, View: 1, N: 1, Batch: batchOf("b")}, bft.Prepare); len(v) != 0 {
+	if v := receive(r, 2, &PrePrepare{By: 2, View: 1, N: 1, Batch: batchOf("b")}, signed.Prepare); len(v) != 0 {
 		t.Errorf("the second proposal for the slot: %v", v)
 	}
 	for _, m := range []*PrePrepare{
@@ -81,7 +81,7 @@ func TestAReplicaAcceptsOneProposalForASlot(t *testing.T) {
 		{By: 2, View: 5, N: 2, Batch: batchOf("a")},             // of another view
 		{By: 2, View: 1, N: logWindow + 1, Batch: batchOf("a")}, // too far ahead
 	} {
-		if v := receive(r, m.By, m, bft.Prepare); len(v) != 0 {
+		if v := receive(r, m.By, m, signed.Prepare); len(v) != 0 {
 			t.Errorf("%v: %v", m, v)
 		}
 	}
@@ -91,16 +91,16 @@ func TestAReplicaAcceptsOneProposalForASlot(t *testing.T) {
 func TestAQuorumPrepares(t *testing.T) {
 	r := replica(1, 4)
 	m := &PrePrepare{By: 2, View: 1, N: 1, Batch: batchOf("a")}
-	own := receive(r, 2, m, bft.Prepare)[0]
-	if v := receive(r, 1, own, bft.Commit); len(v) != 0 {
+	own := receive(r, 2, m, signed.Prepare)[0]
+	if v := receive(r, 1, own, signed.Commit); len(v) != 0 {
 		t.Fatalf("two of four are a quorum: %v", v)
 	}
-	if v := receive(r, 2, m, bft.Commit); len(v) != 0 {
+	if v := receive(r, 2, m, signed.Commit); len(v) != 0 {
 		t.Fatalf("a vote counts twice: %v", v)
 	}
 	other := *own
 	other.By = 3
-	if v := receive(r, 3, &other, bft.Commit); len(v) != 1 {
+	if v := receive(r, 3, &other, signed.Commit); len(v) != 1 {
 		t.Fatalf("three of four are no quorum: %v", v)
 	}
 }
@@ -109,12 +109,12 @@ func TestAQuorumPrepares(t *testing.T) {
 func TestProposals(t *testing.T) {
 	at := func(n, view uint64, d byte) *Certificate { return &Certificate{N: n, View: view, Digest: Digest{d}} }
 	m := &NewView{Changes: []*ViewChange{
-		{Stable: &Certificate{Phase: bft.Stable, N: 16}, Prepared: []*Certificate{at(17, 3, 'a'), at(19, 1, 'b')}},
+		{Stable: &Certificate{Phase: signed.Stable, N: 16}, Prepared: []*Certificate{at(17, 3, 'a'), at(19, 1, 'b')}},
 		{Prepared: []*Certificate{at(16, 9, 'x'), at(17, 2, 'c')}},
 		{Prepared: []*Certificate{at(19, 2, 'd')}},
 	}}
 	after, ds := m.proposals()
-	if after != 16 || len(ds) != 3 || ds[0] != (Digest{'a'}) || ds[1] != bft.Null || ds[2] != (Digest{'d'}) {
+	if after != 16 || len(ds) != 3 || ds[0] != (Digest{'a'}) || ds[1] != signed.Null || ds[2] != (Digest{'d'}) {
 		t.Errorf("after slot %d: %v", after, ds)
 	}
 }
@@ -123,12 +123,12 @@ func TestProposals(t *testing.T) {
 func TestANewViewBinds(t *testing.T) {
 	r := replica(1, 4)
 	r.enter(&NewView{By: 3, View: 2, Changes: []*ViewChange{
-		{Prepared: []*Certificate{{N: 1, View: 1, Digest: bft.DigestOf(batchOf("a"))}}}}})
+		{Prepared: []*Certificate{{N: 1, View: 1, Digest: signed.DigestOf(batchOf("a"))}}}}})
 	r.slots[0].View = 0 // as if it had been too far behind
-	if v := receive(r, 3, &PrePrepare{By: 3, View: 2, N: 1, Batch: batchOf("b")}, bft.Prepare); len(v) != 0 {
+	if v := receive(r, 3, &PrePrepare{By: 3, View: 2, N: 1, Batch: batchOf("b")}, signed.Prepare); len(v) != 0 {
 		t.Errorf("another batch: %v", v)
 	}
-	if v := receive(r, 3, &PrePrepare{By: 3, View: 2, N: 1, Batch: batchOf("a")}, bft.Prepare); len(v) != 1 {
+	if v := receive(r, 3, &PrePrepare{By: 3, View: 2, N: 1, Batch: batchOf("a")}, signed.Prepare); len(v) != 1 {
 		t.Errorf("the prepared batch: %v", v)
 	}
 }
@@ -136,7 +136,7 @@ func TestANewViewBinds(t *testing.T) {
 // A liar can sign a vote that belongs to another protocol.
 func TestVotesOfOtherProtocols(t *testing.T) {
 	r := replica(1, 4)
-	for p := bft.Stable + 1; p <= bft.Precommit; p++ {
+	for p := signed.Stable + 1; p <= signed.Precommit; p++ {
 		before := string(r.AppendState(nil))
 		receive(r, 2, &Vote{Phase: p, By: 2, View: 1, N: 1}, p)
 		if string(r.AppendState(nil)) != before {
@@ -150,7 +150,7 @@ func TestVotesOfOtherProtocols(t *testing.T) {
 func TestABatchOnItsWayIsNotSentAgain(t *testing.T) {
 	r := replica(1, 4)
 	m := &PrePrepare{By: 2, View: 1, N: 1, Batch: batchOf("a")}
-	receive(r, 2, m, bft.Prepare)
+	receive(r, 2, m, signed.Prepare)
 	for _, lacks := range [][]uint64{nil, {1}} {
 		var out process.Output
 		r.Step(process.Input{Kind: process.Receive, From: 3,
@@ -173,7 +173,7 @@ func TestABatchOnItsWayIsNotSentAgain(t *testing.T) {
 // What a replica lacks is not on its way if it lacked it at its last Status, too.
 func TestAReplicaAsksForWhatItLacksForLong(t *testing.T) {
 	r := replica(1, 4)
-	receive(r, 3, &Vote{Phase: bft.Prepare, By: 3, View: 1, N: 1, Digest: Digest{1}}, bft.Prepare)
+	receive(r, 3, &Vote{Phase: signed.Prepare, By: 3, View: 1, N: 1, Digest: Digest{1}}, signed.Prepare)
 	for _, want := range []int{0, 1, 1} {
 		var out process.Output
 		r.tell(&out)
@@ -191,20 +191,20 @@ func TestALateReplicaStays(t *testing.T) {
 		return r.view
 	}
 	r := replica(1, 4)
-	receive(r, 1, batchOf("a")[0], bft.Prepare)
+	receive(r, 1, batchOf("a")[0], signed.Prepare)
 	for _, by := range []process.ID{2, 3} {
-		receive(r, by, &Status{By: by, View: 1, Active: true, Executed: 2}, bft.Prepare)
+		receive(r, by, &Status{By: by, View: 1, Active: true, Executed: 2}, signed.Prepare)
 	}
 	if v := expire(r); v != 1 || !r.timed {
 		t.Errorf("a late replica is in view %d, and its timer runs: %v", v, r.timed)
 	}
 	r = replica(1, 4)
-	receive(r, 1, batchOf("a")[0], bft.Prepare)
+	receive(r, 1, batchOf("a")[0], signed.Prepare)
 	if v := expire(r); v != 2 || r.timed {
 		t.Errorf("a replica whose request waits is in view %d, and its timer runs: %v", v, r.timed)
 	}
 	b := &Bundle{By: 1, Life: 1, Number: 2, Reqs: []process.Request{{Cmd: []byte("b")}}}
-	if receive(r, 1, b, bft.Prepare); r.timed {
+	if receive(r, 1, b, signed.Prepare); r.timed {
 		t.Error("a request started the timer of a view that no quorum wants")
 	}
 }

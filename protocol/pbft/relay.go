@@ -2,7 +2,7 @@ package pbft
 
 import (
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // relaySlot marks a Batch as relayed bundles. Slots are numbered from 1, so release 0.2 ignores such a message.
@@ -10,9 +10,9 @@ const relaySlot = 0
 
 // A demand is what the progress timer waits for: that a bundle of one origin is executed.
 type demand struct {
-	bft.Mark        // see bft.Pool.Watched
-	passed   uint64 // slots executed meanwhile, up to maxPassed+1
-	relayed  bool   // the timer has expired once in this view, and the bundles were relayed
+	signed.Mark        // see signed.Pool.Watched
+	passed      uint64 // slots executed meanwhile, up to maxPassed+1
+	relayed     bool   // the timer has expired once in this view, and the bundles were relayed
 }
 
 // renewDemand turns to the next origin if the present one was served.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // covers reports whether all of others is finished where upto is.
@@ -81,22 +81,22 @@ func (r *Replica) precedesImage(c *Case) bool {
 }
 
 // vouch returns this replica's vote for its latest image.
-func (r *Replica) vouch() *bft.Vote {
+func (r *Replica) vouch() *signed.Vote {
 	d := r.markDigest
 	if r.mark == nil {
 		d = r.stable.Proof.Digest
 	}
-	return &bft.Vote{Phase: bft.Stable, By: r.cfg.Self, N: r.barriers, Digest: d}
+	return &signed.Vote{Phase: signed.Stable, By: r.cfg.Self, N: r.barriers, Digest: d}
 }
 
 // vouchers returns the votes for an image.
-func (r *Replica) vouchers(barriers uint64, d bft.Digest) *bft.Certificate {
-	return (&bft.Vote{Phase: bft.Stable, N: barriers, Digest: d}).Collect(r.marks)
+func (r *Replica) vouchers(barriers uint64, d signed.Digest) *signed.Certificate {
+	return (&signed.Vote{Phase: signed.Stable, N: barriers, Digest: d}).Collect(r.marks)
 }
 
 // onStable counts the replicas that had the same data after a barrier. With a quorum, what came before it may go.
-func (r *Replica) onStable(v *bft.Vote, out *process.Output) {
-	i := slices.IndexFunc(r.marks, func(o *bft.Vote) bool { return o.By == v.By })
+func (r *Replica) onStable(v *signed.Vote, out *process.Output) {
+	i := slices.IndexFunc(r.marks, func(o *signed.Vote) bool { return o.By == v.By })
 	switch {
 	case i < 0:
 		r.marks = append(r.marks, v)

@@ -6,7 +6,7 @@ import (
 
 	"althing/process"
 	"althing/process/simsig"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // A gap in a submitter's numbers keeps its later transactions beyond every barrier's Upto. Each image must name them,
@@ -75,11 +75,11 @@ func TestIncompleteImageOfAnOlderRelease(t *testing.T) {
 }
 
 // certify returns the Checkpoint votes of some replicas for an image.
-func certify(image *Image, by ...process.ID) *bft.Certificate {
-	c := &bft.Certificate{Phase: bft.Stable, N: image.Barriers, Digest: image.digest()}
+func certify(image *Image, by ...process.ID) *signed.Certificate {
+	c := &signed.Certificate{Phase: signed.Stable, N: image.Barriers, Digest: image.digest()}
 	for _, id := range by {
-		v := simsig.Sign(&bft.Vote{Phase: c.Phase, By: id, N: c.N, Digest: c.Digest}, id).(*bft.Vote)
-		c.Votes = append(c.Votes, bft.Voter{By: id, Sig: v.Sig})
+		v := simsig.Sign(&signed.Vote{Phase: c.Phase, By: id, N: c.N, Digest: c.Digest}, id).(*signed.Vote)
+		c.Votes = append(c.Votes, signed.Voter{By: id, Sig: v.Sig})
 	}
 	return c
 }
@@ -89,7 +89,7 @@ func TestCheckpointVoteWithAView(t *testing.T) {
 	for _, n := range []int{4, 5, 7} {
 		c := newCluster(t, n, process.Config{Trailing: 4})
 		c.filter = func(f *flight) bool {
-			if v, ok := f.msg.(*bft.Vote); ok && f.from == 2 && v.Phase == bft.Stable {
+			if v, ok := f.msg.(*signed.Vote); ok && f.from == 2 && v.Phase == signed.Stable {
 				odd := *v
 				odd.View, f.msg = 1, &odd
 			}

@@ -5,12 +5,12 @@ import (
 
 	"althing/internal/wire"
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // The first byte of every message and record. Numbers are never reused: disks remember them.
 const (
-	tagTransaction byte = iota + bft.FirstTag
+	tagTransaction byte = iota + signed.FirstTag
 	tagEndorsement
 	tagReport
 	tagProposal
@@ -27,7 +27,7 @@ const (
 
 // A decoder reads the parts that messages share.
 type decoder struct {
-	*bft.Decoder
+	*signed.Decoder
 	size int // of the message
 }
 
@@ -43,14 +43,14 @@ func (d *decoder) detach(b []byte) []byte {
 }
 
 // Vote reads a vote.
-func (d *decoder) Vote() *bft.Vote {
+func (d *decoder) Vote() *signed.Vote {
 	v := d.Decoder.Vote()
 	v.Sig = d.detach(v.Sig)
 	return v
 }
 
 // Certificate reads a certificate.
-func (d *decoder) Certificate() *bft.Certificate {
+func (d *decoder) Certificate() *signed.Certificate {
 	c := d.Decoder.Certificate()
 	for i := range c.Votes {
 		c.Votes[i].Sig = d.detach(c.Votes[i].Sig)
@@ -71,7 +71,7 @@ func (d *decoder) endorsement() *Endorsement {
 
 // Append appends the form on the wire.
 func (c *Case) Append(b []byte) []byte {
-	return bft.AppendList(c.Transaction.Append(b), c.Endorsements, bft.Append)
+	return signed.AppendList(c.Transaction.Append(b), c.Endorsements, signed.Append)
 }
 
 func (d *decoder) theCase() *Case {
@@ -82,17 +82,17 @@ func (d *decoder) theCase() *Case {
 			t.Ops[i].Value = d.detach(t.Ops[i].Value)
 		}
 	}
-	return &Case{Transaction: t, Endorsements: bft.List(d.Decoder, d.endorsement)}
+	return &Case{Transaction: t, Endorsements: signed.List(d.Decoder, d.endorsement)}
 }
 
 // Append appends the form on the wire.
 func (m *Decision) Append(b []byte) []byte {
-	b = bft.AppendOptional(wire.AppendUints(b, uint64(m.By), uint64(m.ID)), m.Case, bft.Append)
+	b = signed.AppendOptional(wire.AppendUints(b, uint64(m.By), uint64(m.ID)), m.Case, signed.Append)
 	return wire.AppendBytes(m.Proof.Append(b), m.Sig)
 }
 
 func (d *decoder) decision() *Decision {
-	return &Decision{By: d.ID(), ID: ID(d.Uint()), Case: bft.Optional(d.Decoder, d.theCase), Proof: d.Certificate(),
+	return &Decision{By: d.ID(), ID: ID(d.Uint()), Case: signed.Optional(d.Decoder, d.theCase), Proof: d.Certificate(),
 		Sig: d.Bytes()}
 }
 
@@ -112,13 +112,13 @@ func (e *Endorsement) AppendBinary(b []byte) ([]byte, error) {
 }
 
 func (m *Report) AppendBinary(b []byte) ([]byte, error) {
-	b = bft.AppendList(m.Case.Append(wire.AppendUints(append(b, tagReport), uint64(m.By))), m.Votes, bft.Append)
+	b = signed.AppendList(m.Case.Append(wire.AppendUints(append(b, tagReport), uint64(m.By))), m.Votes, signed.Append)
 	return wire.AppendBytes(b, m.Sig), nil
 }
 
 func (m *Proposal) AppendBinary(b []byte) ([]byte, error) {
-	b = bft.AppendOptional(m.Vote.Append(append(b, tagProposal)), m.Lock, bft.Append)
-	return bft.AppendOptional(bft.AppendOptional(b, m.Case, bft.Append), m.Promises, bft.Append), nil
+	b = signed.AppendOptional(m.Vote.Append(append(b, tagProposal)), m.Lock, signed.Append)
+	return signed.AppendOptional(signed.AppendOptional(b, m.Case, signed.Append), m.Promises, signed.Append), nil
 }
 
 func (m *Decision) AppendBinary(b []byte) ([]byte, error) {
@@ -152,7 +152,7 @@ func (m *Stored) AppendBinary(b []byte) ([]byte, error) {
 
 // Decode reads what AppendBinary wrote. Values share b, which must not change from then on.
 func Decode(b []byte) (process.Msg, error) {
-	tag, o := bft.Open(b)
+	tag, o := signed.Open(b)
 	d := decoder{o, len(b)}
 	return d.Close("pnyx", d.message(tag))
 }
@@ -164,10 +164,10 @@ func (d *decoder) message(tag byte) process.Msg {
 	case tagEndorsement:
 		return d.endorsement()
 	case tagReport:
-		return &Report{By: d.ID(), Case: d.theCase(), Votes: bft.List(d.Decoder, d.Vote), Sig: d.Bytes()}
+		return &Report{By: d.ID(), Case: d.theCase(), Votes: signed.List(d.Decoder, d.Vote), Sig: d.Bytes()}
 	case tagProposal:
-		return &Proposal{Vote: d.Vote(), Lock: bft.Optional(d.Decoder, d.Certificate),
-			Case: bft.Optional(d.Decoder, d.theCase), Promises: bft.Optional(d.Decoder, d.Certificate)}
+		return &Proposal{Vote: d.Vote(), Lock: signed.Optional(d.Decoder, d.Certificate),
+			Case: signed.Optional(d.Decoder, d.theCase), Promises: signed.Optional(d.Decoder, d.Certificate)}
 	case tagDecision:
 		return d.decision()
 	case tagRefusal:

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // A seat is that of this replica in the decision about one matter: a singleshot.Host.
@@ -16,14 +16,14 @@ type seat struct {
 }
 
 // Group implements singleshot.Host.
-func (s seat) Group() bft.Group { return s.r.group }
+func (s seat) Group() signed.Group { return s.r.group }
 
 // Self implements singleshot.Host.
 func (s seat) Self() process.ID { return s.r.cfg.Self }
 
 // promises returns those of a quorum never to lock the transaction, or nil: with them, it can have no quorum of
 // locks.
-func (s seat) promises() *bft.Certificate {
+func (s seat) promises() *signed.Certificate {
 	if c := s.m.pledged(drop); len(c.Votes) >= s.r.group.Quorum() {
 		return c
 	}
@@ -31,7 +31,7 @@ func (s seat) promises() *bft.Certificate {
 }
 
 // Value implements singleshot.Host: to keep what has a certificate, else to drop what a quorum never locks.
-func (s seat) Value() (bft.Digest, bool) {
+func (s seat) Value() (signed.Digest, bool) {
 	if c := s.m.certificate; c != nil {
 		return c.Transaction.Digest(), true
 	}
@@ -39,7 +39,7 @@ func (s seat) Value() (bft.Digest, bool) {
 }
 
 // Accepts implements singleshot.Host.
-func (s seat) Accepts(d bft.Digest) bool {
+func (s seat) Accepts(d signed.Digest) bool {
 	if d == drop {
 		return s.promises() != nil
 	}
@@ -47,9 +47,9 @@ func (s seat) Accepts(d bft.Digest) bool {
 }
 
 // Cast implements singleshot.Host. A proposal brings the reason for it.
-func (s seat) Cast(v *bft.Vote, lock *bft.Certificate) {
+func (s seat) Cast(v *signed.Vote, lock *signed.Certificate) {
 	s.r.save(v, s.out)
-	if v.Phase != bft.Propose {
+	if v.Phase != signed.Propose {
 		s.r.toAll(v, s.out)
 		return
 	}
@@ -63,13 +63,13 @@ func (s seat) Cast(v *bft.Vote, lock *bft.Certificate) {
 }
 
 // Keep implements singleshot.Host.
-func (s seat) Keep(c *bft.Certificate) { s.r.save(c, s.out) }
+func (s seat) Keep(c *signed.Certificate) { s.r.save(c, s.out) }
 
 // onVote takes in a pledge, or a vote in a decision.
-func (r *Replica) onVote(v *bft.Vote, lock *bft.Certificate) {
+func (r *Replica) onVote(v *signed.Vote, lock *signed.Certificate) {
 	if m := r.accept(ID(v.N)); m == nil || !r.group.Has(v.By) {
 		return
-	} else if v.Phase == bft.Pledge {
+	} else if v.Phase == signed.Pledge {
 		if v.View == 0 {
 			m.promise(v, &r.evidence)
 		}
@@ -84,19 +84,19 @@ func (r *Replica) onReport(m *Report) {
 	}
 	r.consider(m.Case)
 	for _, v := range m.Votes {
-		if v.N == uint64(m.Case.Transaction.ID) && v.Phase != bft.Propose {
+		if v.N == uint64(m.Case.Transaction.ID) && v.Phase != signed.Propose {
 			r.onVote(v, nil)
 		}
 	}
 }
 
 func (r *Replica) onProposal(m *Proposal) {
-	if r.consider(m.Case); m.Promises != nil && m.Promises.N == m.Vote.N && r.group.Valid(m.Promises, bft.Pledge) {
+	if r.consider(m.Case); m.Promises != nil && m.Promises.N == m.Vote.N && r.group.Valid(m.Promises, signed.Pledge) {
 		for _, v := range m.Promises.Votes {
 			r.onVote(m.Promises.Vote(v.By), nil)
 		}
 	}
-	if m.Vote.Phase == bft.Propose {
+	if m.Vote.Phase == signed.Propose {
 		r.onVote(m.Vote, m.Lock)
 	}
 }
@@ -109,7 +109,7 @@ func (r *Replica) onDecision(d *Decision) {
 		want = d.Case.Transaction.Digest()
 	}
 	if m == nil || p.N != uint64(d.ID) || p.Digest != want || d.Case != nil && d.Case.Transaction.ID != d.ID ||
-		p.Phase != bft.Precommit && (p.Phase != bft.Pledge || d.Case == nil) || !r.group.Valid(p, p.Phase) {
+		p.Phase != signed.Precommit && (p.Phase != signed.Pledge || d.Case == nil) || !r.group.Valid(p, p.Phase) {
 		return
 	}
 	m.decided = p

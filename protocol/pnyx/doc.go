@@ -7,7 +7,7 @@
 //
 // Bonniot, Neumann and Taïani, "PnyxDB: a Lightweight Leaderless Democratic Byzantine Fault Tolerant Replicated
 // Datastore", arXiv 1911.03291, 2019: endorsements with conditions. Buchman, Kwon and Milosevic, "The latest gossip
-// on BFT consensus", 2018: the decision about a single transaction, in protocol/internal/bft/singleshot.
+// on BFT consensus", 2018: the decision about a single transaction, in protocol/internal/signed/singleshot.
 //
 // # Words
 //

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // advance goes on with the matters of which there is news, until nothing more follows from what is known.
@@ -160,8 +160,8 @@ func (r *Replica) lock(m *pendingTxn, out *process.Output) {
 }
 
 // pledge says that this replica locks the transaction, with its certificate; or that it never will.
-func (r *Replica) pledge(m *pendingTxn, d bft.Digest, out *process.Output) {
-	m.pledge = &bft.Vote{Phase: bft.Pledge, By: r.cfg.Self, N: uint64(m.id), Digest: d}
+func (r *Replica) pledge(m *pendingTxn, d signed.Digest, out *process.Output) {
+	m.pledge = &signed.Vote{Phase: signed.Pledge, By: r.cfg.Self, N: uint64(m.id), Digest: d}
 	if d == drop {
 		r.save(m.pledge, out)
 		r.toAll(m.pledge, out)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // Explain implements process.Explainer: it tells of the senior transaction that is not finished.
@@ -21,7 +21,7 @@ func (r *Replica) Explain(now time.Duration) string {
 }
 
 // explain says who endorsed the transaction, who did not and why, and what it waits for.
-func (m *pendingTxn) explain(g bft.Group) string {
+func (m *pendingTxn) explain(g signed.Group) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "transaction %v is endorsed by %d of %d", m.id, len(m.said), g.Quorum())
 	b.WriteString(opinions(m.said, m.refusals))

@@ -6,7 +6,7 @@ import (
 
 	"althing/internal/wire"
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // A line has the numbers of one submitter that are finished. It stays small: of the others only a window is accepted.
@@ -103,16 +103,16 @@ func (d *decoder) line() line {
 		next: d.Uint()}
 }
 
-func (d *decoder) uints() []uint64 { return bft.List(d.Decoder, d.Uint) }
+func (d *decoder) uints() []uint64 { return signed.List(d.Decoder, d.Uint) }
 
 func appendUints(b []byte, vs []uint64) []byte {
 	return wire.AppendUints(wire.AppendUints(b, uint64(len(vs))), vs...)
 }
 
-func (d *decoder) ids() []ID { return bft.List(d.Decoder, func() ID { return ID(d.Uint()) }) }
+func (d *decoder) ids() []ID { return signed.List(d.Decoder, func() ID { return ID(d.Uint()) }) }
 
 func appendIDs(b []byte, ids []ID) []byte {
-	return bft.AppendList(b, ids, func(b []byte, id ID) []byte { return wire.AppendUints(b, uint64(id)) })
+	return signed.AppendList(b, ids, func(b []byte, id ID) []byte { return wire.AppendUints(b, uint64(id)) })
 }
 
 // line returns that of a submitter.

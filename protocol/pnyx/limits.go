@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 const (
@@ -98,7 +98,7 @@ func ascending(ids []ID) bool {
 
 // quorate returns the case with only the well-formed endorsements of its transaction, one of each replica, or nil if
 // those are no quorum. Honest replicas had room for such a transaction, and there is only one for an ID.
-func (c *Case) quorate(g bft.Group) *Case {
+func (c *Case) quorate(g signed.Group) *Case {
 	t, d := c.Transaction, c.Transaction.Digest()
 	var es []*Endorsement
 	for _, e := range c.Endorsements {

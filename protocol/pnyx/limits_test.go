@@ -7,7 +7,7 @@ import (
 
 	"althing/process"
 	"althing/process/simsig"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // setOf returns a transaction of replica 4 that sets a key to a value of some size.
@@ -155,8 +155,8 @@ func TestFullStore(t *testing.T) {
 
 // A part that shared the bytes of a large message would keep all of them in memory.
 func TestSmallPartsOfLargeMessagesAreCopied(t *testing.T) {
-	v := &bft.Vote{Sig: []byte("v")}
-	b := encode(&Proposal{Vote: v, Lock: &bft.Certificate{Votes: []bft.Voter{{Sig: []byte("l")}}},
+	v := &signed.Vote{Sig: []byte("v")}
+	b := encode(&Proposal{Vote: v, Lock: &signed.Certificate{Votes: []signed.Voter{{Sig: []byte("l")}}},
 		Case: &Case{setOf(1, "k", maxShared), []*Endorsement{{Sig: []byte("e")}}}})
 	m, err := Decode(b)
 	if err != nil {

@@ -5,16 +5,16 @@ import (
 
 	"althing/internal/wire"
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // An Endorsement says that By accepts a transaction after those of Deps, and if those of Conds are dropped.
 type Endorsement struct {
 	By          process.ID
 	ID          ID
-	Digest      bft.Digest // of the transaction
-	Conds, Deps IDs        // ascending
-	Sig         bft.Signature
+	Digest      signed.Digest // of the transaction
+	Conds, Deps IDs           // ascending
+	Sig         signed.Signature
 }
 
 // A Case is a transaction with endorsements. With those of a quorum, all settled, it is a certificate.
@@ -28,17 +28,17 @@ type Case struct {
 type Report struct {
 	By    process.ID
 	Case  *Case
-	Votes []*bft.Vote // its own: to lock or never to do so, and the latest in the decision
-	Sig   bft.Signature
+	Votes []*signed.Vote // its own: to lock or never to do so, and the latest in the decision
+	Sig   signed.Signature
 }
 
 // A Proposal proposes in the decision about a transaction to keep it, with its certificate; or to drop it, with the
 // promises of a quorum.
 type Proposal struct {
-	Vote     *bft.Vote
-	Lock     *bft.Certificate // Prevotes for the same in an earlier round; nil: none
+	Vote     *signed.Vote
+	Lock     *signed.Certificate // Prevotes for the same in an earlier round; nil: none
 	Case     *Case
-	Promises *bft.Certificate
+	Promises *signed.Certificate
 }
 
 // A Decision says what became of a transaction. Proof has the locks of a quorum, or Precommits.
@@ -46,8 +46,8 @@ type Decision struct {
 	By    process.ID
 	ID    ID
 	Case  *Case // nil: it is dropped
-	Proof *bft.Certificate
-	Sig   bft.Signature
+	Proof *signed.Certificate
+	Sig   signed.Signature
 }
 
 // A Refusal tells the submitter why By does not endorse its transaction, or not yet.
@@ -56,7 +56,7 @@ type Refusal struct {
 	ID    ID
 	After ID     // it conflicts with this one, which is not finished
 	Why   string // or: the rule that forbids it, or what is not as the transaction requires
-	Sig   bft.Signature
+	Sig   signed.Signature
 }
 
 // Status says regularly what is finished at By, so that others send what it lacks.
@@ -65,24 +65,24 @@ type Status struct {
 	Upto     []ID // all up to these, one of each replica
 	Beyond   []ID // others
 	Barriers uint64
-	Sig      bft.Signature
+	Sig      signed.Signature
 }
 
 // Fetch asks for the bytes of an encoded image from an offset. It is sent only to a replica that has offered one.
 type Fetch struct {
 	By     process.ID
-	Digest bft.Digest
+	Digest signed.Digest
 	Offset uint64
-	Sig    bft.Signature
+	Sig    signed.Signature
 }
 
 // A Chunk answers a Fetch with a part of an encoded image of Size bytes.
 type Chunk struct {
 	By           process.ID
-	Digest       bft.Digest
+	Digest       signed.Digest
 	Size, Offset uint64
 	Data         []byte
-	Sig          bft.Signature
+	Sig          signed.Signature
 }
 
 // Endorsed is saved, never sent: what this replica endorsed.
@@ -99,7 +99,7 @@ func (*Endorsement) Kind() string { return "Endorsement" }
 
 // Kind implements process.Msg.
 func (m *Report) Kind() string {
-	if len(m.Votes) > 0 && m.Votes[0].Phase == bft.Pledge && m.Votes[0].Digest != drop {
+	if len(m.Votes) > 0 && m.Votes[0].Phase == signed.Pledge && m.Votes[0].Digest != drop {
 		return "Lock"
 	}
 	return "Report"
@@ -131,26 +131,26 @@ func (*Stored) Kind() string { return "Stored" }
 
 // verify reports whether all signatures of the case are real, and it is of one transaction.
 func (c *Case) verify(v process.Verifier) bool {
-	return c == nil || c.Transaction.Verify(v) && bft.VerifyAll(c.Endorsements, v)
+	return c == nil || c.Transaction.Verify(v) && signed.VerifyAll(c.Endorsements, v)
 }
 
-func (e *Endorsement) digest() bft.Digest { return bft.Unsigned(e, e.Sig) }
+func (e *Endorsement) digest() signed.Digest { return signed.Unsigned(e, e.Sig) }
 
 // Sign implements process.Signed.
 func (e *Endorsement) Sign(s process.Signer) process.Msg {
 	c := *e
-	c.Sig = bft.Sign(s, e.digest())
+	c.Sig = signed.Sign(s, e.digest())
 	return &c
 }
 
 // Verify implements process.Signed.
 func (e *Endorsement) Verify(v process.Verifier) bool {
-	return bft.Verify(v, e.By, e.digest(), e.Sig)
+	return signed.Verify(v, e.By, e.digest(), e.Sig)
 }
 
 // digest does not cover the case and the votes: all of them have signatures of their own.
-func (m *Report) digest() bft.Digest {
-	return bft.Hash("report", wire.AppendUints(nil, uint64(m.By), uint64(m.Case.Transaction.ID)))
+func (m *Report) digest() signed.Digest {
+	return signed.Hash("report", wire.AppendUints(nil, uint64(m.By), uint64(m.Case.Transaction.ID)))
 }
 
 // Sign implements process.Signed.
@@ -158,22 +158,22 @@ func (m *Report) Sign(s process.Signer) process.Msg {
 	c := *m
 	c.Votes = slices.Clone(m.Votes)
 	for i, v := range c.Votes {
-		c.Votes[i] = v.Sign(s).(*bft.Vote)
+		c.Votes[i] = v.Sign(s).(*signed.Vote)
 	}
-	c.Sig = bft.Sign(s, m.digest())
+	c.Sig = signed.Sign(s, m.digest())
 	return &c
 }
 
 // Verify implements process.Signed.
 func (m *Report) Verify(v process.Verifier) bool {
-	return bft.Verify(v, m.By, m.digest(), m.Sig) && m.Case.verify(v) &&
-		!slices.ContainsFunc(m.Votes, func(o *bft.Vote) bool { return o.By != m.By || !o.Verify(v) })
+	return signed.Verify(v, m.By, m.digest(), m.Sig) && m.Case.verify(v) &&
+		!slices.ContainsFunc(m.Votes, func(o *signed.Vote) bool { return o.By != m.By || !o.Verify(v) })
 }
 
 // Sign implements process.Signed: the vote is what counts, and the rest has signatures of its own.
 func (m *Proposal) Sign(s process.Signer) process.Msg {
 	c := *m
-	c.Vote = m.Vote.Sign(s).(*bft.Vote)
+	c.Vote = m.Vote.Sign(s).(*signed.Vote)
 	return &c
 }
 
@@ -186,59 +186,59 @@ func (m *Proposal) Verify(v process.Verifier) bool {
 // Sign implements process.Signed.
 func (m *Decision) Sign(s process.Signer) process.Msg {
 	c := *m
-	c.Sig = bft.Sign(s, bft.Unsigned(&c, m.Sig))
+	c.Sig = signed.Sign(s, signed.Unsigned(&c, m.Sig))
 	return &c
 }
 
 // Verify implements process.Signed.
 func (m *Decision) Verify(v process.Verifier) bool {
-	return bft.Verify(v, m.By, bft.Unsigned(m, m.Sig), m.Sig) && m.Proof.Verify(v) && m.Case.verify(v)
+	return signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig) && m.Proof.Verify(v) && m.Case.verify(v)
 }
 
 // Sign implements process.Signed.
 func (m *Refusal) Sign(s process.Signer) process.Msg {
 	c := *m
-	c.Sig = bft.Sign(s, bft.Unsigned(m, m.Sig))
+	c.Sig = signed.Sign(s, signed.Unsigned(m, m.Sig))
 	return &c
 }
 
 // Verify implements process.Signed.
 func (m *Refusal) Verify(v process.Verifier) bool {
-	return bft.Verify(v, m.By, bft.Unsigned(m, m.Sig), m.Sig)
+	return signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig)
 }
 
 // Sign implements process.Signed.
 func (m *Status) Sign(s process.Signer) process.Msg {
 	c := *m
-	c.Sig = bft.Sign(s, bft.Unsigned(m, m.Sig))
+	c.Sig = signed.Sign(s, signed.Unsigned(m, m.Sig))
 	return &c
 }
 
 // Verify implements process.Signed.
 func (m *Status) Verify(v process.Verifier) bool {
-	return bft.Verify(v, m.By, bft.Unsigned(m, m.Sig), m.Sig)
+	return signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig)
 }
 
 // Sign implements process.Signed.
 func (m *Fetch) Sign(s process.Signer) process.Msg {
 	c := *m
-	c.Sig = bft.Sign(s, bft.Unsigned(m, m.Sig))
+	c.Sig = signed.Sign(s, signed.Unsigned(m, m.Sig))
 	return &c
 }
 
 // Verify implements process.Signed.
 func (m *Fetch) Verify(v process.Verifier) bool {
-	return bft.Verify(v, m.By, bft.Unsigned(m, m.Sig), m.Sig)
+	return signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig)
 }
 
 // Sign implements process.Signed.
 func (m *Chunk) Sign(s process.Signer) process.Msg {
 	c := *m
-	c.Sig = bft.Sign(s, bft.Unsigned(m, m.Sig))
+	c.Sig = signed.Sign(s, signed.Unsigned(m, m.Sig))
 	return &c
 }
 
 // Verify implements process.Signed.
 func (m *Chunk) Verify(v process.Verifier) bool {
-	return bft.Verify(v, m.By, bft.Unsigned(m, m.Sig), m.Sig)
+	return signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig)
 }

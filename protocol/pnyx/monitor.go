@@ -8,7 +8,7 @@ import (
 
 	"althing/internal/wire"
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // monitor checks what must hold of all honest replicas of a group:
@@ -20,7 +20,7 @@ import (
 //	One Order        all replicas do two transactions that conflict in the same order
 //	One State        after a barrier all have the same data
 type monitor struct {
-	bft.Witness
+	signed.Witness
 	lanes map[process.ID][]*Transaction // what each replica has done, in its order; not what a barrier made it forget
 	order map[[2]ID]process.ID          // conflicting transactions in the order in which some replica did them
 
@@ -29,7 +29,7 @@ type monitor struct {
 }
 
 func newMonitor() process.Monitor {
-	return &monitor{bft.NewWitness(), map[process.ID][]*Transaction{}, map[[2]ID]process.ID{},
+	return &monitor{signed.NewWitness(), map[process.ID][]*Transaction{}, map[[2]ID]process.ID{},
 		map[process.ID]uint64{}, map[ID]uint64{}}
 }
 
@@ -82,8 +82,8 @@ func (m *monitor) Stepped(id process.ID, p process.Process, in *process.Input, e
 				return err
 			}
 		}
-	case *bft.Vote:
-		if x.Phase == bft.Stable {
+	case *signed.Vote:
+		if x.Phase == signed.Stable {
 			return m.Alike("one state", x)
 		}
 		return m.Alone("no second vote", x)
@@ -110,7 +110,7 @@ func (m *monitor) recovered(id process.ID, msg process.Msg) error {
 
 // decided checks what became of a transaction at an honest replica.
 func (m *monitor) decided(id process.ID, d *Decision) error {
-	v := &bft.Vote{Phase: bft.Decided, N: uint64(d.ID), Digest: drop}
+	v := &signed.Vote{Phase: signed.Decided, N: uint64(d.ID), Digest: drop}
 	if d.Case != nil {
 		v.Digest = d.Case.Transaction.Digest()
 	}

@@ -7,12 +7,12 @@ import (
 
 	"althing/internal/wire"
 	"althing/process"
-	"althing/protocol/internal/bft"
-	"althing/protocol/internal/bft/singleshot"
+	"althing/protocol/internal/signed"
+	"althing/protocol/internal/signed/singleshot"
 )
 
 // drop is the digest in a promise never to lock a transaction, and in the decision to drop it.
-var drop = bft.Hash("drop", nil)
+var drop = signed.Hash("drop", nil)
 
 // A pendingTxn is what a replica knows of an unfinished transaction.
 type pendingTxn struct {
@@ -21,8 +21,8 @@ type pendingTxn struct {
 	noRoom      bool           // it came, but its submitter had used up its share
 	said        []*Endorsement // the first of each replica, ascending
 	offer       *Case          // the last with the endorsements of a quorum that somebody sent
-	pledges     []*bft.Vote    // of each replica: to lock it, or never to do so
-	decided     *bft.Certificate
+	pledges     []*signed.Vote // of each replica: to lock it, or never to do so
+	decided     *signed.Certificate
 	refusals    []*Refusal // ascending, of a transaction of this replica
 	age         uint64     // ticks, since something that conflicts with it was finished
 	after       ID         // this replica does not endorse it before that is finished
@@ -34,7 +34,7 @@ type pendingTxn struct {
 	own         *Transaction // as this replica submitted it
 	endorsed    *Endorsed    // by this replica
 	certificate *Case
-	pledge      *bft.Vote // of this replica
+	pledge      *signed.Vote // of this replica
 
 	vote singleshot.Instance // the decision, if the locks are not enough
 }
@@ -55,7 +55,7 @@ func (m *pendingTxn) records() (all []process.Msg) {
 		all = append(all, m.lock())
 	}
 	v := &m.vote
-	for _, o := range []*bft.Vote{v.Lock, v.Proposal, v.Prevote, v.Precommit} {
+	for _, o := range []*signed.Vote{v.Lock, v.Proposal, v.Prevote, v.Precommit} {
 		if o != nil {
 			all = append(all, o)
 		}
@@ -68,7 +68,7 @@ func (m *pendingTxn) records() (all []process.Msg) {
 
 // lock returns this replica's vote to lock the transaction, with the certificate.
 func (m *pendingTxn) lock() *Report {
-	return &Report{By: m.pledge.By, Case: m.certificate, Votes: []*bft.Vote{m.pledge}}
+	return &Report{By: m.pledge.By, Case: m.certificate, Votes: []*signed.Vote{m.pledge}}
 }
 
 func (e *Endorsement) of(by process.ID) int { return cmp.Compare(e.By, by) }
@@ -101,8 +101,8 @@ func (m *pendingTxn) refused(f *Refusal) {
 }
 
 // promise keeps the first pledge of each replica.
-func (m *pendingTxn) promise(v *bft.Vote, e *bft.Evidence) {
-	i, found := slices.BinarySearchFunc(m.pledges, v.By, func(v *bft.Vote, by process.ID) int {
+func (m *pendingTxn) promise(v *signed.Vote, e *signed.Evidence) {
+	i, found := slices.BinarySearchFunc(m.pledges, v.By, func(v *signed.Vote, by process.ID) int {
 		return cmp.Compare(v.By, by)
 	})
 	if found {
@@ -113,8 +113,8 @@ func (m *pendingTxn) promise(v *bft.Vote, e *bft.Evidence) {
 }
 
 // pledged returns the equal pledges of replicas.
-func (m *pendingTxn) pledged(d bft.Digest) *bft.Certificate {
-	return (&bft.Vote{Phase: bft.Pledge, N: uint64(m.id), Digest: d}).Collect(m.pledges)
+func (m *pendingTxn) pledged(d signed.Digest) *signed.Certificate {
+	return (&signed.Vote{Phase: signed.Pledge, N: uint64(m.id), Digest: d}).Collect(m.pledges)
 }
 
 func (m *pendingTxn) clone() *pendingTxn {
@@ -126,12 +126,12 @@ func (m *pendingTxn) clone() *pendingTxn {
 
 // append appends what records does not have, in one canonical form.
 func (m *pendingTxn) append(b []byte) []byte {
-	b = bft.AppendOptional(wire.AppendUints(b, uint64(m.id), m.age), m.transaction, bft.Append)
-	b = bft.AppendOptional(bft.AppendList(b, m.said, bft.Append), m.offer, bft.Append)
-	b = bft.AppendOptional(bft.AppendList(b, m.pledges, bft.Append), m.decided, bft.Append)
-	b = bft.AppendOptional(bft.AppendList(b, m.refusals, bft.Append), m.told, bft.Append)
+	b = signed.AppendOptional(wire.AppendUints(b, uint64(m.id), m.age), m.transaction, signed.Append)
+	b = signed.AppendOptional(signed.AppendList(b, m.said, signed.Append), m.offer, signed.Append)
+	b = signed.AppendOptional(signed.AppendList(b, m.pledges, signed.Append), m.decided, signed.Append)
+	b = signed.AppendOptional(signed.AppendList(b, m.refusals, signed.Append), m.told, signed.Append)
 	b = append(wire.AppendString(wire.AppendUints(b, uint64(m.after)), m.why), wire.Flag(m.noRoom, 1))
-	b = bft.AppendOptional(b, m.certificate, bft.Append)
+	b = signed.AppendOptional(b, m.certificate, signed.Append)
 	return m.vote.AppendState(b)
 }
 

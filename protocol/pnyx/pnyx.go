@@ -7,8 +7,8 @@ import (
 
 	"althing/internal/wire"
 	"althing/process"
-	"althing/protocol/internal/bft"
 	"althing/protocol/internal/settings"
+	"althing/protocol/internal/signed"
 )
 
 // Protocol is the row of the catalog: any quorum may endorse any transaction.
@@ -72,7 +72,7 @@ type Replica struct {
 	rules Rules
 
 	// Saved.
-	group    bft.Group
+	group    signed.Group
 	number   uint64 // of the last transaction of this replica
 	lines    []line // ascending by submitter
 	data     contents
@@ -85,14 +85,14 @@ type Replica struct {
 	mark     *Image // after the last barrier, until it is stable
 
 	// Derived from what is saved.
-	markDigest bft.Digest // of mark
-	size       int        // of data
-	sinceSize  int        // of the transactions in since
+	markDigest signed.Digest // of mark
+	size       int           // of data
+	sinceSize  int           // of the transactions in since
 
 	// Volatile, but for what the records of open say.
 	open     []*pendingTxn // ascending by ID
 	records  int           // since the last snapshot
-	marks    []*bft.Vote
+	marks    []*signed.Vote
 	drops    uint64 // transactions dropped since the last barrier
 	overdue  uint64 // ticks since a barrier is due
 	clients  []client
@@ -103,8 +103,8 @@ type Replica struct {
 	transfers transfers
 
 	failures []failure // the last ones, for Account alone
-	evidence bft.Evidence
-	contacts bft.Contacts
+	evidence signed.Evidence
+	contacts signed.Contacts
 }
 
 // A client waits for a transaction of this replica.
@@ -140,7 +140,7 @@ func (r *Replica) Step(in process.Input, out *process.Output) {
 		return
 	case process.Start:
 		r.start(in.State, out)
-		r.contacts = bft.NewContacts(r.group, in.Now)
+		r.contacts = signed.NewContacts(r.group, in.Now)
 	case process.Submit:
 		for _, q := range in.Reqs {
 			r.submit(q, out)
@@ -220,13 +220,13 @@ func (r *Replica) recover(msg process.Msg) {
 	case *Report: // the certificate of a lock
 		x := r.matter(m.Case.Transaction.ID)
 		x.transaction, x.certificate, x.pledge = m.Case.Transaction, m.Case, m.Votes[0]
-	case *bft.Vote:
-		if x := r.matter(ID(m.N)); m.Phase == bft.Pledge {
+	case *signed.Vote:
+		if x := r.matter(ID(m.N)); m.Phase == signed.Pledge {
 			x.pledge = m
 		} else {
 			x.vote.Take(m)
 		}
-	case *bft.Certificate:
+	case *signed.Certificate:
 		r.matter(ID(m.N)).vote.Valid = m
 	case *Decision:
 		r.conclude(m)
@@ -250,8 +250,8 @@ func (r *Replica) onReceive(in *process.Input, out *process.Output) {
 		r.onReport(m)
 	case *Proposal:
 		r.onProposal(m)
-	case *bft.Vote:
-		if m.Phase == bft.Stable {
+	case *signed.Vote:
+		if m.Phase == signed.Stable {
 			r.onStable(m, out)
 		} else {
 			r.onVote(m, nil)
@@ -320,12 +320,12 @@ func (r *Replica) Clone() process.Process {
 func (r *Replica) AppendState(b []byte) []byte {
 	b, _ = r.snapshot().AppendBinary(wire.AppendUints(b, uint64(r.cfg.Self))) // never fails, by its contract
 	b = wire.AppendUints(b, uint64(r.records), r.drops, r.overdue, r.answered, r.stored)
-	b = bft.AppendList(b, r.open, func(b []byte, m *pendingTxn) []byte { return m.append(b) })
-	b = bft.AppendList(b, r.marks, bft.Append)
-	b = bft.AppendList(b, r.clients, func(b []byte, c client) []byte {
+	b = signed.AppendList(b, r.open, func(b []byte, m *pendingTxn) []byte { return m.append(b) })
+	b = signed.AppendList(b, r.marks, signed.Append)
+	b = signed.AppendList(b, r.clients, func(b []byte, c client) []byte {
 		return appendRequest(wire.AppendUints(b, uint64(c.id), c.pause, uint64(c.tries)), &c.req)
 	})
-	b = bft.AppendList(b, r.answers, func(b []byte, a answer) []byte {
+	b = signed.AppendList(b, r.answers, func(b []byte, a answer) []byte {
 		return wire.AppendBytes(appendRequest(wire.AppendUints(b, a.number), &a.req), a.data)
 	})
 	return r.transfers.append(b)

@@ -11,26 +11,26 @@ import (
 	"althing/process"
 	"althing/process/processtest"
 	"althing/process/simsig"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 func FuzzDecode(f *testing.F) {
 	t := &Transaction{ID: NewID(2, 7), Ops: []Op{{Set, "k", []byte("v")}, {At, "k", []byte("3")}},
-		Sig: bft.Signature("s")}
+		Sig: signed.Signature("s")}
 	e := &Endorsement{By: 1, ID: t.ID, Digest: t.Digest(), Conds: []ID{NewID(3, 9)}, Deps: []ID{1, 2}}
 	c := &Case{Transaction: t, Endorsements: []*Endorsement{e}}
-	v := &bft.Vote{Phase: bft.Pledge, By: 1, N: uint64(t.ID), Digest: drop}
-	proof := &bft.Certificate{Phase: bft.Pledge, N: 7, Votes: []bft.Voter{{By: 1}}}
+	v := &signed.Vote{Phase: signed.Pledge, By: 1, N: uint64(t.ID), Digest: drop}
+	proof := &signed.Certificate{Phase: signed.Pledge, N: 7, Votes: []signed.Voter{{By: 1}}}
 	image := &Image{Barriers: 1, Upto: []ID{1}, Beyond: []ID{2}, Barrier: 3, Data: contents{"k": {[]byte("v"), 2}}}
 	state := &State{By: 1, Image: image, Proof: proof}
 	d := &Decision{By: 1, ID: t.ID, Case: c, Proof: proof}
 	processtest.Fuzz(f, Protocol, t, e, v, d, state, &Transaction{ID: 5, Upto: []ID{1, 2}},
 		&Decision{By: 1, Proof: proof},
-		&Report{By: 1, Case: c, Votes: []*bft.Vote{v}}, &Proposal{Vote: v, Lock: proof, Case: c, Promises: proof},
+		&Report{By: 1, Case: c, Votes: []*signed.Vote{v}}, &Proposal{Vote: v, Lock: proof, Case: c, Promises: proof},
 		&Refusal{By: 1, ID: 3, After: 4, Why: "why"}, &Status{By: 1, Upto: []ID{1}, Beyond: []ID{2}, Barriers: 3},
 		&Endorsed{Transaction: t, Endorsement: e}, &Stored{Answer: 3},
 		&Fetch{By: 1, Digest: drop, Offset: 2}, &Chunk{By: 1, Digest: drop, Size: 9, Offset: 2, Data: []byte("data")},
-		&Snapshot{Group: bft.Group{1, 2}, Number: 3, Since: []ID{4},
+		&Snapshot{Group: signed.Group{1, 2}, Number: 3, Since: []ID{4},
 			Lines: []line{{by: 1, upto: 2, beyond: []uint64{4}}}, Data: image.Data,
 			Decided: []*Decision{d}, Stable: state, Mark: image, Open: []process.Msg{t, v}})
 }
@@ -306,8 +306,8 @@ func TestAccusations(t *testing.T) {
 	w.down[3], w.down[4] = true, true
 	w.ask(1, "put k v", 0)
 	r := w.replicas[0].(*Replica)
-	for _, d := range []bft.Digest{drop, r.open[0].transaction.Digest()} {
-		v := &bft.Vote{Phase: bft.Pledge, By: 3, N: uint64(r.open[0].id), Digest: d}
+	for _, d := range []signed.Digest{drop, r.open[0].transaction.Digest()} {
+		v := &signed.Vote{Phase: signed.Pledge, By: 3, N: uint64(r.open[0].id), Digest: d}
 		w.step(1, process.Input{Kind: process.Receive, From: 3, Msg: simsig.Sign(v, 3)})
 	}
 	if all := r.Accusations(); len(all) != 1 || all[0].Liar != 3 || !simsig.Holds(all[0].Msg, 3) {
@@ -321,9 +321,9 @@ func TestWindow(t *testing.T) {
 	r := w.replicas[0].(*Replica)
 	for i := range uint64(1000) {
 		for _, m := range []process.Msg{&Transaction{ID: NewID(2, 1+i), Ops: []Op{{Set, "k", nil}}},
-			&bft.Vote{Phase: bft.Pledge, By: 2, N: uint64(NewID(3, i)), Digest: drop},
-			&bft.Vote{Phase: bft.Stable, By: 2, N: i},
-			&bft.Vote{Phase: bft.Prevote, By: 2, View: i, N: 1 << 60}} {
+			&signed.Vote{Phase: signed.Pledge, By: 2, N: uint64(NewID(3, i)), Digest: drop},
+			&signed.Vote{Phase: signed.Stable, By: 2, N: i},
+			&signed.Vote{Phase: signed.Prevote, By: 2, View: i, N: 1 << 60}} {
 			r.Step(process.Input{Kind: process.Receive, From: 2, Msg: simsig.Sign(m, 2)}, &process.Output{})
 		}
 	}
@@ -363,7 +363,7 @@ func TestVoidIsNotDone(t *testing.T) {
 	r := newNetwork(t, 4, Protocol).replicas[0].(*Replica)
 	for n := range uint64(maxFailures + 1) {
 		x := &Transaction{ID: NewID(2, n+1), Ops: []Op{{At, "n", []byte("1")}, {Set, "k", nil}}}
-		r.finish(r.matter(x.ID), &Decision{ID: x.ID, Case: &Case{Transaction: x}, Proof: &bft.Certificate{}}, nil)
+		r.finish(r.matter(x.ID), &Decision{ID: x.ID, Case: &Case{Transaction: x}, Proof: &signed.Certificate{}}, nil)
 		if a := r.Account(x.ID); a.Outcome != "void" || a.Receipt != nil {
 			t.Fatalf("%+v", a)
 		}

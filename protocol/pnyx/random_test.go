@@ -10,7 +10,7 @@ import (
 	"althing/internal/testsuite"
 	"althing/process"
 	"althing/process/simsig"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // A consortium is a few honest replicas and liars that know all that was ever said. Messages arrive in any order, and
@@ -26,7 +26,7 @@ type consortium struct {
 	// What liars have heard.
 	transactions []*Transaction
 	endorsements []*Endorsement
-	pledges      []*bft.Vote
+	pledges      []*signed.Vote
 }
 
 type flight struct {
@@ -75,7 +75,7 @@ func (c *consortium) overhear(m process.Msg) {
 		}
 	case *Endorsement:
 		c.endorsements = append(c.endorsements, m)
-	case *bft.Vote:
+	case *signed.Vote:
 		c.pledges = append(c.pledges, m)
 	case *Report:
 		c.pledges = append(c.pledges, m.Votes...)
@@ -106,10 +106,10 @@ func (c *consortium) lie() {
 	by, rng := pick(c.rng, c.liars), c.rng
 	t := pick(rng, c.transactions)
 	var m process.Msg
-	vote := func(p bft.Phase, view uint64, d bft.Digest) *bft.Vote {
-		return &bft.Vote{Phase: p, By: by, View: view, N: uint64(t.ID), Digest: d}
+	vote := func(p signed.Phase, view uint64, d signed.Digest) *signed.Vote {
+		return &signed.Vote{Phase: p, By: by, View: view, N: uint64(t.ID), Digest: d}
 	}
-	digest := pick(rng, []bft.Digest{t.Digest(), drop, {}})
+	digest := pick(rng, []signed.Digest{t.Digest(), drop, {}})
 	switch rng.IntN(5) {
 	case 0:
 		e := &Endorsement{By: by, ID: t.ID, Digest: t.Digest()}
@@ -122,13 +122,13 @@ func (c *consortium) lie() {
 		c.endorsements = append(c.endorsements, e)
 		m = e
 	case 1:
-		m = vote(bft.Pledge, 0, pick(rng, []bft.Digest{t.Digest(), drop}))
+		m = vote(signed.Pledge, 0, pick(rng, []signed.Digest{t.Digest(), drop}))
 	case 2:
-		m = vote(pick(rng, []bft.Phase{bft.Prevote, bft.Precommit}), 1+uint64(rng.IntN(3)), digest)
+		m = vote(pick(rng, []signed.Phase{signed.Prevote, signed.Precommit}), 1+uint64(rng.IntN(3)), digest)
 	case 3: // what others said, whether it is settled or not
-		m = &Report{By: by, Case: c.assemble(t), Votes: []*bft.Vote{vote(bft.Pledge, 0, t.Digest())}}
+		m = &Report{By: by, Case: c.assemble(t), Votes: []*signed.Vote{vote(signed.Pledge, 0, t.Digest())}}
 	default:
-		p := &Proposal{Vote: vote(bft.Propose, 1+uint64(rng.IntN(4)), pick(rng, []bft.Digest{t.Digest(), drop}))}
+		p := &Proposal{Vote: vote(signed.Propose, 1+uint64(rng.IntN(4)), pick(rng, []signed.Digest{t.Digest(), drop}))}
 		if p.Case = c.assemble(t); p.Vote.Digest == drop {
 			p.Case, p.Promises = nil, c.promises(t)
 		}
@@ -159,14 +159,14 @@ func (c *consortium) assemble(t *Transaction) *Case {
 	return x
 }
 
-func (c *consortium) promises(t *Transaction) *bft.Certificate {
-	x := &bft.Certificate{Phase: bft.Pledge, N: uint64(t.ID), Digest: drop}
+func (c *consortium) promises(t *Transaction) *signed.Certificate {
+	x := &signed.Certificate{Phase: signed.Pledge, N: uint64(t.ID), Digest: drop}
 	for _, id := range c.group {
-		i := slices.IndexFunc(c.pledges, func(v *bft.Vote) bool {
+		i := slices.IndexFunc(c.pledges, func(v *signed.Vote) bool {
 			return v.By == id && v.N == x.N && v.Phase == x.Phase && v.Digest == drop
 		})
 		if i >= 0 {
-			x.Votes = append(x.Votes, bft.Voter{By: id, Sig: c.pledges[i].Sig})
+			x.Votes = append(x.Votes, signed.Voter{By: id, Sig: c.pledges[i].Sig})
 		}
 	}
 	return x

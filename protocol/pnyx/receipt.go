@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // ParseID reads what ID.String wrote: the submitter, a point, and the number.
@@ -77,12 +77,12 @@ func (d *Decision) Proves(group []process.ID, v process.Verifier) error {
 			return errors.New("it is about another transaction")
 		}
 	}
-	g := bft.Group(group)
+	g := signed.Group(group)
 	p := d.Proof
 	switch {
 	case p.N != uint64(d.ID) || p.Digest != want:
 		return errors.New("the signatures are for something else")
-	case p.Phase != bft.Precommit && (p.Phase != bft.Pledge || d.Case == nil) || !g.Valid(p, p.Phase):
+	case p.Phase != signed.Precommit && (p.Phase != signed.Pledge || d.Case == nil) || !g.Valid(p, p.Phase):
 		return fmt.Errorf("%d members signed it, of %d that are needed", len(p.Votes), g.Quorum())
 	case !p.Verify(v) || !d.Case.verify(v):
 		return errors.New("a signature is not real")

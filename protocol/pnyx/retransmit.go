@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 const (
@@ -58,7 +58,7 @@ func (r *Replica) repeat(m *pendingTxn, out *process.Output) {
 		if x.Case == nil {
 			x.Case = &Case{Transaction: m.transaction, Endorsements: slices.Clone(m.said)}
 		}
-		for _, v := range []*bft.Vote{m.pledge, m.vote.Prevote, m.vote.Precommit} {
+		for _, v := range []*signed.Vote{m.pledge, m.vote.Prevote, m.vote.Precommit} {
 			if v != nil {
 				x.Votes = append(x.Votes, v)
 			}
@@ -66,7 +66,7 @@ func (r *Replica) repeat(m *pendingTxn, out *process.Output) {
 		r.toAll(x, out)
 		return
 	}
-	for _, v := range []*bft.Vote{m.pledge, m.vote.Prevote, m.vote.Precommit} {
+	for _, v := range []*signed.Vote{m.pledge, m.vote.Prevote, m.vote.Precommit} {
 		if v != nil {
 			r.toAll(v, out)
 		}

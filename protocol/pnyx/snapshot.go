@@ -6,7 +6,7 @@ import (
 
 	"althing/internal/wire"
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // An Image is the state directly after a barrier, the same at all honest replicas.
@@ -25,18 +25,18 @@ func (m *Image) Append(b []byte) []byte {
 }
 
 // digest is what replicas certify.
-func (m *Image) digest() bft.Digest { return bft.Hash("image", m.Append(nil)) }
+func (m *Image) digest() signed.Digest { return signed.Hash("image", m.Append(nil)) }
 
 func (d *decoder) image() *Image {
 	return &Image{Barriers: d.Uint(), Barrier: ID(d.Uint()), Upto: d.ids(), Beyond: d.ids(), Data: d.contents()}
 }
 
 // decodeImage returns the image with a digest, or nil if b is not its encoding.
-func decodeImage(b []byte, digest bft.Digest) *Image {
-	if bft.Hash("image", b) != digest {
+func decodeImage(b []byte, digest signed.Digest) *Image {
+	if signed.Hash("image", b) != digest {
 		return nil
 	}
-	d := decoder{Decoder: &bft.Decoder{}}
+	d := decoder{Decoder: &signed.Decoder{}}
 	d.B = b
 	if m := d.image(); d.Done() {
 		return m
@@ -49,8 +49,8 @@ func decodeImage(b []byte, digest bft.Digest) *Image {
 type State struct {
 	By    process.ID
 	Image *Image
-	Proof *bft.Certificate
-	Sig   bft.Signature
+	Proof *signed.Certificate
+	Sig   signed.Signature
 }
 
 // Kind implements process.Msg.
@@ -77,18 +77,18 @@ func (d *decoder) state() *State {
 // Sign implements process.Signed.
 func (m *State) Sign(s process.Signer) process.Msg {
 	c := *m
-	c.Sig = bft.Sign(s, bft.Unsigned(m, m.Sig))
+	c.Sig = signed.Sign(s, signed.Unsigned(m, m.Sig))
 	return &c
 }
 
 // Verify implements process.Signed.
 func (m *State) Verify(v process.Verifier) bool {
-	return bft.Verify(v, m.By, bft.Unsigned(m, m.Sig), m.Sig) && m.Proof.Verify(v)
+	return signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig) && m.Proof.Verify(v)
 }
 
 // Snapshot is saved, never sent: it replaces all records before it.
 type Snapshot struct {
-	Group    bft.Group
+	Group    signed.Group
 	Number   uint64 // of the last transaction of this replica
 	Barriers uint64
 	Barrier  ID
@@ -106,25 +106,25 @@ func (*Snapshot) Kind() string { return "Snapshot" }
 
 // AppendBinary implements process.Msg.
 func (m *Snapshot) AppendBinary(b []byte) ([]byte, error) {
-	b = bft.AppendList(append(b, tagSnapshot), m.Group, func(b []byte, id process.ID) []byte {
+	b = signed.AppendList(append(b, tagSnapshot), m.Group, func(b []byte, id process.ID) []byte {
 		return wire.AppendUints(b, uint64(id))
 	})
 	b = appendIDs(wire.AppendUints(b, m.Number, m.Barriers, uint64(m.Barrier)), m.Since)
-	b = m.Data.append(bft.AppendList(b, m.Lines, func(b []byte, l line) []byte { return l.append(b) }))
-	b = bft.AppendOptional(bft.AppendList(b, m.Decided, bft.Append), m.Stable, bft.Append)
-	b = bft.AppendOptional(b, m.Mark, bft.Append)
-	return bft.AppendList(b, m.Open, func(b []byte, m process.Msg) []byte {
+	b = m.Data.append(signed.AppendList(b, m.Lines, func(b []byte, l line) []byte { return l.append(b) }))
+	b = signed.AppendOptional(signed.AppendList(b, m.Decided, signed.Append), m.Stable, signed.Append)
+	b = signed.AppendOptional(b, m.Mark, signed.Append)
+	return signed.AppendList(b, m.Open, func(b []byte, m process.Msg) []byte {
 		one, _ := m.AppendBinary(nil) // never fails, by its contract
 		return wire.AppendBytes(b, one)
 	}), nil
 }
 
 func (d *decoder) snapshot() *Snapshot {
-	m := &Snapshot{Group: bft.List(d.Decoder, d.ID), Number: d.Uint(), Barriers: d.Uint(), Barrier: ID(d.Uint()),
-		Since: d.ids(), Lines: bft.List(d.Decoder, d.line), Data: d.contents(),
-		Decided: bft.List(d.Decoder, d.decision), Stable: bft.Optional(d.Decoder, d.state),
-		Mark: bft.Optional(d.Decoder, d.image)}
-	m.Open = bft.List(d.Decoder, func() process.Msg {
+	m := &Snapshot{Group: signed.List(d.Decoder, d.ID), Number: d.Uint(), Barriers: d.Uint(), Barrier: ID(d.Uint()),
+		Since: d.ids(), Lines: signed.List(d.Decoder, d.line), Data: d.contents(),
+		Decided: signed.List(d.Decoder, d.decision), Stable: signed.Optional(d.Decoder, d.state),
+		Mark: signed.Optional(d.Decoder, d.image)}
+	m.Open = signed.List(d.Decoder, func() process.Msg {
 		b := d.Bytes()
 		d.Require(len(b) > 0 && b[0] != tagSnapshot)
 		if d.Bad {

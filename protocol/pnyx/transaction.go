@@ -7,7 +7,7 @@ import (
 
 	"althing/internal/wire"
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // An ID identifies a transaction: its submitter, and a number that grows with each of its transactions. The order
@@ -95,9 +95,9 @@ type Transaction struct {
 	// Upto makes it a barrier, which conflicts with every other transaction. It has the ID of one transaction of each
 	// replica, in the order of the group: all up to these are finished before it.
 	Upto []ID
-	Sig  bft.Signature
+	Sig  signed.Signature
 
-	sum bft.Digest // of all but Sig; zero if it was not computed yet
+	sum signed.Digest // of all but Sig; zero if it was not computed yet
 }
 
 const (
@@ -134,7 +134,7 @@ func (t *Transaction) Conflicts(o *Transaction) bool {
 }
 
 // sensible reports whether a replica of the group may have submitted the transaction.
-func (t *Transaction) sensible(g bft.Group) bool {
+func (t *Transaction) sensible(g signed.Group) bool {
 	if !g.Has(t.ID.By()) || t.ID.Number() == 0 || len(t.Ops) > maxOps {
 		return false
 	}
@@ -180,9 +180,9 @@ func (t *Transaction) appendContent(b []byte) []byte {
 }
 
 // Digest identifies the content: a Byzantine submitter may sign two transactions with one ID.
-func (t *Transaction) Digest() bft.Digest {
-	if t.sum == (bft.Digest{}) {
-		return bft.Hash("transaction", t.appendContent(nil))
+func (t *Transaction) Digest() signed.Digest {
+	if t.sum == (signed.Digest{}) {
+		return signed.Hash("transaction", t.appendContent(nil))
 	}
 	return t.sum
 }
@@ -194,25 +194,25 @@ func (t *Transaction) Append(b []byte) []byte { return wire.AppendBytes(t.append
 func (t *Transaction) Sign(s process.Signer) process.Msg {
 	c := *t
 	c.sum = t.Digest()
-	c.Sig = bft.Sign(s, c.sum)
+	c.Sig = signed.Sign(s, c.sum)
 	return &c
 }
 
 // Verify implements process.Signed.
 func (t *Transaction) Verify(v process.Verifier) bool {
-	return bft.Verify(v, t.ID.By(), t.Digest(), t.Sig)
+	return signed.Verify(v, t.ID.By(), t.Digest(), t.Sig)
 }
 
 func (d *decoder) transaction() *Transaction {
 	t := &Transaction{ID: ID(d.Uint())}
-	t.Ops = bft.List(d.Decoder, func() Op {
+	t.Ops = signed.List(d.Decoder, func() Op {
 		v := Verb(d.Byte())
 		d.Require(v > 0 && v < verbs)
 		return Op{Verb: v, Key: string(d.Bytes()), Value: d.Bytes()}
 	})
 	t.Upto = d.ids()
 	if !d.Bad {
-		t.sum = bft.Hash("transaction", t.appendContent(nil))
+		t.sum = signed.Hash("transaction", t.appendContent(nil))
 	}
 	t.Sig = d.Bytes()
 	return t

@@ -7,7 +7,7 @@ import (
 
 	"althing/internal/wire"
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 const (
@@ -26,15 +26,15 @@ const (
 type upload struct {
 	to       process.ID
 	barriers uint64
-	digest   bft.Digest
+	digest   signed.Digest
 	encoded  []byte
 	idle     uint64 // ticks since the last Fetch
 }
 
 // A download is an image that arrives in chunks. There is one at a time, from one source.
 type download struct {
-	from      process.ID       // 0: there is none
-	proof     *bft.Certificate // without votes if only f+1 replicas vouch for the image
+	from      process.ID          // 0: there is none
+	proof     *signed.Certificate // without votes if only f+1 replicas vouch for the image
 	size, got uint64
 	chunks    [][]byte
 	credit    uint64 // ticks until it fails; each chunk earns some, so a source cannot drag it out
@@ -43,7 +43,7 @@ type download struct {
 
 // transfers is the volatile state of state transfer.
 type transfers struct {
-	offered bft.Images
+	offered signed.Images
 	uploads []upload // at most one for each replica
 	download
 	failed   []process.ID // sources that are passed over while others make offers
@@ -63,7 +63,7 @@ func (r *Replica) offerState(to process.ID, now time.Duration, out *process.Outp
 	}
 	s := r.stable
 	header := &Image{Barriers: s.Image.Barriers}
-	if r.group.Valid(s.Proof, bft.Stable) {
+	if r.group.Valid(s.Proof, signed.Stable) {
 		m := &State{By: r.cfg.Self, Image: s.Image, Proof: s.Proof}
 		if !m.fits(r.cfg.Frame()) {
 			m.Image = header
@@ -75,8 +75,8 @@ func (r *Replica) offerState(to process.ID, now time.Duration, out *process.Outp
 }
 
 // checkpoint returns a certificate for an image, without votes.
-func checkpoint(barriers uint64, d bft.Digest) *bft.Certificate {
-	return &bft.Certificate{Phase: bft.Stable, N: barriers, Digest: d}
+func checkpoint(barriers uint64, d signed.Digest) *signed.Certificate {
+	return &signed.Certificate{Phase: signed.Stable, N: barriers, Digest: d}
 }
 
 // onState loads an image that this replica is behind, or starts to fetch it. One honest replica's word is enough for
@@ -86,7 +86,7 @@ func (r *Replica) onState(m *State, out *process.Output) {
 	if m.Image.Barriers <= r.barriers || c.N != m.Image.Barriers {
 		return
 	}
-	certified := r.group.Valid(c, bft.Stable)
+	certified := r.group.Valid(c, signed.Stable)
 	if certified && c.Digest == m.Image.digest() {
 		r.load(m, out)
 		return
@@ -96,7 +96,7 @@ func (r *Replica) onState(m *State, out *process.Output) {
 		return
 	}
 	if !certified {
-		i := slices.IndexFunc(r.marks, func(v *bft.Vote) bool { return v.By == m.By && v.N > r.barriers })
+		i := slices.IndexFunc(r.marks, func(v *signed.Vote) bool { return v.By == m.By && v.N > r.barriers })
 		if i < 0 || len(r.vouchers(r.marks[i].N, r.marks[i].Digest).Votes) <= r.group.Faults() {
 			return
 		}
@@ -125,7 +125,7 @@ func (r *Replica) onFetch(m *Fetch, out *process.Output) {
 
 // upload returns the upload of an image to a replica, or nil if there can be none. Encoding is expensive, so a replica
 // can change only to a later image.
-func (r *Replica) upload(to process.ID, d bft.Digest) *upload {
+func (r *Replica) upload(to process.ID, d signed.Digest) *upload {
 	x := &r.transfers
 	i := slices.IndexFunc(x.uploads, func(u upload) bool { return u.to == to })
 	if i >= 0 && x.uploads[i].digest == d {
@@ -146,7 +146,7 @@ func (r *Replica) upload(to process.ID, d bft.Digest) *upload {
 }
 
 // imageOf returns this replica's image with a digest, or nil.
-func (r *Replica) imageOf(d bft.Digest) *Image {
+func (r *Replica) imageOf(d signed.Digest) *Image {
 	switch {
 	case r.stable != nil && r.stable.Proof.Digest == d:
 		return r.stable.Image
@@ -251,11 +251,11 @@ func (x *transfers) clone() transfers {
 }
 
 func (x *transfers) append(b []byte) []byte {
-	b = bft.AppendList(b, x.uploads, func(b []byte, u upload) []byte {
+	b = signed.AppendList(b, x.uploads, func(b []byte, u upload) []byte {
 		return append(wire.AppendUints(b, uint64(u.to), u.idle), u.digest[:]...)
 	})
-	b = bft.AppendOptional(wire.AppendUints(b, uint64(x.from), x.size, x.credit, x.idle), x.proof, bft.Append)
-	b = bft.AppendList(wire.AppendUints(b, x.failures), x.chunks, wire.AppendBytes)
-	b = bft.AppendList(b, x.failed, func(b []byte, id process.ID) []byte { return wire.AppendUints(b, uint64(id)) })
+	b = signed.AppendOptional(wire.AppendUints(b, uint64(x.from), x.size, x.credit, x.idle), x.proof, signed.Append)
+	b = signed.AppendList(wire.AppendUints(b, x.failures), x.chunks, wire.AppendBytes)
+	b = signed.AppendList(b, x.failed, func(b []byte, id process.ID) []byte { return wire.AppendUints(b, uint64(id)) })
 	return x.offered.AppendState(b)
 }

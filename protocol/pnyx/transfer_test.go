@@ -6,7 +6,7 @@ import (
 
 	"althing/process"
 	"althing/process/simsig"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 const smallFrame = 16 << 10
@@ -98,7 +98,7 @@ func TestImageWithoutAnHonestVote(t *testing.T) {
 	}
 	image := &Image{Barriers: 1, Data: contents{"n": {[]byte("forged"), 1}}}
 	for _, id := range []process.ID{6, 7} {
-		c.send(id, &bft.Vote{Phase: bft.Stable, By: id, N: 1, Digest: image.digest()}, 1)
+		c.send(id, &signed.Vote{Phase: signed.Stable, By: id, N: 1, Digest: image.digest()}, 1)
 		c.send(id, &State{By: id, Image: image, Proof: certify(image, 6, 7)}, 1)
 	}
 	c.agree("n", "")
@@ -130,8 +130,8 @@ func TestRecoversFromAnUnverifiableCertificate(t *testing.T) {
 	for _, id := range []process.ID{1, 3} {
 		s := c.replicas[id].snapshot()
 		p := s.Stable.Proof
-		odd := &bft.Vote{Phase: bft.Stable, By: 2, View: 1, N: p.N, Digest: p.Digest}
-		p.Votes[1].Sig = simsig.Sign(odd, 2).(*bft.Vote).Sig
+		odd := &signed.Vote{Phase: signed.Stable, By: 2, View: 1, N: p.N, Digest: p.Digest}
+		p.Votes[1].Sig = simsig.Sign(odd, 2).(*signed.Vote).Sig
 		c.disks[id] = [][]byte{encode(s)}
 		c.restart(id)
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 const (
@@ -165,15 +165,15 @@ func (r *Tendermint) onCertified(m *Certified, out *process.Output) {
 	if c.N == 0 {
 		r.pool.AddRelayed(m.Batch, &r.led.At, r.group)
 	}
-	if c.N != r.height() || c.Digest != bft.DigestOf(m.Batch) || !r.group.Valid(c, c.Phase) {
+	if c.N != r.height() || c.Digest != signed.DigestOf(m.Batch) || !r.group.Valid(c, c.Phase) {
 		return
 	}
 	r.examine(c)
 	switch c.Phase {
-	case bft.Precommit:
+	case signed.Precommit:
 		r.end(m, out)
 		out.Send(m.By, r.position())
-	case bft.Prevote:
+	case signed.Prevote:
 		for _, v := range c.Votes {
 			r.onVote(&Vote{Phase: c.Phase, By: v.By, View: c.View, N: c.N, Digest: c.Digest, Sig: v.Sig})
 		}

@@ -3,12 +3,12 @@ package tendermint
 import (
 	"althing/internal/wire"
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // The first byte of every message and record. Numbers are never reused: disks remember them.
 const (
-	tagProposal byte = iota + bft.FirstTag
+	tagProposal byte = iota + signed.FirstTag
 	tagCertified
 	tagStatus
 	tagStarted
@@ -16,11 +16,11 @@ const (
 )
 
 // A decoder reads the parts that messages share.
-type decoder struct{ *bft.Decoder }
+type decoder struct{ *signed.Decoder }
 
 // Append appends the form on the wire.
 func (m *Certified) Append(b []byte) []byte {
-	b = bft.AppendBatch(m.Proof.Append(wire.AppendUints(b, uint64(m.By))), m.Batch)
+	b = signed.AppendBatch(m.Proof.Append(wire.AppendUints(b, uint64(m.By))), m.Batch)
 	return wire.AppendBytes(b, m.Sig)
 }
 
@@ -30,20 +30,20 @@ func (d *decoder) certified() *Certified {
 
 func (c *Cast) append(b []byte) []byte {
 	for _, v := range []*Vote{c.Proposal, c.Prevote, c.Precommit, c.Lock} {
-		b = bft.AppendOptional(b, v, bft.Append)
+		b = signed.AppendOptional(b, v, signed.Append)
 	}
 	return b
 }
 
 func (d *decoder) cast() Cast {
-	vote := func() *Vote { return bft.Optional(d.Decoder, d.Vote) }
+	vote := func() *Vote { return signed.Optional(d.Decoder, d.Vote) }
 	return Cast{Proposal: vote(), Prevote: vote(), Precommit: vote(), Lock: vote()}
 }
 
 // AppendBinary implements process.Msg, like those below.
 func (m *Proposal) AppendBinary(b []byte) ([]byte, error) {
-	b = bft.AppendBatch(wire.AppendUints(append(b, tagProposal), uint64(m.By), m.N, m.Round), m.Batch)
-	return wire.AppendBytes(bft.AppendOptional(b, m.Lock, bft.Append), m.Sig), nil
+	b = signed.AppendBatch(wire.AppendUints(append(b, tagProposal), uint64(m.By), m.N, m.Round), m.Batch)
+	return wire.AppendBytes(signed.AppendOptional(b, m.Lock, signed.Append), m.Sig), nil
 }
 
 func (m *Certified) AppendBinary(b []byte) ([]byte, error) {
@@ -61,15 +61,15 @@ func (m *Started) AppendBinary(b []byte) ([]byte, error) {
 
 func (m *Snapshot) AppendBinary(b []byte) ([]byte, error) {
 	b = m.Cast.append(wire.AppendUints(append(b, tagSnapshot), m.Life))
-	b = bft.AppendOptional(b, m.Valid, bft.Append)
-	b = bft.AppendOptional(m.Base.Append(b), m.Stable, bft.Append)
-	b = bft.AppendList(b, m.Marks, func(b []byte, c bft.Checkpoint) []byte { return c.Append(b) })
-	return bft.AppendList(b, m.Log, bft.Append), nil
+	b = signed.AppendOptional(b, m.Valid, signed.Append)
+	b = signed.AppendOptional(m.Base.Append(b), m.Stable, signed.Append)
+	b = signed.AppendList(b, m.Marks, func(b []byte, c signed.Checkpoint) []byte { return c.Append(b) })
+	return signed.AppendList(b, m.Log, signed.Append), nil
 }
 
 // Decode reads what AppendBinary wrote. Commands share b, which must not change from then on.
 func Decode(b []byte) (process.Msg, error) {
-	tag, o := bft.Open(b)
+	tag, o := signed.Open(b)
 	d := decoder{o}
 	return d.Close("tendermint", d.message(tag))
 }
@@ -79,7 +79,7 @@ func (d *decoder) message(tag byte) process.Msg {
 	switch tag {
 	case tagProposal:
 		return &Proposal{By: d.ID(), N: d.Uint(), Round: d.Uint(), Batch: d.Batch(),
-			Lock: bft.Optional(d.Decoder, d.Certificate), Sig: d.Signature()}
+			Lock: signed.Optional(d.Decoder, d.Certificate), Sig: d.Signature()}
 	case tagCertified:
 		return d.certified()
 	case tagStatus:
@@ -89,9 +89,9 @@ func (d *decoder) message(tag byte) process.Msg {
 		return &Started{Life: d.Uint()}
 	case tagSnapshot:
 		return &Snapshot{Started: Started{Life: d.Uint()}, Cast: d.cast(),
-			Valid: bft.Optional(d.Decoder, d.certified), Base: d.Summary(),
-			Stable: bft.Optional(d.Decoder, d.State), Marks: bft.List(d.Decoder, d.Checkpoint),
-			Log: bft.List(d.Decoder, d.certified)}
+			Valid: signed.Optional(d.Decoder, d.certified), Base: d.Summary(),
+			Stable: signed.Optional(d.Decoder, d.State), Marks: signed.List(d.Decoder, d.Checkpoint),
+			Log: signed.List(d.Decoder, d.certified)}
 	}
 	return d.Shared(tag)
 }

@@ -79,7 +79,7 @@
 // A replica that compares two votes of another one for the same height and round, and finds different digests, has
 // evidence that the other one equivocated; see process.Accuser.
 //
-// A replica ignores the proposal of a new batch that leaves no room in a frame for a certificate; see bft.Limits.
+// A replica ignores the proposal of a new batch that leaves no room in a frame for a certificate; see signed.Limits.
 //
 // The group of an instance is fixed. Package reconfig starts another instance for each new group.
 package tendermint

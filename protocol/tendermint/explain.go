@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // Accusations implements process.Accuser.
@@ -13,7 +13,7 @@ func (r *Tendermint) Accusations() []process.Proof { return r.evidence }
 
 // examine compares the votes in a certificate with those that the same replicas cast here.
 func (r *Tendermint) examine(c *Certificate) {
-	if c.N < r.height() || c.N >= r.height()+heightsAhead || c.Phase != bft.Prevote && c.Phase != bft.Precommit {
+	if c.N < r.height() || c.N >= r.height()+heightsAhead || c.Phase != signed.Prevote && c.Phase != signed.Precommit {
 		return
 	}
 	ms := r.heights[c.N-r.height()]
@@ -34,16 +34,16 @@ func (r *Tendermint) Explain(now time.Duration) string {
 	case !r.prevoted():
 		why = fmt.Sprintf("waits for a proposal of replica %d", r.proposer())
 	case !r.precommitted():
-		why = r.tally(bft.Prevote)
+		why = r.tally(signed.Prevote)
 	default:
-		why = r.tally(bft.Precommit)
+		why = r.tally(signed.Precommit)
 	}
 	return fmt.Sprintf("height %d, round %d, %s", r.height(), r.round, why) +
 		r.contacts.Silent(r.group, r.cfg.Self, now, r.cfg.Election.Max)
 }
 
 // tally says how many votes of this round are equal, and how many there are.
-func (r *Tendermint) tally(p bft.Phase) string {
+func (r *Tendermint) tally(p signed.Phase) string {
 	count, all, most := map[Digest]int{}, 0, 0
 	for i := range r.heights[0] {
 		if v := *r.heights[0][i].vote(p); v != nil && v.View == r.round {

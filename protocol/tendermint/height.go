@@ -6,7 +6,7 @@ import (
 
 	"althing/internal/wire"
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // heightsAhead is for how many heights a replica keeps what others say: the present one, and those
@@ -23,8 +23,8 @@ type member struct {
 }
 
 // vote returns where the latest vote for p is.
-func (m *member) vote(p bft.Phase) **Vote {
-	if p == bft.Precommit {
+func (m *member) vote(p signed.Phase) **Vote {
+	if p == signed.Precommit {
 		return &m.precommit
 	}
 	return &m.prevote
@@ -32,8 +32,8 @@ func (m *member) vote(p bft.Phase) **Vote {
 
 func (m *member) append(b []byte) []byte {
 	b = wire.AppendUints(b, uint64(m.by), m.round)
-	b = bft.AppendOptional(bft.AppendOptional(b, m.prevote, bft.Append), m.precommit, bft.Append)
-	return bft.AppendOptional(b, m.proposal, func(b []byte, p *Proposal) []byte {
+	b = signed.AppendOptional(signed.AppendOptional(b, m.prevote, signed.Append), m.precommit, signed.Append)
+	return signed.AppendOptional(b, m.proposal, func(b []byte, p *Proposal) []byte {
 		b, _ = p.AppendBinary(b) // never fails, by its contract
 		return b
 	})
@@ -54,9 +54,9 @@ func (r *Tendermint) member(by process.ID, n uint64) *member {
 
 // onProposal keeps the first proposal for a round, if it is its proposer's.
 func (r *Tendermint) onProposal(p *Proposal) {
-	d := bft.DigestOf(p.Batch)
+	d := signed.DigestOf(p.Batch)
 	if l := p.Lock; p.By != r.group.Turn(p.N+p.Round) ||
-		l != nil && (l.N != p.N || l.View >= p.Round || l.Digest != d || !r.group.Valid(l, bft.Prevote)) {
+		l != nil && (l.N != p.N || l.View >= p.Round || l.Digest != d || !r.group.Valid(l, signed.Prevote)) {
 		return
 	}
 	if p.Lock == nil && !r.pool.Limits.Fits(p.Batch) {
@@ -115,12 +115,12 @@ func (r *Tendermint) batch(d Digest) []*Bundle {
 
 // acceptable reports whether all of a batch can be executed at this height.
 func (r *Tendermint) acceptable(batch []*Bundle) bool {
-	return len(batch) > 0 && bft.Sensible(batch, r.group) &&
+	return len(batch) > 0 && signed.Sensible(batch, r.group) &&
 		!slices.ContainsFunc(batch, func(b *Bundle) bool { return r.led.At.Has(b.Mark()) })
 }
 
 // certificate returns the equal votes of a quorum in a round of the present height; nil: there are none.
-func (r *Tendermint) certificate(p bft.Phase, round uint64) *Certificate {
+func (r *Tendermint) certificate(p signed.Phase, round uint64) *Certificate {
 	v, n := r.leading(p, round), 0
 	equal := func(o *Vote) bool { return o != nil && v.Agrees(o) }
 	for i := range r.heights[0] {
@@ -142,7 +142,7 @@ func (r *Tendermint) certificate(p bft.Phase, round uint64) *Certificate {
 
 // leading returns a vote that equals more than half of the votes in a round, if there is one; else any, or nil. Each
 // vote cancels one that differs, so what is left is of the majority. (Boyer and Moore, MJRTY, 1991)
-func (r *Tendermint) leading(p bft.Phase, round uint64) (v *Vote) {
+func (r *Tendermint) leading(p signed.Phase, round uint64) (v *Vote) {
 	left := 0
 	for i := range r.heights[0] {
 		switch o := *r.heights[0][i].vote(p); {
@@ -169,7 +169,7 @@ func (r *Tendermint) reached(round uint64) (n int) {
 }
 
 // done counts the replicas that have voted in this round, or gone on to a later one.
-func (r *Tendermint) done(p bft.Phase) (n int) {
+func (r *Tendermint) done(p signed.Phase) (n int) {
 	for i := range r.heights[0] {
 		m := &r.heights[0][i]
 		if v := *m.vote(p); v != nil && v.View >= r.round || m.round > r.round {

@@ -2,25 +2,25 @@ package tendermint
 
 import (
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // These types are shared by the BFT protocols; see package bft.
 type (
 	// A Bundle is what clients asked of one replica at one time.
-	Bundle = bft.Bundle
+	Bundle = signed.Bundle
 	// A Vote is a Prevote, a Precommit or a Checkpoint; View is the round, and N the height.
-	Vote = bft.Vote
+	Vote = signed.Vote
 	// A Certificate is a quorum of equal votes.
-	Certificate = bft.Certificate
+	Certificate = signed.Certificate
 	// State comes with the application's state, at a checkpoint.
-	State = bft.State
+	State = signed.State
 	// A Summary is what the batches up to a height lead to.
-	Summary = bft.Summary
+	Summary = signed.Summary
 	// A Digest is the SHA-256 of a batch, or of the state after a height.
-	Digest = bft.Digest
+	Digest = signed.Digest
 	// A Signature is that of the replica that a message names as By.
-	Signature = bft.Signature
+	Signature = signed.Signature
 )
 
 // Proposal proposes a batch for height N in a round. Its signature covers the digest of the batch:
@@ -69,10 +69,10 @@ type Snapshot struct {
 	Started
 	Cast   Cast
 	Valid  *Certified
-	Base   Summary          // the application's durable state contains all heights up to here
-	Stable *State           // nil: none yet
-	Marks  []bft.Checkpoint // those that are not stable yet
-	Log    []*Certified     // decided after the earlier of the two
+	Base   Summary             // the application's durable state contains all heights up to here
+	Stable *State              // nil: none yet
+	Marks  []signed.Checkpoint // those that are not stable yet
+	Log    []*Certified        // decided after the earlier of the two
 }
 
 // Kind implements process.Msg.
@@ -80,7 +80,7 @@ func (*Proposal) Kind() string { return "Proposal" }
 
 // Kind implements process.Msg.
 func (m *Certified) Kind() string {
-	if m.Proof.Phase == bft.Precommit {
+	if m.Proof.Phase == signed.Precommit {
 		return "Decided"
 	}
 	return "Locked"
@@ -97,42 +97,42 @@ func (*Snapshot) Kind() string { return "Snapshot" }
 
 // Vote returns the vote that the signature stands for.
 func (m *Proposal) Vote() *Vote {
-	return &Vote{Phase: bft.Propose, By: m.By, View: m.Round, N: m.N, Digest: bft.DigestOf(m.Batch), Sig: m.Sig}
+	return &Vote{Phase: signed.Propose, By: m.By, View: m.Round, N: m.N, Digest: signed.DigestOf(m.Batch), Sig: m.Sig}
 }
 
 // Sign implements process.Signed.
 func (m *Proposal) Sign(s process.Signer) process.Msg {
 	c := *m
-	c.Sig = bft.Sign(s, m.Vote().Signed())
+	c.Sig = signed.Sign(s, m.Vote().Signed())
 	return &c
 }
 
 // Verify implements process.Signed.
 func (m *Proposal) Verify(v process.Verifier) bool {
-	return m.Vote().Verify(v) && (m.Lock == nil || m.Lock.Verify(v)) && bft.VerifyAll(m.Batch, v)
+	return m.Vote().Verify(v) && (m.Lock == nil || m.Lock.Verify(v)) && signed.VerifyAll(m.Batch, v)
 }
 
 // Sign implements process.Signed.
 func (m *Certified) Sign(s process.Signer) process.Msg {
 	c := *m
-	c.Sig = bft.Sign(s, bft.Unsigned(m, m.Sig))
+	c.Sig = signed.Sign(s, signed.Unsigned(m, m.Sig))
 	return &c
 }
 
 // Verify implements process.Signed.
 func (m *Certified) Verify(v process.Verifier) bool {
-	return bft.Verify(v, m.By, bft.Unsigned(m, m.Sig), m.Sig) && m.Proof.Verify(v) &&
-		bft.VerifyAll(m.Batch, v)
+	return signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig) && m.Proof.Verify(v) &&
+		signed.VerifyAll(m.Batch, v)
 }
 
 // Sign implements process.Signed.
 func (m *Status) Sign(s process.Signer) process.Msg {
 	c := *m
-	c.Sig = bft.Sign(s, bft.Unsigned(m, m.Sig))
+	c.Sig = signed.Sign(s, signed.Unsigned(m, m.Sig))
 	return &c
 }
 
 // Verify implements process.Signed.
 func (m *Status) Verify(v process.Verifier) bool {
-	return bft.Verify(v, m.By, bft.Unsigned(m, m.Sig), m.Sig)
+	return signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig)
 }

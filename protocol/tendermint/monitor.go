@@ -2,7 +2,7 @@ package tendermint
 
 import (
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // monitor checks what must hold of all honest replicas of a group:
@@ -12,9 +12,9 @@ import (
 //	One Certificate   a quorum prevotes one batch in a height and round
 //	One Decision      a height is decided with one batch, in whatever round
 //	One State         checkpoints of one height are equal
-type monitor struct{ bft.Witness }
+type monitor struct{ signed.Witness }
 
-func newMonitor() process.Monitor { return &monitor{bft.NewWitness()} }
+func newMonitor() process.Monitor { return &monitor{signed.NewWitness()} }
 
 // Clone returns an independent copy.
 func (m *monitor) Clone() process.Monitor { return &monitor{m.Copy()} }
@@ -37,9 +37,9 @@ func (m *monitor) Stepped(_ process.ID, _ process.Process, in *process.Input, ef
 		return m.Alone("no second vote", x.Vote())
 	case *Vote:
 		switch x.Phase {
-		case bft.Prevote, bft.Precommit:
+		case signed.Prevote, signed.Precommit:
 			return m.Alone("no second vote", x)
-		case bft.Stable:
+		case signed.Stable:
 			return m.Alike("one state", x)
 		}
 	}
@@ -48,8 +48,8 @@ func (m *monitor) Stepped(_ process.ID, _ process.Process, in *process.Input, ef
 
 // certified checks what an honest replica saves with the votes of a quorum.
 func (m *monitor) certified(c *Certificate) error {
-	if c.Phase == bft.Precommit {
-		return m.Alike("one decision", &Vote{Phase: bft.Decided, N: c.N, Digest: c.Digest})
+	if c.Phase == signed.Precommit {
+		return m.Alike("one decision", &Vote{Phase: signed.Decided, N: c.N, Digest: c.Digest})
 	}
 	return m.Alike("one certificate", &Vote{Phase: c.Phase, View: c.View, N: c.N, Digest: c.Digest})
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // maxPatience bounds how often the timeouts grow: those of round 16 are enough for any link that is
@@ -18,11 +18,11 @@ var none Digest
 // take remembers what this replica signed.
 func (c *Cast) take(v *Vote) {
 	switch v.Phase {
-	case bft.Propose:
+	case signed.Propose:
 		c.Proposal = v
-	case bft.Prevote:
+	case signed.Prevote:
 		c.Prevote = v
-	case bft.Precommit:
+	case signed.Precommit:
 		c.Precommit = v
 		if v.Digest != none {
 			c.Lock = v // lines 38 and 39
@@ -51,7 +51,7 @@ func (r *Tendermint) precommitted() bool {
 }
 
 // sign saves what this replica is about to sign: after a crash it signs nothing else in its place.
-func (r *Tendermint) sign(p bft.Phase, d Digest, out *process.Output) *Vote {
+func (r *Tendermint) sign(p signed.Phase, d Digest, out *process.Output) *Vote {
 	v := &Vote{Phase: p, By: r.cfg.Self, View: r.round, N: r.height(), Digest: d}
 	out.Save(v)
 	r.cast.take(v)
@@ -87,7 +87,7 @@ func (r *Tendermint) propose(out *process.Output) bool {
 	if len(m.Batch) == 0 {
 		return false
 	}
-	r.sign(bft.Propose, bft.DigestOf(m.Batch), out)
+	r.sign(signed.Propose, signed.DigestOf(m.Batch), out)
 	r.toAll(m, out)
 	return true
 }
@@ -99,11 +99,11 @@ func (r *Tendermint) prevote(out *process.Output) bool {
 	if r.prevoted() || p == nil {
 		return false
 	}
-	d, lock := bft.DigestOf(p.Batch), r.cast.Lock
+	d, lock := signed.DigestOf(p.Batch), r.cast.Lock
 	if !r.acceptable(p.Batch) || lock != nil && lock.Digest != d && (p.Lock == nil || p.Lock.View < lock.View) {
 		d = none
 	}
-	r.toAll(r.sign(bft.Prevote, d, out), out)
+	r.toAll(r.sign(signed.Prevote, d, out), out)
 	return true
 }
 
@@ -112,7 +112,7 @@ func (r *Tendermint) certify(out *process.Output) bool {
 	if r.validRound() >= r.round {
 		return false
 	}
-	c := r.certificate(bft.Prevote, r.round)
+	c := r.certificate(signed.Prevote, r.round)
 	if c == nil || c.Digest == none {
 		return false
 	}
@@ -134,10 +134,10 @@ func (r *Tendermint) precommit(out *process.Output) bool {
 	d := none
 	if r.valid != nil && r.valid.Proof.View == r.round {
 		d = r.valid.Proof.Digest
-	} else if c := r.certificate(bft.Prevote, r.round); c == nil || c.Digest != none {
+	} else if c := r.certificate(signed.Prevote, r.round); c == nil || c.Digest != none {
 		return false
 	}
-	r.toAll(r.sign(bft.Precommit, d, out), out)
+	r.toAll(r.sign(signed.Precommit, d, out), out)
 	return true
 }
 
@@ -149,7 +149,7 @@ func (r *Tendermint) decide(out *process.Output) bool {
 		if v == nil || v.Digest == none || open != nil && open.View == v.View {
 			continue
 		}
-		c := r.certificate(bft.Precommit, v.View)
+		c := r.certificate(signed.Precommit, v.View)
 		if c == nil {
 			open = v
 		} else if c.Digest == v.Digest {
@@ -186,9 +186,9 @@ func (r *Tendermint) onTimeout(t process.Timer, out *process.Output) {
 	r.running[t] = false
 	switch t {
 	case proposeTimer:
-		r.toAll(r.sign(bft.Prevote, none, out), out)
+		r.toAll(r.sign(signed.Prevote, none, out), out)
 	case prevoteTimer:
-		r.toAll(r.sign(bft.Precommit, none, out), out)
+		r.toAll(r.sign(signed.Precommit, none, out), out)
 	case precommitTimer:
 		r.enter(r.round+1, out)
 	}
@@ -205,13 +205,13 @@ func (r *Tendermint) setTimers(now time.Duration, out *process.Output) {
 	proposal, decision := least+(patience-1)*least/2, votes
 	if r.silence(r.proposer(), now) >= proposal {
 		proposal = 0
-		if c := r.certificate(bft.Precommit, r.round); c != nil && c.Digest == none {
+		if c := r.certificate(signed.Precommit, r.round); c != nil && c.Digest == none {
 			decision = 0
 		}
 	}
 	r.timer(proposeTimer, !r.prevoted() && r.awake(), proposal, out)
-	r.timer(prevoteTimer, r.prevoted() && !r.precommitted() && r.done(bft.Prevote) >= r.group.Quorum(), votes, out)
-	r.timer(precommitTimer, r.done(bft.Precommit) >= r.group.Quorum(), decision, out)
+	r.timer(prevoteTimer, r.prevoted() && !r.precommitted() && r.done(signed.Prevote) >= r.group.Quorum(), votes, out)
+	r.timer(precommitTimer, r.done(signed.Precommit) >= r.group.Quorum(), decision, out)
 }
 
 // silence returns for how long nothing has come from a replica. An honest one sends a Status in each heartbeat, and no

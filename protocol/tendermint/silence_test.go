@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 // Only the proposer's own silence shortens the timers of its round. What other replicas send cannot.
@@ -19,7 +19,7 @@ func TestOnlyASilentProposerIsSkipped(t *testing.T) {
 	}{
 		"heard":                     {timeout - 1, none, true, true},
 		"silent":                    {timeout, none, false, false},
-		"silent, but it may decide": {timeout, bft.DigestOf(a), false, true},
+		"silent, but it may decide": {timeout, signed.DigestOf(a), false, true},
 	} {
 		r, waits := newTester(t).r, map[process.Timer]bool{}
 		receive := func(at time.Duration, from process.ID, m process.Msg) {
@@ -32,9 +32,9 @@ func TestOnlyASilentProposerIsSkipped(t *testing.T) {
 			}
 		}
 		receive(now-c.silence, 3, &Status{By: 3, Round: 1})
-		receive(now, 4, &Vote{Phase: bft.Precommit, By: 4, View: 1, N: 1, Digest: c.precommit})
-		receive(now, 2, &Vote{Phase: bft.Precommit, By: 2, View: 1, N: 1})
-		receive(now, 1, &Vote{Phase: bft.Precommit, By: 1, View: 1, N: 1})
+		receive(now, 4, &Vote{Phase: signed.Precommit, By: 4, View: 1, N: 1, Digest: c.precommit})
+		receive(now, 2, &Vote{Phase: signed.Precommit, By: 2, View: 1, N: 1})
+		receive(now, 1, &Vote{Phase: signed.Precommit, By: 1, View: 1, N: 1})
 		if len(waits) != 2 || waits[proposeTimer] != c.propose || waits[precommitTimer] != c.nextRound {
 			t.Errorf("%s: it waits with the timers %v", name, waits)
 		}

@@ -5,9 +5,9 @@ import (
 
 	"althing/internal/wire"
 	"althing/process"
-	"althing/protocol/internal/bft"
-	"althing/protocol/internal/bft/reconfig"
 	"althing/protocol/internal/settings"
+	"althing/protocol/internal/signed"
+	"althing/protocol/internal/signed/reconfig"
 )
 
 // Protocol is the row of the catalog.
@@ -38,7 +38,7 @@ const (
 // A Tendermint is one replica.
 type Tendermint struct {
 	cfg   process.Config
-	group bft.Group
+	group signed.Group
 
 	// Saved, with the life of the pool, and with what the ledger says.
 	low   uint64       // log begins after it
@@ -51,20 +51,20 @@ type Tendermint struct {
 	running [statusTimer]bool      // timers of the round
 	heights [heightsAhead][]member // what others said about the present height and those after it
 	told    []uint64               // of each replica: the height of its last Status; 0: it was sent what it lacked
-	overdue bft.Overdue
+	overdue signed.Overdue
 
-	led    bft.Ledger
-	pool   bft.Pool
-	images bft.Images
+	led    signed.Ledger
+	pool   signed.Pool
+	images signed.Images
 
-	evidence bft.Evidence
-	contacts bft.Contacts
+	evidence signed.Evidence
+	contacts signed.Contacts
 }
 
 // New returns a replica that has never run.
 func New(c process.Config) process.Process {
 	assert(c.Self != 0, "a replica needs an ID")
-	return &Tendermint{cfg: settings.Complete(c), round: 1, pool: bft.NewPool(&c)}
+	return &Tendermint{cfg: settings.Complete(c), round: 1, pool: signed.NewPool(&c)}
 }
 
 // height returns the height that is not decided yet.
@@ -81,7 +81,7 @@ func (r *Tendermint) Step(in process.Input, out *process.Output) {
 		return
 	case process.Start:
 		r.start(in.State, out)
-		r.contacts = bft.NewContacts(r.group, in.Now)
+		r.contacts = signed.NewContacts(r.group, in.Now)
 	case process.Submit:
 		for _, b := range r.pool.Accept(in.Reqs, r.group, out) {
 			r.toAll(b, out)
@@ -114,7 +114,7 @@ func (r *Tendermint) recover(m process.Msg) {
 	case *Vote:
 		r.cast.take(m)
 	case *Certified:
-		if m.Proof.Phase == bft.Prevote {
+		if m.Proof.Phase == signed.Prevote {
 			r.valid = m
 		} else {
 			r.append(m)
@@ -165,9 +165,9 @@ func (r *Tendermint) onReceive(in *process.Input, out *process.Output) {
 		r.onProposal(m)
 	case *Vote:
 		switch m.Phase {
-		case bft.Prevote, bft.Precommit:
+		case signed.Prevote, signed.Precommit:
 			r.onVote(m)
-		case bft.Stable:
+		case signed.Stable:
 			r.onStable(m, out)
 		}
 	case *Certified:
@@ -190,7 +190,7 @@ func (r *Tendermint) Status() process.Status {
 }
 
 // Parts implements reconfig.Instance.
-func (r *Tendermint) Parts() (*bft.Ledger, *bft.Pool) { return &r.led, &r.pool }
+func (r *Tendermint) Parts() (*signed.Ledger, *signed.Pool) { return &r.led, &r.pool }
 
 // Progress implements process.Process. A proposer counts votes, and keeps no account of each replica.
 func (r *Tendermint) Progress(b []process.Progress) []process.Progress { return b }
@@ -213,7 +213,7 @@ func (r *Tendermint) AppendState(b []byte) []byte {
 		b = append(b, wire.Flag(on, 1))
 	}
 	for _, ms := range r.heights {
-		b = bft.AppendList(b, ms, func(b []byte, m member) []byte { return m.append(b) })
+		b = signed.AppendList(b, ms, func(b []byte, m member) []byte { return m.append(b) })
 	}
 	b = r.overdue.AppendState(wire.AppendUints(b, r.told...))
 	return r.images.AppendState(r.pool.AppendState(r.led.AppendState(b)))

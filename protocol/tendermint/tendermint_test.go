@@ -7,18 +7,18 @@ import (
 	"althing/process"
 	"althing/process/processtest"
 	"althing/process/simsig"
-	"althing/protocol/internal/bft"
+	"althing/protocol/internal/signed"
 )
 
 func FuzzDecode(f *testing.F) {
 	batch := batchOf(1, "x")
-	c := &Certificate{Phase: bft.Prevote, View: 2, N: 7,
-		Votes: []bft.Voter{{By: 1, Sig: Signature("s")}, {By: 2}}}
+	c := &Certificate{Phase: signed.Prevote, View: 2, N: 7,
+		Votes: []signed.Voter{{By: 1, Sig: Signature("s")}, {By: 2}}}
 	state := &State{By: 1, Proof: c,
-		Checkpoint: bft.Checkpoint{Content: []byte("c"),
-			Summary: Summary{N: 16, Index: 20, Done: []bft.Mark{{By: 1, Life: 2, Number: 3}}}}}
+		Checkpoint: signed.Checkpoint{Content: []byte("c"),
+			Summary: Summary{N: 16, Index: 20, Done: []signed.Mark{{By: 1, Life: 2, Number: 3}}}}}
 	valid := &Certified{By: 1, Proof: c, Batch: batch, Sig: Signature("s")}
-	vote := &Vote{Phase: bft.Precommit, By: 2, N: 16, Sig: Signature("s")}
+	vote := &Vote{Phase: signed.Precommit, By: 2, N: 16, Sig: Signature("s")}
 	processtest.Fuzz(f, Protocol, batch[0], vote, c, state, valid, &Started{Life: 3},
 		&Proposal{By: 1, N: 2, Round: 3, Batch: batch, Lock: c, Sig: Signature("s")},
 		&Status{By: 1, N: 2, Round: 3, Lock: 1, Proposed: true},
@@ -82,7 +82,7 @@ func (t *tester) receive(from process.ID, m process.Msg) []*Vote {
 }
 
 // votes gives the replica the equal votes of others.
-func (t *tester) votes(p bft.Phase, round uint64, d Digest, by ...process.ID) (votes []*Vote) {
+func (t *tester) votes(p signed.Phase, round uint64, d Digest, by ...process.ID) (votes []*Vote) {
 	for _, id := range by {
 		votes = append(votes, t.receive(id, &Vote{Phase: p, By: id, View: round, N: 1, Digest: d})...)
 	}
@@ -101,7 +101,7 @@ func (t *tester) timeout(timer process.Timer) []*Vote {
 }
 
 // want checks the only vote that the replica cast.
-func (t *tester) want(votes []*Vote, p bft.Phase, round uint64, d Digest) {
+func (t *tester) want(votes []*Vote, p signed.Phase, round uint64, d Digest) {
 	t.Helper()
 	if len(votes) != 1 || votes[0].Phase != p || votes[0].View != round || votes[0].Digest != d {
 		t.Fatalf("votes %v, want a %v of %v in round %d", votes, p, d, round)
@@ -117,10 +117,10 @@ func (t *tester) silent(votes []*Vote) {
 
 // certificate returns the Prevotes of all but replica 1.
 func certificate(round uint64, d Digest) *Certificate {
-	c := &Certificate{Phase: bft.Prevote, View: round, N: 1, Digest: d}
+	c := &Certificate{Phase: signed.Prevote, View: round, N: 1, Digest: d}
 	for _, by := range []process.ID{2, 3, 4} {
 		v := simsig.Sign(&Vote{Phase: c.Phase, By: by, View: round, N: 1, Digest: d}, by).(*Vote)
-		c.Votes = append(c.Votes, bft.Voter{By: by, Sig: v.Sig})
+		c.Votes = append(c.Votes, signed.Voter{By: by, Sig: v.Sig})
 	}
 	return c
 }
@@ -130,10 +130,10 @@ var a, b = batchOf(2, "a"), batchOf(3, "b")
 // locked returns a replica that is locked on batch a since round 1, and in round 2.
 func locked(t *testing.T) *tester {
 	s := newTester(t)
-	s.want(s.propose(3, 1, a, nil), bft.Prevote, 1, bft.DigestOf(a))
-	s.silent(s.votes(bft.Prevote, 1, bft.DigestOf(a), 2))
-	s.want(s.votes(bft.Prevote, 1, bft.DigestOf(a), 3), bft.Precommit, 1, bft.DigestOf(a))
-	s.silent(s.votes(bft.Precommit, 1, none, 2, 3))
+	s.want(s.propose(3, 1, a, nil), signed.Prevote, 1, signed.DigestOf(a))
+	s.silent(s.votes(signed.Prevote, 1, signed.DigestOf(a), 2))
+	s.want(s.votes(signed.Prevote, 1, signed.DigestOf(a), 3), signed.Precommit, 1, signed.DigestOf(a))
+	s.silent(s.votes(signed.Precommit, 1, none, 2, 3))
 	s.silent(s.timeout(precommitTimer))
 	if s.r.round != 2 {
 		t.Fatalf("in round %d", s.r.round)
@@ -144,39 +144,39 @@ func locked(t *testing.T) *tester {
 // Lines 22 to 27
 func TestALockedReplicaPrevotesNothingElse(t *testing.T) {
 	s := locked(t)
-	s.want(s.propose(4, 2, b, nil), bft.Prevote, 2, none)
+	s.want(s.propose(4, 2, b, nil), signed.Prevote, 2, none)
 	s = locked(t)
-	s.want(s.propose(4, 2, a, nil), bft.Prevote, 2, bft.DigestOf(a))
+	s.want(s.propose(4, 2, a, nil), signed.Prevote, 2, signed.DigestOf(a))
 }
 
 // Lines 28 to 33: a certificate of the round of the lock, or of a later one, ends the lock.
 func TestACertificateEndsALock(t *testing.T) {
 	s := locked(t)
-	s.silent(s.votes(bft.Precommit, 2, none, 2, 3)) // two are no quorum, but f+1 have reached the round
-	s.silent(s.votes(bft.Precommit, 4, none, 2, 3))
-	s.want(s.propose(2, 4, b, certificate(3, bft.DigestOf(b))), bft.Prevote, 4, bft.DigestOf(b))
+	s.silent(s.votes(signed.Precommit, 2, none, 2, 3)) // two are no quorum, but f+1 have reached the round
+	s.silent(s.votes(signed.Precommit, 4, none, 2, 3))
+	s.want(s.propose(2, 4, b, certificate(3, signed.DigestOf(b))), signed.Prevote, 4, signed.DigestOf(b))
 
 	s = locked(t)
 	s.r.cast.Lock.View = 2 // as if it had locked later
-	s.silent(s.votes(bft.Precommit, 4, none, 2, 3))
-	s.want(s.propose(2, 4, b, certificate(1, bft.DigestOf(b))), bft.Prevote, 4, none)
+	s.silent(s.votes(signed.Precommit, 4, none, 2, 3))
+	s.want(s.propose(2, 4, b, certificate(1, signed.DigestOf(b))), signed.Prevote, 4, none)
 }
 
 // A quorum that prevotes nothing does not end a lock. Lines 44 to 46
 func TestOnlyACertificateEndsALock(t *testing.T) {
 	s := locked(t)
-	s.want(s.propose(4, 2, b, nil), bft.Prevote, 2, none)
-	s.want(s.votes(bft.Prevote, 2, none, 2, 3), bft.Precommit, 2, none)
-	s.silent(s.votes(bft.Precommit, 4, none, 2, 3))
-	s.want(s.propose(2, 4, b, nil), bft.Prevote, 4, none)
+	s.want(s.propose(4, 2, b, nil), signed.Prevote, 2, none)
+	s.want(s.votes(signed.Prevote, 2, none, 2, 3), signed.Precommit, 2, none)
+	s.silent(s.votes(signed.Precommit, 4, none, 2, 3))
+	s.want(s.propose(2, 4, b, nil), signed.Prevote, 4, none)
 }
 
 // A certificate that is not what it claims to be makes no proposal.
 func TestAProposalNeedsItsCertificate(t *testing.T) {
-	d := bft.DigestOf(b)
-	few, later, other := certificate(1, d), certificate(2, d), certificate(1, bft.DigestOf(a))
+	d := signed.DigestOf(b)
+	few, later, other := certificate(1, d), certificate(2, d), certificate(1, signed.DigestOf(a))
 	few.Votes = few.Votes[1:]
-	for _, c := range []*Certificate{few, later, other, {Phase: bft.Prevote, View: 1, N: 1, Digest: d}} {
+	for _, c := range []*Certificate{few, later, other, {Phase: signed.Prevote, View: 1, N: 1, Digest: d}} {
 		s := locked(t)
 		s.silent(s.propose(4, 2, b, c))
 	}
@@ -184,14 +184,14 @@ func TestAProposalNeedsItsCertificate(t *testing.T) {
 
 func TestAReplicaVotesOnceInARound(t *testing.T) {
 	s := newTester(t)
-	s.want(s.propose(3, 1, a, nil), bft.Prevote, 1, bft.DigestOf(a))
+	s.want(s.propose(3, 1, a, nil), signed.Prevote, 1, signed.DigestOf(a))
 	s.silent(s.propose(3, 1, b, nil))
 	s.silent(s.propose(4, 1, b, nil)) // it is not the proposer
 
 	// It says the same in its next life.
 	s.restart()
 	s.silent(s.propose(3, 1, b, nil))
-	if v := s.r.cast.Prevote; v == nil || v.Digest != bft.DigestOf(a) {
+	if v := s.r.cast.Prevote; v == nil || v.Digest != signed.DigestOf(a) {
 		t.Errorf("after a restart it prevotes %v", v)
 	}
 }
@@ -203,8 +203,8 @@ func TestALockOutlivesACrash(t *testing.T) {
 	if s.r.valid == nil || s.r.round != 1 {
 		t.Fatalf("valid %v, in round %d", s.r.valid, s.r.round)
 	}
-	s.silent(s.votes(bft.Precommit, 2, none, 2, 3)) // f+1 have reached round 2: lines 55 and 56
-	s.want(s.propose(4, 2, b, nil), bft.Prevote, 2, none)
+	s.silent(s.votes(signed.Precommit, 2, none, 2, 3)) // f+1 have reached round 2: lines 55 and 56
+	s.want(s.propose(4, 2, b, nil), signed.Prevote, 2, none)
 }
 
 // Lines 15 and 16: a proposer proposes the valid batch, with its certificate.
@@ -212,12 +212,12 @@ func TestTheValidBatchIsProposedAgain(t *testing.T) {
 	s := locked(t)
 	var out process.Output
 	for _, id := range []process.ID{2, 3} { // replica 1 proposes in round 3
-		v := &Vote{Phase: bft.Precommit, By: id, View: 3, N: 1}
+		v := &Vote{Phase: signed.Precommit, By: id, View: 3, N: 1}
 		s.r.Step(process.Input{Kind: process.Receive, From: id, Msg: simsig.Sign(v, id)}, &out)
 	}
 	for _, e := range out.Effects {
 		if p, ok := e.Msg.(*Proposal); ok && e.To == 2 {
-			if p.Round != 3 || bft.DigestOf(p.Batch) != bft.DigestOf(a) || p.Lock == nil || p.Lock.View != 1 {
+			if p.Round != 3 || signed.DigestOf(p.Batch) != signed.DigestOf(a) || p.Lock == nil || p.Lock.View != 1 {
 				t.Errorf("it proposes %+v", p)
 			}
 			return
@@ -229,20 +229,20 @@ func TestTheValidBatchIsProposedAgain(t *testing.T) {
 // Lines 44 to 46, 57 to 64
 func TestTimeouts(t *testing.T) {
 	s := newTester(t)
-	s.silent(s.votes(bft.Prevote, 1, none, 2)) // another one takes part: the timer for the proposal runs
-	s.want(s.timeout(proposeTimer), bft.Prevote, 1, none)
-	s.want(s.votes(bft.Prevote, 1, none, 4), bft.Precommit, 1, none)
+	s.silent(s.votes(signed.Prevote, 1, none, 2)) // another one takes part: the timer for the proposal runs
+	s.want(s.timeout(proposeTimer), signed.Prevote, 1, none)
+	s.want(s.votes(signed.Prevote, 1, none, 4), signed.Precommit, 1, none)
 
 	s = newTester(t)
-	s.want(s.propose(3, 1, a, nil), bft.Prevote, 1, bft.DigestOf(a))
-	s.silent(s.votes(bft.Prevote, 1, none, 2))
+	s.want(s.propose(3, 1, a, nil), signed.Prevote, 1, signed.DigestOf(a))
+	s.silent(s.votes(signed.Prevote, 1, none, 2))
 	if s.r.running[prevoteTimer] {
 		t.Error("two votes are no quorum")
 	}
-	s.silent(s.votes(bft.Prevote, 1, bft.DigestOf(a), 4))
-	s.want(s.timeout(prevoteTimer), bft.Precommit, 1, none)
+	s.silent(s.votes(signed.Prevote, 1, signed.DigestOf(a), 4))
+	s.want(s.timeout(prevoteTimer), signed.Precommit, 1, none)
 	// Line 42: the batch becomes valid, but the replica does not lock it any more.
-	s.silent(s.votes(bft.Prevote, 1, bft.DigestOf(a), 3))
+	s.silent(s.votes(signed.Prevote, 1, signed.DigestOf(a), 3))
 	if s.r.valid == nil || s.r.cast.Lock != nil {
 		t.Errorf("valid %v, lock %v", s.r.valid, s.r.cast.Lock)
 	}
@@ -252,7 +252,7 @@ func TestTimeouts(t *testing.T) {
 func TestALateTimeout(t *testing.T) {
 	s := newTester(t)
 	s.receive(2, a[0])
-	s.want(s.propose(3, 1, a, nil), bft.Prevote, 1, bft.DigestOf(a))
+	s.want(s.propose(3, 1, a, nil), signed.Prevote, 1, signed.DigestOf(a))
 	for timer := proposeTimer; timer < statusTimer; timer++ {
 		s.silent(s.step(process.Input{Kind: process.Timeout, Timer: timer}))
 	}
@@ -264,15 +264,15 @@ func TestALateTimeout(t *testing.T) {
 // Lines 49 to 54: Precommits of an earlier round decide, too.
 func TestAnyRoundDecides(t *testing.T) {
 	s := locked(t)
-	s.want(s.propose(4, 2, b, nil), bft.Prevote, 2, none)
-	m := &Certified{By: 2, Proof: certificate(1, bft.DigestOf(a)), Batch: a}
-	m.Proof.Phase = bft.Precommit
+	s.want(s.propose(4, 2, b, nil), signed.Prevote, 2, none)
+	m := &Certified{By: 2, Proof: certificate(1, signed.DigestOf(a)), Batch: a}
+	m.Proof.Phase = signed.Precommit
 	for i, v := range m.Proof.Votes {
-		x := &Vote{Phase: bft.Precommit, View: 1, N: 1, Digest: m.Proof.Digest}
+		x := &Vote{Phase: signed.Precommit, View: 1, N: 1, Digest: m.Proof.Digest}
 		m.Proof.Votes[i].Sig = simsig.Sign(x, v.By).(*Vote).Sig
 	}
 	for _, wrong := range []*Certified{{By: 2, Proof: m.Proof, Batch: b},
-		{By: 2, Proof: &Certificate{Phase: bft.Precommit, View: 1, N: 1, Digest: m.Proof.Digest}, Batch: a}} {
+		{By: 2, Proof: &Certificate{Phase: signed.Precommit, View: 1, N: 1, Digest: m.Proof.Digest}, Batch: a}} {
 		if s.receive(2, wrong); s.r.height() != 1 {
 			t.Fatalf("%+v decides", wrong)
 		}
@@ -290,11 +290,11 @@ func TestAnyRoundDecides(t *testing.T) {
 func TestSenselessBatches(t *testing.T) {
 	for _, batch := range [][]*Bundle{nil, batchOf(9, "a")} {
 		s := newTester(t)
-		s.want(s.propose(3, 1, batch, nil), bft.Prevote, 1, none)
+		s.want(s.propose(3, 1, batch, nil), signed.Prevote, 1, none)
 	}
 	s := newTester(t)
-	s.r.led.At.Done = []bft.Mark{a[0].Mark()}
-	s.want(s.propose(3, 1, a, nil), bft.Prevote, 1, none)
+	s.r.led.At.Done = []signed.Mark{a[0].Mark()}
+	s.want(s.propose(3, 1, a, nil), signed.Prevote, 1, none)
 }
 
 // A liar that claims distant heights and rounds fills no memory, and moves nobody.
@@ -302,8 +302,8 @@ func TestALiarIsFarAhead(t *testing.T) {
 	s := newTester(t)
 	for i := range uint64(1_000) {
 		for _, m := range []process.Msg{
-			&Vote{Phase: bft.Prevote, By: 2, View: 1 + i, N: 1 + i}, &Status{By: 2, N: i, Round: ^uint64(0)},
-			&Vote{Phase: bft.Precommit, By: 2, View: ^i, N: 1}, &Vote{Phase: bft.Stable, By: 2, N: 16 * i},
+			&Vote{Phase: signed.Prevote, By: 2, View: 1 + i, N: 1 + i}, &Status{By: 2, N: i, Round: ^uint64(0)},
+			&Vote{Phase: signed.Precommit, By: 2, View: ^i, N: 1}, &Vote{Phase: signed.Stable, By: 2, N: 16 * i},
 			&Proposal{By: 2, N: 1 + i, Round: 1 + (4-i%4)%4, Batch: a}} {
 			s.silent(s.receive(2, m))
 		}
@@ -319,9 +319,9 @@ func TestAccusations(t *testing.T) {
 	s := newTester(t)
 	s.propose(3, 1, a, nil)
 	s.propose(3, 1, b, nil)
-	s.votes(bft.Prevote, 1, bft.DigestOf(a), 2)
+	s.votes(signed.Prevote, 1, signed.DigestOf(a), 2)
 	s.propose(1, 3, b, nil) // it has no certificate: nothing to compare
-	m := &Certified{By: 4, Proof: certificate(1, bft.DigestOf(b)), Batch: b}
+	m := &Certified{By: 4, Proof: certificate(1, signed.DigestOf(b)), Batch: b}
 	s.receive(4, m)
 	all := s.r.Accusations()
 	if len(all) != 2 || all[0].Liar != 3 || all[1].Liar != 2 {
@@ -352,8 +352,8 @@ func TestExplain(t *testing.T) {
 	explain("height 1, round 1, waits for a proposal of replica 3" + silent)
 	s.propose(3, 1, a, nil)
 	explain("height 1, round 1, has 1 of 3 equal Prevotes, and 1 in all" + silent)
-	s.votes(bft.Prevote, 1, bft.DigestOf(a), 2, 3)
+	s.votes(signed.Prevote, 1, signed.DigestOf(a), 2, 3)
 	explain("height 1, round 1, has 1 of 3 equal Precommits, and 1 in all" + silent)
-	s.votes(bft.Precommit, 1, bft.DigestOf(a), 2, 3)
+	s.votes(signed.Precommit, 1, signed.DigestOf(a), 2, 3)
 	explain("")
 }

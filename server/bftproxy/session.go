@@ -213,7 +213,7 @@ func change[R hasHeader](ctx context.Context, a *authService, r proto.Message, r
 	if !s.await(ctx) {
 		return none, errNotListening
 	}
-	return sign(ctx, s, &kv.ChangeAccess{Change: c}, proto.Size(r), response)
+	return sign(ctx, s, &kv.ChangeAuth{Change: c}, proto.Size(r), response)
 }
 
 const (

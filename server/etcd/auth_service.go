@@ -58,7 +58,7 @@ func (s *authService) AuthStatus(ctx context.Context, _ *pb.AuthStatusRequest) (
 	if err := s.barrier(ctx); err != nil {
 		return nil, err
 	}
-	t := s.Store.Access()
+	t := s.Store.Auth()
 	return &pb.AuthStatusResponse{Header: s.headerNow(), Enabled: t.On, AuthRevision: t.Revision}, nil
 }
 
@@ -67,7 +67,7 @@ func (s *authService) Authenticate(ctx context.Context, r *pb.AuthenticateReques
 	if err := s.barrier(ctx); err != nil {
 		return nil, err
 	}
-	t := s.Store.Access()
+	t := s.Store.Auth()
 	if !t.On {
 		return nil, rpctypes.ErrGRPCAuthNotEnabled
 	}
@@ -88,10 +88,10 @@ func (s *authService) Authenticate(ctx context.Context, r *pb.AuthenticateReques
 		mine := make([]byte, secretBytes)
 		_, _ = rand.Read(mine) // It never fails.
 		set := auth.Change{Verb: auth.SetSecret, Secret: mine}
-		if _, err := s.commit(ctx, kv.Encode(&kv.ChangeAccess{Change: set})); err != nil {
+		if _, err := s.commit(ctx, kv.Encode(&kv.ChangeAuth{Change: set})); err != nil {
 			return nil, err
 		}
-		now := s.Store.Access()
+		now := s.Store.Auth()
 		if !now.On {
 			return nil, rpctypes.ErrGRPCAuthNotEnabled
 		}
@@ -193,7 +193,7 @@ func (s *authService) UserGet(ctx context.Context, r *pb.AuthUserGetRequest) (*p
 	if err := s.barrier(ctx); err != nil {
 		return nil, err
 	}
-	u := s.Store.Access().User(r.GetName())
+	u := s.Store.Auth().User(r.GetName())
 	if u == nil {
 		return nil, rpctypes.ErrGRPCUserNotFound
 	}
@@ -204,7 +204,7 @@ func (s *authService) UserList(ctx context.Context, _ *pb.AuthUserListRequest) (
 	if err := s.barrier(ctx); err != nil {
 		return nil, err
 	}
-	return &pb.AuthUserListResponse{Header: s.headerNow(), Users: s.Store.Access().Users()}, nil
+	return &pb.AuthUserListResponse{Header: s.headerNow(), Users: s.Store.Auth().Users()}, nil
 }
 
 func (s *authService) UserDelete(ctx context.Context, r *pb.AuthUserDeleteRequest) (*pb.AuthUserDeleteResponse, error) {
@@ -242,7 +242,7 @@ func (s *authService) RoleGet(ctx context.Context, r *pb.AuthRoleGetRequest) (*p
 	if err := s.barrier(ctx); err != nil {
 		return nil, err
 	}
-	role := s.Store.Access().Role(r.GetRole())
+	role := s.Store.Auth().Role(r.GetRole())
 	if role == nil {
 		return nil, rpctypes.ErrGRPCRoleNotFound
 	}
@@ -261,7 +261,7 @@ func (s *authService) RoleList(ctx context.Context, _ *pb.AuthRoleListRequest) (
 	if err := s.barrier(ctx); err != nil {
 		return nil, err
 	}
-	return &pb.AuthRoleListResponse{Header: s.headerNow(), Roles: s.Store.Access().Roles()}, nil
+	return &pb.AuthRoleListResponse{Header: s.headerNow(), Roles: s.Store.Auth().Roles()}, nil
 }
 
 func (s *authService) RoleDelete(ctx context.Context, r *pb.AuthRoleDeleteRequest) (*pb.AuthRoleDeleteResponse, error) {

@@ -58,7 +58,7 @@ func (a *authorizer) identify(ctx context.Context, t *auth.Table) (auth.Identity
 		c, err := a.Tokens.Read(t.Secret, text)
 		who := auth.Identity{User: c.User, Revision: c.Revision}
 		if err == nil {
-			_, err = t.Know(who)
+			_, err = t.Authenticate(who)
 		}
 		if err != nil { // The client must sign in again.
 			return auth.Identity{}, rpctypes.ErrGRPCInvalidAuthToken
@@ -117,21 +117,21 @@ func (a *authorizer) permit(t *auth.Table, who auth.Identity, r any) error {
 		return a.permitLease(a.life, who, auth.Write, r.GetID())
 	case *pb.AlarmRequest:
 		if r.GetAction() != pb.AlarmRequest_GET {
-			return t.Rules(who)
+			return t.CheckRoot(who)
 		}
 	case *pb.MemberListRequest, *pb.StatusRequest:
 	case *pb.AuthUserGetRequest:
 		if r.GetName() != who.User {
-			return t.Rules(who)
+			return t.CheckRoot(who)
 		}
 	case *pb.AuthRoleGetRequest:
 		if u := t.User(who.User); u == nil || !u.Has(r.GetRole()) {
-			return t.Rules(who)
+			return t.CheckRoot(who)
 		}
 	default:
-		return t.Rules(who)
+		return t.CheckRoot(who)
 	}
-	_, err := t.Know(who)
+	_, err := t.Authenticate(who)
 	return err
 }
 
@@ -140,18 +140,18 @@ func (a *authorizer) permit(t *auth.Table, who auth.Identity, r any) error {
 func (a *authorizer) runAuthorized(ctx context.Context, r any, do grpc.UnaryHandler) (any, error) {
 	refused := false
 	for {
-		t := a.Store.Access()
+		t := a.Store.Auth()
 		named, err := a.authorize(ctx, t, r)
 		if err != nil {
 			// This member may be the last to learn of a permission, so it catches up once before it refuses.
-			if refused || a.barrier(ctx) != nil || a.Store.Access() == t {
+			if refused || a.barrier(ctx) != nil || a.Store.Auth() == t {
 				return nil, clientError(ctx, err)
 			}
 			refused = true
 			continue
 		}
 		response, err := do(named, r)
-		if a.Store.Access() == t || !isRead(r) || ctx.Err() != nil {
+		if a.Store.Auth() == t || !isRead(r) || ctx.Err() != nil {
 			return response, err
 		}
 		if c, ok := response.(io.Closer); ok {
@@ -205,13 +205,13 @@ func (g *authorizedStream) RecvMsg(m any) error {
 	if err := g.ServerStream.RecvMsg(m); err != nil {
 		return err
 	}
-	_, err := g.authz.authorize(g.Context(), g.authz.Store.Access(), m)
+	_, err := g.authz.authorize(g.Context(), g.authz.Store.Auth(), m)
 	return clientError(g.Context(), err)
 }
 
 // recheckRead returns an error unless the client of a stream may still read a range.
 func (a *authorizer) recheckRead(ctx context.Context, r *pb.RangeRequest) error {
-	_, err := a.authorize(ctx, a.Store.Access(), r)
+	_, err := a.authorize(ctx, a.Store.Auth(), r)
 	return clientError(ctx, err)
 }
 
@@ -221,7 +221,7 @@ func (a *authorizer) permitKeys(ctx context.Context, keys [][]byte) error {
 	if !named {
 		return nil // Authentication is off, or the member that forwarded the call checks the keys.
 	}
-	t := a.Store.Access()
+	t := a.Store.Auth()
 	for _, k := range keys {
 		if err := t.Permit(who, auth.Read, k, nil); err != nil {
 			return clientError(ctx, err)
@@ -235,7 +235,7 @@ func (a *authorizer) permitCommand(ctx context.Context, c kv.Command) error {
 	if err := a.keys.WaitMetadata(ctx); err != nil {
 		return err
 	}
-	t := a.Store.Access()
+	t := a.Store.Auth()
 	if !t.On {
 		return nil
 	}
@@ -250,7 +250,7 @@ func (a *authorizer) permitCommand(ctx context.Context, c kv.Command) error {
 
 // permitLease returns an error unless a user has a right to all keys of a lease.
 func (a *authorizer) permitLease(ctx context.Context, who auth.Identity, right auth.Right, lease int64) error {
-	return kv.PermitLease(a.Store.Access(), who, right, func() ([][]byte, error) {
+	return kv.PermitLease(a.Store.Auth(), who, right, func() ([][]byte, error) {
 		return a.keys.LeaseKeys(ctx, lease)
 	})
 }
@@ -258,7 +258,7 @@ func (a *authorizer) permitLease(ctx context.Context, who auth.Identity, right a
 // authorizeWatch returns the caller's identity, or an error unless the caller may read a range of keys.
 func (a *authorizer) authorizeWatch(ctx context.Context, key, end []byte) (who auth.Identity, err error) {
 	for retried := false; ; retried = true {
-		t := a.Store.Access()
+		t := a.Store.Auth()
 		if !t.On {
 			return who, nil
 		}
@@ -266,7 +266,7 @@ func (a *authorizer) authorizeWatch(ctx context.Context, key, end []byte) (who a
 			err = t.Permit(who, auth.Read, key, end)
 		}
 		// This member may be the last to learn of a permission, so it catches up once before it refuses.
-		if err == nil || retried || a.barrier(ctx) != nil || a.Store.Access() == t {
+		if err == nil || retried || a.barrier(ctx) != nil || a.Store.Auth() == t {
 			return who, clientError(ctx, err)
 		}
 	}

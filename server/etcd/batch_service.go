@@ -157,7 +157,7 @@ func (t *batchStream) receive(from grpc.ServerStream) error {
 func (t *batchStream) submit(cmd []byte) error {
 	decoded, err := kv.Decode(cmd)
 	c, ok := decoded.(*kv.Signed)
-	if err != nil || !ok || c.Client != t.client || !t.Store.Holds(c) {
+	if err != nil || !ok || c.Client != t.client || !t.Store.VerifySignature(c) {
 		return errBadSignature
 	}
 	if known := t.Store.Known(c.Client, c.Number); known != nil {

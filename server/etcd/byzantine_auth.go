@@ -40,7 +40,7 @@ func (p *byzantineCredentials) ChangeAccess(
 	if err := AddPasswordKey(&c, request); err != nil {
 		return nil, err
 	}
-	return p.changeAccess(ctx, &kv.ChangeAccess{Change: c})
+	return p.changeAccess(ctx, &kv.ChangeAuth{Change: c})
 }
 
 func (p *byzantineCredentials) VerifyRoot(ctx context.Context) error {
@@ -92,7 +92,7 @@ func (p *byzantineCredentials) rootLogin(ctx context.Context) (*pb.AuthenticateR
 	if err := p.barrier(ctx); err != nil { // A member that lags would follow the rules of cluster version 0.
 		return nil, err
 	}
-	t := p.Store.Access()
+	t := p.Store.Auth()
 	text, given := tokenOf(ctx)
 	if !t.On || p.Store.ClusterVersion() == 0 || !given {
 		return nil, nil
@@ -106,14 +106,14 @@ func (p *byzantineCredentials) rootLogin(ctx context.Context) (*pb.AuthenticateR
 	if errors.Join(err, badText, badSeal) != nil || !hasPassword(t.User(c.User), string(password)) {
 		return nil, rpctypes.ErrGRPCInvalidAuthToken // Clients then sign in again.
 	}
-	if err := t.Rules(auth.Identity{User: c.User, Revision: c.Revision}); err != nil {
+	if err := t.CheckRoot(auth.Identity{User: c.User, Revision: c.Revision}); err != nil {
 		return nil, clientError(ctx, err)
 	}
 	return &pb.AuthenticateRequest{Name: c.User, Password: string(password)}, nil
 }
 
 // changeAccess commits a change of users and roles. It starts again if the cluster version changes the rules meanwhile.
-func (p *byzantineCredentials) changeAccess(ctx context.Context, c *kv.ChangeAccess) (*kv.Result, error) {
+func (p *byzantineCredentials) changeAccess(ctx context.Context, c *kv.ChangeAuth) (*kv.Result, error) {
 	for {
 		version := p.Store.ClusterVersion()
 		login, err := p.rootLogin(ctx)
@@ -132,13 +132,13 @@ func (p *byzantineCredentials) changeAccess(ctx context.Context, c *kv.ChangeAcc
 
 // changeAccessAs signs a change with the key of a verified password, and commits it.
 func (p *byzantineCredentials) changeAccessAs(
-	ctx context.Context, login *pb.AuthenticateRequest, c *kv.ChangeAccess,
+	ctx context.Context, login *pb.AuthenticateRequest, c *kv.ChangeAuth,
 ) (*kv.Result, error) {
 	cmd := kv.Encode(c)
 	if len(cmd) > p.RequestBytes {
 		return nil, rpctypes.ErrGRPCRequestTooLarge
 	}
-	key, err := keyOfLogin(p.Store.Access(), login)
+	key, err := keyOfLogin(p.Store.Auth(), login)
 	if err != nil {
 		return nil, err
 	}
@@ -212,12 +212,12 @@ func (p *byzantineCredentials) gatherAttestations(
 // attestPassword attests the key of a password, if that is right. It needs no barrier for that: an attestation names
 // the revision at which the password was right, and is void if the user has changed since.
 func (p *byzantineCredentials) attestPassword(ctx context.Context, login *pb.AuthenticateRequest) error {
-	t := p.Store.Access()
+	t := p.Store.Auth()
 	if !hasPassword(t.User(login.GetName()), login.GetPassword()) {
 		if err := p.barrier(ctx); err != nil {
 			return err
 		}
-		if t = p.Store.Access(); !hasPassword(t.User(login.GetName()), login.GetPassword()) {
+		if t = p.Store.Auth(); !hasPassword(t.User(login.GetName()), login.GetPassword()) {
 			return rpctypes.ErrGRPCAuthFailed
 		}
 	}

@@ -37,7 +37,7 @@ func (t *byzantineTrust) ChangeMembers(
 	if len(cmd) == 0 {
 		return nil, cmp.Or(t.checkCapability(p, anywhere), errNoOperatorSignature)
 	}
-	if err := t.Store.Ordered(cmd); errors.Is(err, kv.ErrNoOperator) {
+	if err := t.Store.CheckOperatorSignature(cmd); errors.Is(err, kv.ErrNoOperator) {
 		return nil, status.Error(codes.PermissionDenied, "etcdserver: this member does not know the operator who "+
 			"signed: start it with --operator-keys")
 	} else if err != nil {

@@ -89,7 +89,7 @@ func (t *byzantineTrust) ProposeSigned(ctx context.Context, cmd []byte) (*kv.Res
 	if err == nil {
 		c.Number, err = strconv.ParseUint(headerOf(ctx, signing.HeaderNumber), 10, 64)
 	}
-	if err != nil || !t.Store.Holds(c) {
+	if err != nil || !t.Store.VerifySignature(c) {
 		return nil, errBadSignature
 	}
 	if err := t.Store.MaySubmit(t.Self, c, time.Now()); err != nil {

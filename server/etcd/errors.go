@@ -74,7 +74,7 @@ var translations = []struct{ ours, theirs error }{
 	{kv.ErrCommand, errInvalidRequest},
 	{kv.ErrStale, rpctypes.ErrGRPCLeaderChanged},
 	{kv.ErrNotLessor, rpctypes.ErrGRPCLeaderChanged},
-	{kv.ErrDivided, errSharded},
+	{kv.ErrSharded, errSharded},
 	{kv.ErrClosed, rpctypes.ErrGRPCStopped},
 	// The request was or may have been executed, but its result is lost. To a client, that is a timeout.
 	{kv.ErrDuplicate, rpctypes.ErrGRPCTimeout},

@@ -111,7 +111,7 @@ func (g getCall) stillAllowed() bool { return g.path.gate.allowsAnonymous() }
 
 // answerFromMemory answers from a store that is recent enough. If that needs the disk, a worker does it.
 func (g getCall) answerFromMemory(store *kv.Store) {
-	if pair, revision := store.Recall(g.key); pair != nil && g.stillAllowed() {
+	if pair, revision := store.GetCached(g.key); pair != nil && g.stillAllowed() {
 		g.answer(pair, revision)
 	} else {
 		g.fallBack(true)

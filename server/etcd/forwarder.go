@@ -73,7 +73,7 @@ func (f *forwarder) atLeader(ctx context.Context, here localCall, there remoteCa
 }
 
 func (f *forwarder) forward(ctx context.Context, leader process.ID, call remoteCall) error {
-	if err := call(ctx, &peerConn{f.Group, leader}); !errors.Is(err, node.ErrEarlier) {
+	if err := call(ctx, &peerConn{f.Group, leader}); !errors.Is(err, node.ErrUnsupported) {
 		return err
 	}
 	conn, err := f.leaderConn(leader)

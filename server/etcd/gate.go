@@ -101,7 +101,7 @@ func (g *gate) checkRangeWrite(ctx context.Context, c kv.Command) error {
 }
 
 // allowsAnonymous reports whether a call needs no authorization.
-func (g *gate) allowsAnonymous() bool { return !g.Store.Access().On }
+func (g *gate) allowsAnonymous() bool { return !g.Store.Auth().On }
 
 // allowsCall reports whether the fast path may serve a call.
 func (g *gate) allowsCall(needsLeader bool) bool {

@@ -127,7 +127,7 @@ func (s *healthHandler) checks(name string, names ...string) http.Handler {
 
 func (s *healthHandler) serializableRead(context.Context) error {
 	_, err := s.Store.Range(&kv.Range{Key: []byte("a"), Limit: 1})
-	if errors.Is(err, kv.ErrDivided) { // The store is alive, which is all that this checks.
+	if errors.Is(err, kv.ErrSharded) { // The store is alive, which is all that this checks.
 		return nil
 	}
 	return err

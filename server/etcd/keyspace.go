@@ -19,7 +19,7 @@ type Keyspace interface {
 	WaitReadable(ctx context.Context, serializable bool) error
 	// Read executes a valid *kv.Range or read-only *kv.Txn.
 	Read(ctx context.Context, op kv.Op) (kv.Reply, error)
-	// Scan opens an iterator over a range. It returns kv.ErrDivided if no single store has the keys: use Read then.
+	// Scan opens an iterator over a range. It returns kv.ErrSharded if no single store has the keys: use Read then.
 	Scan(q *kv.Range) (*kv.Scan, error)
 	// LeaseKeys returns the keys that are attached to a lease, in ascending order.
 	LeaseKeys(ctx context.Context, lease int64) ([][]byte, error)
@@ -130,7 +130,7 @@ func (k *keyspaceRouter) Write(ctx context.Context, c kv.Command, cmd []byte) (*
 // Read always asks the store first, because only the store can tell atomically with the read that it has the keys.
 func (k *keyspaceRouter) Read(ctx context.Context, op kv.Op) (kv.Reply, error) {
 	reply, err := k.single.Read(ctx, op)
-	if errors.Is(err, kv.ErrDivided) {
+	if errors.Is(err, kv.ErrSharded) {
 		return k.sharded.Read(ctx, op)
 	}
 	return reply, err

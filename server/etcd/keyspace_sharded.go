@@ -92,7 +92,7 @@ func (k *shardedKeyspace) complete(ctx context.Context, c kv.Command, r *kv.Resu
 			r, err = k.compact(ctx, c.Revision)
 		case *kv.LeaseRevoke:
 			if err = k.checks.checkRangeWrite(ctx, c); err == nil {
-				r, err = k.commit(ctx, kv.Encode(k.Store.Own(c)))
+				r, err = k.commit(ctx, kv.Encode(k.Store.AsRoot(c)))
 			}
 		}
 	}
@@ -104,7 +104,7 @@ func (k *shardedKeyspace) complete(ctx context.Context, c kv.Command, r *kv.Resu
 		return r, nil
 	case *kv.LeaseRevoke:
 		err = k.awaitRevoked(ctx, c.IDs)
-	case *kv.Compact, *kv.ChangeAccess:
+	case *kv.Compact, *kv.ChangeAuth:
 		err = k.lease.propagate(ctx)
 	case *kv.SetAlarm:
 		_ = k.lease.propagate(ctx) // The member that raises an alarm waits only briefly, and must learn that it did.
@@ -188,7 +188,7 @@ func (k *shardedKeyspace) Read(ctx context.Context, op kv.Op) (kv.Reply, error) 
 	return r.Reply, k.lease.wait(ctx)
 }
 
-func (k *shardedKeyspace) Scan(*kv.Range) (*kv.Scan, error) { return nil, kv.ErrDivided }
+func (k *shardedKeyspace) Scan(*kv.Range) (*kv.Scan, error) { return nil, kv.ErrSharded }
 
 func (k *shardedKeyspace) LeaseKeys(ctx context.Context, lease int64) ([][]byte, error) {
 	if err := k.barrier(ctx); err != nil { // Another member may just have attached the first key of a range.

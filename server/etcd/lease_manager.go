@@ -61,7 +61,7 @@ func (m *leaseManager) runEpoch(changed <-chan struct{}) {
 		if !lessor.Promote(result.Index, m.Election) {
 			continue
 		}
-		for lessor.Reigns() && pause(ctx, upkeepInterval) { // This ends when another epoch starts in the log.
+		for lessor.IsPrimary() && pause(ctx, upkeepInterval) { // This ends when another epoch starts in the log.
 			m.expireLeases(ctx)
 			m.checkpoint(ctx)
 		}

@@ -29,7 +29,7 @@ type peerConn struct {
 // errUnanswered is what a peerConn returns if the connection ended before the answer.
 var errUnanswered = status.Error(codes.Unavailable, node.ErrUnanswered.Error())
 
-// Invoke implements grpc.ClientConnInterface. It returns an error that wraps node.ErrEarlier if the member's release
+// Invoke implements grpc.ClientConnInterface. It returns an error that wraps node.ErrUnsupported if the member's release
 // does not answer such calls.
 func (l *peerConn) Invoke(ctx context.Context, method string, args, reply any, _ ...grpc.CallOption) error {
 	request, ok := args.(proto.Message)
@@ -43,11 +43,11 @@ func (l *peerConn) Invoke(ctx context.Context, method string, args, reply any, _
 	}
 	b, err := l.group.Ask(ctx, l.to, q)
 	switch {
-	case errors.Is(err, node.ErrNotAsked):
+	case errors.Is(err, node.ErrNotSent):
 		return rpctypes.ErrGRPCNoLeader // The call had no effect.
 	case errors.Is(err, node.ErrUnanswered):
 		return errUnanswered
-	case errors.Is(err, node.ErrEarlier):
+	case errors.Is(err, node.ErrUnsupported):
 		return err
 	case err != nil:
 		return status.FromContextError(err).Err()

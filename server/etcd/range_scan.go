@@ -28,7 +28,7 @@ func (s *kvService) scanRange(ctx context.Context, r *pb.RangeRequest) (any, err
 		return nil, err
 	}
 	scan, err := s.keys.Scan(q)
-	if errors.Is(err, kv.ErrDivided) {
+	if errors.Is(err, kv.ErrSharded) {
 		return s.read(ctx, q)
 	}
 	if err != nil {

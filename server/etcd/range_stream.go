@@ -30,7 +30,7 @@ func (s *kvService) RangeStream(r *pb.RangeRequest, to pb.KV_RangeStreamServer) 
 		return s.streamFromMemory(r, q, to)
 	}
 	scan, err := s.keys.Scan(q)
-	if errors.Is(err, kv.ErrDivided) {
+	if errors.Is(err, kv.ErrSharded) {
 		return s.streamFromMemory(r, q, to)
 	}
 	if err != nil {

@@ -62,7 +62,7 @@ func resultOf(ctx context.Context, v any, err error) (*kv.Result, error) {
 func withIdentity(ctx context.Context, c kv.Command, cmd []byte) []byte {
 	if who, named := identityOf(ctx); named {
 		switch c.(type) {
-		case kv.Op, *kv.LeaseGrant, *kv.LeaseRevoke, *kv.ChangeAccess:
+		case kv.Op, *kv.LeaseGrant, *kv.LeaseRevoke, *kv.ChangeAuth:
 			return kv.Encode(&kv.As{Who: who, Command: c})
 		}
 	}
@@ -126,7 +126,7 @@ func (r *replica) catchUp() {
 
 // recovered reports whether the store is at least as recent as any state that this member exposed before a restart.
 func (r *replica) recovered() bool {
-	if index := r.Group.Recalled(); index > 0 && r.Group.Applied() >= index {
+	if index := r.Group.RecoveredIndex(); index > 0 && r.Group.Applied() >= index {
 		return true
 	}
 	select {

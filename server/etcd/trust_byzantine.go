@@ -116,8 +116,8 @@ func (t *byzantineTrust) voteOnExpiry() {
 	lessor := t.Store.Lessor()
 	defer lessor.Demote()
 	for t.life.Err() == nil {
-		lessor.Judge()
-		for lessor.Reigns() && pause(t.life, upkeepInterval) { // This ends when the store loads a snapshot.
+		lessor.PromoteByzantine()
+		for lessor.IsPrimary() && pause(t.life, upkeepInterval) { // This ends when the store loads a snapshot.
 			t.expireLeases(t.life)
 		}
 		pause(t.life, upkeepInterval)

@@ -112,7 +112,7 @@ func (t *crashTrust) Run()                                      { t.leases.run()
 func (t *crashTrust) Close() error                              { return t.forwarder.close() }
 
 func (t *crashTrust) ChangeAccess(ctx context.Context, c auth.Change, _ proto.Message) (*kv.Result, error) {
-	return t.propose(ctx, &kv.ChangeAccess{Change: c})
+	return t.propose(ctx, &kv.ChangeAuth{Change: c})
 }
 
 // No member forges tokens, so a token is proof enough and carries no password.

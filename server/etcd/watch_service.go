@@ -91,7 +91,7 @@ func (s *watchService) Watch(to pb.Watch_WatchServer) error {
 		encodes:  s.encodes,
 		requests: make(chan *pb.WatchRequest, waitingRequests),
 		watches:  make(map[int64]*watch),
-		access:   s.Store.Access(),
+		access:   s.Store.Auth(),
 	}
 	t.eventSource = s.keys.Events()
 	defer t.reader.Close()
@@ -289,7 +289,7 @@ func (t *watchStream) create(r *pb.WatchCreateRequest) error {
 // reauthorize cancels the watches whose users may no longer read their keys. It runs before events are sent, so nobody
 // sees what was written after a permission was revoked.
 func (t *watchStream) reauthorize() error {
-	now := t.Store.Access()
+	now := t.Store.Auth()
 	if now == t.access {
 		return nil
 	}

@@ -30,8 +30,8 @@ func (s *Store) LastReplica() process.ID {
 	return 0
 }
 
-// Access returns the users and roles of now. A closed store has a table that allows nothing.
-func (s *Store) Access() *auth.Table {
+// Auth returns the users and roles of now. A closed store has a table that allows nothing.
+func (s *Store) Auth() *auth.Table {
 	if p := s.pub.Load(); p != nil {
 		return p.meta.access
 	}

@@ -268,7 +268,7 @@ func (w *applyBatch) do(c Command, r *resultSlot) (Reply, error) {
 	switch c.(type) {
 	case Op, *Compact, *Raise, *Batch:
 		if w.s.meta.desc != nil {
-			return nil, ErrDivided
+			return nil, ErrSharded
 		}
 	}
 	switch c := c.(type) {
@@ -280,7 +280,7 @@ func (w *applyBatch) do(c Command, r *resultSlot) (Reply, error) {
 		return w.onBatch(c), nil
 	case *Put:
 		return w.onPut(c, r)
-	case *ChangeAccess:
+	case *ChangeAuth:
 		return nil, w.onChangeAccess(&c.Change)
 	case *SetAlarm:
 		return w.onAlarm(c), nil

@@ -21,7 +21,7 @@ func (w *applyBatch) authorize(c Command) (Command, error) {
 		return nil, auth.ErrDenied
 	case named:
 		err := w.permit(as.Who, as.Command)
-		if _, changes := as.Command.(*ChangeAccess); err == nil && changes && w.s.meta.version > 0 {
+		if _, changes := as.Command.(*ChangeAuth); err == nil && changes && w.s.meta.version > 0 {
 			err = w.confirm(as)
 		}
 		return as.Command, err
@@ -29,7 +29,7 @@ func (w *applyBatch) authorize(c Command) (Command, error) {
 	switch c := c.(type) {
 	case Op, *LeaseGrant, *LeaseRevoke, *Batch:
 		return nil, auth.ErrNoName
-	case *ChangeAccess:
+	case *ChangeAuth:
 		if c.Verb != auth.SetSecret {
 			return nil, auth.ErrNoName
 		}
@@ -42,8 +42,8 @@ func (w *applyBatch) authorize(c Command) (Command, error) {
 
 // permit returns an error unless a user may do all of a command.
 func (w *applyBatch) permit(who auth.Identity, c Command) error {
-	if _, revokes := c.(*LeaseRevoke); revokes && w.s.meta.desc != nil && w.s.meta.access.Rules(who) != nil {
-		return ErrDivided // its keys are elsewhere: the member has to look at them, and to ask in its own name
+	if _, revokes := c.(*LeaseRevoke); revokes && w.s.meta.desc != nil && w.s.meta.access.CheckRoot(who) != nil {
+		return ErrSharded // its keys are elsewhere: the member has to look at them, and to ask in its own name
 	}
 	return PermitCommand(w.s.meta.access, who, c, w.permitLease)
 }
@@ -51,7 +51,7 @@ func (w *applyBatch) permit(who auth.Identity, c Command) error {
 // PermitCommand returns an error unless a user may do all of a command. lease says whether the user may write all keys
 // of a lease.
 func PermitCommand(t *auth.Table, who auth.Identity, c Command, lease func(auth.Identity, int64) error) error {
-	if rules := t.Rules(who); !errors.Is(rules, auth.ErrDenied) {
+	if rules := t.CheckRoot(who); !errors.Is(rules, auth.ErrDenied) {
 		return rules // everything is allowed, or it is not known who asks
 	}
 	if t.User(who.User) == nil {
@@ -146,7 +146,7 @@ func permitOp(t *auth.Table, who auth.Identity, o Op, lease func(auth.Identity, 
 
 // PermitLease returns an error unless a user has a right to all keys of a lease.
 func PermitLease(t *auth.Table, who auth.Identity, right auth.Right, leaseKeys func() ([][]byte, error)) error {
-	if rules := t.Rules(who); !errors.Is(rules, auth.ErrDenied) {
+	if rules := t.CheckRoot(who); !errors.Is(rules, auth.ErrDenied) {
 		return rules
 	}
 	keys, err := leaseKeys()
@@ -212,7 +212,7 @@ func readAuth(r pebble.Reader, t *auth.Table) error {
 	return err
 }
 
-// Own returns a command of a member itself, which needs no user: it is done in the name of root, who may do all.
-func (s *Store) Own(c Command) Command {
-	return &As{Who: auth.Identity{User: auth.Root, Revision: s.Access().Revision}, Command: c}
+// AsRoot returns a command of a member itself, which needs no user: it is done in the name of root, who may do all.
+func (s *Store) AsRoot(c Command) Command {
+	return &As{Who: auth.Identity{User: auth.Root, Revision: s.Auth().Revision}, Command: c}
 }

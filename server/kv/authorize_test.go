@@ -12,12 +12,12 @@ import (
 	"althing/server/kv/auth"
 )
 
-func change(verb auth.Verb, user, role string) *ChangeAccess {
-	return &ChangeAccess{auth.Change{Verb: verb, User: user, Role: role, Secret: []byte("hash")}}
+func change(verb auth.Verb, user, role string) *ChangeAuth {
+	return &ChangeAuth{auth.Change{Verb: verb, User: user, Role: role, Secret: []byte("hash")}}
 }
 
-func allow(role, key, end string, read, write bool) *ChangeAccess {
-	return &ChangeAccess{auth.Change{Verb: auth.GrantKeys, Role: role,
+func allow(role, key, end string, read, write bool) *ChangeAuth {
+	return &ChangeAuth{auth.Change{Verb: auth.GrantKeys, Role: role,
 		Grant: auth.Grant{Key: []byte(key), End: []byte(end), Read: read, Write: write}}}
 }
 
@@ -29,7 +29,7 @@ func guard(r *rig) {
 }
 
 func (r *rig) as(user string, c Command) error {
-	return r.do(&As{Who: auth.Identity{User: user, Revision: r.Store.Access().Revision}, Command: c}).Err
+	return r.do(&As{Who: auth.Identity{User: user, Revision: r.Store.Auth().Revision}, Command: c}).Err
 }
 
 // TestPermitted: each command is checked by the users and roles at its place in the log.
@@ -78,7 +78,7 @@ func TestPermitted(t *testing.T) {
 	// What members do by themselves is nobody's.
 	r.ok(&Compact{Revision: r.rev()}, &LeasePromote{}, &SetAlarm{Alarm: Alarm{1, NoSpace}})
 	// A proof of an earlier revision holds until the password changes.
-	old := &As{Who: auth.Identity{User: "ann", Revision: r.Store.Access().Revision}, Command: put("a", "3")}
+	old := &As{Who: auth.Identity{User: "ann", Revision: r.Store.Auth().Revision}, Command: put("a", "3")}
 	r.ok(old)
 	if err := r.as("root", change(auth.SetPassword, "ann", "")); err != nil {
 		t.Fatal(err)
@@ -101,13 +101,13 @@ func TestAccessLasts(t *testing.T) {
 		t.Errorf("a store without users has version %d", b[0])
 	}
 	guard(r)
-	r.ok(&ChangeAccess{auth.Change{Verb: auth.SetSecret, Secret: []byte("secret")}})
+	r.ok(&ChangeAuth{auth.Change{Verb: auth.SetSecret, Secret: []byte("secret")}})
 	if b := meta1(t, r); b[0] != authVersion {
 		t.Errorf("a store with users has version %d, and earlier releases would let in everybody", b[0])
 	}
 	check := func(s *Store, secret string) {
 		t.Helper()
-		now := s.Access()
+		now := s.Auth()
 		ann := auth.Identity{User: "ann", Revision: now.Revision}
 		if !now.On || string(now.Secret) != secret || !slices.Equal(now.Users(), []string{"ann", "root"}) ||
 			now.Permit(ann, auth.Write, []byte("a"), nil) != nil ||

@@ -52,5 +52,5 @@ func (s *Store) MayAdminister(client signing.Public) bool {
 	s.clients.RLock()
 	defer s.clients.RUnlock()
 	t := p.meta.access
-	return t.IsRootKey(client[:]) || t.Rules(s.attestations[client].identity(&p.meta)) == nil
+	return t.IsRootKey(client[:]) || t.CheckRoot(s.attestations[client].identity(&p.meta)) == nil
 }

@@ -181,7 +181,7 @@ func (w *applyBatch) permitSigned(c Command) error {
 	if !w.s.meta.access.On {
 		return nil
 	}
-	if _, changes := c.(*ChangeAccess); changes && w.s.meta.version > 0 && w.s.meta.access.IsRootKey(w.signer[:]) {
+	if _, changes := c.(*ChangeAuth); changes && w.s.meta.version > 0 && w.s.meta.access.IsRootKey(w.signer[:]) {
 		return nil
 	}
 	return w.permit(w.s.attestations[w.signer].identity(&w.s.meta), c)

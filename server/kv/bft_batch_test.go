@@ -98,7 +98,7 @@ func TestAttestation(t *testing.T) {
 		{Verb: auth.GrantKeys, Role: "r", Grant: auth.Grant{Key: []byte("a"), Read: true, Write: true}},
 		{Verb: auth.Enable},
 	} {
-		if r := by(1, signedBy(k, o.Cluster, s.meta.state.Index+1, &ChangeAccess{c})); r.Err != nil {
+		if r := by(1, signedBy(k, o.Cluster, s.meta.state.Index+1, &ChangeAuth{c})); r.Err != nil {
 			t.Fatalf("%+v: %v", c, r.Err)
 		}
 	}
@@ -116,7 +116,7 @@ func TestAttestation(t *testing.T) {
 		}
 	}
 	word := func(user string) *AuthAttestation {
-		return &AuthAttestation{Client: signing.Of(k), Who: auth.Identity{User: user, Revision: s.Access().Revision}}
+		return &AuthAttestation{Client: signing.Of(k), Who: auth.Identity{User: user, Revision: s.Auth().Revision}}
 	}
 	try("nobody", auth.ErrNoName, auth.ErrNoName)
 	by(1, word("root"))

@@ -24,8 +24,8 @@ func SignMembers(k ed25519.PrivateKey, cluster uint64, g process.Group, c Member
 // ErrNoOperator says that no operator whom this store knows has signed a change of the group.
 var ErrNoOperator = errors.New("the change is not signed by an operator of this cluster")
 
-// Ordered returns an error unless an operator has signed the Cmd of a Members request.
-func (s *Store) Ordered(cmd []byte) error {
+// CheckOperatorSignature returns an error unless an operator has signed the Cmd of a Members request.
+func (s *Store) CheckOperatorSignature(cmd []byte) error {
 	g, c, err := DecodeMembers(cmd)
 	if err != nil {
 		return err
@@ -33,7 +33,7 @@ func (s *Store) Ordered(cmd []byte) error {
 	sig := c.Signature
 	c.Signature = nil
 	by := &Signed{Client: c.Operator, Signature: sig, Command: EncodeMembers(g, c)}
-	if !slices.Contains(s.opts.Operators, c.Operator) || !s.Holds(by) {
+	if !slices.Contains(s.opts.Operators, c.Operator) || !s.VerifySignature(by) {
 		return ErrNoOperator
 	}
 	if !g.Joint() {

@@ -38,7 +38,7 @@ func TestOrdered(t *testing.T) {
 		{"with another signature", EncodeMembers(g, claimed), ErrNoOperator},
 		{"for any group", SignMembers(operator, 7, process.Group{Voters: g.Voters}, c), ErrCommand},
 	} {
-		if err := s.Ordered(x.cmd); !errors.Is(err, x.want) {
+		if err := s.CheckOperatorSignature(x.cmd); !errors.Is(err, x.want) {
 			t.Errorf("%s: %v, want %v", x.name, err, x.want)
 		}
 		sensible := s.Sensible([]process.Request{{Kind: process.Members, Cmd: x.cmd}})
@@ -48,7 +48,7 @@ func TestOrdered(t *testing.T) {
 	}
 	for i := range signed {
 		changed := append([]byte(nil), signed...)
-		if changed[i] ^= 1; s.Ordered(changed) == nil {
+		if changed[i] ^= 1; s.CheckOperatorSignature(changed) == nil {
 			t.Errorf("byte %d can be changed", i)
 		}
 	}

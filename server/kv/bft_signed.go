@@ -46,7 +46,7 @@ func (c *Signed) inner() (Command, error) {
 	switch i := i.(type) {
 	case Op, *Compact, *LeaseGrant, *LeaseRenew, *LeaseRevoke, *Batch:
 		return i, nil
-	case *ChangeAccess:
+	case *ChangeAuth:
 		if i.Verb != auth.SetSecret { // that is for members
 			return i, nil
 		}
@@ -61,7 +61,7 @@ func (s *Store) Sensible(reqs []process.Request) bool {
 	var all []*Signed
 	for i := range reqs {
 		q := &reqs[i]
-		if q.Kind == process.Members && q.Client == 0 && s.Ordered(q.Cmd) == nil {
+		if q.Kind == process.Members && q.Client == 0 && s.CheckOperatorSignature(q.Cmd) == nil {
 			continue
 		}
 		if q.Kind != process.Command || q.Client != 0 { // these groups have no sessions
@@ -89,8 +89,10 @@ func (s *Store) Sensible(reqs []process.Request) bool {
 	return s.signatures.verify(s.opts.Cluster, all)
 }
 
-// Holds reports whether the signature of a command is valid.
-func (s *Store) Holds(c *Signed) bool { return s.signatures.verify(s.opts.Cluster, []*Signed{c}) }
+// VerifySignature reports whether the signature of a command is valid.
+func (s *Store) VerifySignature(c *Signed) bool {
+	return s.signatures.verify(s.opts.Cluster, []*Signed{c})
+}
 
 // usedNumbers is the set of command numbers that a client has used: all up to low, and those in runs.
 type usedNumbers struct {

@@ -85,7 +85,7 @@ func TestNobodySignsAsTheFloor(t *testing.T) {
 func (s *bftRig) vouch(client int, user string, members ...process.ID) {
 	for _, id := range members {
 		s.check(s.by(id, &AuthAttestation{Client: signing.Of(clientKey(client)),
-			Who: auth.Identity{User: user, Revision: s.Access().Revision}}))
+			Who: auth.Identity{User: user, Revision: s.Auth().Revision}}))
 	}
 }
 

@@ -40,7 +40,7 @@ func commands() []Command {
 		&SetAlarm{Alarm: Alarm{Member: 1<<64 - 1, Kind: Corrupt}, Raise: true},
 		&UpdateMember{ID: 8, Name: "n", ClientURLs: []string{"http://a", ""}},
 		&As{Who: auth.Identity{User: "ann", Revision: 7}, Command: put("k", "v")},
-		&ChangeAccess{auth.Change{Verb: auth.GrantKeys, Role: "r", User: "u", Secret: []byte("s"), NoPassword: true,
+		&ChangeAuth{auth.Change{Verb: auth.GrantKeys, Role: "r", User: "u", Secret: []byte("s"), NoPassword: true,
 			Grant: auth.Grant{Key: []byte("k"), End: []byte{0}, Read: true, Write: true}}},
 		&AuthAttestation{Client: signing.Public{1, 2}, Who: auth.Identity{User: "ann", Revision: 7}},
 		&Batch{Commands: []Command{put("a", "1"), deep, del("b"), &LeaseGrant{ID: 1, TTL: 2}, key("c")}},

@@ -272,8 +272,8 @@ type As struct {
 	Command Command // none of another user
 }
 
-// ChangeAccess changes users and roles.
-type ChangeAccess struct{ auth.Change }
+// ChangeAuth changes users and roles.
+type ChangeAuth struct{ auth.Change }
 
 // MemberChange is the application's part of an entry of kind Members: a record to store, a member to remove, or
 // nothing.

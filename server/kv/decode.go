@@ -130,7 +130,7 @@ func cutTagged(d *wire.Decoder, tag byte, depth int) Command {
 		d.Require(depth == 0)
 		return cutBatch(d)
 	case tagChangeAccess:
-		return &ChangeAccess{*auth.CutChange(d)}
+		return &ChangeAuth{*auth.CutChange(d)}
 	}
 	if tag >= tagSplit && tag <= tagLeaseGone {
 		d.Require(depth == 0)

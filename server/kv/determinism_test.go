@@ -34,7 +34,7 @@ func (w *workload) lease() int64    { return 1 + w.Int64N(3) }
 func (w *workload) revision() int64 { return w.s.rev() + 1 - w.Int64N(6) }
 
 func (w *workload) user() auth.Identity {
-	return auth.Identity{User: oneOf(w, "root", "root", "ann"), Revision: w.s.Access().Revision}
+	return auth.Identity{User: oneOf(w, "root", "root", "ann"), Revision: w.s.Auth().Revision}
 }
 
 func (w *workload) of(tags ...byte) Command { return generators()[oneOf(w, tags...)](w) }
@@ -63,7 +63,7 @@ func (w *workload) change() Command {
 	if c.Verb == auth.SetSecret {
 		c.Secret = w.key()
 	}
-	return &ChangeAccess{c}
+	return &ChangeAuth{c}
 }
 
 func (w *workload) expire() Command {
@@ -191,8 +191,8 @@ func compareStores(t *testing.T, seed uint64, tags []byte, reached map[string]bo
 		s.upgrade(1, 2, 3, 4, 5, 1, 2, 3, 4, 5)
 		if s.wantVersion(ClusterVersion); seed%2 == 1 {
 			s.by(1, addUser("root", 0),
-				&ChangeAccess{auth.Change{Verb: auth.GrantRole, User: "root", Role: "root"}},
-				&ChangeAccess{auth.Change{Verb: auth.Enable}})
+				&ChangeAuth{auth.Change{Verb: auth.GrantRole, User: "root", Role: "root"}},
+				&ChangeAuth{auth.Change{Verb: auth.Enable}})
 		}
 	}
 	for range 40 {
@@ -207,7 +207,7 @@ func compareStores(t *testing.T, seed uint64, tags []byte, reached map[string]bo
 			t.Fatalf("the digests differ after entry %d", a.State().Index)
 		}
 		for what, is := range map[string]bool{"a full table of vouches": a.attestedClients() == smallLimit,
-			"a forgotten signer": a.floor() > floor, "authentication": a.Access().On} {
+			"a forgotten signer": a.floor() > floor, "authentication": a.Auth().On} {
 			reached[what] = reached[what] || is
 		}
 		switch w.IntN(8) {

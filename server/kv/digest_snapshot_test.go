@@ -90,7 +90,7 @@ func TestDigestCoversSnapshot(t *testing.T) {
 		slices.SortStableFunc(rs, func(a, b [2][]byte) int { return bytes.Compare(a[0], b[0]) })
 		state, err := to.Stage(bytes.NewReader(forge(rs)))
 		if err != nil {
-			if !errors.Is(err, ErrImage) && !errors.Is(err, ErrFormat) {
+			if !errors.Is(err, ErrSnapshot) && !errors.Is(err, ErrFormat) {
 				t.Errorf("%s: %v", name, err)
 			}
 			return

@@ -228,7 +228,7 @@ func (c *As) append(b []byte) []byte {
 	return c.Command.append(binary.AppendUvarint(b, c.Who.Revision))
 }
 
-func (c *ChangeAccess) append(b []byte) []byte { return c.Append(append(b, tagChangeAccess)) }
+func (c *ChangeAuth) append(b []byte) []byte { return c.Append(append(b, tagChangeAccess)) }
 
 // AppendMember appends a member record: what CutMember reads.
 func AppendMember(b []byte, m *Member) []byte {

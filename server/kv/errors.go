@@ -43,7 +43,7 @@ var (
 	ErrStale     = errors.New("decision of an earlier reign")
 	ErrCommand   = errors.New("not a command")
 	ErrNotLessor = errors.New("leases are not kept here now")
-	ErrDivided   = errors.New("the keys are divided into ranges")
+	ErrSharded   = errors.New("the keys are divided into ranges")
 	ErrMoved     = errors.New("the keys are in another range")
 	ErrLocked    = errors.New("a prepared transaction holds the keys")
 	ErrAborted   = errors.New("the transaction is aborted")
@@ -53,8 +53,8 @@ var (
 
 // Errors of the stored data.
 var (
-	ErrForeign = engine.ErrForeign
-	ErrFormat  = engine.ErrFormat
-	ErrImage   = errors.New("invalid snapshot")
-	ErrClosed  = errors.New("store is closed")
+	ErrForeign  = engine.ErrForeign
+	ErrFormat   = engine.ErrFormat
+	ErrSnapshot = errors.New("invalid snapshot")
+	ErrClosed   = errors.New("store is closed")
 )

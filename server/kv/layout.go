@@ -372,7 +372,7 @@ func appendLease(b []byte, l *Lease) []byte {
 	b = binary.AppendUvarint(b, uint64(l.TTL))
 	b = binary.AppendUvarint(b, uint64(l.Remaining))
 	b = binary.AppendUvarint(b, l.Granted)
-	for _, id := range l.Over {
+	for _, id := range l.ExpiryVotes {
 		b = binary.AppendUvarint(b, uint64(id))
 	}
 	return b
@@ -382,7 +382,7 @@ func cutLease(id int64, b []byte) (Lease, error) {
 	d := wire.Decoder{B: b}
 	l := Lease{ID: id, TTL: int64(d.Uint()), Remaining: int64(d.Uint()), Granted: d.Uint()}
 	for len(d.B) > 0 && !d.Bad {
-		l.Over = append(l.Over, process.ID(d.Uint()))
+		l.ExpiryVotes = append(l.ExpiryVotes, process.ID(d.Uint()))
 	}
 	if !d.Done() || id == 0 || l.TTL < 1 || l.TTL > MaxTTL || l.Remaining < 0 || l.Remaining > l.TTL {
 		return Lease{}, errMalformed

@@ -57,7 +57,7 @@ func (w *applyBatch) onRenew(c *LeaseRenew) (Reply, error) {
 	if !ok {
 		return nil, ErrLeaseNotFound
 	}
-	l.Granted, l.Over = w.index, nil
+	l.Granted, l.ExpiryVotes = w.index, nil
 	w.setLease(l)
 	return &LeaseReply{ID: l.ID, TTL: l.TTL}, nil
 }
@@ -67,11 +67,11 @@ func (w *applyBatch) onRenew(c *LeaseRenew) (Reply, error) {
 func (w *applyBatch) onExpiryVote(c *LeaseExpire) error {
 	for i := range c.Leases {
 		l, ok := w.s.leases[c.Leases[i].ID]
-		if !ok || l.Granted != c.Leases[i].Granted || slices.Contains(l.Over, w.proposer) {
+		if !ok || l.Granted != c.Leases[i].Granted || slices.Contains(l.ExpiryVotes, w.proposer) {
 			continue
 		}
-		l.Over = slices.DeleteFunc(slices.Clone(l.Over), func(id process.ID) bool { return !w.s.meta.voteCounts(id) })
-		if l.Over = append(l.Over, w.proposer); len(l.Over) > w.faults() {
+		l.ExpiryVotes = slices.DeleteFunc(slices.Clone(l.ExpiryVotes), func(id process.ID) bool { return !w.s.meta.voteCounts(id) })
+		if l.ExpiryVotes = append(l.ExpiryVotes, w.proposer); len(l.ExpiryVotes) > w.faults() {
 			w.revoke(l.ID, nil)
 		} else {
 			w.setLease(l)

@@ -41,9 +41,9 @@ type Lease struct {
 	Remaining int64  // seconds, as last checkpointed; 0: all of TTL
 	Granted   uint64 // Index of the entry that granted it, or by which a LeaseRenew renewed it
 
-	// Over are the members that have voted that the lease has expired. It is used only in a Byzantine fault-tolerant
+	// ExpiryVotes are the members that have voted that the lease has expired. It is used only in a Byzantine fault-tolerant
 	// group.
-	Over []process.ID
+	ExpiryVotes []process.ID
 }
 
 // A Lessor tracks the deadlines of leases on the leader. Deadlines are not replicated: its decisions take effect only
@@ -118,8 +118,8 @@ func (l *Lessor) Reset(leases map[int64]Lease, last uint64) {
 // itself.
 const byzantineEpoch = 1
 
-// Judge is Promote for a member of a Byzantine fault-tolerant group, which tracks deadlines whether or not it leads.
-func (l *Lessor) Judge() bool { return l.Promote(byzantineEpoch, 0) }
+// PromoteByzantine is Promote for a member of a Byzantine fault-tolerant group, which tracks deadlines whether or not it leads.
+func (l *Lessor) PromoteByzantine() bool { return l.Promote(byzantineEpoch, 0) }
 
 // Begin is called for every applied LeasePromote.
 func (l *Lessor) Begin(epoch uint64) {
@@ -219,8 +219,8 @@ func (l *Lessor) Promote(epoch uint64, extend time.Duration) bool {
 	return true
 }
 
-// Reigns reports whether the epoch that Promote started is still current.
-func (l *Lessor) Reigns() bool {
+// IsPrimary reports whether the epoch that Promote started is still current.
+func (l *Lessor) IsPrimary() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.epoch != 0

@@ -192,9 +192,9 @@ func (s *Store) Range(r *Range) (reply *RangeReply, err error) {
 	return reply, err
 }
 
-// Recall returns the version of key in effect, with Version 0 if there is none, and the current revision. It never
+// GetCached returns the version of key in effect, with Version 0 if there is none, and the current revision. It never
 // waits: kv is nil if the answer is not in memory. Nobody may change kv.
-func (s *Store) Recall(key []byte) (kv *KeyValue, rev int64) {
+func (s *Store) GetCached(key []byte) (kv *KeyValue, rev int64) {
 	if kv, rev = s.readCached(key); kv != nil {
 		s.opts.Metrics.Read(1)
 	}

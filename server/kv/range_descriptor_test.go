@@ -46,7 +46,7 @@ func (d *divided) at(dir string) *rig {
 	o := Options{Dir: dir, FS: d.fs, MemTableBytes: 4 << 20, CacheBytes: 1 << 20}
 	o.Child = func(c Child, build func(string) error) error { d.built++; return build(fmt.Sprint(c.Group)) }
 	if len(d.open) > 0 {
-		o.Home = d.open[0].Store
+		o.Meta = d.open[0].Store
 	}
 	s, err := Open(o)
 	if err != nil {
@@ -126,7 +126,7 @@ func TestSplitKeepsHistoryLeasesAndSizes(t *testing.T) {
 		&Put{Key: []byte("z"), Value: []byte("3"), Lease: 7}, put("x", "4"))
 	whole := d.home.InUse()
 	left := d.all()
-	if r := d.home.do(put("a", "late")); !errors.Is(r.Err, ErrDivided) {
+	if r := d.home.do(put("a", "late")); !errors.Is(r.Err, ErrSharded) {
 		t.Errorf("a put in the home group: %v", r.Err)
 	}
 	left.ok(splitAtM())

@@ -40,7 +40,7 @@ func TestByzantineMemberCannotRaise(t *testing.T) {
 	defer r.Close()
 	guard(r)
 	raise := &Raise{Revision: MaxRevision}
-	for _, c := range []Command{raise, r.Own(raise)} {
+	for _, c := range []Command{raise, r.AsRoot(raise)} {
 		if err := r.do(c).Err; !errors.Is(err, auth.ErrDenied) {
 			t.Errorf("%T: %v, want %v", c, err, auth.ErrDenied)
 		}

@@ -136,7 +136,7 @@ func (w *blockWriter) write(b []byte) {
 
 func (w *blockWriter) flush() {
 	if len(w.block) > maxSnapshotBlockBytes {
-		w.err = errors.Join(w.err, fmt.Errorf("block of %d bytes: %w", len(w.block), ErrImage))
+		w.err = errors.Join(w.err, fmt.Errorf("block of %d bytes: %w", len(w.block), ErrSnapshot))
 	}
 	var head [8]byte
 	binary.BigEndian.PutUint32(head[:], uint32(len(w.block)))
@@ -263,11 +263,11 @@ func (s *Store) readSnapshot(e *engine.State, r io.Reader) (*loadedState, error)
 func (r *snapshotReader) end() (*loadedState, error) {
 	found, err := loadState(r.e.DB())
 	if err != nil {
-		return nil, errors.Join(ErrImage, err)
+		return nil, errors.Join(ErrSnapshot, err)
 	}
 	if found.meta.rev < r.newest || found.swept.rev > found.meta.compacted {
 		return nil, fmt.Errorf("snapshot of revision %d with changes of %d, swept to %d: %w",
-			found.meta.rev, r.newest, found.swept.rev, ErrImage)
+			found.meta.rev, r.newest, found.swept.rev, ErrSnapshot)
 	}
 	if err := checkAttached(r.e.DB(), found); err != nil {
 		return nil, err
@@ -294,7 +294,7 @@ func checkAttached(db *pebble.DB, in *loadedState) error {
 			return err
 		}
 		if _, ok := in.leases[id]; !ok || kv == nil || kv.Lease != id {
-			return fmt.Errorf("key attached to lease %d that is not: %w", id, ErrImage)
+			return fmt.Errorf("key attached to lease %d that is not: %w", id, ErrSnapshot)
 		}
 		return nil
 	})
@@ -317,10 +317,10 @@ type snapshotReader struct {
 func (r *snapshotReader) header() error {
 	var b [len(snapshotMagic) + 1]byte
 	if _, err := io.ReadFull(r.from, b[:]); err != nil {
-		return fmt.Errorf("read header: %w", errors.Join(ErrImage, err))
+		return fmt.Errorf("read header: %w", errors.Join(ErrSnapshot, err))
 	}
 	if string(b[:len(snapshotMagic)]) != snapshotMagic {
-		return ErrImage
+		return ErrSnapshot
 	}
 	if v := b[len(snapshotMagic)]; v != formatVersion {
 		return fmt.Errorf("snapshot of version %d: %w", v, ErrFormat)
@@ -332,20 +332,20 @@ func (r *snapshotReader) header() error {
 func (r *snapshotReader) nextBlock() (more bool, err error) {
 	var head [8]byte
 	if _, err := io.ReadFull(r.from, head[:]); err != nil {
-		return false, fmt.Errorf("read block: %w", errors.Join(ErrImage, err))
+		return false, fmt.Errorf("read block: %w", errors.Join(ErrSnapshot, err))
 	}
 	size := binary.BigEndian.Uint32(head[:])
 	if size > maxSnapshotBlockBytes {
-		return false, fmt.Errorf("block of %d bytes: %w", size, ErrImage)
+		return false, fmt.Errorf("block of %d bytes: %w", size, ErrSnapshot)
 	}
 	r.block.Reset()
 	// The buffer grows with the bytes that arrive, not with the announced size.
 	if _, err := io.CopyN(&r.block, r.from, int64(size)); err != nil {
-		return false, fmt.Errorf("read block: %w", errors.Join(ErrImage, err))
+		return false, fmt.Errorf("read block: %w", errors.Join(ErrSnapshot, err))
 	}
 	r.sum = crc(crc(r.sum, head[:4]), r.block.Bytes())
 	if r.sum != binary.BigEndian.Uint32(head[4:]) {
-		return false, fmt.Errorf("checksum of a block: %w", ErrImage)
+		return false, fmt.Errorf("checksum of a block: %w", ErrSnapshot)
 	}
 	if size == 0 {
 		return false, nil
@@ -364,16 +364,16 @@ func (r *snapshotReader) record(d *wire.Decoder, b *pebble.Batch) error {
 	keySize, valueSize := d.Uint(), d.Uint()
 	left := uint64(len(d.B))
 	if d.Bad || keySize > left || valueSize > left-keySize {
-		return fmt.Errorf("record beyond its block: %w", ErrImage)
+		return fmt.Errorf("record beyond its block: %w", ErrSnapshot)
 	}
 	k, v := d.B[:keySize], d.B[keySize:keySize+valueSize]
 	d.B = d.B[keySize+valueSize:]
 	if bytes.Compare(r.last, k) >= 0 {
-		return fmt.Errorf("record out of order: %w", ErrImage)
+		return fmt.Errorf("record out of order: %w", ErrSnapshot)
 	}
 	r.last = append(r.last[:0], k...)
 	if err := checkRecord(k, v); err != nil {
-		return fmt.Errorf("record %x: %w", k[:min(len(k), 32)], errors.Join(ErrImage, err))
+		return fmt.Errorf("record %x: %w", k[:min(len(k), 32)], errors.Join(ErrSnapshot, err))
 	}
 	r.garbage = min(r.garbage, r.age.next(k))
 	if k[0] != tableMeta {

@@ -212,7 +212,7 @@ func TestHostileSnapshots(t *testing.T) {
 	want := to.canonical()
 	refuse := func(name string, b []byte) {
 		t.Helper()
-		if s, err := to.Stage(bytes.NewReader(b)); !errors.Is(err, ErrImage) && !errors.Is(err, ErrFormat) {
+		if s, err := to.Stage(bytes.NewReader(b)); !errors.Is(err, ErrSnapshot) && !errors.Is(err, ErrFormat) {
 			t.Errorf("%s: %+v, %v", name, s, err)
 		}
 		if err := to.Load(); err == nil {

@@ -60,7 +60,7 @@ func touch(c Command, add func(string)) {
 		for _, one := range c.Commands {
 			touch(one, add)
 		}
-	case *ChangeAccess, *AuthAttestation:
+	case *ChangeAuth, *AuthAttestation:
 		add("(access)")
 	}
 }

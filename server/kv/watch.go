@@ -48,7 +48,7 @@ func (s *Store) Events(from, to int64, maxBytes int) (cs []Change, next int64, e
 		return nil, from, ErrClosed
 	}
 	if p.meta.desc != nil {
-		return nil, from, ErrDivided
+		return nil, from, ErrSharded
 	}
 	from = max(from, 2) // the first revision there is a change for
 	to = min(to, p.meta.rev)

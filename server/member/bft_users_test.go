@@ -153,7 +153,7 @@ func TestUsersWithByzantineFaultTolerance(t *testing.T) {
 
 // refusesForgedToken tries a token that any member can make from the replicated secret.
 func refusesForgedToken(t *testing.T, s *seat, m *Member) {
-	table := m.host.Store.Access()
+	table := m.host.Store.Auth()
 	forged, err := token.Simple(time.Hour).Issue(table.Secret, token.Claims{User: "root", Revision: table.Revision})
 	must(t, err)
 	conn := s.dial(t, nil).ActiveConnection()

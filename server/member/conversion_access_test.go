@@ -50,7 +50,7 @@ func TestUsersWithoutAuthentication(t *testing.T) {
 				t.Errorf("auth revision %d, in place %t: %v", revision, r.Dir == dir, err)
 				continue
 			}
-			if a := s.Access(); a.On || !slices.Contains(a.Users(), "root") || len(a.Roles()) == 0 {
+			if a := s.Auth(); a.On || !slices.Contains(a.Users(), "root") || len(a.Roles()) == 0 {
 				t.Errorf("enabled %t, users %q, roles %q", a.On, a.Users(), a.Roles())
 			}
 			must(t, s.Close())

@@ -83,7 +83,7 @@ func (o *observer) sample() (s telemetry.Sample) {
 	_, s.Compacted = h.Store.Revisions()
 	s.Revision = h.Server.Revision()
 	s.Leases, s.QuotaBytes = len(h.Store.Leases()), h.Server.QuotaBytes
-	s.AuthRevision, s.OpenReads = h.Store.Access().Revision, h.Store.OpenReads()
+	s.AuthRevision, s.OpenReads = h.Store.Auth().Revision, h.Store.OpenReads()
 	for _, a := range h.Store.Alarms() {
 		s.Alarms = append(s.Alarms, telemetry.Alarm{Member: core.Hex(a.Member), Kind: pb.AlarmType(a.Kind).String()})
 	}

@@ -16,7 +16,7 @@ const (
 
 // awaitReplay waits until the store has everything that this member had applied before it stopped.
 func awaitReplay(ctx context.Context, h *deploy.Host) error {
-	from, to := h.Group.Applied(), h.Group.Replays()
+	from, to := h.Group.Applied(), h.Group.ReplayIndex()
 	if from >= to {
 		return nil
 	}

@@ -246,7 +246,7 @@ func (s *LeaderlessReplica) Ask(ctx context.Context, to process.ID, text []byte)
 func (s *LeaderlessReplica) forward(ctx context.Context, to process.ID, kind process.Kind, cmd []byte) ([]byte, error) {
 	reply, err := s.rpc.ask(ctx, to, append([]byte{byte(kind)}, cmd...))
 	switch {
-	case errors.Is(err, ErrNotAsked), errors.Is(err, ErrEarlier):
+	case errors.Is(err, ErrNotSent), errors.Is(err, ErrUnsupported):
 		return nil, errUnreachable
 	case err != nil:
 		return nil, errors.Join(err, ErrLost)
@@ -297,8 +297,8 @@ func (s *LeaderlessReplica) answer(ctx context.Context, from process.ID, questio
 	return append([]byte{forwardFailed, 0, 0}, err.Error()...)
 }
 
-// Look calls f with the process between two steps. f must neither modify nor retain it.
-func (s *LeaderlessReplica) Look(f func(process.Process)) error {
+// Inspect calls f with the process between two steps. f must neither modify nor retain it.
+func (s *LeaderlessReplica) Inspect(f func(process.Process)) error {
 	done := make(chan struct{})
 	if !s.enqueue(func(in *leaderlessInbox) {
 		in.inspections = append(in.inspections, func(p process.Process) { f(p); close(done) })
@@ -321,7 +321,7 @@ func (s *LeaderlessReplica) Scan(ctx context.Context, r process.Range) ([]proces
 		return nil, process.Range{}, errors.New("node: this store has no records")
 	}
 	c := make(chan scanResult, 1)
-	if err := s.Look(func(process.Process) { s.scan(r, func(x scanResult) { c <- x }) }); err != nil {
+	if err := s.Inspect(func(process.Process) { s.scan(r, func(x scanResult) { c <- x }) }); err != nil {
 		return nil, process.Range{}, err
 	}
 	select {
@@ -339,8 +339,8 @@ func (s *LeaderlessReplica) Scan(ctx context.Context, r process.Range) ([]proces
 // Unapplied returns the bytes of records that are in the log, and not yet in the database.
 func (s *LeaderlessReplica) Unapplied() int64 { return s.dirty.Load() }
 
-// Keeps reports whether the data are in Records, and not in the memory of the process.
-func (s *LeaderlessReplica) Keeps() bool { return s.keeper != nil }
+// HasRecords reports whether the data are in Records, and not in the memory of the process.
+func (s *LeaderlessReplica) HasRecords() bool { return s.keeper != nil }
 
 // Pending returns the number of requests of this node that are not yet done.
 func (s *LeaderlessReplica) Pending() int { return int(s.pending.Load()) }

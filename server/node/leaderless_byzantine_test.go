@@ -31,7 +31,7 @@ func TestLeaderlessRefusesByzantineForwards(t *testing.T) {
 	defer n.Close()
 	s, cmd := n.Leaderless(1), []byte("put x 900")
 	observed := func() (yes bool) {
-		s.Look(func(p process.Process) { yes = p.Status().Epoch > 0 })
+		s.Inspect(func(p process.Process) { yes = p.Status().Epoch > 0 })
 		return yes
 	}
 	if s.answer(t.Context(), 2, append([]byte{byte(process.Command)}, cmd...)); observed() {

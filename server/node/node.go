@@ -255,13 +255,13 @@ func (g *Group) Explain(ctx context.Context) (string, error) { return g.requestE
 // Applied returns the index of the last entry that the machine holds.
 func (g *Group) Applied() uint64 { return g.applied.Load() }
 
-// Recalled returns the index of the last entry that this member had applied before it restarted. Once Applied reaches
+// RecoveredIndex returns the index of the last entry that this member had applied before it restarted. Once Applied reaches
 // it, reads no longer go back in time. It is 0 if the index is unknown, and then only Barrier gives that guarantee.
-func (g *Group) Recalled() uint64 { return g.recalled }
+func (g *Group) RecoveredIndex() uint64 { return g.recalled }
 
-// Replays returns the index up to which this member replays entries from its own WAL after a start, without contacting
+// ReplayIndex returns the index up to which this member replays entries from its own WAL after a start, without contacting
 // other members.
-func (g *Group) Replays() uint64 { return g.replays }
+func (g *Group) ReplayIndex() uint64 { return g.replays }
 
 // Pending returns the number of requests of this member that are not yet done.
 func (g *Group) Pending() int { return int(g.pending.Load()) }

@@ -30,8 +30,8 @@ const (
 // Errors of Ask besides those of its context.
 var (
 	// The member did not receive the request, or refused it.
-	ErrEarlier  = errors.New("node: the member runs an earlier release, which does not support this request")
-	ErrNotAsked = errors.New("node: no connection to the member, or it is busy or stopping")
+	ErrUnsupported = errors.New("node: the member runs an earlier release, which does not support this request")
+	ErrNotSent     = errors.New("node: no connection to the member, or it is busy or stopping")
 	// The request may have taken effect.
 	ErrUnanswered = errors.New("node: the connection ended before the answer came")
 )
@@ -95,9 +95,9 @@ func (g *Group) Ask(ctx context.Context, to process.ID, text []byte) ([]byte, er
 func (in *peerRPC) ask(ctx context.Context, to process.ID, text []byte) ([]byte, error) {
 	switch version := in.n.transport.WireVersion(to); {
 	case version < 0:
-		return nil, ErrNotAsked
+		return nil, ErrNotSent
 	case version < rpcWireVersion:
-		return nil, ErrEarlier
+		return nil, ErrUnsupported
 	}
 	q := question{text: text}
 	if at, ok := ctx.Deadline(); ok {
@@ -118,7 +118,7 @@ func (in *peerRPC) ask(ctx context.Context, to process.ID, text []byte) ([]byte,
 		delete(in.waiting, q.id)
 	}()
 	if !in.n.transport.Send(to, frameQuestion, in.group, &q) {
-		return nil, ErrNotAsked
+		return nil, ErrNotSent
 	}
 	select {
 	case r, ok := <-one.answer:
@@ -126,7 +126,7 @@ func (in *peerRPC) ask(ctx context.Context, to process.ID, text []byte) ([]byte,
 		case !ok:
 			return nil, ErrUnanswered
 		case r.refused:
-			return nil, ErrNotAsked
+			return nil, ErrNotSent
 		}
 		return r.text, nil
 	case <-ctx.Done():

@@ -22,7 +22,7 @@ func ask(c *cluster, from, to process.ID, text string) (string, error) {
 	c.t.Helper()
 	for {
 		b, err := c.group(from).Ask(c.t.Context(), to, []byte(text))
-		if !errors.Is(err, node.ErrNotAsked) {
+		if !errors.Is(err, node.ErrNotSent) {
 			return string(b), err
 		}
 		c.barrier(from)
@@ -65,7 +65,7 @@ func TestAsk(t *testing.T) {
 	}
 	c.close(2)
 	<-ended
-	if _, err := c.group(1).Ask(t.Context(), 3, nil); !errors.Is(err, node.ErrNotAsked) {
+	if _, err := c.group(1).Ask(t.Context(), 3, nil); !errors.Is(err, node.ErrNotSent) {
 		t.Errorf("a member without answers: %v", err)
 	}
 }
@@ -73,7 +73,7 @@ func TestAsk(t *testing.T) {
 // TestAskEarlier: a member of release 0.1 is not asked, for it would not answer.
 func TestAskEarlier(t *testing.T) {
 	c := newCluster(t, 2, nil)
-	if _, err := ask(c, 1, 2, "hey"); !errors.Is(err, node.ErrEarlier) {
+	if _, err := ask(c, 1, 2, "hey"); !errors.Is(err, node.ErrUnsupported) {
 		t.Error(err)
 	}
 }
@@ -137,7 +137,7 @@ func TestAskBeforeTheWayBack(t *testing.T) {
 					runtime.Gosched()
 					continue // there is no connection yet
 				}
-				if g == answering && err != nil || g != answering && !errors.Is(err, node.ErrNotAsked) {
+				if g == answering && err != nil || g != answering && !errors.Is(err, node.ErrNotSent) {
 					t.Errorf("group %d: %v", g, err)
 				}
 				return

@@ -30,11 +30,11 @@ const maxKnown = 10_000
 var errLogin = &Refusal{Why: Denied, Text: "the user name or the password is wrong"}
 
 // Enabled implements Guard.
-func (u *Users) Enabled() bool { return u.store.Access().On }
+func (u *Users) Enabled() bool { return u.store.Auth().On }
 
 // Login implements Guard.
 func (u *Users) Login(_ context.Context, name, password string) error {
-	t := u.store.Access()
+	t := u.store.Auth()
 	user := t.User(name)
 	if user == nil || user.NoPassword {
 		return errLogin
@@ -60,7 +60,7 @@ func (u *Users) Login(_ context.Context, name, password string) error {
 
 // Allows implements Guard.
 func (u *Users) Allows(user, path string, write bool) bool {
-	t, right := u.store.Access(), auth.Read
+	t, right := u.store.Auth(), auth.Read
 	if write {
 		right = auth.Write
 	}

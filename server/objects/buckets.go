@@ -80,7 +80,7 @@ func (a *Agreed) SetProperties(ctx context.Context, bucket string, p *Properties
 		}
 		c = &kv.Put{Key: key, Value: value}
 	}
-	r, err := a.group.Do(ctx, process.Command, kv.Encode(a.store.Own(c)))
+	r, err := a.group.Do(ctx, process.Command, kv.Encode(a.store.AsRoot(c)))
 	if err != nil {
 		return fmt.Errorf("save the properties of the bucket: %w", explain(err))
 	}

@@ -34,7 +34,7 @@ func NewLocal(data *node.LeaderlessReplica, self process.ID, members func() []pr
 	l := &Local{data: data, self: self, members: members, clock: newClusterClock(systemClocks())}
 	l.metrics = newMetrics(l.metricSources())
 	data.SetDate(func() time.Duration { t, _ := l.clock.now(); return t })
-	l.text = !data.Keeps()
+	l.text = !data.HasRecords()
 	data.Answer(l.answer)
 	return l
 }
@@ -265,7 +265,7 @@ type Holding struct {
 }
 
 func (l *Local) holding() (h Holding, err error) {
-	err = l.data.Look(func(p process.Process) {
+	err = l.data.Inspect(func(p process.Process) {
 		st := p.Status()
 		h.Role, h.Version = st.Role, st.Epoch
 		if r, ok := p.(*dynamo.Replica); ok {
@@ -296,7 +296,7 @@ func (l *Local) HoldingOf(ctx context.Context, id process.ID) (h Holding, err er
 
 // Report returns the statistics of this node's Dynamo process.
 func (l *Local) Report() (r dynamo.Report, err error) {
-	err = l.data.Look(func(p process.Process) {
+	err = l.data.Inspect(func(p process.Process) {
 		if d, ok := p.(*dynamo.Replica); ok {
 			r = d.Report()
 		}

@@ -105,7 +105,7 @@ func (n *Node) closeAndReadLocally(r *route, qs []query) {
 		n.askLeader(r, qs...)
 		qs = nil
 	}
-	n.askLeader(r, query{nothing, n.now + n.Patience, func(*kv.Answer, error) {
+	n.askLeader(r, query{nothing, n.now + n.ElectionTimeout, func(*kv.Answer, error) {
 		c := r.closed
 		finish := func(error) {
 			if rep, _ := n.host.Replica(r.group); rep.Index >= c.index {
@@ -118,7 +118,7 @@ func (n *Node) closeAndReadLocally(r *route, qs []query) {
 			finish(nil)
 			return
 		}
-		n.after(n.Patience/4, giveUp)
+		n.after(n.ElectionTimeout/4, giveUp)
 		n.host.ReadIndex(r.group, finish)
 	}})
 }

@@ -124,7 +124,7 @@ func (l *leader) accept(j job) {
 	case j.kind == askNumbers:
 		s.arrived = append(s.arrived, j)
 	case j.kind == askPassed:
-		s.listeners = append(s.listeners, listener{j, l.n.now + l.n.Patience/2})
+		s.listeners = append(s.listeners, listener{j, l.n.now + l.n.ElectionTimeout/2})
 	case j.kind == askStep && l.group == SequencerGroup && l.skip(j):
 	case j.kind == askQuery:
 		l.n.learn(j.query.At)

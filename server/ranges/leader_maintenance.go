@@ -62,7 +62,7 @@ func (l *leader) resolveAbandoned(rep Replica) {
 	for _, t := range rep.Prepared {
 		at, seen := was[t.ID]
 		if !seen {
-			at = n.now + 2*n.Patience
+			at = n.now + 2*n.ElectionTimeout
 		}
 		if !seen && !n.reaches(t.ID.Node) || at <= n.now {
 			at = n.now + n.Timeout
@@ -165,7 +165,7 @@ func (l *leader) transferIfNeeded(r *Range, rep Replica, caughtUp []process.ID) 
 		to = targets[0]
 	}
 	if to != 0 && !l.splitting && l.n.now >= l.nextTransferAt {
-		l.nextTransferAt = l.n.now + 5*l.n.Patience // a transfer that fails stops the writes for a while
+		l.nextTransferAt = l.n.now + 5*l.n.ElectionTimeout // a transfer that fails stops the writes for a while
 		l.submit(process.Transfer, binary.AppendUvarint(nil, uint64(to)))
 	}
 }
@@ -182,7 +182,7 @@ func (n *Node) healthyReplicas(group uint32, rep Replica) []process.ID {
 	}
 	caughtUp := []process.ID{rep.ID}
 	for _, p := range all {
-		if p.Match > 0 && p.Match+maxHealthyLag >= best.Match && best.Heard-p.Heard < n.Patience/4 &&
+		if p.Match > 0 && p.Match+maxHealthyLag >= best.Match && best.Heard-p.Heard < n.ElectionTimeout/4 &&
 			n.reaches(NodeOf(p.ID)) {
 			caughtUp = append(caughtUp, p.ID)
 		}
@@ -229,7 +229,7 @@ func (l *leader) findSplitKey(rep Replica) {
 		if l.epoch != rep.Epoch {
 			return
 		}
-		if l.searchAt = l.n.now + 10*l.n.Patience; err == nil {
+		if l.searchAt = l.n.now + 10*l.n.ElectionTimeout; err == nil {
 			l.report.Middle, l.report.Indivisible, l.n.placement.reportAt = a.Rest, len(a.Rest) == 0, l.n.now
 		}
 	})

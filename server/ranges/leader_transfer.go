@@ -32,7 +32,7 @@ func (n *Node) ownHealth() health {
 		return unavailable
 	case n.host.Full(n.Self):
 		return diskFull
-	case n.now-n.links.metaLeaderSeenAt > 3*n.Patience: // An election in the meta group takes less.
+	case n.now-n.links.metaLeaderSeenAt > 3*n.ElectionTimeout: // An election in the meta group takes less.
 		return partitioned
 	}
 	return healthy
@@ -77,7 +77,7 @@ func (n *Node) transferLeadership(group uint32, rep Replica) {
 	if len(targets) == 0 {
 		return
 	}
-	route.nextTransferAt = n.now + 3*n.Patience
+	route.nextTransferAt = n.now + 3*n.ElectionTimeout
 	n.host.Propose(group, process.Transfer, binary.AppendUvarint(nil, uint64(targets[0])), func(*kv.Result, error) {})
 }
 

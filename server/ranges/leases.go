@@ -18,7 +18,7 @@ func (n *Node) attachLeaseProofs(w *write) bool {
 	}
 	keys := w.hull(n.meta.Directory)
 	for _, id := range ids {
-		t, ok := n.host.Tenancy(id)
+		t, ok := n.host.LeaseSpans(id)
 		i := slices.IndexFunc(t.Spans, func(s kv.Span) bool { return s.Covers(keys) })
 		if !ok || t.Ending || i < 0 {
 			return false

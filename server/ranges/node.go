@@ -38,8 +38,8 @@ type Host interface {
 	// RaftStatus returns the status of such a replica, which accounts for every message that it has sent. Without a
 	// replica it is NoStanding.
 	RaftStatus(group uint32) process.Status
-	// Tenancy returns the meta group's record of a lease. It is at least as recent as the last Home.
-	Tenancy(lease int64) (t kv.LeaseSpans, ok bool)
+	// LeaseSpans returns the meta group's record of a lease. It is at least as recent as the last Home.
+	LeaseSpans(lease int64) (t kv.LeaseSpans, ok bool)
 	// Progress returns what the replica knows of the others, if it leads.
 	Progress(group uint32) []process.Progress
 
@@ -73,16 +73,16 @@ type Replica struct {
 	Bytes  int64      // less than 0: not measured yet
 }
 
-// NoStanding is the status of a replica that does not run. It may have voted in any term.
-var NoStanding = process.Status{Epoch: math.MaxUint64}
+// NoStatus is the status of a replica that does not run. It may have voted in any term.
+var NoStatus = process.Status{Epoch: math.MaxUint64}
 
 // Config has the settings of a Node.
 type Config struct {
 	Self process.ID
 	// Incarnation is a random number for each start, which distinguishes its requests from those of other starts.
 	Incarnation uint64
-	// Patience is the longest election timeout. A request is sent again when it has no answer for so long.
-	Patience time.Duration
+	// ElectionTimeout is the longest election timeout. A request is sent again when it has no answer for so long.
+	ElectionTimeout time.Duration
 	// Timeout is how long an operation is tried.
 	Timeout time.Duration
 }
@@ -131,7 +131,7 @@ func New(c Config, h Host, now time.Duration) *Node {
 	n := &Node{Config: c, host: h, now: now, serial: c.Incarnation >> 1}
 	n.placement.begin()
 	n.links.metaLeaderSeenAt = now
-	n.Look()
+	n.Refresh()
 	return n
 }
 
@@ -144,7 +144,7 @@ func (n *Node) Advance(now time.Duration) {
 		do()
 	}
 	if now >= n.refreshAt {
-		n.Look()
+		n.Refresh()
 	}
 }
 
@@ -162,8 +162,8 @@ func (n *Node) after(d time.Duration, do func()) {
 	n.timers = slices.Insert(n.timers, i, timer{at, do})
 }
 
-// Look rereads the member's state: the meta group, and the leaders of its replicas.
-func (n *Node) Look() {
+// Refresh rereads the member's state: the meta group, and the leaders of its replicas.
+func (n *Node) Refresh() {
 	n.refreshAt = n.now + refreshInterval
 	was := n.meta.Directory
 	n.meta = n.host.Home()
@@ -195,7 +195,7 @@ func (n *Node) onNewDirectory(d *Directory, do func()) {
 	if n.meta.Directory != d {
 		n.after(0, do)
 	} else {
-		n.awaitingDirectory = append(n.awaitingDirectory, timer{n.now + n.Patience/2, do})
+		n.awaitingDirectory = append(n.awaitingDirectory, timer{n.now + n.ElectionTimeout/2, do})
 	}
 }
 

@@ -44,7 +44,7 @@ const maxEnding = 64
 // Retire has the node hand over all groups that it leads, because its member stops.
 func (n *Node) Retire() {
 	n.placement.retired = true
-	n.Look()
+	n.Refresh()
 }
 
 // updateHealth refreshes the node's view of links, disks and its own health. A change is announced immediately.
@@ -68,7 +68,7 @@ func (n *Node) isHealthy(node process.ID) bool { return n.healthOf(node) == heal
 // receiveReports records the health of a packet's sender, and the reports of the groups that it leads.
 func (n *Node) receiveReports(from process.ID, p *Packet) {
 	k := &n.placement
-	until := n.now + 3*n.Patience
+	until := n.now + 3*n.ElectionTimeout
 	k.members[from] = memberStatus{p.health, until}
 	for _, r := range p.reports {
 		was := k.reports[r.Group]
@@ -100,7 +100,7 @@ func (n *Node) Survey() *Survey {
 func (n *Node) runPlacement() {
 	k := &n.placement
 	if n.now >= k.reportAt {
-		k.reportAt = n.now + n.Patience
+		k.reportAt = n.now + n.ElectionTimeout
 		n.broadcastReports()
 		if !n.byClock() && !n.timestamps.awaiting {
 			n.Await(n.timestamps.known, func() {}) // so that Known is not far behind

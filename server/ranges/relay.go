@@ -32,7 +32,7 @@ type linkReport struct {
 }
 
 // linkTimeout is how long a link may carry nothing before it counts as cut. One lost link report does not exceed it.
-func (n *Node) linkTimeout() time.Duration { return 5 * n.Patience / 2 }
+func (n *Node) linkTimeout() time.Duration { return 5 * n.ElectionTimeout / 2 }
 
 func (l *links) find(id process.ID) (int, bool) {
 	return slices.BinarySearchFunc(l.peers, id, func(p peerLink, id process.ID) int { return int(p.id) - int(id) })

@@ -132,8 +132,8 @@ func (r *replica) AppendState(b []byte) []byte {
 
 // A Held is a replica that a member runs.
 type Held struct {
-	ID   process.ID
-	Part *kv.RangeDescriptor // nil: it waits for its first state
+	ID         process.ID
+	Descriptor *kv.RangeDescriptor // nil: it waits for its first state
 }
 
 // Arrange returns the replicas that a member has to start, and the groups whose replicas it has to remove first. held
@@ -154,8 +154,8 @@ func Arrange(d *Directory, self process.ID, held map[uint32]Held, made func(grou
 		// A replica that has not applied the split yet still has these keys, and soon makes the store.
 		soon := false
 		for group, other := range held {
-			soon = soon || group != r.Group && other.Part != nil && other.Part.Span.Overlaps(r.Span) &&
-				replicaOn(other.Part.Wanted, self) == id
+			soon = soon || group != r.Group && other.Descriptor != nil && other.Descriptor.Span.Overlaps(r.Span) &&
+				replicaOn(other.Descriptor.Wanted, self) == id
 		}
 		if !soon || made(r.Group, id) {
 			start = append(start, r.Group)

@@ -100,7 +100,7 @@ func (n *Node) send(c *call, to process.ID) {
 		c.due = n.now
 		return
 	}
-	c.due = n.now + n.Patience<<min(c.tries/2, 2) // every other try only asks who leads
+	c.due = n.now + n.ElectionTimeout<<min(c.tries/2, 2) // every other try only asks who leads
 	c.tries++
 	p := n.packet(to)
 	p.requests = append(p.requests, c.request)

@@ -27,7 +27,7 @@ func TestWhoIsAWitness(t *testing.T) {
 		{"a follower of the same term", func(*scene) {}, true},
 		{"one of an earlier term", func(s *scene) { s.sender.status.Epoch-- }, true},
 		{"one of a later term", func(s *scene) { s.sender.status.Epoch++ }, false},
-		{"one that has stopped", func(s *scene) { s.sender.status = NoStanding }, false},
+		{"one that has stopped", func(s *scene) { s.sender.status = NoStatus }, false},
 		{"a member without a replica, or of an earlier release", func(s *scene) { s.sender.replica.ID = 0 }, false},
 		{"a replica that does not vote", func(s *scene) { s.sender.replica.ID += incarnationStep }, false},
 		{"the leader has stepped down", func(s *scene) { s.leader.status.Leader = 0 }, false},

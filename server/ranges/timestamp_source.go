@@ -50,8 +50,8 @@ func (n *Node) learn(passed int64) {
 // above it: hybrid time.
 func (n *Node) observe(revision int64) { n.timestamps.floor = max(n.timestamps.floor, revision) }
 
-// Present calls done with a revision that has passed, and is at least that of every write that was answered anywhere.
-func (n *Node) Present(done func(revision int64, err error)) {
+// CurrentRevision calls done with a revision that has passed, and is at least that of every write that was answered anywhere.
+func (n *Node) CurrentRevision(done func(revision int64, err error)) {
 	n.requestTimestamps(0, n.now+n.Timeout, func(last, _ int64, err error) { done(last, err) })
 }
 
@@ -81,7 +81,7 @@ func (n *Node) fetch() bool {
 	}
 	o.fetches.begin(n)
 	q := request{kind: askNumbers, group: SequencerGroup, number: total, command: n.witnessClaim()}
-	n.ask(q, n.now+2*n.Patience, func(r *kv.Result) {
+	n.ask(q, n.now+2*n.ElectionTimeout, func(r *kv.Result) {
 		o.fetches.end()
 		if r.Err != nil {
 			n.fetchAgain(requests)
@@ -178,7 +178,7 @@ func (n *Node) Await(above int64, then func()) {
 		return
 	}
 	o.awaiting = true
-	n.ask(request{kind: askPassed, group: SequencerGroup, number: o.known}, n.now+2*n.Patience, func(r *kv.Result) {
+	n.ask(request{kind: askPassed, group: SequencerGroup, number: o.known}, n.now+2*n.ElectionTimeout, func(r *kv.Result) {
 		n.learn(r.Revision)
 		all := o.awaiters
 		o.awaiting, o.awaiters = false, nil

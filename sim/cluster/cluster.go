@@ -63,7 +63,7 @@ type world struct {
 	rate     int       // of each fault of a message, in a million
 
 	now     time.Duration
-	queue   eventqueue.Agenda
+	queue   eventqueue.Queue
 	events  []func()
 	free    []uint64 // places in events
 	rand    rng.Source

@@ -192,7 +192,7 @@ func (m *member) open(group uint32, eager bool) {
 	if group == kv.MetaGroup {
 		o.Group.Voters = m.w.ids()
 	} else {
-		o.Home, p = m.replicas[kv.MetaGroup].store, ranges.Protocol(p, id, eager)
+		o.Meta, p = m.replicas[kv.MetaGroup].store, ranges.Protocol(p, id, eager)
 	}
 	store, err := kv.Open(o)
 	if m.w.must(err); err == nil {
@@ -220,7 +220,7 @@ func (m *member) arrange() {
 	}
 	held := make(map[uint32]ranges.Held)
 	for group, r := range m.replicas {
-		held[group] = ranges.Held{ID: m.ids[group], Part: r.store.RangeState().RangeDescriptor}
+		held[group] = ranges.Held{ID: m.ids[group], Descriptor: r.store.RangeState().RangeDescriptor}
 	}
 	start, remove := ranges.Arrange(m.directory, m.id, held, func(group uint32, id process.ID) bool {
 		_, err := m.fs.Stat(dirOf(group, id))
@@ -240,10 +240,10 @@ func (m *member) arrange() {
 		m.open(group, r.Leader == m.id)
 	}
 	if m.node == nil {
-		m.node = ranges.New(ranges.Config{Self: m.id, Incarnation: m.w.rand.Uint64(), Patience: m.w.electionTimeout(),
+		m.node = ranges.New(ranges.Config{Self: m.id, Incarnation: m.w.rand.Uint64(), ElectionTimeout: m.w.electionTimeout(),
 			Timeout: 7 * m.w.electionTimeout()}, m, m.clock())
 	} else {
-		m.node.Look()
+		m.node.Refresh()
 	}
 }
 
@@ -289,10 +289,10 @@ func (m *member) RaftStatus(group uint32) process.Status {
 	if r := m.replicas[group]; r != nil {
 		return r.proc.Status()
 	}
-	return ranges.NoStanding
+	return ranges.NoStatus
 }
 
-func (m *member) Tenancy(lease int64) (kv.LeaseSpans, bool) {
+func (m *member) LeaseSpans(lease int64) (kv.LeaseSpans, bool) {
 	return m.replicas[kv.MetaGroup].store.LeaseSpans(lease)
 }
 

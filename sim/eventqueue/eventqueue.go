@@ -20,18 +20,18 @@ func (e *Event) before(f *Event) bool {
 	return e.At < f.At || e.At == f.At && e.seq < f.seq
 }
 
-// An Agenda holds events by value, the first on top, four children to a node: flatter than a binary
+// An Queue holds events by value, the first on top, four children to a node: flatter than a binary
 // heap, and siblings lie in two cache lines.
-type Agenda struct {
+type Queue struct {
 	events []Event
 	seq    uint64
 }
 
 // Len returns the number of events.
-func (a *Agenda) Len() int { return len(a.events) }
+func (a *Queue) Len() int { return len(a.events) }
 
 // Push takes in an event.
-func (a *Agenda) Push(e Event) {
+func (a *Queue) Push(e Event) {
 	a.seq++
 	e.seq = a.seq
 	a.events = append(a.events, e)
@@ -48,7 +48,7 @@ func (a *Agenda) Push(e Event) {
 }
 
 // Pop takes out the first event; there is one.
-func (a *Agenda) Pop() Event {
+func (a *Queue) Pop() Event {
 	first := a.events[0]
 	n := len(a.events) - 1
 	last := a.events[n]

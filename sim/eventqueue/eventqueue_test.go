@@ -11,7 +11,7 @@ import (
 // TestOrder compares with sorting.
 func TestOrder(t *testing.T) {
 	d := rand.New(rand.NewPCG(1, 1))
-	var h Agenda
+	var h Queue
 	var want []Event
 	for range 2000 {
 		if len(want) > 0 && d.IntN(3) == 0 {

@@ -71,7 +71,7 @@ const period = time.Second
 type run struct {
 	Result
 	w      *world.World
-	agenda eventqueue.Agenda
+	agenda eventqueue.Queue
 	dice   rng.Source
 	market *market
 	liars  []process.ID

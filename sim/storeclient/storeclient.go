@@ -23,8 +23,8 @@ import (
 // MaxKeys bounds the keys of one run.
 const MaxKeys = 8
 
-// A Guest is one client.
-type Guest struct {
+// A Client is one client.
+type Client struct {
 	Plain  bool            // it hands on no tokens
 	Choosy bool            // it says how many replicas it needs, and hands on each token; see Facts.Quorums
 	Calm   bool            // it needs the usual number
@@ -44,19 +44,19 @@ type Needs struct {
 }
 
 // Move says that from now on it asks another replica.
-func (g *Guest) Move() { g.moving = g.last != "" && !g.Choosy }
+func (g *Client) Move() { g.moving = g.last != "" && !g.Choosy }
 
 // Moving reports whether no answer has come since it moved.
-func (g *Guest) Moving() bool { return g.moving }
+func (g *Client) Moving() bool { return g.moving }
 
 // Begin begins another session.
-func (g *Guest) Begin() {
-	*g = Guest{Plain: g.Plain, Choosy: g.Choosy, Calm: g.Calm, Needs: g.Needs, life: g.life + 1}
+func (g *Client) Begin() {
+	*g = Client{Plain: g.Plain, Choosy: g.Choosy, Calm: g.Calm, Needs: g.Needs, life: g.life + 1}
 }
 
 // Ask makes up the seq-th operation of client i of n: a read of the key, or a
 // write over all that is there, or sometimes over what the guest last saw.
-func (g *Guest) Ask(i, n, key int, seq uint64, read bool, d *rng.Source) (history.Op, process.Request) {
+func (g *Client) Ask(i, n, key int, seq uint64, read bool, d *rng.Source) (history.Op, process.Request) {
 	name := "k" + strconv.Itoa(key)
 	o := history.Op{Client: g.life*n + i, Key: name, Kind: history.Put, Arg: fmt.Sprintf("%d.%d", i, seq)}
 	if g.Choosy {
@@ -78,7 +78,7 @@ func (g *Guest) Ask(i, n, key int, seq uint64, read bool, d *rng.Source) (histor
 // choose is Ask for a store whose requests say how many replicas they need. What the guest saw
 // is in its tokens, so it hands them on always. Unless it is plain, the last writer wins for
 // every second key, and some of the others hold sets.
-func (g *Guest) choose(o history.Op, name string, i, key int, seq uint64, read bool, d *rng.Source) (history.Op,
+func (g *Client) choose(o history.Op, name string, i, key int, seq uint64, read bool, d *rng.Source) (history.Op,
 	process.Request) {
 	set := holdsSet(key) && !g.Plain
 	switch {
@@ -133,7 +133,7 @@ var (
 
 // Learn takes in an answer, and makes it the result of o. A read of several
 // values is of no register, so no history of registers has it.
-func (g *Guest) Learn(o *history.Op, answer []byte) {
+func (g *Client) Learn(o *history.Op, answer []byte) {
 	token, rest, _ := strings.Cut(string(answer), " ")
 	switch o.Kind {
 	case history.Add: // the token is about this element alone

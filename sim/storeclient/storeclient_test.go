@@ -14,7 +14,7 @@ import (
 // TestLearn: of what a store answers a history has one value or none; and a guest
 // hands on the token that it got.
 func TestLearn(t *testing.T) {
-	var g Guest
+	var g Client
 	d := rng.New(1, 1)
 	for answer, want := range map[string]history.Op{
 		`{1:2}`:             {},
@@ -81,7 +81,7 @@ func TestJudge(t *testing.T) {
 // TestSets: guests add to some keys of a store with quorums, and hand on what they have read; and what such a key must
 // not show is found.
 func TestSets(t *testing.T) {
-	g := Guest{Choosy: true, Calm: true}
+	g := Client{Choosy: true, Calm: true}
 	d := rng.New(1, 1)
 	add, q := g.Ask(0, 32, 2, 1, false, &d)
 	if add.Kind != history.Add || string(q.Cmd) != "add @set/k2 0.1" {

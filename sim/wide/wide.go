@@ -91,7 +91,7 @@ type run struct {
 	protocol process.Protocol
 	ways     [][]time.Duration // from region to region
 	w        *world.World
-	heap     eventqueue.Agenda
+	heap     eventqueue.Queue
 	dice     rng.Source
 	now      time.Duration
 	nodes    []node

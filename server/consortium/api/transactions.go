@@ -151,7 +151,7 @@ func (a *api) submit(w http.ResponseWriter, r *http.Request) {
 // look calls f with the replica.
 func (a *api) look(w http.ResponseWriter, f func(*pnyx.Replica)) bool {
 	known := false
-	err := a.Store.Look(func(p process.Process) {
+	err := a.Store.Inspect(func(p process.Process) {
 		if r, ok := p.(*pnyx.Replica); ok {
 			known = true
 			f(r)

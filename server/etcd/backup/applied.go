@@ -88,7 +88,7 @@ func (s *dryRun) changes(e *entry, updated map[uint64]bool) (bool, error) {
 func (s *dryRun) request(r *pb.InternalRaftRequest) bool {
 	t := s.f.Access
 	who := auth.Identity{User: r.GetHeader().GetUsername(), Revision: r.GetHeader().GetAuthRevision()}
-	admin := t.Rules(who) == nil
+	admin := t.CheckRoot(who) == nil
 	if who.Revision < t.Revision {
 		who.User = "" // For keys, etcd refuses a token that is older than the last change of users or roles.
 	}

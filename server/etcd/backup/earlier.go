@@ -59,7 +59,7 @@ func (f *File) openEarlier(body int64, o Options) error {
 	}
 	f.before = &earlier{dir: dir}
 	err = f.before.open(io.NewSectionReader(f.file, int64(len(earlierMagic)), int64(size)))
-	if errors.Is(err, kv.ErrImage) || errors.Is(err, kv.ErrFormat) {
+	if errors.Is(err, kv.ErrSnapshot) || errors.Is(err, kv.ErrFormat) {
 		return fmt.Errorf("%w: %w", ErrFile, err)
 	}
 	if err != nil {

@@ -183,7 +183,7 @@ func TestIdentity(t *testing.T) {
 	}
 	table = apply(t, table, auth.Change{Verb: auth.DeleteUser, User: "ann"},
 		auth.Change{Verb: auth.AddUser, User: "ann"})
-	if _, err := table.Know(ann); !errors.Is(err, auth.ErrOld) {
+	if _, err := table.Authenticate(ann); !errors.Is(err, auth.ErrOld) {
 		t.Errorf("another user of the same name: %v", err)
 	}
 	if table = apply(t, table, auth.Change{Verb: auth.Disable}); may() != nil {

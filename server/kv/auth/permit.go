@@ -20,9 +20,9 @@ const (
 	Write
 )
 
-// Know returns the user that an identity is of. It returns ErrOld if the user has another password since,
+// Authenticate returns the user that an identity is of. It returns ErrOld if the user has another password since,
 // and ErrDenied if there is no such user.
-func (t *Table) Know(who Identity) (*User, error) {
+func (t *Table) Authenticate(who Identity) (*User, error) {
 	u := t.users[who.User]
 	switch {
 	case who.User == "":
@@ -41,7 +41,7 @@ func (t *Table) Permit(who Identity, right Right, key, end []byte) error {
 	if !t.On {
 		return nil
 	}
-	u, err := t.Know(who)
+	u, err := t.Authenticate(who)
 	if err != nil {
 		return err
 	}
@@ -51,12 +51,12 @@ func (t *Table) Permit(who Identity, right Right, key, end []byte) error {
 	return ErrDenied
 }
 
-// Rules returns an error unless who may do everything.
-func (t *Table) Rules(who Identity) error {
+// CheckRoot returns an error unless who may do everything.
+func (t *Table) CheckRoot(who Identity) error {
 	if !t.On {
 		return nil
 	}
-	u, err := t.Know(who)
+	u, err := t.Authenticate(who)
 	if err == nil && !u.Has(Root) {
 		err = ErrDenied
 	}

@@ -80,7 +80,7 @@ func (m *Mode) Start() {
 
 func (m *Mode) accusations() []process.Proof {
 	var all []process.Proof
-	err := m.replica.Look(func(p process.Process) {
+	err := m.replica.Inspect(func(p process.Process) {
 		if a, ok := p.(process.Accuser); ok {
 			all = a.Accusations()
 		}
@@ -120,7 +120,7 @@ func (m *Mode) Run(ctx context.Context) {
 // Backup exports the consortium's data, for which etcd's snapshot format has no place.
 func (m *Mode) Backup(path string) error {
 	var items []pnyx.Item
-	if err := m.replica.Look(func(p process.Process) { items = p.(*pnyx.Replica).Items() }); err != nil {
+	if err := m.replica.Inspect(func(p process.Process) { items = p.(*pnyx.Replica).Items() }); err != nil {
 		return err
 	}
 	var b bytes.Buffer

@@ -39,7 +39,7 @@ func (m *Mode) followMembers(ctx context.Context) {
 
 // holders returns the members of the store, as this member knows them.
 func (m *Mode) holders() (all []process.ID, err error) {
-	err = m.replica.Look(func(p process.Process) {
+	err = m.replica.Inspect(func(p process.Process) {
 		g := p.(process.Store).Group()
 		all = g.Members()
 	})
@@ -131,7 +131,7 @@ func (m *Mode) BeforeRemove(ctx context.Context, r *kv.Member) error {
 	}
 	if slices.Contains(now, id) && len(now) > 1 {
 		mark := &kv.Put{Key: []byte(leftPrefix + core.Hex(r.ID)), Value: []byte(h.NameOf(r))}
-		if _, err := h.Group.Do(ctx, process.Command, kv.Encode(h.Store.Own(mark))); err != nil {
+		if _, err := h.Group.Do(ctx, process.Command, kv.Encode(h.Store.AsRoot(mark))); err != nil {
 			return err
 		}
 		if err := m.setRing(ctx, slices.DeleteFunc(now, func(o process.ID) bool { return o == id })); err != nil {

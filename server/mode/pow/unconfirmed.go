@@ -64,7 +64,7 @@ func (m *Mode) LogProtocol() process.Protocol {
 func (m *Mode) serveUnconfirmed(users *objects.Users) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		name, password, _ := r.BasicAuth()
-		t := m.Host.Store.Access()
+		t := m.Host.Store.Auth()
 		if t.On && users.Login(r.Context(), name, password) != nil {
 			w.Header().Set("WWW-Authenticate", `Basic realm="althing"`)
 			http.Error(w, "this server needs the name and the password of a user", http.StatusUnauthorized)

@@ -110,7 +110,7 @@ func call[T any](ctx context.Context, r *Ranges, begin func(n *ranges.Node, done
 func (r *Ranges) Known() int64 { return r.known.Load() }
 
 func (r *Ranges) Present(ctx context.Context) (int64, error) {
-	return call(ctx, r, (*ranges.Node).Present)
+	return call(ctx, r, (*ranges.Node).CurrentRevision)
 }
 
 func (r *Ranges) LeaseKeys(ctx context.Context, t kv.LeaseSpans) ([][]byte, error) {

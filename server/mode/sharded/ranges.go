@@ -180,7 +180,7 @@ func (r *Ranges) run() {
 			return
 		}
 	}
-	n := ranges.New(ranges.Config{Self: r.Self, Incarnation: rand.Uint64(), Patience: r.Election, Timeout: r.Timeout},
+	n := ranges.New(ranges.Config{Self: r.Self, Incarnation: rand.Uint64(), ElectionTimeout: r.Election, Timeout: r.Timeout},
 		(*host)(r), r.clock())
 	alarm := time.NewTimer(0)
 	defer alarm.Stop()
@@ -198,7 +198,7 @@ func (r *Ranges) run() {
 		inputs, r.inbox = r.inbox, inputs[:0]
 		r.mu.Unlock()
 		if n.Advance(r.clock()); r.changed.Swap(false) {
-			n.Look()
+			n.Refresh()
 		}
 		for _, f := range inputs {
 			f(n)
@@ -248,10 +248,10 @@ func (h *host) RaftStatus(group uint32) process.Status {
 	if g := h.node.Group(group); g != nil {
 		return g.RaftStatus()
 	}
-	return ranges.NoStanding
+	return ranges.NoStatus
 }
 
-func (h *host) Tenancy(lease int64) (kv.LeaseSpans, bool) { return h.meta.LeaseSpans(lease) }
+func (h *host) LeaseSpans(lease int64) (kv.LeaseSpans, bool) { return h.meta.LeaseSpans(lease) }
 
 func (h *host) Progress(group uint32) []process.Progress {
 	if g := h.node.Group(group); g != nil {

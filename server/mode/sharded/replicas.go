@@ -117,7 +117,7 @@ func (r *Ranges) open(group uint32, id process.ID, eager bool) (node.DynamicGrou
 		return node.DynamicGroup{}, err
 	}
 	x := &replica{id: id, closed: make(chan struct{})}
-	o := kv.Options{Dir: r.path(group, id), Home: r.meta, Heir: group == ranges.SequencerGroup+1, Child: r.Child}
+	o := kv.Options{Dir: r.path(group, id), Meta: r.meta, FullBuffers: group == ranges.SequencerGroup+1, Child: r.Child}
 	if x.Store, err = kv.Open(o); err != nil {
 		return node.DynamicGroup{}, fmt.Errorf("range %d: %w", group, err)
 	}
@@ -172,7 +172,7 @@ func (r *Ranges) reconcileLoop() {
 func (r *Ranges) reconcileReplicas(d *ranges.Directory) error {
 	held, inUse := make(map[uint32]ranges.Held), int64(0)
 	for group, x := range r.allReplicas() {
-		held[group] = ranges.Held{ID: x.id, Part: x.RangeState().RangeDescriptor}
+		held[group] = ranges.Held{ID: x.id, Descriptor: x.RangeState().RangeDescriptor}
 		inUse += x.InUse()
 	}
 	r.here.Store(inUse)
