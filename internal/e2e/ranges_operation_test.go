@@ -234,7 +234,8 @@ func rangesCheckUsers(t *testing.T, c *cluster, anybody *clientv3.Client) {
 	c.ranges("split", "b", "--user=root:word")
 }
 
-// TestRangesOperated does what docs/operating/sharding.md says: a pin, a split by size, a member that leaves, a backup, a restore.
+// TestRangesOperated does what docs/operating/sharding.md says: a pin, a split by size, a member that leaves, a backup,
+// a restore.
 func TestRangesOperated(t *testing.T) {
 	c := newCluster(t, 4, "--ranges=1")
 	ctx, cl := minutes(t), c.clientAt(0, "", "")

@@ -27,16 +27,22 @@ var levels = map[string]int{
 	"server/node/wal": 2, "server/node/transport": 2, "server/node": 3, "server/node/recorddb": 4,
 	"server/kv/auth": 2, "server/kv": 3, "server/gateway": 3, "server/doctor": 3,
 	"server/etcd/concurrency": 2, "server/etcd/bftstream": 2, "server/etcd": 4,
-	"server/objects": 4, "server/ranges": 4, "server/dashboard": 4, "server/consortium": 5,
-	"server/member": 5, "server/bftproxy": 5, "server/mode": 6,
+	"server/objects": 4, "server/ranges": 4, "server/dashboard": 4, "server/discovery": 1,
+	"server/member/core": 4, "server/member": 5, "server/bftproxy": 5, "server/consortium/api": 5,
+	"server/consortium/client": 6,
+	// Deployment modes. A new one needs no entry.
+	"server/mode/internal": 6, "server/mode/bft": 6, "server/mode": 7,
 	// Small parts of the product.
-	"internal/version":   0,
+	"internal/version": 0, "internal/printable": 0, "internal/tlsconfig": 1,
 	"internal/testsuite": 0, "internal/freeport": 1, "internal/admission": 1, "internal/stuck": 1,
 	"internal/campaign": 1, "internal/fdlimit": 1, "internal/parallel": 1, "internal/session": 2,
 	"internal/supervise": 2, "internal/load": 4, "internal/terminal": 5, "internal/connect": 6,
 	// The command.
 	"cmd/internal/playground": 5, "cmd/internal/maelstrom": 5, "cmd/internal/migrate": 5, "cmd/internal/usable": 5,
-	"cmd/*": 7, "examples/*": 7, "internal/lint": 7, "internal/e2e": 7,
+	"cmd/internal/flagutil": 6, "cmd/internal/faultinject": 6, "cmd/internal/etcdcompat": 6, "cmd/internal/listen": 7,
+	"cmd/internal/instance": 8, "cmd/internal/localcluster": 9, "cmd/internal/cli/pow": 10,
+	"cmd/internal/cli/serve": 10, "cmd/internal/cli": 11,
+	"cmd/althing": 12, "examples/*": 12, "internal/lint": 12, "internal/e2e": 12,
 }
 
 // hosts run any protocol. The caller gives them one.
@@ -44,3 +50,18 @@ var hosts = []string{"server/node", "world", "sim", "script", "explore", "cmd/in
 
 // oracleSim is inside a host, but is none: it simulates the one protocol of oracle networks.
 const oracleSim = "sim/oraclesim"
+
+// tiers orders the top-level directories, from the bottom. One that is not listed is a library in the tier of "".
+var tiers = [][]string{
+	{"process", "retry"}, {"internal"}, {""}, {"trace", "history"}, {"world"}, {"oracle"}, {"protocol"}, {"server"},
+	{"sim", "explore", "script"}, {"plan"}, {"cmd", "examples"},
+}
+
+// upward is the one package that imports a higher top-level directory. It is public, so it cannot move.
+const upward = "trace/replay"
+
+// independent lists what a package must not import, directly or through other packages of this module.
+var independent = map[string][]string{
+	"server/member":      {"althing/protocol", "althing/server/mode"},
+	"server/member/core": {"althing/server/kv", "google.golang.org/grpc", "go.etcd.io"},
+}

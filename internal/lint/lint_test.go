@@ -126,7 +126,8 @@ type complaint func(format string, args ...any)
 
 var rules = map[string]func([]source, complaint){
 	"levels": checkLevels, "hosts": checkHosts, "purity": checkPurity, "send-now": checkSendNow,
-	"names": checkNames, "sizes": checkSizes, "docs": checkDocs,
+	"names": checkNames, "sizes": checkSizes, "docs": checkDocs, "tiers": checkTiers,
+	"independence": checkIndependence,
 }
 
 func TestRules(t *testing.T) {
@@ -146,6 +147,10 @@ func TestRulesBite(t *testing.T) {
 		{"levels", "server/grpcserver/planted.go", `import _ "althing/server/telemetry"`},
 		{"levels", "protocol/internal/reads/planted.go", `import _ "althing/protocol/raft"`},
 		{"levels", "nowhere/planted.go", ""},
+		{"tiers", "internal/load/planted.go", `import _ "althing/server/kv"`},
+		{"tiers", "clock/planted.go", `import _ "althing/trace"`},
+		{"independence", "server/etcd/planted.go", `import _ "althing/protocol/raft"`},
+		{"independence", "server/node/planted.go", `import _ "google.golang.org/grpc/codes"`},
 		{"hosts", "server/node/planted.go", `import _ "althing/protocol/raft"`},
 		{"hosts", "server/node/transport/planted.go", `import _ "althing/protocol/raft"`},
 		{"hosts", "cmd/internal/maelstrom/planted.go", `import _ "althing/protocol"`},

@@ -30,6 +30,50 @@ func checkLevels(all []source, complain complaint) {
 	}
 }
 
+// checkTiers: between top-level directories, too, an import only points down.
+func checkTiers(all []source, complain complaint) {
+	tier := func(dir string) int {
+		top, _, _ := strings.Cut(dir, "/")
+		if i := slices.IndexFunc(tiers, func(t []string) bool { return slices.Contains(t, top) }); i >= 0 {
+			return i
+		}
+		return slices.IndexFunc(tiers, func(t []string) bool { return t[0] == "" })
+	}
+	for _, s := range all {
+		packages, _ := s.imports()
+		for _, r := range packages {
+			if !s.test && s.dir != upward && tier(r) > tier(s.dir) {
+				complain("%s imports %s, whose top-level directory is higher: move the package up", s.path, r)
+			}
+		}
+	}
+}
+
+// checkIndependence: a member knows no protocol and no mode, and its core neither the store nor gRPC.
+func checkIndependence(all []source, complain complaint) {
+	for start, forbidden := range independent {
+		reached := []string{start}
+		for i := 0; i < len(reached); i++ {
+			for _, s := range all {
+				if s.test || s.dir != reached[i] {
+					continue
+				}
+				packages, others := s.imports()
+				for _, r := range packages {
+					if others = append(others, "althing/"+r); !slices.Contains(reached, r) {
+						reached = append(reached, r)
+					}
+				}
+				for _, r := range others {
+					if slices.ContainsFunc(forbidden, func(f string) bool { return r == f || within(r, f) }) {
+						complain("%s imports %s, on which %s must not depend", s.path, r, start)
+					}
+				}
+			}
+		}
+	}
+}
+
 // checkHosts: no host knows a protocol, and no protocol knows another. What several protocols
 // share is in packages of its own.
 func checkHosts(all []source, complain complaint) {

@@ -5,7 +5,7 @@ import (
 	"althing/protocol/internal/signed"
 )
 
-// These types are shared by the BFT protocols; see package bft.
+// These types are shared by the BFT protocols; see package signed.
 type (
 	// A Bundle is what clients asked of one replica at one time.
 	Bundle = signed.Bundle

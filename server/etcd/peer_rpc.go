@@ -29,8 +29,8 @@ type peerConn struct {
 // errUnanswered is what a peerConn returns if the connection ended before the answer.
 var errUnanswered = status.Error(codes.Unavailable, node.ErrUnanswered.Error())
 
-// Invoke implements grpc.ClientConnInterface. It returns an error that wraps node.ErrUnsupported if the member's release
-// does not answer such calls.
+// Invoke implements grpc.ClientConnInterface. It returns an error that wraps node.ErrUnsupported if the member's
+// release does not answer such calls.
 func (l *peerConn) Invoke(ctx context.Context, method string, args, reply any, _ ...grpc.CallOption) error {
 	request, ok := args.(proto.Message)
 	response, ok2 := reply.(proto.Message)

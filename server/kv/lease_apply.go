@@ -70,7 +70,8 @@ func (w *applyBatch) onExpiryVote(c *LeaseExpire) error {
 		if !ok || l.Granted != c.Leases[i].Granted || slices.Contains(l.ExpiryVotes, w.proposer) {
 			continue
 		}
-		l.ExpiryVotes = slices.DeleteFunc(slices.Clone(l.ExpiryVotes), func(id process.ID) bool { return !w.s.meta.voteCounts(id) })
+		outdated := func(id process.ID) bool { return !w.s.meta.voteCounts(id) }
+		l.ExpiryVotes = slices.DeleteFunc(slices.Clone(l.ExpiryVotes), outdated)
 		if l.ExpiryVotes = append(l.ExpiryVotes, w.proposer); len(l.ExpiryVotes) > w.faults() {
 			w.revoke(l.ID, nil)
 		} else {

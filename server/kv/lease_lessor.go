@@ -41,8 +41,8 @@ type Lease struct {
 	Remaining int64  // seconds, as last checkpointed; 0: all of TTL
 	Granted   uint64 // Index of the entry that granted it, or by which a LeaseRenew renewed it
 
-	// ExpiryVotes are the members that have voted that the lease has expired. It is used only in a Byzantine fault-tolerant
-	// group.
+	// ExpiryVotes are the members that have voted that the lease has expired. It is used only in a Byzantine
+	// fault-tolerant group.
 	ExpiryVotes []process.ID
 }
 
@@ -118,7 +118,8 @@ func (l *Lessor) Reset(leases map[int64]Lease, last uint64) {
 // itself.
 const byzantineEpoch = 1
 
-// PromoteByzantine is Promote for a member of a Byzantine fault-tolerant group, which tracks deadlines whether or not it leads.
+// PromoteByzantine is Promote for a member of a Byzantine fault-tolerant group, which tracks deadlines whether or not
+// it leads.
 func (l *Lessor) PromoteByzantine() bool { return l.Promote(byzantineEpoch, 0) }
 
 // Begin is called for every applied LeasePromote.

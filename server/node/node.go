@@ -255,12 +255,13 @@ func (g *Group) Explain(ctx context.Context) (string, error) { return g.requestE
 // Applied returns the index of the last entry that the machine holds.
 func (g *Group) Applied() uint64 { return g.applied.Load() }
 
-// RecoveredIndex returns the index of the last entry that this member had applied before it restarted. Once Applied reaches
-// it, reads no longer go back in time. It is 0 if the index is unknown, and then only Barrier gives that guarantee.
+// RecoveredIndex returns the index of the last entry that this member had applied before it restarted. Once Applied
+// reaches it, reads no longer go back in time. It is 0 if the index is unknown, and then only Barrier gives that
+// guarantee.
 func (g *Group) RecoveredIndex() uint64 { return g.recalled }
 
-// ReplayIndex returns the index up to which this member replays entries from its own WAL after a start, without contacting
-// other members.
+// ReplayIndex returns the index up to which this member replays entries from its own WAL after a start, without
+// contacting other members.
 func (g *Group) ReplayIndex() uint64 { return g.replays }
 
 // Pending returns the number of requests of this member that are not yet done.

@@ -50,7 +50,8 @@ func (n *Node) learn(passed int64) {
 // above it: hybrid time.
 func (n *Node) observe(revision int64) { n.timestamps.floor = max(n.timestamps.floor, revision) }
 
-// CurrentRevision calls done with a revision that has passed, and is at least that of every write that was answered anywhere.
+// CurrentRevision calls done with a revision that has passed, and is at least that of every write that was answered
+// anywhere.
 func (n *Node) CurrentRevision(done func(revision int64, err error)) {
 	n.requestTimestamps(0, n.now+n.Timeout, func(last, _ int64, err error) { done(last, err) })
 }
@@ -178,7 +179,8 @@ func (n *Node) Await(above int64, then func()) {
 		return
 	}
 	o.awaiting = true
-	n.ask(request{kind: askPassed, group: SequencerGroup, number: o.known}, n.now+2*n.ElectionTimeout, func(r *kv.Result) {
+	deadline := n.now + 2*n.ElectionTimeout
+	n.ask(request{kind: askPassed, group: SequencerGroup, number: o.known}, deadline, func(r *kv.Result) {
 		n.learn(r.Revision)
 		all := o.awaiters
 		o.awaiting, o.awaiters = false, nil

@@ -14,7 +14,7 @@ const etcdTime = "2006-01-02T15:04:05.000000Z0700"
 
 // An etcdHandler writes a Journal's lines with the keys that programs know from the log of etcd:
 //
-//	{"ts":"2026-01-02T15:04:05.000000Z","caller":"member/open.go:80","level":"info","msg":"serving clients", …}
+//	{"ts":"2026-01-02T15:04:05.000000Z","caller":"member/member.go:80","level":"info","msg":"serving clients"…}
 type etcdHandler struct{ slog.Handler }
 
 func newEtcdHandler(w io.Writer, level slog.Leveler) slog.Handler {

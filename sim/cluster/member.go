@@ -240,8 +240,8 @@ func (m *member) arrange() {
 		m.open(group, r.Leader == m.id)
 	}
 	if m.node == nil {
-		m.node = ranges.New(ranges.Config{Self: m.id, Incarnation: m.w.rand.Uint64(), ElectionTimeout: m.w.electionTimeout(),
-			Timeout: 7 * m.w.electionTimeout()}, m, m.clock())
+		m.node = ranges.New(ranges.Config{Self: m.id, Incarnation: m.w.rand.Uint64(),
+			ElectionTimeout: m.w.electionTimeout(), Timeout: 7 * m.w.electionTimeout()}, m, m.clock())
 	} else {
 		m.node.Refresh()
 	}

@@ -180,8 +180,8 @@ func (r *Ranges) run() {
 			return
 		}
 	}
-	n := ranges.New(ranges.Config{Self: r.Self, Incarnation: rand.Uint64(), ElectionTimeout: r.Election, Timeout: r.Timeout},
-		(*host)(r), r.clock())
+	n := ranges.New(ranges.Config{Self: r.Self, Incarnation: rand.Uint64(), ElectionTimeout: r.Election,
+		Timeout: r.Timeout}, (*host)(r), r.clock())
 	alarm := time.NewTimer(0)
 	defer alarm.Stop()
 	var inputs []func(*ranges.Node)

@@ -44,8 +44,8 @@ type Get struct {
 
 // Help describes the output.
 func (*Get) Help() string {
-	return `Prints the value, and exits with 1 if the key does not exist. With --prefix it prints a line for each key, ` +
-		`with a tab between key and value. Reads are linearizable where the cluster's protocol is.`
+	return `Prints the value, and exits with 1 if the key does not exist. With --prefix it prints a line for each ` +
+		`key, with a tab between key and value. Reads are linearizable where the cluster's protocol is.`
 }
 
 // Run reads the keys.

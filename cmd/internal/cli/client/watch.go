@@ -22,9 +22,9 @@ type Watch struct {
 
 // Help describes the output.
 func (*Watch) Help() string {
-	return `Prints a line for each change until it is interrupted: PUT or DELETE, the revision, the key and the value, ` +
-		`separated by tabs. With --output=json each line is an object. If a member fails, the watch resumes at ` +
-		`another of --endpoints without missing a change.`
+	return `Prints a line for each change until it is interrupted: PUT or DELETE, the revision, the key and the ` +
+		`value, separated by tabs. With --output=json each line is an object. If a member fails, the watch ` +
+		`resumes at another of --endpoints without missing a change.`
 }
 
 // Run prints the changes.
