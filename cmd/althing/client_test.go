@@ -2,17 +2,21 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 
 	"althing/internal/freeport"
 )
 
 func TestClientCommands(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	up := launch(t, "up", "--data", dir, fmt.Sprintf("--client=127.0.0.1:%d", freeport.Block(t, 30)))
 	up.await(t, `Ready after`, 1)
@@ -42,6 +46,9 @@ func TestClientCommands(t *testing.T) {
 	expect(exitOK, "one\n", "get", "a/1", "--rev=4")
 	expect(exitOK, "PUT\t2\ta/1\tone\nDELETE\t5\ta/1\n", "watch", "a/1", "--rev=1", "--count=2")
 	expect(exitOK, `{"type":"DELETE","key":"a/1",`, "watch", "a/", "--prefix", "--rev=5", "--count=1", "-o", "json")
+	expect(exitOK, "OK", "put", "id\x80", "\x81")
+	expect(exitBad, "there is no key", "get", "id\x81")
+	expect(exitOK, "\x81\n", "get", "id\x80")
 	_, err := dial(t, endpoints(t, dir)...).Compact(t.Context(), 5)
 	noError(t, err)
 	eventually(t, "the compaction at each member", func() bool {
@@ -60,6 +67,7 @@ func TestClientCommands(t *testing.T) {
 }
 
 func TestStatusOfAMemberThatHasNotStarted(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	up := launch(t, "up", "--nodes=1", "--data", dir, fmt.Sprintf("--client=127.0.0.1:%d", freeport.Block(t, 30)))
 	up.await(t, `Ready after`, 1)
@@ -72,5 +80,29 @@ func TestStatusOfAMemberThatHasNotStarted(t *testing.T) {
 	code, out, errText := command("status", "--endpoints="+at[0])
 	if code != exitBad || !strings.Contains(out, "not started") || !strings.Contains(errText, "1 of 2 members") {
 		t.Errorf("exit %d: %s%s", code, out, errText)
+	}
+}
+
+// The watch starts at the only member that responds, which then hangs.
+func TestWatchLeavesAMemberThatHangs(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "data")
+	up := launch(t, "up", "--processes", "--data", dir, fmt.Sprintf("--client=127.0.0.1:%d", freeport.Block(t, 30)))
+	up.await(t, `Ready after`, 1)
+	at := endpoints(t, dir)
+	put(t, dial(t, at...), "k", "before")
+	pids := map[string]int{}
+	for _, m := range up.await(t, `(n\d)\b.*process (\d+)`, 3) {
+		pids[m[1]], _ = strconv.Atoi(m[2])
+		defer func() { _ = syscall.Kill(pids[m[1]], syscall.SIGCONT) }()
+	}
+	noError(t, syscall.Kill(pids["n2"], syscall.SIGSTOP))
+	watch := launch(t, "watch", "k", "--rev=1", "--timeout=1m", "--endpoints="+at[0]+","+at[1])
+	watch.await(t, `before`, 1)
+	noError(t, errors.Join(syscall.Kill(pids["n1"], syscall.SIGSTOP), syscall.Kill(pids["n2"], syscall.SIGCONT)))
+	put(t, dial(t, at[1:]...), "k", "after")
+	watch.await(t, `after`, 1)
+	if got := watch.text(); strings.Count(got, "before") != 1 {
+		t.Errorf("the watch has repeated a change:\n%s", got)
 	}
 }

@@ -26,6 +26,9 @@ const (
 	connectTimeout = 10 * time.Second
 	// probeTimeout bounds the request that finds out why a cluster did not answer.
 	probeTimeout = 2 * time.Second
+	// pingInterval is the shortest that gRPC allows. A member that takes pingTimeout to answer is taken to hang.
+	pingInterval = 10 * time.Second
+	pingTimeout  = 5 * time.Second
 )
 
 // Keys returns a client of a cluster that has answered a linearizable read.
@@ -109,8 +112,12 @@ func (f *Flags) config(endpoints []string) (clientv3.Config, error) {
 	if err == nil && len(endpoints) == 0 {
 		err = terminal.Usage(errors.New("expected the client URL of at least one member"))
 	}
-	return clientv3.Config{Endpoints: endpoints, TLS: secure, DialTimeout: connectTimeout, Logger: zap.NewNop(),
-		MaxCallSendMsgSize: math.MaxInt32 - 1}, err // The server has its own limit.
+	config := clientv3.Config{Endpoints: endpoints, TLS: secure, DialTimeout: connectTimeout, Logger: zap.NewNop(),
+		MaxCallSendMsgSize: math.MaxInt32 - 1} // The server has its own limit.
+	if f.keepAlive {
+		config.DialKeepAliveTime, config.DialKeepAliveTimeout = pingInterval, pingTimeout
+	}
+	return config, err
 }
 
 // Explain adds the cause and the remedy to the error of a request to a cluster.

@@ -20,7 +20,14 @@ type Flags struct {
 	Cert     string `env:"ALTHING_CERT" placeholder:"FILE" help:"Client certificate."`
 	Key      string `env:"ALTHING_KEY" placeholder:"FILE" help:"Private key of --cert."`
 
-	prefix string // of the flag names in messages
+	prefix    string // of the flag names in messages
+	keepAlive bool
+}
+
+// WithKeepAlive returns the flags for clients that ping a silent member during a call, and leave it if it hangs.
+func (f Flags) WithKeepAlive() *Flags {
+	f.keepAlive = true
+	return &f
 }
 
 // WithPrefix returns the flags for a command that talks to two clusters, and names them as in --from-user.

@@ -16,9 +16,11 @@ import (
 
 // clusterFlags say which cluster to ask, and how to print its answer.
 type clusterFlags struct {
-	Endpoints []string      `default:"http://localhost:2379" placeholder:"URL" help:"Client URLs of members."`
-	Timeout   time.Duration `default:"10s" help:"How long to wait for the cluster's answer."`
-	Output    string        `short:"o" enum:"text,json" default:"text" help:"text or json."`
+	Endpoints []string `default:"localhost:2379" env:"ALTHING_ENDPOINTS" placeholder:"URL" help:"Members' client URLs."`
+
+	// The default covers a proof-of-work cluster, which takes 12 s on average to confirm a write.
+	Timeout time.Duration `default:"1m" help:"How long to wait for the cluster's answer."`
+	Output  string        `short:"o" enum:"text,json" default:"text" help:"text or json."`
 
 	connect.Flags
 }
@@ -32,7 +34,7 @@ func (f *clusterFlags) dial(ctx context.Context) (*clientv3.Client, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.Timeout)
 	defer cancel()
-	return f.Members(ctx, f.Endpoints)
+	return f.WithKeepAlive().Members(ctx, f.Endpoints)
 }
 
 // request connects, makes one request within the timeout, and explains its error.

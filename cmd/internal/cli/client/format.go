@@ -52,7 +52,7 @@ func field[T string | []byte](b T) string {
 	return s
 }
 
-// value returns a value that stands alone. A file or pipe gets the exact bytes, and a terminal no escape sequences.
+// value returns a value that stands alone. A file or pipe gets its bytes unchanged, and a terminal no escape sequences.
 func value(b []byte, out io.Writer) string {
 	s := string(b)
 	unsafe := func(r rune) bool { return r == utf8.RuneError || unicode.IsControl(r) && r != '\n' && r != '\t' }

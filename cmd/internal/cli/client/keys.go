@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 
+	"github.com/alecthomas/kong"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"althing/internal/terminal"
@@ -17,10 +18,26 @@ const maxValueBytes = 64 << 20
 
 var errEmptyKey = terminal.Usage(errors.New("expected a key that is not empty"))
 
+// A bytesArg is an argument with any bytes. In a plain string, the parser would replace those that are not UTF-8.
+type bytesArg string
+
+// Decode implements kong.MapperValue.
+func (b *bytesArg) Decode(c *kong.DecodeContext) error {
+	token, err := c.Scan.PopValue("argument")
+	*b = bytesArg(token.String())
+	return err
+}
+
+// keyspaceHelp ends the help of each command for keys.
+const keyspaceHelp = `
+
+Put -- before a key or value that starts with a dash. These commands use the etcd API. In a Dynamo-style or ` +
+	`consortium cluster, its keys are separate from those of the Riak, Redis and transaction APIs.`
+
 // keyRange selects one key, or all keys with a prefix.
 type keyRange struct {
-	Name   string `arg:"" name:"key" help:"The key, or with --prefix the start of the keys."`
-	Prefix bool   `help:"Select all keys that start with the argument."`
+	Name   bytesArg `arg:"" name:"key" help:"The key, or with --prefix the start of the keys."`
+	Prefix bool     `help:"Select all keys that start with the argument."`
 }
 
 func (k *keyRange) options() ([]clientv3.OpOption, error) {
@@ -44,8 +61,8 @@ type Get struct {
 
 // Help describes the output.
 func (*Get) Help() string {
-	return `Prints the value, and exits with 1 if the key does not exist. With --prefix it prints a line for each ` +
-		`key, with a tab between key and value. Reads are linearizable where the cluster's protocol is.`
+	return `Prints the value and a newline, and exits with 1 if the key does not exist. With --prefix it prints a ` +
+		`line for each key, with a tab between key and value.` + keyspaceHelp
 }
 
 // Run reads the keys.
@@ -61,7 +78,7 @@ func (g *Get) Run(to *terminal.Output) error {
 	}
 	options = append(options, clientv3.WithRev(g.Revision), clientv3.WithLimit(g.Limit))
 	r, err := request(&g.clusterFlags, func(ctx context.Context, c *clientv3.Client) (*clientv3.GetResponse, error) {
-		return c.Get(ctx, g.Name, options...)
+		return c.Get(ctx, string(g.Name), options...)
 	})
 	if err != nil {
 		return err
@@ -101,11 +118,14 @@ func (g *Get) print(r *clientv3.GetResponse, to *terminal.Output) error {
 
 // Put is the command althing put.
 type Put struct {
-	Name  string  `arg:"" name:"key" help:"The key."`
-	Value *string `arg:"" optional:"" help:"The value. Without it, the value is read from standard input."`
+	Name  bytesArg  `arg:"" name:"key" help:"The key."`
+	Value *bytesArg `arg:"" optional:"" help:"The value. Without it, the value is read from standard input."`
 
 	clusterFlags
 }
+
+// Help describes the guarantee.
+func (*Put) Help() string { return `Returns when the cluster has committed the write.` + keyspaceHelp }
 
 // Run writes the key.
 func (p *Put) Run(to *terminal.Output) error {
@@ -117,7 +137,7 @@ func (p *Put) Run(to *terminal.Output) error {
 		return err
 	}
 	r, err := write(&p.clusterFlags, func(ctx context.Context, c *clientv3.Client) (*clientv3.PutResponse, error) {
-		return c.Put(ctx, p.Name, value)
+		return c.Put(ctx, string(p.Name), value)
 	})
 	if err != nil {
 		return err
@@ -131,7 +151,7 @@ func (p *Put) Run(to *terminal.Output) error {
 
 func (p *Put) value(stdin *os.File) (string, error) {
 	if p.Value != nil {
-		return *p.Value, nil
+		return string(*p.Value), nil
 	}
 	if terminal.Interactive(stdin) {
 		return "", terminal.Usage(errors.New("expected a value, as an argument or from a pipe or file"))
@@ -149,6 +169,9 @@ type Del struct {
 	clusterFlags
 }
 
+// Help describes the output.
+func (*Del) Help() string { return `Prints the number of deleted keys, which may be 0.` + keyspaceHelp }
+
 // Run deletes the keys.
 func (d *Del) Run(to *terminal.Output) error {
 	options, err := d.options()
@@ -156,7 +179,7 @@ func (d *Del) Run(to *terminal.Output) error {
 		return errEmptyKey
 	}
 	r, err := write(&d.clusterFlags, func(ctx context.Context, c *clientv3.Client) (*clientv3.DeleteResponse, error) {
-		return c.Delete(ctx, d.Name, options...)
+		return c.Delete(ctx, string(d.Name), options...)
 	})
 	if err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"althing/internal/terminal"
+	"althing/protocol/nakamoto"
 	"althing/server/member"
 )
 
@@ -23,13 +24,14 @@ type Status struct{ clusterFlags }
 // Help describes the output.
 func (*Status) Help() string {
 	return `Asks each member at its client URL for its role and its applied index, and exits with 1 if one does not ` +
-		`answer or has no leader. Only --endpoints receive the password. For a diagnosis, use althing doctor.`
+		`answer or has no leader. Only --endpoints receive the password. For a diagnosis, use althing doctor. ` +
+		`In a Dynamo-style cluster this is the state of the metadata group; the store takes writes without it.`
 }
 
 // A memberStatus is what a member reports about itself.
 type memberStatus struct {
 	listedMember
-	State    string `json:"state"` // leader, follower, learner, no leader, not started or unreachable
+	State    string `json:"state"` // leader, follower, learner, miner, no leader, not started or unreachable
 	Healthy  bool   `json:"healthy"`
 	Protocol string `json:"protocol,omitempty"`
 	Leader   string `json:"leader,omitempty"`
@@ -84,6 +86,8 @@ func askStatus(client *http.Client, m listedMember) memberStatus {
 		switch {
 		case w.Leader == "":
 			s.State = "no leader"
+		case w.Protocol == nakamoto.Protocol.Name: // Each member proposes blocks.
+			s.State = "miner"
 		case w.Leader == m.Name:
 			s.State = "leader"
 		case m.Learner:

@@ -1,15 +1,21 @@
 package client
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"althing/internal/terminal"
 )
+
+// retryPause is the time before a watch that has lost its leader tries the next member.
+const retryPause = time.Second
 
 // Watch is the command althing watch.
 type Watch struct {
@@ -24,7 +30,7 @@ type Watch struct {
 func (*Watch) Help() string {
 	return `Prints a line for each change until it is interrupted: PUT or DELETE, the revision, the key and the ` +
 		`value, separated by tabs. With --output=json each line is an object. If a member fails, the watch ` +
-		`resumes at another of --endpoints without missing a change.`
+		`resumes at another of --endpoints without missing a change.` + keyspaceHelp
 }
 
 // Run prints the changes.
@@ -45,27 +51,45 @@ func (w *Watch) Run(to *terminal.Output) error {
 		return err
 	}
 	defer c.Close()
-	printed := 0
-	for r := range c.Watch(ctx, w.Name, append(options, clientv3.WithRev(w.Revision))...) {
-		switch err := r.Err(); {
+	for {
+		err := w.follow(ctx, c, options, to.Out)
+		switch {
 		case ctx.Err() != nil:
 			return nil
-		case r.CompactRevision != 0:
-			return fmt.Errorf("%w: the oldest revision that can be watched is --rev=%d", err, r.CompactRevision)
-		case err != nil:
-			return w.explain(err)
+		case !errors.Is(err, rpctypes.ErrNoLeader):
+			return err
 		}
-		for _, e := range r.Events {
-			if err := w.print(e, to.Out); err != nil {
-				return err
-			}
-			if printed++; printed == w.Count {
-				return nil
-			}
+		fmt.Fprintln(to.Err, "The member has no leader; retrying.")
+		select {
+		case <-time.After(retryPause):
+		case <-ctx.Done():
 		}
 	}
-	if ctx.Err() != nil {
-		return nil
+}
+
+// follow prints changes until the watch ends, and advances Revision and Count past them. A partitioned member ends the
+// watch with ErrNoLeader, instead of keeping silent.
+func (w *Watch) follow(ctx context.Context, c *clientv3.Client, options []clientv3.OpOption, out io.Writer) error {
+	ctx, cancel := context.WithCancel(clientv3.WithRequireLeader(ctx))
+	defer cancel()
+	options = append(options, clientv3.WithRev(w.Revision), clientv3.WithCreatedNotify())
+	for r := range c.Watch(ctx, string(w.Name), options...) {
+		switch err := r.Err(); {
+		case r.CompactRevision != 0:
+			return fmt.Errorf("%w: the oldest revision that can be watched is --rev=%d", err, r.CompactRevision)
+		case errors.Is(err, rpctypes.ErrNoLeader):
+			return err
+		case err != nil:
+			return w.explain(err)
+		case r.Created && w.Revision == 0:
+			w.Revision = r.Header.Revision + 1
+		}
+		for _, e := range r.Events { // A response has all changes of a revision.
+			if err := w.print(e, out); err != nil || w.Count == 1 {
+				return err
+			}
+			w.Revision, w.Count = e.Kv.ModRevision+1, max(w.Count-1, 0)
+		}
 	}
 	return errors.New("the cluster has ended the watch")
 }

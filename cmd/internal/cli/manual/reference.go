@@ -53,9 +53,6 @@ func describe(b *bytes.Buffer, n *kong.Node, form kong.HelpValueFormatter) {
 			continue
 		}
 		forms := "`" + strings.ReplaceAll(strings.ReplaceAll(f.String(), `"`, ""), "|", `\|`) + "`"
-		for _, alias := range f.Aliases {
-			forms += ", `--" + alias + "`"
-		}
 		rows = append(rows, fmt.Sprintf("| %s | %s |\n", forms, cell(form(f.Value))))
 	}
 	if len(rows) > 0 {

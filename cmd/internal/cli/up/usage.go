@@ -29,8 +29,9 @@ func (u *Command) printUsage(c *localcluster.Layout, link string, to *terminal.O
 			filepath.Join(dir, m.Name, "log.jsonl"))
 	}
 	all := strings.Join(endpoints, ",")
-	try := fmt.Sprintf("  etcdctl --endpoints %s put greeting hello\n  etcdctl --endpoints %s get greeting\n",
-		all, all)
+	try := fmt.Sprintf("  althing status --endpoints %s\n  althing put greeting hello --endpoints %[1]s\n"+
+		"  althing get greeting --endpoints %[1]s\n  # or, with etcd's client:\n"+
+		"  etcdctl --endpoints %[1]s put greeting hello\n", all)
 	switch p, _ := serve.FindProtocol(c.ProtocolName()); {
 	case u.Ranges > 0:
 		try += fmt.Sprintf("  althing ranges --endpoints %s\n", all)
