@@ -107,7 +107,8 @@ func (d *database) await(role string) {
 }
 
 func (d *database) is(role string) bool {
-	r, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/%s", d.api, role))
+	client := http.Client{Timeout: 5 * time.Second} // A Patroni that is starting may accept a request and never answer.
+	r, err := client.Get(fmt.Sprintf("http://127.0.0.1:%d/%s", d.api, role))
 	if err != nil {
 		return false
 	}
