@@ -272,6 +272,11 @@ func TestKnownNumbers(t *testing.T) {
 	if c := of(&r, "multipaxos").Configuration; c.Quorum != 3 || c.Election != 8 {
 		t.Errorf("flexible quorums of 10: %d and %d, not 3 and 8", c.Quorum, c.Election)
 	}
+	if !slices.ContainsFunc(of(&r, "multipaxos").Evidence, func(e Evidence) bool {
+		return e.Value == "3 of 10" && e.Command == "althing calc quorum --nodes 10 --second 3"
+	}) {
+		t.Error("no claim names the command that computes the flexible quorum")
+	}
 	none := 0.
 	for ms, want := range map[int][2]int{5: {10, 150}, 139: {278, 2780}, 1: {10, 150}} {
 		r := Request{Problem: Consensus, Cluster: Cluster{Nodes: 5}, Network: Network{LatencyMS: float64(ms)},
