@@ -81,6 +81,10 @@ func TestStatusOfAMemberThatHasNotStarted(t *testing.T) {
 	if code != exitBad || !strings.Contains(out, "not started") || !strings.Contains(errText, "1 of 2 members") {
 		t.Errorf("exit %d: %s%s", code, out, errText)
 	}
+	// The endpoint may be a proxy, which doctor cannot ask.
+	if advice := "althing doctor --endpoints=http://" + at[0] + "`"; !strings.Contains(errText, advice) {
+		t.Errorf("the advice does not name the member's own URL: %s", errText)
+	}
 }
 
 // The watch starts at the only member that responds, which then hangs.

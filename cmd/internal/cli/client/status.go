@@ -25,7 +25,7 @@ type Status struct{ clusterFlags }
 func (*Status) Help() string {
 	return `Asks each member at its client URL for its role and its applied index, and exits with 1 if one does not ` +
 		`answer or has no leader. Only --endpoints receive the password. For a diagnosis, use althing doctor. ` +
-		`In a Dynamo-style cluster this is the state of the metadata group; the store takes writes without it.`
+		`In a Dynamo-style cluster this is the state of the meta group; the store takes writes without it.`
 }
 
 // A memberStatus is what a member reports about itself.
@@ -57,7 +57,9 @@ func (s *Status) Run(to *terminal.Output) error {
 	}
 	asking.Wait()
 	healthy := 0
+	var urls []string // for doctor, which needs members: --endpoints may be a proxy
 	for _, m := range all {
+		urls = append(urls, m.ClientURLs...)
 		if m.Healthy {
 			healthy++
 		}
@@ -66,7 +68,7 @@ func (s *Status) Run(to *terminal.Output) error {
 		return err
 	}
 	return fmt.Errorf("%d of %d members are healthy: `althing doctor --endpoints=%s%s` says what to do", healthy,
-		len(all), strings.Join(s.Endpoints, ","), s.Args())
+		len(all), field(strings.Join(urls, ",")), s.Args())
 }
 
 // askStatus uses a route that needs no login: a member that is shown a password can act as its user.
