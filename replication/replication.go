@@ -103,7 +103,7 @@ type Lag struct {
 // never catches up.
 func (s Stream) After(d time.Duration) (Lag, error) {
 	if !(s.Writes >= 0 && s.Writes <= maxRate) || !(s.Applied >= 0 && s.Applied <= maxRate) {
-		return Lag{}, fmt.Errorf("replication: %v writes a second, and %v applied: want 0 to %g",
+		return Lag{}, fmt.Errorf("replication: %v writes per second, and %v applied: want 0 to %g",
 			s.Writes, s.Applied, maxRate)
 	}
 	if d < 0 {
@@ -113,7 +113,7 @@ func (s Stream) After(d time.Duration) (Lag, error) {
 		return Lag{}, nil
 	}
 	if s.Applied == 0 {
-		return Lag{}, fmt.Errorf("replication: %v writes a second, and none applied: the replica "+
+		return Lag{}, fmt.Errorf("replication: %v writes per second, and none applied: the replica "+
 			"never catches up; want more than 0", s.Writes)
 	}
 	backlog := (s.Writes - s.Applied) * d.Seconds()
@@ -127,7 +127,7 @@ func (s Stream) CatchUp(backlog float64) (time.Duration, error) {
 		return 0, fmt.Errorf("replication: a backlog of %v: want at least 0", backlog)
 	}
 	if !(s.Writes >= 0) || !(s.Applied > s.Writes) {
-		return 0, fmt.Errorf("replication: %v applied a second of %v written: the backlog never "+
+		return 0, fmt.Errorf("replication: %v applied per second of %v written: the backlog never "+
 			"ends; want more applied", s.Applied, s.Writes)
 	}
 	return seconds(backlog / (s.Applied - s.Writes)), nil

@@ -150,9 +150,9 @@ func (t Timing) Check(n Network) error {
 	say(2*t.Heartbeat < n.RoundTrip, "a heartbeat each %v, half a round trip of %v or more often, "+
 		"brings no news sooner: raise it to %v", t.Heartbeat, n.RoundTrip, milliseconds(n.RoundTrip))
 	say(t.Election < rounds*n.Round(), "an election timeout of %v is below ten rounds of %v, and "+
-		"delay alone will end reigns: raise it to %v", t.Election, n.Round(), rounds*n.Round())
+		"delay alone will depose leaders: raise it to %v", t.Election, n.Round(), rounds*n.Round())
 	say(t.Election < beats*t.Heartbeat, "an election timeout of %v is below five heartbeats of %v, "+
-		"and a few lost ones will end reigns: raise it to %v", t.Election, t.Heartbeat,
+		"and a few lost ones will depose leaders: raise it to %v", t.Election, t.Heartbeat,
 		beats*t.Heartbeat)
 	say(t.Election > MaxElection, "an election timeout of %v is above %v, and so would be every "+
 		"outage: lower it", t.Election, MaxElection)

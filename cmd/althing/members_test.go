@@ -18,7 +18,7 @@ import (
 	"althing/internal/signing"
 )
 
-// A member is added where some may lie, and an old one removed, while clients write. Only an operator can do that.
+// A member is added to a Byzantine cluster, and an old one removed, while clients write. Only an operator can do that.
 func TestMembersChangeWhereSomeMayLie(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

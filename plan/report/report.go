@@ -210,7 +210,7 @@ func carries(p *plan.Plan) []line {
 	if r.Workload.Rate == 0 {
 		return []line{{"load", c.Verdict}}
 	}
-	load := fmt.Sprintf("%s writes and %s reads a second, of %d bytes", digits(c.Writes), digits(c.Reads), r.Bytes())
+	load := fmt.Sprintf("%s writes and %s reads per second, of %d bytes", digits(c.Writes), digits(c.Reads), r.Bytes())
 	return []line{{"load", load}, {"verdict", c.Verdict}, {"traffic", fmt.Sprintf("the busiest node sends %s MB/s, "+
 		"and each disk writes %s MB/s", digits(c.SendsMB), digits(c.DiskMB))}}
 }
@@ -252,7 +252,7 @@ func tolerates(p *plan.Plan) []line {
 	t := &p.FaultTolerance
 	reached, text := t.Crashes, count(t.Crashes, "node")+" down"
 	if t.Liars > 0 {
-		reached, text = t.Liars, count(t.Liars, "liar")
+		reached, text = t.Liars, count(t.Liars, "Byzantine node")
 	}
 	if r := p.Request(); reached != t.Asked && r.Cluster.Tolerance != nil {
 		text += fmt.Sprintf(" (requested: %d)", t.Asked)

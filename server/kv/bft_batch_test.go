@@ -74,7 +74,7 @@ func TestNoBatch(t *testing.T) {
 	}
 }
 
-// While requests must say whose they are, a client that signs is the user that more members say than may lie,
+// While requests must say whose they are, a client that signs is the user that f+1 members attest,
 // and may do what that user may.
 func TestAttestation(t *testing.T) {
 	_, k, err := ed25519.GenerateKey(nil)

@@ -170,7 +170,7 @@ func TestMembersSpeakForThemselves(t *testing.T) {
 	}
 }
 
-// A lease ends when more members say that it has expired than may lie, and not if it was renewed since.
+// A lease ends when f+1 members vote that it has expired, unless it was renewed since.
 func TestMembersJudgeLeases(t *testing.T) {
 	o := Options{FS: vfs.NewMem(), Byzantine: true}
 	for id := uint16(1); id <= 4; id++ {

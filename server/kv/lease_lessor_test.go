@@ -128,7 +128,7 @@ func TestOldDecisionsAreVoid(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := l.do(old); !errors.Is(got.Err, ErrStale) || len(l.Leases()) != 1 {
-		t.Fatalf("a decision of the reign before: %+v", got)
+		t.Fatalf("a decision of the previous epoch: %+v", got)
 	}
 	l.now += 10 * time.Second
 	of := l.Lessor().Expired()
@@ -144,14 +144,14 @@ func TestLeaderEpochs(t *testing.T) {
 	l.ok(&LeaseGrant{ID: 1, TTL: 10})
 	second := l.ok(&LeasePromote{}).Index
 	if l.Lessor().Promote(first, 0) || l.Lessor().Promote(0, 0) {
-		t.Fatal("a reign that is over, or none, was begun")
+		t.Fatal("an epoch that is over, or none, was begun")
 	}
 	if !l.Lessor().Promote(second, 0) {
-		t.Fatal("the present reign was not begun")
+		t.Fatal("the present epoch was not begun")
 	}
 	l.ok(&LeasePromote{}) // another's
 	if err := l.renew(1); !errors.Is(err, ErrNotLessor) {
-		t.Fatalf("renewed in another's reign: %v", err)
+		t.Fatalf("renewed in another's epoch: %v", err)
 	}
 	l.promote(0)
 	l.Lessor().Demote()
@@ -241,7 +241,7 @@ func TestCheckpoints(t *testing.T) {
 	}
 	stale := &LeaseCheckpoint{LeaderEpoch: old, Seq: 100, Leases: []Remaining{{ID: 1, Granted: 1, TTL: 1}}}
 	if got := l.do(stale); !errors.Is(got.Err, ErrStale) {
-		t.Fatalf("a checkpoint of the reign before: %+v", got)
+		t.Fatalf("a checkpoint of the previous epoch: %+v", got)
 	}
 	other := &LeaseCheckpoint{LeaderEpoch: l.meta.leaderEpoch, Seq: 1,
 		Leases: []Remaining{{ID: 1, Granted: 77, TTL: 1}}}
@@ -288,10 +288,10 @@ func TestNextLeaderKnowsWhatIsLeft(t *testing.T) {
 		l.promote(time.Second)
 		left, err := l.Lessor().TimeToLive(1)
 		if err != nil || left < 10*time.Second || left > 25*time.Second {
-			t.Fatalf("with 10 s left, the next reign gives it %v, %v", left, err)
+			t.Fatalf("with 10 s left, the next epoch gives it %v, %v", left, err)
 		}
 		if left, err = l.Lessor().TimeToLive(2); err != nil || left != 61*time.Second {
-			t.Fatalf("the next reign gives one that is renewed %v, %v", left, err)
+			t.Fatalf("the next epoch gives one that is renewed %v, %v", left, err)
 		}
 	}
 }

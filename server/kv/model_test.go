@@ -20,7 +20,7 @@ type model struct {
 	leases         map[int64]int64               // ID to TTL
 	granted        map[int64]uint64
 	index          uint64
-	reign          uint64
+	leaderEpoch    uint64
 	full           bool // the alarm of no space is raised
 
 	now    map[string]KeyValue // in the making
@@ -113,10 +113,10 @@ func (m *model) command(c Command) (Reply, error) {
 		}
 		return nil, err
 	case *LeasePromote:
-		m.reign = m.index
+		m.leaderEpoch = m.index
 		return nil, nil
 	case *LeaseExpire:
-		if c.LeaderEpoch != m.reign {
+		if c.LeaderEpoch != m.leaderEpoch {
 			return nil, ErrStale
 		}
 		for _, e := range c.Leases {
@@ -476,7 +476,7 @@ func (d drawer) command() Command {
 		return &LeasePromote{}
 	case n < 96:
 		id := d.Int64N(4) + 1
-		e := &LeaseExpire{LeaderEpoch: d.m.reign, Leases: []Expiry{{ID: id, Granted: d.m.granted[id]}}}
+		e := &LeaseExpire{LeaderEpoch: d.m.leaderEpoch, Leases: []Expiry{{ID: id, Granted: d.m.granted[id]}}}
 		if d.chance(30) {
 			e.LeaderEpoch--
 		}

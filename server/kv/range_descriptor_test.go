@@ -199,7 +199,7 @@ func TestWriteOnce(t *testing.T) {
 	old := r.RangeState().LeaderEpoch
 	r.ok(&LeasePromote{}, splitAtM())
 	if got := r.do(&Steps{LeaderEpoch: old}); !errors.Is(got.Err, ErrStale) {
-		t.Errorf("steps of an earlier reign: %v", got.Err)
+		t.Errorf("steps of an earlier epoch: %v", got.Err)
 	}
 	// If it were told that the key has moved, the sender would write again there.
 	if got := r.step(11, w); got.Err != nil || got.Revision != 10 {

@@ -32,7 +32,7 @@ type Settings struct {
 	Ranges     int     `json:"ranges"`     // ranges are split until there are so many, if they have keys
 	Copies     int     `json:"copies"`     // replicas of each range, if there are so many members
 	SplitBytes int64   `json:"splitBytes"` // a range of more is split
-	SplitRate  float64 `json:"splitRate"`  // and one with more requests a second
+	SplitRate  float64 `json:"splitRate"`  // and one with more requests per second
 	// Clock takes revisions from the members' clocks. It cannot be changed later.
 	Clock bool `json:"clock,omitempty"`
 	// ClockOffset is how many microseconds all members add to their clocks. It is set once, when a store whose
@@ -59,7 +59,7 @@ func (s *Settings) Check() error {
 	case s.SplitBytes < minSplitBytes:
 		return fmt.Errorf("ranges of %d bytes: expected at least 64KiB", s.SplitBytes)
 	case !(s.SplitRate >= 1 && s.SplitRate <= 1e12):
-		return fmt.Errorf("a split at %v requests a second: expected from 1 to 1e12", s.SplitRate)
+		return fmt.Errorf("a split at %v requests per second: expected from 1 to 1e12", s.SplitRate)
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ func TestWhoIsAWitness(t *testing.T) {
 		{"a replica that does not vote", func(s *scene) { s.sender.replica.ID += incarnationStep }, false},
 		{"the leader has stepped down", func(s *scene) { s.leader.status.Leader = 0 }, false},
 		{"its log has more than it has applied", func(s *scene) { s.leader.status.Last++ }, false},
-		{"another reign has begun", func(s *scene) { s.leader.replica.LeaderEpoch++ }, false},
+		{"another epoch has begun", func(s *scene) { s.leader.replica.LeaderEpoch++ }, false},
 		{"two of four", func(s *scene) { s.leader.replica.Members.Voters = []process.ID{1, 2, 3, 4} }, false},
 		{"the leader does not vote", func(s *scene) { s.leader.replica.Members.Voters = []process.ID{2, 3} }, false},
 		{"two groups decide", func(s *scene) { s.leader.replica.Members.Outgoing = []process.ID{1, 4, 5} }, false},

@@ -151,7 +151,7 @@ func (c *corruptionCommand) advise(a *corruption, weighted []attack.Member) {
 }
 
 func (a corruption) text(w io.Writer) {
-	line(w, "operators", "%d with a stake of %v in all; %d may lie", a.Operators, a.TotalStake, a.Failures)
+	line(w, "operators", "%d with a stake of %v in all; %d may be Byzantine", a.Operators, a.TotalStake, a.Failures)
 	for _, c := range a.Coalitions {
 		numbers := strings.ReplaceAll(strings.Trim(fmt.Sprint(c.Members), "[]"), " ", ", #")
 		line(w, c.Target, "%v buys %s: #%s", c.Cost, c.about, numbers)

@@ -109,7 +109,7 @@ func (s *Sim) Run(to *terminal.Output) error {
 	}
 	fmt.Fprintf(to.Out, "oracle: %d of %d seeds, %d events in %v\n", seeds, s.Seeds, sum.Events,
 		time.Since(began).Round(time.Millisecond))
-	fmt.Fprintf(to.Out, "  lying          %d of %d operators, %d of %d sources\n", sum.Liars, sum.Operators,
+	fmt.Fprintf(to.Out, "  Byzantine      %d of %d operators, %d of %d sources\n", sum.Liars, sum.Operators,
 		sum.LyingSources, sum.Sources)
 	fmt.Fprintf(to.Out, "  reports        %d in %d rounds, with %d values\n", sum.Reports, sum.Rounds, sum.Values)
 	fmt.Fprintf(to.Out, "  faults         %s\n  noticed        %s\n", counts(sum.Faults), counts(sum.Deviations))

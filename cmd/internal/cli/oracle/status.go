@@ -125,8 +125,8 @@ func (o *overview) print(n *oracle.Network, to *terminal.Output) error {
 		return age(oracle.Time(round)).String() + " ago"
 	}
 	w := table(to)
-	fmt.Fprintf(w, "Network %s: a report needs %d of %d operators, and %d may lie.\n\n", n.Name(), n.Quorum(), n.Size(),
-		n.Faults())
+	fmt.Fprintf(w, "Network %s: a report needs %d of %d operators, and %d may be Byzantine.\n\n", n.Name(), n.Quorum(),
+		n.Size(), n.Faults())
 	fmt.Fprintln(w, "operator\tlast round\tclock\tstate")
 	for _, s := range o.Operators {
 		clock := "-"

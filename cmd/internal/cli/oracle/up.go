@@ -165,7 +165,7 @@ func (u *upCommand) greet(ctx context.Context, c *feeds.Config, file string, to 
 	if _, usual, _ := load(""); usual != file {
 		flag = " --config " + quoted(file)
 	}
-	fmt.Fprintf(to.Out, "Started %d operators, of which %d may lie. Waiting for the first report of %s…\n",
+	fmt.Fprintf(to.Out, "Started %d operators, of which %d may be Byzantine. Waiting for the first report of %s…\n",
 		c.Network.Size(), c.Network.Faults(), feed)
 	for tick := time.Tick(100 * time.Millisecond); ctx.Err() == nil; <-tick {
 		if latest, _ := reader.Latest(ctx, feed); latest[feed] != nil {

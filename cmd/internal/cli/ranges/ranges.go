@@ -273,8 +273,8 @@ func show(out io.Writer, l *admin.Listing) error {
 	if s.Clock {
 		order = "the members' clocks"
 	}
-	fmt.Fprintf(out, "\nA range has %d copies, and splits above %s or %.0f requests a second. Revisions come from "+
-		"%s.\n",
+	fmt.Fprintf(out, "\nA range has %d copies, and splits above %s or %.0f requests per second. Revisions come "+
+		"from %s.\n",
 		s.Copies, size(s.SplitBytes), s.SplitRate, order)
 	if len(l.Draining) > 0 {
 		fmt.Fprintf(out, "Drained: %s.\n", strings.Join(l.Draining, ", "))
