@@ -21,14 +21,17 @@ import (
 
 	"althing/internal/admission"
 	"althing/quorum"
+	"althing/server/etcd"
 	"althing/server/etcd/concurrency"
 	"althing/server/kv"
+	"althing/server/node/transport"
 )
 
 // Options configures a Proxy.
 type Options struct {
-	Endpoints []string    // one address of each member, HOST:PORT
-	TLS       *tls.Config // nil means plain text
+	Endpoints []string       // one address of each member, HOST:PORT
+	TLS       *tls.Config    // nil means plain text
+	Dial      transport.Dial // connects to the members; nil: gRPC's default
 	// Operator signs membership changes. If it is nil, they are refused.
 	Operator ed25519.PrivateKey
 	Log      *slog.Logger
@@ -100,7 +103,7 @@ func New(ctx context.Context, o Options) (*Proxy, error) {
 	for _, e := range o.Endpoints {
 		m := &member{name: e}
 		m.conn, err = grpc.NewClient("passthrough:///"+e, grpc.WithTransportCredentials(secure),
-			grpc.WithUnaryInterceptor(p.learnsID(m)),
+			etcd.DialWith(o.Dial), grpc.WithUnaryInterceptor(p.learnsID(m)),
 			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)))
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("member %s: %w", e, err), p.Close())

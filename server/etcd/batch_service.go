@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"sync"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -172,7 +171,7 @@ func (t *batchStream) submit(cmd []byte) error {
 		refuse(err, true)
 		return nil
 	}
-	if err := t.Store.MaySubmit(t.Self, c, time.Now()); err != nil {
+	if err := t.Store.MaySubmit(t.Self, c, t.Date()); err != nil {
 		refuse(err, false)
 		return nil
 	}

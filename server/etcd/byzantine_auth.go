@@ -11,7 +11,6 @@ import (
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -162,7 +161,7 @@ func keyOfLogin(t *auth.Table, login *pb.AuthenticateRequest) (ed25519.PrivateKe
 func (p *byzantineCredentials) nextNumber() uint64 {
 	for {
 		last := p.number.Load()
-		if next := max(last+1, uint64(time.Now().UnixNano())); p.number.CompareAndSwap(last, next) {
+		if next := max(last+1, uint64(p.Date().UnixNano())); p.number.CompareAndSwap(last, next) {
 			return next
 		}
 	}

@@ -2,7 +2,6 @@ package etcd
 
 import (
 	"context"
-	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -20,7 +19,7 @@ var errVersionPending = status.Error(codes.FailedPrecondition, "etcdserver: this
 func (t *byzantineTrust) voteOnVersionAndClock() {
 	for was := t.Store.ClusterVersion(); pause(t.life, upkeepInterval); {
 		t.voteForVersion()
-		if vote := t.Store.ClockVote(t.Self, time.Now()); vote != nil {
+		if vote := t.Store.ClockVote(t.Self, t.Date()); vote != nil {
 			t.cast(vote)
 		}
 		if now := t.Store.ClusterVersion(); now != was {

@@ -3,6 +3,7 @@ package etcd
 import (
 	"context"
 	"errors"
+	"net"
 	"net/url"
 	"sync"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"althing/process"
 	"althing/server/kv"
 	"althing/server/node"
+	"althing/server/node/transport"
 )
 
 const (
@@ -103,7 +105,7 @@ func (f *forwarder) dial(target string, c credentials.TransportCredentials) (*gr
 	if f.conn != nil && f.target == target {
 		return f.conn, nil
 	}
-	conn, err := grpc.NewClient("passthrough:///"+target, grpc.WithTransportCredentials(c))
+	conn, err := grpc.NewClient("passthrough:///"+target, grpc.WithTransportCredentials(c), DialWith(f.Dial))
 	if err != nil {
 		return nil, err
 	}
@@ -160,4 +162,14 @@ func asRetryable(err error) error {
 		return rpctypes.ErrGRPCNoLeader
 	}
 	return err
+}
+
+// DialWith makes a gRPC client connect through dial. If that is nil, the client keeps its default.
+func DialWith(dial transport.Dial) grpc.DialOption {
+	if dial == nil {
+		return grpc.EmptyDialOption{}
+	}
+	return grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+		return dial(ctx, "tcp", address)
+	})
 }

@@ -203,7 +203,7 @@ func (k *shardedKeyspace) LeaseKeys(ctx context.Context, lease int64) ([][]byte,
 func (k *shardedKeyspace) WaitMetadata(ctx context.Context) error { return k.lease.wait(ctx) }
 
 func (k *shardedKeyspace) StartPut(p *putCall) bool {
-	if !k.lease.valid(p.began) || !k.checks.allowsRangePut(&p.op) { // The checks are only as good as the lease.
+	if !k.lease.valid() || !k.checks.allowsRangePut(&p.op) { // The checks are only as good as the lease.
 		return false
 	}
 	k.Ranges.Write(&p.op, func(r *kv.Result) { p.finish(r, clientError(p.call.Context(), r.Err)) })
@@ -215,7 +215,7 @@ func (k *shardedKeyspace) StartGet(g getCall) {
 		switch reply, _ := r.Reply.(*kv.RangeReply); {
 		case r.Err != nil:
 			g.fail(clientError(g.call.Context(), r.Err))
-		case !k.lease.valid(time.Now()) || !g.stillAllowed():
+		case !k.lease.valid() || !g.stillAllowed():
 			g.fallBack(false)
 		case len(reply.KVs) == 0:
 			g.answer(&kv.KeyValue{}, r.Revision)

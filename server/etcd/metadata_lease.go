@@ -16,32 +16,29 @@ import (
 // changes one acknowledges the change only when every member has applied it, or that member's lease has expired.
 type metadataLease struct {
 	*replica
-	origin time.Time
-	until  atomic.Int64 // the expiry, as a duration since origin
+	until atomic.Int64 // the expiry, by the Stopwatch
 }
 
 func newMetadataLease(r *replica) *metadataLease {
-	return &metadataLease{replica: r, origin: time.Now()}
+	return &metadataLease{replica: r}
 }
 
 // duration is long enough that an election in the meta group stops no request. All members must have the same
 // election timeout.
 func (l *metadataLease) duration() time.Duration { return 2 * l.Election }
 
-func (l *metadataLease) valid(now time.Time) bool {
-	return now.Sub(l.origin) < time.Duration(l.until.Load())
-}
+func (l *metadataLease) valid() bool { return l.Stopwatch() < time.Duration(l.until.Load()) }
 
 // wait returns once this member's store has every change that was acknowledged to a client.
 func (l *metadataLease) wait(ctx context.Context) error {
-	if l.valid(time.Now()) {
+	if l.valid() {
 		return nil
 	}
 	return l.renew(ctx)
 }
 
 func (l *metadataLease) renew(ctx context.Context) error {
-	until := time.Since(l.origin) + l.duration()
+	until := l.Stopwatch() + l.duration()
 	err := l.barrier(ctx)
 	if err == nil {
 		l.until.Store(int64(until)) // A slower call may store an earlier time, which is safe.

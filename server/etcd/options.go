@@ -16,6 +16,7 @@ import (
 	"althing/server/etcd/token"
 	"althing/server/kv"
 	"althing/server/node"
+	"althing/server/node/transport"
 	"althing/server/telemetry"
 )
 
@@ -61,6 +62,12 @@ type Options struct {
 	Election time.Duration
 
 	Log *slog.Logger // nil discards the log
+
+	// Stopwatch is the monotonic clock of the metadata lease, and Date the wall clock of tokens and signed requests.
+	// The defaults are the system's.
+	Stopwatch func() time.Duration
+	Date      func() time.Time
+	Dial      transport.Dial // for calls to other members' ClientURLs; nil: gRPC's default
 
 	// Space, if set, reports the disk space of the members. It is called for every write, so it must be fast.
 	Space func() Space
@@ -154,6 +161,14 @@ func (o *Options) complete() {
 	}
 	if o.Tokens == nil {
 		o.Tokens = token.Simple(0)
+	}
+	if o.Date == nil {
+		o.Date = time.Now
+	}
+	o.Tokens = o.Tokens.WithClock(o.Date)
+	if o.Stopwatch == nil {
+		origin := time.Now()
+		o.Stopwatch = func() time.Duration { return time.Since(origin) }
 	}
 	if o.PasswordCost == 0 {
 		o.PasswordCost = bcrypt.DefaultCost

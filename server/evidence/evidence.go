@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -66,8 +65,8 @@ func Name(accused process.ID) string {
 }
 
 // List returns the files in a member's data directory.
-func List(dir string) (files []string, err error) {
-	entries, err := os.ReadDir(filepath.Join(dir, Dir))
+func List(readDir func(string) ([]fs.DirEntry, error), dir string) (files []string, err error) {
+	entries, err := readDir(filepath.Join(dir, Dir))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

@@ -82,7 +82,7 @@ func TestCheck(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		files, err := List(dir)
+		files, err := List(os.ReadDir, dir)
 		if err != nil || len(files) != 1 {
 			t.Fatalf("%v, %v", files, err)
 		}

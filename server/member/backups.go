@@ -56,8 +56,8 @@ func (s *backupScheduler) run(ctx context.Context) {
 		return
 	}
 	failing := ""
-	for wait := s.untilBackup(h.Clock.Now()); h.Sleep(ctx, wait); {
-		name, err := s.backUpOnce(ctx, h.Clock.Now())
+	for wait := s.untilBackup(h.Clock.Date()); h.Sleep(ctx, wait); {
+		name, err := s.backUpOnce(ctx, h.Clock.Date())
 		if ctx.Err() != nil {
 			return
 		}

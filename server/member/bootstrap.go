@@ -163,7 +163,8 @@ func (b *bootstrap) bind(id *core.Identity, o kv.Options) error {
 	case !from.Unbound && (!id.Converted() || len(from.Founders) > 1):
 		return nil
 	}
-	o = kv.Options{Dir: o.Dir, Log: o.Log, MemTableBytes: o.MemTableBytes, Digest: o.Digest} // It applies no entries.
+	// The store applies no entries, so it needs no other options.
+	o = kv.Options{Dir: o.Dir, FS: o.FS, Log: o.Log, MemTableBytes: o.MemTableBytes, Digest: o.Digest}
 	bound, err := foundRestored(from, c.Name, founders, func(g process.Group, members []kv.Member) error {
 		return kv.SetFounders(o, g, members)
 	})

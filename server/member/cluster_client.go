@@ -12,8 +12,10 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
 
 	"althing/retry"
+	"althing/server/etcd"
 	"althing/server/member/core"
 	"althing/server/member/deploy"
 )
@@ -33,7 +35,7 @@ func (c clusterClient) askClients(ctx context.Context, urls []string) (r *deploy
 		return nil, retry.Permanent(err)
 	}
 	client, err := clientv3.New(clientv3.Config{Endpoints: urls, TLS: config, Logger: zap.NewNop(),
-		DialTimeout: deploy.AskTimeout, Context: ctx})
+		DialTimeout: deploy.AskTimeout, Context: ctx, DialOptions: []grpc.DialOption{etcd.DialWith(c.host.Dial)}})
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +56,7 @@ func (c clusterClient) askClients(ctx context.Context, urls []string) (r *deploy
 func (c clusterClient) askWithoutLogin(
 	ctx context.Context, urls []string, config *tls.Config,
 ) (*deploy.Introduction, error) {
-	client := &http.Client{Transport: &http.Transport{TLSClientConfig: config}}
+	client := &http.Client{Transport: &http.Transport{TLSClientConfig: config, DialContext: c.host.Dial}}
 	defer client.CloseIdleConnections()
 	for _, u := range urls {
 		if w, err := AskWhy(ctx, client, u); err == nil && len(w.PeerURLs) > 0 {

@@ -141,7 +141,7 @@ func TestOmitsKnowsAllStores(t *testing.T) {
 func TestRestoreKilled(t *testing.T) {
 	source := filepath.Join(etcdData(t, "grown34"), "d1")
 	for _, dir := range []string{t.TempDir(), source} {
-		scratch, err := emptyScratch(dir)
+		scratch, err := emptyScratch(osDir(dir))
 		must(t, errors.Join(err, WriteFile(filepath.Join(scratch, restoringFile), nil)))
 		r := conversionOf(source)
 		r.Dir = dir
@@ -154,6 +154,6 @@ func TestRestoreKilled(t *testing.T) {
 		}
 		must(t, os.RemoveAll(scratch))
 		_, err = r.Run()
-		must(t, errors.Join(err, unfinished(dir)))
+		must(t, errors.Join(err, unfinished(osDir(dir))))
 	}
 }

@@ -20,9 +20,10 @@ const dashboardTimeout = 2 * time.Second
 // dashboardOptions configures the dashboard for a log protocol with these facts.
 func (d *diagnostics) dashboardOptions(facts process.Facts) (dashboard.Options, error) {
 	config, err := d.config.ClientTLS.Client()
+	transport := &http.Transport{TLSClientConfig: config, DialContext: d.host.Dial}
 	return dashboard.Options{
 		Places: d.places, Names: d.hostNames,
-		Client:   &http.Client{Timeout: dashboardTimeout, Transport: &http.Transport{TLSClientConfig: config}},
+		Client:   &http.Client{Timeout: dashboardTimeout, Transport: transport},
 		Survives: func(_ string, members int) int { return dashboard.Survives(facts, members) },
 	}, err
 }

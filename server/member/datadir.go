@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 
 	"althing/server/etcd/backup"
 	"althing/server/member/core"
@@ -49,7 +47,7 @@ func loadIdentity(dir core.Dir, mode deploy.Bootstrap) (*core.Identity, error) {
 
 // requireNew returns an error if a directory without an identity has data.
 func requireNew(dir core.Dir) error {
-	if err := unfinished(dir.Path); err != nil {
+	if err := unfinished(dir); err != nil {
 		return err
 	}
 	ofEtcd := backup.IsDirectory(dir.Path) // etcd's --wal-dir may have the name of our log.
@@ -65,10 +63,10 @@ func requireNew(dir core.Dir) error {
 }
 
 // emptyScratch returns the directory for temporary files, after removing what a crash has left there.
-func emptyScratch(dir string) (string, error) {
-	dir = filepath.Join(dir, scratchDir)
-	if err := os.RemoveAll(dir); err != nil {
+func emptyScratch(dir core.Dir) (string, error) {
+	name := dir.Join(scratchDir)
+	if err := dir.FS.RemoveAll(name); err != nil {
 		return "", fmt.Errorf("remove temporary files: %w", err)
 	}
-	return dir, os.Mkdir(dir, 0o700)
+	return dir.FS.Scratch(name), dir.FS.Mkdir(name)
 }

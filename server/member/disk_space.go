@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
+	"io/fs"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -46,7 +46,7 @@ type spaceMonitor struct {
 	written atomic.Int64 // bytes that the log wrote since the last measurement
 
 	subdirs []string               // watched; "" is the data directory itself
-	opened  map[string]os.FileInfo // of subdirs, at the first check; used only by run
+	opened  map[string]fs.FileInfo // of subdirs, at the first check; used only by run
 
 	mu       sync.Mutex // guards the next three
 	free     int64
@@ -65,7 +65,7 @@ func newSpaceMonitor(h *deploy.Host, advice *advisor, life *core.Lifecycle) *spa
 
 // open chooses the unit. It refuses a full disk, on which the storage engine cannot open.
 func (s *spaceMonitor) open() error {
-	dir := s.host.Dir.Path
+	dir := s.host.Dir
 	free, total, err := diskSpace(dir)
 	if err != nil {
 		return err
@@ -73,7 +73,7 @@ func (s *spaceMonitor) open() error {
 	s.unit = unitOf(total)
 	if least := s.unit / 2; free < least {
 		return fmt.Errorf("%w of %s: %s are free, but a start needs %s; no data are lost: free some space, and "+
-			"start again", ErrFull, dir, megabytes(free), megabytes(least))
+			"start again", ErrFull, dir.Path, megabytes(free), megabytes(least))
 	}
 	return nil
 }
@@ -155,13 +155,13 @@ func (s *spaceMonitor) transferLeadership(ctx context.Context) {
 func (s *spaceMonitor) checkSubdirs() error {
 	first := s.opened == nil
 	if first {
-		s.opened = make(map[string]os.FileInfo)
+		s.opened = make(map[string]fs.FileInfo)
 	}
 	for _, subdir := range s.subdirs {
 		name := s.host.Dir.Join(subdir)
-		is, err := os.Stat(name)
+		is, err := s.host.FS.Stat(name)
 		switch {
-		case errors.Is(err, os.ErrNotExist), err == nil && !first && !os.SameFile(is, s.opened[subdir]):
+		case errors.Is(err, fs.ErrNotExist), err == nil && !first && !s.host.FS.SameFile(is, s.opened[subdir]):
 			return fmt.Errorf("%s was deleted or replaced while this member ran: its data are lost, unless they were "+
 				"moved and can be moved back; %s", name, s.advice.recovery())
 		case err == nil && first:
@@ -177,7 +177,7 @@ func (s *spaceMonitor) measure() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.written.Store(0)
-	if free, _, err := diskSpace(h.Dir.Path); err == nil {
+	if free, _, err := diskSpace(h.Dir); err == nil {
 		s.setFree(free)
 	}
 	s.publish()

@@ -51,11 +51,11 @@ func linkLog(dataDir, walDir string) error {
 }
 
 // diskSpace returns the free bytes and the size of the smaller disk, if the log has one of its own.
-func diskSpace(dataDir string) (free, total int64, err error) {
-	if free, total, err = engine.Space(dataDir); err != nil {
+func diskSpace(dir core.Dir) (free, total int64, err error) {
+	if free, total, err = engine.Space(dir.FS.Engine(), dir.Path); err != nil {
 		return 0, 0, err
 	}
-	logFree, logTotal, err := engine.Space(filepath.Join(dataDir, logDir))
+	logFree, logTotal, err := engine.Space(dir.FS.Engine(), dir.Join(logDir))
 	if errors.Is(err, fs.ErrNotExist) {
 		return free, total, nil // A new member has no log yet.
 	}

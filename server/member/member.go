@@ -89,7 +89,8 @@ func (m *Member) openDir(context.Context) (err error) {
 // openStore establishes the member's identity, and opens its store.
 func (m *Member) openStore(ctx context.Context) error {
 	c, h := &m.config, m.host
-	o := kv.Options{Dir: h.Dir.Join(storeDir), Log: h.Log, MemTableBytes: int(m.space.Unit())}
+	o := kv.Options{Dir: h.Dir.Join(storeDir), FS: c.FS.Engine(), Now: c.Stopwatch(), Log: h.Log,
+		MemTableBytes: int(m.space.Unit())}
 	m.mode.ConfigureStore(&o)
 	boot := &bootstrap{config: c, host: h, mode: m.mode, advice: m.advice}
 	id, err := boot.identity(ctx, &o)
@@ -171,13 +172,14 @@ func (m *Member) openServer(context.Context) error {
 		Admits: m.mode.LogProtocol().Facts.Shrinks, Log: h.Log, Observe: m.front.onCall, Metrics: h.Metrics,
 		Limits: c.Limits, Compaction: c.Compaction, CompareEvery: c.CompareEvery,
 		WireVersions: h.WireVersions, BeforeRemoval: m.mode.BeforeRemove, Mode: m.advice.capabilities,
+		Stopwatch: c.Stopwatch(), Date: c.Clock.Date, Dial: c.Dial,
 		Tokens: c.Tokens, PasswordCost: c.PasswordCost, NamedByCertificate: c.ClientTLS.ClientAuth,
 	}
 	m.mode.ConfigureServer(&o)
 	if o.ClientTLS, err = c.ClientTLS.Client(); err != nil {
 		return err
 	}
-	if o.Scratch, err = emptyScratch(c.Dir); err != nil {
+	if o.Scratch, err = emptyScratch(h.Dir); err != nil {
 		return err
 	}
 	if h.Server, err = etcd.New(o); err != nil {

@@ -27,7 +27,8 @@ type Restoration struct {
 	File       string // or the data directory of a member of etcd, which may be Dir
 	SkipDigest bool   // see backup.Options
 
-	Dir      string // of the member; must be empty or absent
+	Dir      string  // of the member; must be empty or absent
+	FS       core.FS // has Dir, but never File; nil: the operating system's
 	Name     string
 	Token    string
 	Founders map[string][]string
@@ -73,9 +74,10 @@ var ownFiles = []string{core.IdentityFile, storeDir, logDir, scratchDir, deploy.
 
 // Run makes the directory of one founder. If it fails, it leaves nothing behind.
 func (r *Restoration) Run() (done *Restored, err error) {
-	_, err = os.Stat(r.Dir)
+	dir := r.dir()
+	_, err = dir.FS.Stat(r.Dir)
 	fresh := errors.Is(err, fs.ErrNotExist)
-	if err := os.MkdirAll(r.Dir, 0o700); err != nil {
+	if err := dir.FS.Engine().MkdirAll(r.Dir, 0o700); err != nil {
 		return nil, err
 	}
 	name, o := r.File, backup.Options{SkipDigest: r.SkipDigest}
@@ -87,16 +89,16 @@ func (r *Restoration) Run() (done *Restored, err error) {
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, removeRestored(r.Dir))
+			err = errors.Join(err, removeRestored(dir))
 		}
 		if err != nil && fresh {
-			err = errors.Join(err, os.Remove(r.Dir))
+			err = errors.Join(err, dir.FS.Engine().Remove(r.Dir))
 		}
 	}()
-	if o.Scratch, err = emptyScratch(r.Dir); err != nil {
+	if o.Scratch, err = emptyScratch(dir); err != nil {
 		return nil, err
 	}
-	if err := WriteFile(filepath.Join(o.Scratch, restoringFile), nil); err != nil {
+	if err := dir.FS.WriteFile(filepath.Join(r.Dir, scratchDir, restoringFile), nil); err != nil {
 		return nil, err
 	}
 	f, err := backup.Open(name, o)
@@ -104,7 +106,14 @@ func (r *Restoration) Run() (done *Restored, err error) {
 		return nil, err
 	}
 	done, err = r.build(f, sameFile(name, r.Dir), o.Scratch)
-	return done, errors.Join(err, f.Close(), os.RemoveAll(o.Scratch))
+	return done, errors.Join(err, f.Close(), dir.FS.RemoveAll(dir.Join(scratchDir)))
+}
+
+func (r *Restoration) dir() core.Dir {
+	if r.FS == nil {
+		return osDir(r.Dir)
+	}
+	return core.Dir{FS: r.FS, Path: r.Dir}
 }
 
 func sameFile(a, b string) bool {
@@ -114,27 +123,27 @@ func sameFile(a, b string) bool {
 }
 
 // removeRestored removes what a restore writes. The identity goes first, so that an interruption leaves no member.
-func removeRestored(dir string) (err error) {
+func removeRestored(dir core.Dir) (err error) {
 	for _, part := range []string{core.IdentityFile, storeDir, scratchDir} {
-		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, part)))
+		err = errors.Join(err, dir.FS.RemoveAll(dir.Join(part)))
 	}
 	return err
 }
 
 // unfinished returns an error if a restore has begun to write a directory and has not saved the member's identity.
-func unfinished(dir string) error {
-	_, err := os.Stat(filepath.Join(dir, scratchDir, restoringFile))
-	if _, noIdentity := os.Stat(filepath.Join(dir, core.IdentityFile)); err != nil || noIdentity == nil {
+func unfinished(dir core.Dir) error {
+	_, err := dir.FS.Stat(filepath.Join(dir.Path, scratchDir, restoringFile))
+	if _, noIdentity := dir.FS.Stat(dir.Join(core.IdentityFile)); err != nil || noIdentity == nil {
 		return nil
 	}
 	return fmt.Errorf("a restore to %s was interrupted, or is still running. If it has ended, remove %s, and restore "+
-		"again", dir, ownPaths(dir, storeDir, scratchDir))
+		"again", dir.Path, ownPaths(dir.Path, storeDir, scratchDir))
 }
 
 // makeRoom returns ErrNotEmpty if the directory has something that a restore would overwrite or hide. In place, the
 // files of etcd stay, and an earlier conversion that never started is replaced.
 func (r *Restoration) makeRoom(inPlace bool) error {
-	inside, err := os.ReadDir(r.Dir)
+	inside, err := r.dir().FS.ReadDir(r.Dir)
 	if err != nil {
 		return err
 	}
@@ -147,7 +156,7 @@ func (r *Restoration) makeRoom(inPlace bool) error {
 	if len(found) == 0 {
 		return nil
 	}
-	if err := unfinished(r.Dir); err != nil {
+	if err := unfinished(r.dir()); err != nil {
 		return fmt.Errorf("%w: %w", ErrNotEmpty, err)
 	}
 	if !inPlace {
@@ -157,9 +166,9 @@ func (r *Restoration) makeRoom(inPlace bool) error {
 		return fmt.Errorf("%w under names that Althing needs: move %s elsewhere, and adapt --wal-dir if it is "+
 			"etcd's log", ErrNotEmpty, ownPaths(r.Dir, ownFiles...))
 	}
-	id, _ := core.LoadIdentity(osDir(r.Dir)) // Only an identity that can be read proves that nothing would be lost.
+	id, _ := core.LoadIdentity(r.dir()) // Only an identity that can be read proves that nothing would be lost.
 	if id != nil && id.Converted() && !id.Started && !slices.Contains(found, logDir) {
-		return removeRestored(r.Dir)
+		return removeRestored(r.dir())
 	}
 	return fmt.Errorf("%w of Althing: to give them up and convert etcd's data again, stop the member and remove %s",
 		ErrNotEmpty, ownPaths(r.Dir, ownFiles...))
@@ -218,7 +227,7 @@ func (r *Restoration) build(f *backup.File, inPlace bool, scratch string) (_ *Re
 			"revisions that its clients have seen may be used again: before you start any member, run this command "+
 			"again on all of them with --min-revision=%d", floor))
 	}
-	w, err := kv.Build(kv.Options{Dir: filepath.Join(r.Dir, storeDir)}, revision, compacted)
+	w, err := kv.Build(kv.Options{Dir: r.dir().Join(storeDir), FS: r.dir().FS.Engine()}, revision, compacted)
 	if err != nil {
 		return nil, err
 	}
@@ -231,7 +240,7 @@ func (r *Restoration) build(f *backup.File, inPlace bool, scratch string) (_ *Re
 	}
 	id.Name = done.Name
 	done.Cluster, done.Member, done.Founders, done.Revision = id.Cluster, id.Member, from.Founders, revision
-	return done, id.Save(osDir(r.Dir))
+	return done, id.Save(r.dir())
 }
 
 // warnOf adds what the operator has to know about a file.

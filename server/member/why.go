@@ -107,7 +107,7 @@ func (d *diagnostics) waiting(ctx context.Context) *Waiting {
 		w.Text += d.silent(names)
 	}
 	w.Text += d.peerHints(names)
-	w.Time = h.Clock.Now()
+	w.Time = h.Clock.Date()
 	return w
 }
 

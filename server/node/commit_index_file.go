@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"os"
-	"path/filepath"
+	"io/fs"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"althing/server/node/wal"
 )
 
 // A commitIndexFile persists the commit index of each group. It lets a restarted member serve the state that it served
@@ -20,7 +21,7 @@ import (
 // bytes) and the index (8 bytes), all little-endian. Killing the process loses nothing. A power failure loses at most
 // the last second.
 type commitIndexFile struct {
-	file  *os.File
+	file  wal.File
 	slots map[uint32]*commitSlot // fixed at open
 	dirty atomic.Bool            // the file has changed since it was made durable
 
@@ -57,13 +58,15 @@ func appendSlot(b []byte, group uint32, index uint64) []byte {
 
 // openCommitIndexFile opens the file in dir for the given groups. A slot with a bad checksum was torn by a power
 // failure, and counts as unknown.
-func openCommitIndexFile(dir string, groups []uint32) (*commitIndexFile, error) {
-	name := filepath.Join(dir, CommitFile)
-	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600)
+func openCommitIndexFile(dir wal.FS, groups []uint32) (*commitIndexFile, error) {
+	f, err := dir.Open(CommitFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		f, err = dir.Create(CommitFile)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("open the record of the commit index: %w", err)
 	}
-	old, err := io.ReadAll(io.LimitReader(f, 1<<20))
+	old, err := io.ReadAll(io.NewSectionReader(f, 0, 1<<20))
 	known := make(map[uint32]uint64)
 	for ; len(old) >= slotSize; old = old[slotSize:] {
 		group, index := binary.LittleEndian.Uint32(old), binary.LittleEndian.Uint64(old[8:])
@@ -80,7 +83,7 @@ func openCommitIndexFile(dir string, groups []uint32) (*commitIndexFile, error) 
 		_, err = f.WriteAt(m.content, 0)
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("read %s: %w", name, err), f.Close())
+		return nil, errors.Join(fmt.Errorf("read the record of the commit index: %w", err), f.Close())
 	}
 	return m, nil
 }

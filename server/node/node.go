@@ -109,10 +109,14 @@ type Options struct {
 	Listener net.Listener   // where other members reach this one; the node closes it
 	TLS      *tls.Config    // nil: plaintext
 	Dial     transport.Dial // makes connections to other members; nil: a net.Dialer
+	// OpenDir returns Dir or a directory in it. The default is wal.Dir.
+	OpenDir func(path string) wal.FS
 	// Disk wraps or replaces the file system of the WAL. By default, the WAL uses its directory directly.
 	Disk func(wal.FS) wal.FS
 	// Sealer finds the proofs of work, for a node with one group. By default each group runs a miner thread.
 	Sealer Sealer
+	// Stopwatch is the monotonic clock of the processes' timers and leases. The default is the time since Open.
+	Stopwatch func() time.Duration
 	// WallClock is the source of the dates that processes see. Timers do not use it. The default is time.Now.
 	WallClock func() time.Time
 	// Verify decides whether the certificates of a connection are those of a

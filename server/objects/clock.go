@@ -30,15 +30,6 @@ func newClusterClock(read func() (wall, monotonic time.Duration)) *clusterClock 
 	return c
 }
 
-// systemClocks returns a function that reads the clocks of this machine.
-func systemClocks() func() (wall, monotonic time.Duration) {
-	began := time.Now()
-	return func() (wall, monotonic time.Duration) {
-		t := time.Now()
-		return time.Duration(t.UnixNano()), t.Sub(began)
-	}
-}
-
 // now returns the time since 1970, and how much was added to the system clock to get it.
 func (c *clusterClock) now() (t, correction time.Duration) {
 	wall, monotonic := c.read()
@@ -87,13 +78,14 @@ func (l *Local) CompareClocks(ctx context.Context, name func(process.ID) string)
 			continue
 		}
 		work.Go(func() {
-			asked := time.Now()
+			asked, began := l.clock.read()
 			h, err := l.HoldingOf(ctx, id)
 			if err != nil {
 				l.metrics.offset.DeleteLabelValues(name(id))
 				return
 			}
-			offset := h.Clock.Sub(asked.Add(time.Since(asked) / 2))
+			_, ended := l.clock.read()
+			offset := h.Clock.Sub(time.Unix(0, int64(asked+(ended-began)/2)))
 			l.metrics.offset.WithLabelValues(name(id)).Set(offset.Seconds())
 			mu.Lock()
 			defer mu.Unlock()

@@ -29,9 +29,13 @@ type Local struct {
 	Full func() string
 }
 
-// NewLocal returns the store of a node. members returns those of the cluster.
-func NewLocal(data *node.LeaderlessReplica, self process.ID, members func() []process.ID) *Local {
-	l := &Local{data: data, self: self, members: members, clock: newClusterClock(systemClocks())}
+// NewLocal returns the store of a node. members returns those of the cluster, and clocks reads the
+// member's wall clock, as the time since 1970, and its monotonic clock.
+func NewLocal(
+	data *node.LeaderlessReplica, self process.ID, members func() []process.ID,
+	clocks func() (wall, monotonic time.Duration),
+) *Local {
+	l := &Local{data: data, self: self, members: members, clock: newClusterClock(clocks)}
 	l.metrics = newMetrics(l.metricSources())
 	data.SetDate(func() time.Duration { t, _ := l.clock.now(); return t })
 	l.text = !data.HasRecords()
@@ -273,7 +277,8 @@ func (l *Local) holding() (h Holding, err error) {
 			h.Parts, h.Leaving, h.Hints, h.Sending, h.Awaited = s.Places, s.Leaving, s.Hints, s.Sending, s.Awaited
 		}
 	})
-	h.Clock = time.Now()
+	wall, _ := l.clock.read()
+	h.Clock = time.Unix(0, int64(wall))
 	return h, err
 }
 

@@ -70,6 +70,11 @@ func Simple(life time.Duration) *Issuer {
 	return &Issuer{method: jwt.SigningMethodHS256, life: life, now: time.Now}
 }
 
+// WithClock returns an issuer with the same keys that reads the date from now.
+func (i *Issuer) WithClock(now func() time.Time) *Issuer {
+	return &Issuer{method: i.method, sign: i.sign, verify: i.verify, life: i.life, now: now}
+}
+
 // Issue returns a token. The secret is that of the cluster.
 func (i *Issuer) Issue(secret []byte, c Claims) (string, error) {
 	key := i.sign

@@ -22,11 +22,7 @@ var ann = Claims{User: "ann", Revision: 7}
 // TestSimple: a simple token lives on while it is used, at each member that it is used at.
 func TestSimple(t *testing.T) {
 	now := time.Unix(1e9, 0)
-	member := func() *Issuer {
-		i := Simple(0)
-		i.now = func() time.Time { return now }
-		return i
-	}
+	member := func() *Issuer { return Simple(0).WithClock(func() time.Time { return now }) }
 	a, b := member(), member()
 	secret := []byte("secret")
 	text, err := a.Issue(secret, ann)

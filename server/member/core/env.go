@@ -13,9 +13,9 @@ import (
 
 // An Env is a member's access to its surroundings. Simulations and fault injectors replace its fields.
 type Env struct {
-	Clock  Clock               // for periodic tasks and timestamps; nil: the system clock
-	Dial   transport.Dial      // for connections to peers; nil: a net.Dialer
-	FS     FS                  // for the identity, the directory lock and evidence; nil: OS
+	Clock  Clock               // nil: the system clock
+	Dial   transport.Dial      // for connections to other members; nil: a net.Dialer
+	FS     FS                  // for everything in the data directory; nil: OS
 	Disk   func(wal.FS) wal.FS // wraps the file system of the write-ahead log; nil: no wrapper
 	Sealer node.Sealer         // finds proofs of work; nil: the node's miner
 }
@@ -40,9 +40,14 @@ func (e *Env) DialContext(ctx context.Context, network, address string) (net.Con
 	return e.Dial(ctx, network, address)
 }
 
-// A Clock tells the time and makes timers.
+// A Clock tells the time and makes timers. Leases, protocol timers and timestamps use it. Deadlines of requests and
+// connections do not, because no guarantee depends on their accuracy.
 type Clock interface {
+	// Now and Since measure intervals. They may drift, but they never jump.
 	Now() time.Time
+	Since(t time.Time) time.Duration
+	// Date reads the wall clock, which may be wrong and may jump.
+	Date() time.Time
 	// After returns a channel that receives once, after d.
 	After(d time.Duration) <-chan time.Time
 	// Tick returns a channel that receives every d, until stop is called.
@@ -52,6 +57,8 @@ type Clock interface {
 type systemClock struct{}
 
 func (systemClock) Now() time.Time                         { return time.Now() }
+func (systemClock) Since(t time.Time) time.Duration        { return time.Since(t) }
+func (systemClock) Date() time.Time                        { return time.Now() }
 func (systemClock) After(d time.Duration) <-chan time.Time { return time.After(d) }
 
 func (systemClock) Tick(d time.Duration) (<-chan time.Time, func()) {
@@ -60,7 +67,13 @@ func (systemClock) Tick(d time.Duration) (<-chan time.Time, func()) {
 }
 
 // Since returns the time that has passed since t.
-func (e *Env) Since(t time.Time) time.Duration { return e.Clock.Now().Sub(t) }
+func (e *Env) Since(t time.Time) time.Duration { return e.Clock.Since(t) }
+
+// Stopwatch returns a monotonic clock that starts at zero.
+func (e *Env) Stopwatch() func() time.Duration {
+	clock, origin := e.Clock, e.Clock.Now()
+	return func() time.Duration { return clock.Since(origin) }
+}
 
 // Sleep waits for d. It returns false if ctx ends first.
 func (e *Env) Sleep(ctx context.Context, d time.Duration) bool {

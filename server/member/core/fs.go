@@ -8,25 +8,39 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"golang.org/x/sys/unix"
+
+	"althing/server/node/wal"
 )
 
 // ErrInUse means that another process runs a member in the same directory.
 var ErrInUse = errors.New("is in use by another process: stop that one first, or give this member a directory " +
 	"of its own with --data-dir")
 
-// An FS has the file operations of a member outside its log and its stores. Errors are like those of package os.
+// An FS is the file system of a member's data directory. Errors are like those of package os.
 type FS interface {
 	ReadFile(name string) ([]byte, error)
 	// WriteFile replaces a file atomically and durably: a crash leaves the old content or the new.
 	WriteFile(name string, data []byte) error
 	ReadDir(name string) ([]fs.DirEntry, error)
 	Stat(name string) (fs.FileInfo, error)
+	// SameFile reports whether two results of Stat describe the same file.
+	SameFile(a, b fs.FileInfo) bool
 	Mkdir(name string) error
+	RemoveAll(name string) error
 	// SyncDir makes the entries of a directory durable.
 	SyncDir(name string) error
 	// Lock keeps other processes out of a directory until the result is closed. It fails with ErrInUse.
 	Lock(dir string) (io.Closer, error)
+
+	// LogDir returns a directory in the form that the write-ahead log uses.
+	LogDir(name string) wal.FS
+	// Engine returns the file system in the form that the storage engine uses.
+	Engine() vfs.FS
+	// Scratch returns the operating system's path for a directory of temporary files. Backups are built there with a
+	// library that maps its files into memory.
+	Scratch(name string) string
 }
 
 // A Dir is the data directory of a member.
@@ -52,6 +66,21 @@ func (OS) Stat(name string) (fs.FileInfo, error) { return os.Stat(name) }
 
 // Mkdir implements FS.
 func (OS) Mkdir(name string) error { return os.Mkdir(name, 0o700) }
+
+// SameFile implements FS.
+func (OS) SameFile(a, b fs.FileInfo) bool { return os.SameFile(a, b) }
+
+// RemoveAll implements FS.
+func (OS) RemoveAll(name string) error { return os.RemoveAll(name) }
+
+// LogDir implements FS.
+func (OS) LogDir(name string) wal.FS { return wal.Dir(name) }
+
+// Engine implements FS.
+func (OS) Engine() vfs.FS { return vfs.Default }
+
+// Scratch implements FS.
+func (OS) Scratch(name string) string { return name }
 
 // WriteFile implements FS.
 func (o OS) WriteFile(name string, data []byte) error {

@@ -52,7 +52,7 @@ func (w *evidenceWriter) run(ctx context.Context) {
 		for _, s := range w.sources {
 			w.saveNew(s)
 		}
-		if files, err := evidence.List(h.Dir.Path); err == nil { // A failing disk is reported elsewhere.
+		if files, err := evidence.List(h.FS.ReadDir, h.Dir.Path); err == nil { // Disk errors show elsewhere.
 			h.Metrics.Equivocators(len(files))
 		}
 	}
@@ -83,7 +83,7 @@ func (w *evidenceWriter) save(group uint32, p *process.Proof) (name string, err 
 	if err != nil {
 		return "", err
 	}
-	f.Cluster, f.FoundBy, f.FoundAt = core.Hex(id.Cluster), h.Name, h.Clock.Now().UTC().Truncate(time.Second)
+	f.Cluster, f.FoundBy, f.FoundAt = core.Hex(id.Cluster), h.Name, h.Clock.Date().UTC().Truncate(time.Second)
 	f.Lie, f.Members = evidence.Named(f.Lie, h.Names()), Signers(h)
 	b, err := json.MarshalIndent(f, "", "  ")
 	if err != nil {

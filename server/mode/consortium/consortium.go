@@ -127,5 +127,5 @@ func (m *Mode) Backup(path string) error {
 	if err := api.WriteExport(&b, items); err != nil {
 		return err
 	}
-	return m.Host.FS.WriteFile(path+backup.ExportSuffix, b.Bytes())
+	return core.OS{}.WriteFile(path+backup.ExportSuffix, b.Bytes())
 }

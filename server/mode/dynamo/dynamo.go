@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"althing/process"
 	protocol "althing/protocol/dynamo"
@@ -93,11 +94,15 @@ func (m *Mode) ConfigureNode(o *node.Options) error {
 func (m *Mode) Start() {
 	h := m.Host
 	m.replica = h.Node.Leaderless(leaderless.Group)
-	m.objects = objects.NewLocal(m.replica, h.Self.Replica(), func() (all []process.ID) {
+	members := func() (all []process.ID) {
 		for _, r := range h.Store.Members() {
 			all = append(all, process.ID(r.Replica))
 		}
 		return all
+	}
+	stopwatch := h.Stopwatch()
+	m.objects = objects.NewLocal(m.replica, h.Self.Replica(), members, func() (wall, monotonic time.Duration) {
+		return time.Duration(h.Clock.Date().UnixNano()), stopwatch()
 	})
 	m.objects.OnServed(leaderless.CountRequests(h))
 	m.objects.Full = m.diskFull

@@ -20,8 +20,8 @@ type kernelClock struct {
 
 // bounds returns the interval, since the Unix epoch, that contains the true time. A stated uncertainty replaces the
 // kernel's.
-func (k *kernelClock) bounds(stated time.Duration) (earliest, latest time.Duration, ok bool) {
-	now, by := time.Now(), stated
+func (k *kernelClock) bounds(now time.Time, stated time.Duration) (earliest, latest time.Duration, ok bool) {
+	by := stated
 	if ok = stated > 0; !ok {
 		if now.Sub(k.asked) >= kernelEvery {
 			k.asked = now

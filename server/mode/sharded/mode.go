@@ -68,7 +68,7 @@ func (m *Mode) Init() {
 	h := m.Host
 	election := 2 * h.Election
 	m.ranges = newRanges(Options{
-		Self: h.Self.Replica(), Dir: h.Dir.Join(deploy.RangesDir), Protocol: h.Protocol,
+		Self: h.Self.Replica(), Dir: h.Dir.Join(deploy.RangesDir), Protocol: h.Protocol, FS: h.FS, Clock: h.Clock,
 		Roster: Roster(h.Self.Identity().Replicas), Save: m.saveRoster, Election: election, Timeout: timeout(h),
 		Uncertainty: m.settings.Uncertainty, MayShard: m.mayShard, Coming: m.settings.Shard, Log: h.Log,
 		Full: h.Space.Low, Resign: h.LeaveFullDisk,

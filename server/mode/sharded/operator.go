@@ -264,7 +264,7 @@ func (r *Ranges) resign(ctx context.Context) error {
 
 // checkClock returns an error if the settings need a clock that this member does not have.
 func (r *Ranges) checkClock(s *ranges.Settings) error {
-	if _, _, ok := new(kernelClock).bounds(r.Uncertainty); s.Clock && !ok {
+	if _, _, ok := new(kernelClock).bounds(r.Clock.Date(), r.Uncertainty); s.Clock && !ok {
 		return errClock
 	}
 	return nil

@@ -18,6 +18,6 @@ func (r *Ranges) Raise(ctx context.Context, revision int64) error {
 // clock, and without an offset every write would wait for the clock to catch up.
 func (r *Ranges) clockOffset() int64 {
 	revision, _ := r.meta.Revisions()
-	earliest, _, _ := new(kernelClock).bounds(r.Uncertainty)
+	earliest, _, _ := new(kernelClock).bounds(r.Clock.Date(), r.Uncertainty)
 	return ranges.ClockOffset(revision, earliest)
 }

@@ -14,6 +14,7 @@ import (
 
 	"althing/process"
 	"althing/server/kv"
+	"althing/server/member/core"
 	"althing/server/node"
 	"althing/server/ranges"
 )
@@ -23,6 +24,8 @@ type Options struct {
 	Self     process.ID
 	Dir      string // of the stores
 	Protocol process.Protocol
+	FS       core.FS
+	Clock    core.Clock
 
 	// Roster is what Save has saved last. Save makes a roster durable.
 	Roster Roster
@@ -77,7 +80,7 @@ type Ranges struct {
 
 // newRanges returns ranges that wait for Open.
 func newRanges(o Options) *Ranges {
-	r := &Ranges{Options: o, origin: time.Now(), wake: make(chan struct{}, 1), failed: make(chan struct{})}
+	r := &Ranges{Options: o, origin: o.Clock.Now(), wake: make(chan struct{}, 1), failed: make(chan struct{})}
 	r.reconcile = make(chan struct{}, 1)
 	r.life, r.end = context.WithCancel(context.Background())
 	return r
@@ -162,7 +165,7 @@ func (r *Ranges) Directory() *ranges.Directory {
 	return r.Directory()
 }
 
-func (r *Ranges) clock() time.Duration { return time.Since(r.origin) }
+func (r *Ranges) clock() time.Duration { return r.Clock.Since(r.origin) }
 
 // run gives the node its inputs.
 func (r *Ranges) run() {
@@ -317,7 +320,7 @@ func (h *host) Query(group uint32, q *kv.Query, done func(*kv.Answer, error)) {
 }
 
 func (h *host) Time() (earliest, latest time.Duration, ok bool) {
-	return h.kernel.bounds(h.Uncertainty)
+	return h.kernel.bounds(h.Clock.Date(), h.Uncertainty)
 }
 
 // hostError returns an error of the ranges as the etcd API knows it.

@@ -3,8 +3,8 @@ package sharded
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -85,14 +85,10 @@ func (r *Ranges) Child(c kv.Child, build func(dir string) error) error {
 
 // makeDir makes the directory of the stores, durably.
 func (r *Ranges) makeDir() error {
-	if err := os.Mkdir(r.Dir, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
+	if err := r.FS.Mkdir(r.Dir); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	parent, err := os.Open(filepath.Dir(r.Dir))
-	if err != nil {
-		return err
-	}
-	return errors.Join(parent.Sync(), parent.Close())
+	return r.FS.SyncDir(filepath.Dir(r.Dir))
 }
 
 // Open opens the stores of the roster, and returns them as the dynamic groups of the member's node.
@@ -178,7 +174,7 @@ func (r *Ranges) reconcileReplicas(d *ranges.Directory) error {
 	r.here.Store(inUse)
 	r.post(r.aggregateReports)
 	start, remove := ranges.Arrange(d, r.Self, held, func(group uint32, id process.ID) bool {
-		_, err := os.Stat(r.path(group, id))
+		_, err := r.FS.Stat(r.path(group, id))
 		return err == nil
 	}, r.Roster.Gone)
 	for _, group := range remove {
@@ -256,7 +252,7 @@ func (r *Ranges) remove(group uint32) error {
 	r.setReplica(group, nil)
 	r.Changed()
 	close(x.closed)
-	return errors.Join(x.Close(), os.RemoveAll(r.path(group, x.id)))
+	return errors.Join(x.Close(), r.FS.RemoveAll(r.path(group, x.id)))
 }
 
 // removeStaleStores removes the stores of replicas that have moved away before they ran, or whose removal a crash has
@@ -264,8 +260,8 @@ func (r *Ranges) remove(group uint32) error {
 func (r *Ranges) removeStaleStores(d *ranges.Directory) error {
 	r.files.Lock()
 	defer r.files.Unlock()
-	entries, err := os.ReadDir(r.Dir)
-	if errors.Is(err, os.ErrNotExist) {
+	entries, err := r.FS.ReadDir(r.Dir)
+	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	for _, e := range entries {
@@ -275,7 +271,7 @@ func (r *Ranges) removeStaleStores(d *ranges.Directory) error {
 			continue // This is not a replica's store.
 		}
 		if of := d.Group(group); of != nil && of.Retired(id) && r.Roster.Running[group] != id {
-			err = errors.Join(err, os.RemoveAll(r.path(group, id)))
+			err = errors.Join(err, r.FS.RemoveAll(r.path(group, id)))
 		}
 	}
 	return err

@@ -105,10 +105,10 @@ func findEvidence(path string) (files []string, err error) {
 		return nil, err
 	}
 	if filepath.Base(dir) == evidence.Dir {
-		return evidence.List(filepath.Dir(dir))
+		return evidence.List(os.ReadDir, filepath.Dir(dir))
 	}
 	if isDataDir(path) {
-		return evidence.List(path)
+		return evidence.List(os.ReadDir, path)
 	}
 	entries, err := os.ReadDir(path)
 	if err != nil {
@@ -117,7 +117,7 @@ func findEvidence(path string) (files []string, err error) {
 	members := 0
 	for _, e := range entries {
 		if dir := filepath.Join(path, e.Name()); isDataDir(dir) {
-			more, err := evidence.List(dir)
+			more, err := evidence.List(os.ReadDir, dir)
 			if err != nil {
 				return nil, err
 			}

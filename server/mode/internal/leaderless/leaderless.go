@@ -44,8 +44,8 @@ func (s *Storage) Open(o *node.Options, p process.Protocol, config process.Confi
 		store.Group = h.Store.State().Group
 	}
 	if process.Keeps(h.Protocol) {
-		db, err := recorddb.Open(recorddb.Options{Dir: h.Dir.Join(deploy.DataDir), Log: h.Log, CacheBytes: s.cacheBytes,
-			MemTableBytes: int(min(h.Space.Unit(), max(minMemTableBytes, s.cacheBytes/4)))})
+		db, err := recorddb.Open(recorddb.Options{Dir: h.Dir.Join(deploy.DataDir), FS: h.FS.Engine(), Log: h.Log,
+			CacheBytes: s.cacheBytes, MemTableBytes: int(min(h.Space.Unit(), max(minMemTableBytes, s.cacheBytes/4)))})
 		if err != nil {
 			return err
 		}
