@@ -32,6 +32,10 @@ var levels = map[string]int{
 	"server/consortium/client": 6,
 	// Deployment modes. A new one needs no entry.
 	"server/mode/internal": 6, "server/mode/bft": 6, "server/mode": 7,
+	// Whole-cluster simulation. Its subpackages are the layers below it.
+	"sim/wholecluster/bubble": 1, "sim/wholecluster/simnet": 2, "sim/wholecluster/simdisk": 5,
+	"sim/wholecluster/rig": 8, "sim/wholecluster/*": 9, "sim/wholecluster/operator": 10, "sim/wholecluster": 11,
+	"sim/wholecluster/soak": 12,
 	// Small parts of the product.
 	"internal/version": 0, "internal/printable": 0, "internal/tlsconfig": 1,
 	"internal/testsuite": 0, "internal/freeport": 1, "internal/admission": 1, "internal/stuck": 1,
@@ -48,8 +52,8 @@ var levels = map[string]int{
 // hosts run any protocol. The caller gives them one.
 var hosts = []string{"server/node", "world", "sim", "script", "explore", "cmd/internal/maelstrom"}
 
-// oracleSim is inside a host, but is none: it simulates the one protocol of oracle networks.
-const oracleSim = "sim/oraclesim"
+// notHosts are inside a host, but are none: they simulate oracle networks, and members that choose their protocol.
+var notHosts = []string{"sim/oraclesim", "sim/wholecluster"}
 
 // tiers orders the top-level directories, from the bottom. One that is not listed is a library in the tier of "".
 var tiers = [][]string{

@@ -78,13 +78,14 @@ func checkIndependence(all []source, complain complaint) {
 // share is in packages of its own.
 func checkHosts(all []source, complain complaint) {
 	for _, s := range all {
-		isHost := slices.ContainsFunc(hosts, func(h string) bool { return s.dir == h || within(s.dir, h) })
+		inside := func(dir string) bool { return s.dir == dir || within(s.dir, dir) }
+		isHost := slices.ContainsFunc(hosts, inside) && !slices.ContainsFunc(notHosts, inside)
 		packages, _ := s.imports()
 		for _, r := range packages {
 			isProtocol := r == "protocol" || within(r, "protocol") && !within(r, "protocol/internal")
 			switch {
 			case !isProtocol || s.test && s.dir == "protocol":
-			case isHost && !s.test && s.dir != oracleSim:
+			case isHost && !s.test:
 				complain("%s imports %s: a host is handed its protocol, or it could be bent to one", s.path, r)
 			case within(s.dir, "protocol"):
 				complain("%s imports %s: what two protocols need moves down a level and gets a noun", s.path, r)

@@ -1,0 +1,14 @@
+package wholecluster
+
+import (
+	"althing/sim/rng"
+	"althing/sim/wholecluster/operator"
+	"althing/sim/wholecluster/rig"
+	"althing/sim/wholecluster/workload"
+)
+
+// addCommon adds the workloads of the etcd API, which all modes serve, and the procedures of the capability matrix.
+func addCommon(s *rig.Scenario, _ *rng.Source) {
+	s.Workloads = append(s.Workloads, workload.NewLedger(s.Cluster))
+	s.Procedures = append(s.Procedures, operator.RollingRestart(s.Cluster))
+}

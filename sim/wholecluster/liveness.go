@@ -1,0 +1,84 @@
+package wholecluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"althing/sim/wholecluster/rig"
+)
+
+// settleTime is how long the cluster's health must be unchanged before probes are sent.
+const settleTime = 3 * time.Second
+
+func awaitAllReady(s *rig.Scenario) step {
+	return func(ctx context.Context) error {
+		for _, m := range s.Machines() {
+			if err := s.AwaitReady(ctx, m); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+func probeAll(s *rig.Scenario) step {
+	return func(ctx context.Context) error { return probe(ctx, s, s.Machines()) }
+}
+
+// probe retries the probes of all workloads at some machines, until each has succeeded once.
+func probe(ctx context.Context, s *rig.Scenario, machines []*rig.Machine) error {
+	var all sync.WaitGroup
+	errs := make([]error, len(machines))
+	for i, m := range machines {
+		all.Go(func() {
+			for _, w := range s.Workloads {
+				p, ok := w.(rig.Prober)
+				if !ok {
+					continue
+				}
+				if err := s.Retry(ctx, func(ctx context.Context) error { return p.Probe(ctx, m) }); err != nil {
+					errs[i] = fmt.Errorf("%s does not serve %T: %w", m, w, err)
+					return
+				}
+			}
+		})
+	}
+	all.Wait()
+	return errors.Join(errs...)
+}
+
+// checkAvailability fails the run if a quorum is healthy for longer than Patience, and one of its members serves no
+// request in that time.
+func checkAvailability(ctx context.Context, s *rig.Scenario) {
+	for probed := int64(0); ; {
+		_, before := s.Health()
+		if !rig.Sleep(ctx, settleTime) {
+			return
+		}
+		serving, version := s.Health()
+		if version != before || version == probed || len(serving) == 0 {
+			continue
+		}
+		probed = version
+		bounded, cancel := context.WithTimeout(ctx, s.Patience-2*settleTime)
+		go func() {
+			for now := version; now == version && rig.Sleep(bounded, time.Second); {
+				_, now = s.Health()
+			}
+			cancel()
+		}()
+		err := probe(bounded, s, serving)
+		cancel()
+		if _, now := s.Health(); now != version || ctx.Err() != nil {
+			continue
+		}
+		if err != nil {
+			s.Failf("the healthy quorum %v is unavailable: %v", serving, err)
+		} else if len(serving) < len(s.Machines()) {
+			s.Reach("served despite a faulty member")
+		}
+	}
+}

@@ -1,0 +1,11 @@
+package wholecluster
+
+import (
+	"althing/sim/rng"
+	"althing/sim/wholecluster/rig"
+)
+
+var sharded = Mode{Name: "sharded", Rows: []string{"raft"}, plan: func(s *rig.Scenario, r *rng.Source) {
+	s.LeaseReads = r.Below(2) == 0
+	addCommon(s, r)
+}}

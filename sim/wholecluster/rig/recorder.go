@@ -1,0 +1,112 @@
+package rig
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+)
+
+// TimelineFile lists the faults, procedures, starts and exits of a run.
+const TimelineFile = "timeline.txt"
+
+// A Recorder collects what happens in a run. It writes its files unbuffered, so that they survive a panic.
+type Recorder struct {
+	Dir string // of the run's files
+
+	began    time.Time
+	timeline io.Writer
+	failed   chan struct{}
+
+	mu       sync.Mutex
+	reached  map[string]int
+	failures []string
+	patterns map[string]string // events, by the text of a log line that shows them
+}
+
+// NewRecorder returns a recorder that writes to an existing directory.
+func NewRecorder(dir string) *Recorder {
+	r := &Recorder{Dir: dir, began: time.Now(), failed: make(chan struct{}), reached: make(map[string]int),
+		patterns: make(map[string]string)}
+	r.timeline = r.File(TimelineFile)
+	return r
+}
+
+// File opens a file of the run for appending. It stays open until the process exits.
+func (r *Recorder) File(name string) io.Writer {
+	f, err := os.OpenFile(filepath.Join(r.Dir, name), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	if err != nil {
+		panic(err) // The run cannot report anything without its directory.
+	}
+	return f
+}
+
+// TempDir returns a new directory of the operating system, for backups and other files outside a data directory.
+func (r *Recorder) TempDir() string {
+	parent := filepath.Join(r.Dir, "tmp")
+	err := os.MkdirAll(parent, 0o700)
+	if err == nil {
+		parent, err = os.MkdirTemp(parent, "")
+	}
+	if err != nil {
+		panic(err)
+	}
+	return parent
+}
+
+// Elapsed returns the virtual time since the start of the run.
+func (r *Recorder) Elapsed() time.Duration { return time.Since(r.began) }
+
+// Logf adds a line to the timeline.
+func (r *Recorder) Logf(format string, args ...any) {
+	fmt.Fprintf(r.timeline, "%s %s\n", time.Now().UTC().Format("15:04:05.000"), fmt.Sprintf(format, args...))
+}
+
+// Reach counts a fault, a procedure or a rare path.
+func (r *Recorder) Reach(event string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.reached[event]++
+}
+
+// ReachOnLog counts an event whenever a member logs a line that contains text.
+func (r *Recorder) ReachOnLog(event, text string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.patterns[text] = event
+}
+
+func (r *Recorder) scan(line []byte) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for text, event := range r.patterns {
+		if bytes.Contains(line, []byte(text)) {
+			r.reached[event]++
+		}
+	}
+}
+
+// Failf records a violated guarantee, which ends the run.
+func (r *Recorder) Failf(format string, args ...any) {
+	r.Logf("FAILED: "+format, args...)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.failures = append(r.failures, fmt.Sprintf(format, args...)); len(r.failures) == 1 {
+		close(r.failed)
+	}
+}
+
+// Failed is closed by the first call of Failf.
+func (r *Recorder) Failed() <-chan struct{} { return r.failed }
+
+// Outcome returns the failures, and how often each event was reached.
+func (r *Recorder) Outcome() (failures []string, reached map[string]int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.failures), maps.Clone(r.reached)
+}

@@ -1,0 +1,245 @@
+// Package simdisk is an in-memory disk that can lose power, fail, fill up, hang and flip bits.
+//
+// It guarantees only what POSIX does. Data are durable once their file is synced, and names once their directory is. A
+// power loss keeps any subset of the unsynced sectors, and any prefix of each directory's unsynced changes. Pebble's
+// own in-memory file system has no capacity, tears only at 4 KiB, and copies a whole file at each sync.
+package simdisk
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"althing/sim/rng"
+)
+
+// sector is the unit that a disk writes atomically.
+const sector = 512
+
+// An Op is a kind of operation that can be made to fail.
+type Op int
+
+// The operations.
+const (
+	Write Op = iota
+	Sync
+	ops
+)
+
+// A Disk outlives the processes that use it.
+type Disk struct {
+	mu       sync.Mutex
+	random   rng.Source
+	root     *inode
+	capacity int64
+	used     int64 // by files that have a name
+	filled   int64 // by other programs
+
+	latency  time.Duration // of a sync
+	slowdown int
+	hung     int
+	resumed  sync.Cond
+	failIn   [ops]int // the number of operations until one fails; 0: none will
+	observe  func(event string)
+}
+
+// New returns an empty disk. A sync takes between half the latency and all of it. The disk calls observe when a fault
+// takes effect.
+func New(random rng.Source, capacity int64, latency time.Duration, observe func(event string)) *Disk {
+	d := &Disk{random: random, root: newDir(), capacity: capacity, latency: latency, slowdown: 1, observe: observe}
+	d.resumed.L = &d.mu
+	return d
+}
+
+// FailAfter makes the nth next operation of a kind fail with EIO. An n of 0 cancels that.
+func (d *Disk) FailAfter(op Op, n int) { d.change(func() { d.failIn[op] = n }) }
+
+// SetSlowdown multiplies the latency by a factor.
+func (d *Disk) SetSlowdown(factor int) { d.change(func() { d.slowdown = factor }) }
+
+// Hang blocks all syncs until resume is called.
+func (d *Disk) Hang() (resume func()) {
+	d.change(func() { d.hung++ })
+	return func() { d.change(func() { d.hung-- }) }
+}
+
+// Fill lets other programs use all space but some bytes, until release is called.
+func (d *Disk) Fill(leave int64) (release func()) {
+	var taken int64
+	d.change(func() {
+		taken = max(0, d.free()-leave)
+		d.filled += taken
+	})
+	return func() { d.change(func() { d.filled -= taken }) }
+}
+
+func (d *Disk) change(f func()) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	f()
+	d.resumed.Broadcast()
+}
+
+func (d *Disk) free() int64 { return max(0, d.capacity-d.used-d.filled) }
+
+// injected returns the error of an operation that is to fail.
+func (d *Disk) injected(op Op) error {
+	if d.failIn[op] == 0 {
+		return nil
+	}
+	if d.failIn[op]--; d.failIn[op] > 0 {
+		return nil
+	}
+	d.observe([ops]string{"failed write", "failed sync"}[op])
+	return syscall.EIO
+}
+
+// FlipBit flips a bit in a random file whose path has a suffix, and returns that path; "" if there is no such file.
+func (d *Disk) FlipBit(suffix string) string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	files := make(map[string]*inode)
+	d.root.walk("", func(path string, n *inode) {
+		if len(n.data) > 0 && strings.HasSuffix(path, suffix) {
+			files[path] = n
+		}
+	})
+	if len(files) == 0 {
+		return ""
+	}
+	path := rng.Pick(&d.random, slices.Sorted(maps.Keys(files)))
+	data := files[path].data
+	data[d.random.Below(len(data))] ^= 1 << d.random.Below(8)
+	return path
+}
+
+// LosePower discards some of what is not durable. Every Mount must have been fenced.
+func (d *Disk) LosePower() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	keepPercent := rng.Pick(&d.random, []int{0, 0, 50, 90})
+	keep := func() bool { return d.random.Below(100) < keepPercent }
+	d.used = 0
+	seen := make(map[*inode]bool)
+	d.root.walk("", func(_ string, n *inode) {
+		if !seen[n] {
+			seen[n], n.links = true, 0
+			if event := n.revert(keep); event != "" {
+				d.observe(event)
+			}
+			d.used += int64(len(n.data))
+		}
+		n.links++
+	})
+}
+
+// An inode is a file or a directory.
+type inode struct {
+	links int
+
+	data       []byte
+	syncedSize int
+	before     map[int][]byte // the durable content of each overwritten sector
+
+	entries map[string]*inode   // nil for a file
+	undo    []map[string]*inode // for each unsynced change, the entries that it replaced; nil for a new name
+}
+
+func newDir() *inode { return &inode{entries: make(map[string]*inode)} }
+
+// walk visits a directory before it reads its entries.
+func (n *inode) walk(path string, visit func(string, *inode)) {
+	visit(path, n)
+	for _, name := range slices.Sorted(maps.Keys(n.entries)) {
+		n.entries[name].walk(path+"/"+name, visit)
+	}
+}
+
+func (n *inode) write(b []byte, at int) {
+	for s := at / sector; s*sector < min(at+len(b), n.syncedSize); s++ {
+		if n.before == nil {
+			n.before = make(map[int][]byte)
+		}
+		if n.before[s] == nil {
+			n.before[s] = slices.Clone(n.data[s*sector : min((s+1)*sector, n.syncedSize)])
+		}
+	}
+	n.data = append(n.data, make([]byte, max(0, at+len(b)-len(n.data)))...)
+	copy(n.data[at:], b)
+}
+
+func (n *inode) sync() { n.syncedSize, n.before, n.undo = len(n.data), nil, nil }
+
+// revert undoes the unsynced changes that keep rejects, and describes the damage.
+func (n *inode) revert(keep func() bool) (event string) {
+	defer n.sync()
+	survive := 0
+	for survive < len(n.undo) && keep() {
+		survive++
+	}
+	for _, replaced := range slices.Backward(n.undo[survive:]) {
+		event = "unsynced name lost"
+		n.setEntries(replaced)
+	}
+	kept, lost := false, false
+	for _, s := range slices.Sorted(maps.Keys(n.before)) {
+		if keep() {
+			kept = true
+		} else {
+			lost = true
+			copy(n.data[s*sector:], n.before[s])
+		}
+	}
+	if len(n.data) > n.syncedSize && !keep() {
+		n.data, lost = n.data[:n.syncedSize], true
+	}
+	for at := n.syncedSize; at < len(n.data); at += sector - at%sector {
+		if keep() {
+			kept = true
+		} else {
+			lost = true
+			clear(n.data[at:min(len(n.data), at+sector-at%sector)])
+		}
+	}
+	switch {
+	case kept && lost:
+		return "torn write"
+	case lost:
+		return "unsynced data lost"
+	}
+	return event
+}
+
+// setEntries sets names, or removes those whose inode is nil. It returns the change that undoes this one.
+func (n *inode) setEntries(change map[string]*inode) (replaced map[string]*inode) {
+	replaced = make(map[string]*inode)
+	for name, to := range change {
+		if replaced[name], n.entries[name] = n.entries[name], to; to == nil {
+			delete(n.entries, name)
+		}
+	}
+	return replaced
+}
+
+// update changes entries of a directory atomically, and accounts for the space of files that lose their last name.
+func (d *Disk) update(dir *inode, change map[string]*inode) {
+	replaced := dir.setEntries(change)
+	dir.undo = append(dir.undo, replaced)
+	for name, n := range change {
+		d.link(n, 1)
+		d.link(replaced[name], -1)
+	}
+}
+
+func (d *Disk) link(n *inode, delta int) {
+	if n == nil {
+		return
+	}
+	if n.links == 0 || n.links+delta == 0 {
+		d.used += int64(delta * len(n.data))
+	}
+	n.links += delta
+}
