@@ -9,6 +9,7 @@ import (
 
 // addCommon adds the workloads of the etcd API, which all modes serve, and the procedures of the capability matrix.
 func addCommon(s *rig.Scenario, _ *rng.Source) {
-	s.Workloads = append(s.Workloads, workload.NewLedger(s.Cluster))
-	s.Procedures = append(s.Procedures, operator.RollingRestart(s.Cluster))
+	ledger := workload.NewLedger(s.Cluster)
+	s.Workloads = append(s.Workloads, ledger)
+	operator.AddMatrix(s, ledger)
 }

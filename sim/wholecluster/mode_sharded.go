@@ -5,7 +5,7 @@ import (
 	"althing/sim/wholecluster/rig"
 )
 
-var sharded = Mode{Name: "sharded", Rows: []string{"raft"}, plan: func(s *rig.Scenario, r *rng.Source) {
+var shardedMode = Mode{Name: "sharded", Rows: []string{"raft"}, plan: func(s *rig.Scenario, r *rng.Source) {
 	s.LeaseReads = r.Below(2) == 0
 	addCommon(s, r)
 }}

@@ -24,7 +24,7 @@ type Mode struct {
 }
 
 // Modes are all deployment modes.
-var Modes = []Mode{sharded}
+var Modes = []Mode{shardedMode, logonlyMode, bftMode, dynamoMode, consortiumMode, powMode}
 
 // Find returns the mode that has a name. For the name of a row, it returns that row's mode with no other row.
 func Find(name string) (Mode, error) {

@@ -1,4 +1,3 @@
-// Package operator has the procedures that an operator runs on a simulated cluster, as the manual describes them.
 package operator
 
 import (

@@ -3,6 +3,8 @@ package rig
 import (
 	"context"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"althing/sim/rng"
 )
 
@@ -34,9 +36,26 @@ type skipped struct{}
 
 func (skipped) Error() string { return "skipped" }
 
+// Hooks adapt the procedures of the capability matrix to a mode. Each may be nil.
+type Hooks struct {
+	// ListedURL returns the peer URL that a membership change gives for a machine. The default is its PeerURL.
+	ListedURL func(*Machine) string
+	// Admin retries a membership change until it succeeds or ctx ends. The default is Cluster.Ask.
+	Admin func(ctx context.Context, change func(context.Context, *clientv3.Client) error) error
+	// BeforeRemove is called before a running member is removed, and before a member's disk is destroyed.
+	BeforeRemove func(ctx context.Context, m *Machine, destroyed bool) error
+	// Rebalanced waits until the data are where they belong after a membership change.
+	Rebalanced func(ctx context.Context) error
+	// Export saves what a backup file lacks. Import is called before the members that were restored from that file
+	// start, and its result checks their data once they are ready.
+	Export func(ctx context.Context, backup string) error
+	Import func(backup string) (verify func(context.Context) error)
+}
+
 // A Scenario is what happens to a cluster in one run.
 type Scenario struct {
 	*Cluster
+	Hooks
 	// Setup runs in order, after the founding members are ready and before the first fault.
 	Setup     []func(context.Context) error
 	Workloads []Workload

@@ -1,0 +1,3 @@
+package wholecluster
+
+var bftMode = Mode{Name: "bft", Rows: []string{"pbft"}, plan: addCommon}

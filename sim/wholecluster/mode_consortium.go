@@ -1,0 +1,3 @@
+package wholecluster
+
+var consortiumMode = Mode{Name: "consortium", Rows: []string{"pnyx"}, plan: addCommon}

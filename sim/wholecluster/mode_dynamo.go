@@ -1,0 +1,3 @@
+package wholecluster
+
+var dynamoMode = Mode{Name: "dynamo", Rows: []string{"dynamo"}, plan: addCommon}

@@ -1,0 +1,3 @@
+package wholecluster
+
+var logonlyMode = Mode{Name: "logonly", Rows: []string{"multipaxos"}, plan: addCommon}

@@ -1,0 +1,3 @@
+package wholecluster
+
+var powMode = Mode{Name: "pow", Rows: []string{"nakamoto"}, plan: addCommon}
