@@ -15,7 +15,7 @@ LIARS = hotstuff $(TOGETHER),pbft $(TOGETHER),tendermint $(TOGETHER),pbft,pbft b
 PREFIX = /usr/local
 SHARE = $(DESTDIR)$(PREFIX)/share
 
-.PHONY: help build run install uninstall dist test test-long test-upgrade matrix programs lint vuln mutants seeds kubernetes fuzz spec race bench bench-docs bench-protocols bench-parts bench-oracle clean etcdctl prometheus ip chromium types
+.PHONY: help build run install uninstall dist test test-long test-upgrade matrix programs lint vuln mutants seeds soak kubernetes fuzz spec race bench bench-docs bench-protocols bench-parts bench-oracle clean etcdctl prometheus ip chromium types
 
 help: ## what there is to make
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -70,6 +70,7 @@ lint: types ## gofmt, go vet, staticcheck, and the types of the pages' scripts
 	@unformatted=$$(gofmt -l .); test -z "$$unformatted" || { echo "not gofmt-ed: $$unformatted" >&2; exit 1; }
 	$(GO) vet ./...
 	$(TOOL) staticcheck ./...
+	$(GO) vet -tags=bubble ./sim/wholecluster/bubble
 	cd tools && $(GO) vet ./... && $(GO) tool staticcheck ./...
 	cd bench && $(GO) vet $(BENCH) && $(GO) tool -modfile=../tools/go.mod staticcheck $(BENCH)
 
@@ -125,6 +126,13 @@ seeds: ## 10,000 seeds of raft, and 1,000 of each of the others, under all fault
 	$(GO) test ./protocol -run 'TestSeeds$$' -skip 'TestSeeds$$/^raft$$' -seeds 1000 -v -timeout 120m
 	$(GO) test ./sim/oraclesim -run TestSeeds -seeds 10000 -v -timeout 30m
 	$(GO) test ./sim/cluster -seeds 1000 -v -timeout 60m
+
+MINUTES = 10
+SEED = 1
+soak: ## whole clusters under faults, for MINUTES of CPU in each of MODES; resumable; PART=I/N; docs/testing/whole-clusters.md
+	$(GO) test -c -vet=off -tags=bubble -ldflags=-checklinkname=0 -o bin/soak.test ./sim/wholecluster/soak
+	bin/soak.test -test.run 'TestSoak$$' --dir $(CURDIR)/bin/soak --mode $(MODES) --minutes $(MINUTES) --seed $(SEED) \
+		$(if $(PART),--part $(PART)) $(if $(RETRY),--retry $(RETRY))
 
 kubernetes: ## the storage tests of Kubernetes against clusters of ranges; downloads them into bin/kubernetes
 	tools/kubernetes/run.sh bin/kubernetes

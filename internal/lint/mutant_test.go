@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"althing/sim/wholecluster/bubble"
 )
 
 var (
@@ -25,6 +27,9 @@ var (
 // schedules bounds those tried to shorten the run that shows a mistake: what
 // "althing sim" tries, too.
 const schedules = 4000
+
+// soakPackage runs the whole-cluster simulation.
+const soakPackage = "./sim/wholecluster/soak"
 
 // A mutant is one deliberate mistake.
 type mutant struct {
@@ -69,6 +74,8 @@ func mutants(t *testing.T) (ms []mutant) {
 			m.explored = rest
 		case "test":
 			m.pkg, m.tests, _ = strings.Cut(rest, " ")
+		case "soak":
+			m.pkg, m.tests, m.row = soakPackage, "^TestSoak$", rest
 		case "also":
 			also := *m
 			also.pkg, also.tests, _ = strings.Cut(rest, " ")
@@ -123,6 +130,9 @@ func TestMutantsApply(t *testing.T) {
 // command returns what must fail with the mistake in place: the simulation
 // within so many seeds, or a test that is named.
 func (m *mutant) command() (pkg string, args []string) {
+	if m.pkg == soakPackage {
+		return m.pkg, []string{"-test.run", m.tests, "-mode", m.row, "-failures", "1"}
+	}
 	if m.pkg != "" {
 		return m.pkg, []string{"-test.run", m.tests}
 	}
@@ -155,7 +165,7 @@ func TestMutants(t *testing.T) {
 		runCounted(t, m.name, func(t *testing.T) {
 			began := time.Now()
 			out, err := execute(t, &m, pkg, args)
-			if err == nil {
+			if err == nil || pkg == soakPackage && !strings.Contains(out, " FAILED: ") {
 				t.Fatalf("nobody noticed, though %s", m.why)
 			}
 			found := firstViolation(out)
@@ -190,6 +200,9 @@ func execute(t *testing.T, m *mutant, pkg string, args []string) (string, error)
 	if m != nil {
 		flags = append(flags, "-overlay", m.overlay(t, top, dir))
 	}
+	if pkg == soakPackage {
+		flags = append(flags, bubble.BuildFlags...)
+	}
 	build := exec.Command("go", append(flags, pkg)...)
 	build.Dir = top
 	if out, err := build.CombinedOutput(); err != nil {
@@ -223,6 +236,9 @@ func (m *mutant) overlay(t *testing.T, top, dir string) string {
 
 func firstViolation(out string) string {
 	for line := range strings.Lines(out) {
+		if strings.Contains(line, " passed: ") {
+			continue
+		}
 		if strings.Contains(line, "seed ") || strings.Contains(line, "panic") || strings.Contains(line, "_test.go:") {
 			return strings.TrimSpace(line)
 		}

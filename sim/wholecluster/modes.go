@@ -26,7 +26,8 @@ type Mode struct {
 // Modes are all deployment modes.
 var Modes = []Mode{shardedMode, logonlyMode, bftMode, dynamoMode, consortiumMode, powMode}
 
-// Find returns the mode that has a name. For the name of a row, it returns that row's mode with no other row.
+// Find returns the mode that has a name. For the name of a row, it returns that row's mode with no other row, and
+// without the required events, which may belong to other rows.
 func Find(name string) (Mode, error) {
 	var names []string
 	for _, m := range Modes {
@@ -34,7 +35,7 @@ func Find(name string) (Mode, error) {
 			return m, nil
 		}
 		if slices.Contains(m.Rows, name) {
-			m.Name, m.Rows = name, []string{name}
+			m.Name, m.Rows, m.Required = name, []string{name}, nil
 			return m, nil
 		}
 		names = append(names, m.Name)

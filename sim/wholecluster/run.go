@@ -19,6 +19,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -37,7 +38,7 @@ const (
 // A Result is the outcome of one seed.
 type Result struct {
 	Failures []string       `json:"failures,omitempty"`
-	Reached  map[string]int `json:"reached"` // faults, procedures and rare paths
+	Reached  map[string]int `json:"reached"` // faults, procedures and rare paths; 0 if one was possible
 	Virtual  time.Duration  `json:"virtual"` // how long the run took in virtual time
 }
 
@@ -61,7 +62,23 @@ func Run(m Mode, seed uint64, dir string) Result {
 	case <-s.Failed():
 	}
 	failures, reached := s.Outcome()
+	for _, event := range possibleEvents(s) {
+		reached[event] += 0
+	}
 	return Result{failures, reached, s.Elapsed()}
+}
+
+// possibleEvents returns the events of the faults and procedures that a scenario may draw.
+func possibleEvents(s *rig.Scenario) (events []string) {
+	for _, name := range nemesis.Names() {
+		if !slices.Contains(s.Without, name) {
+			events = append(events, "fault: "+name)
+		}
+	}
+	for _, p := range slices.Concat(s.Procedures, s.Disasters) {
+		events = append(events, "procedure: "+p.Name)
+	}
+	return events
 }
 
 func play(s *rig.Scenario) error {

@@ -57,10 +57,30 @@ type Outcome struct {
 	Dir  string        `json:"dir,omitempty"` // has the timeline, the histories and the logs
 }
 
-// RunSeed runs one seed with a command that calls Child. Its files go to a new directory below parent.
-func RunSeed(ctx context.Context, command []string, row string, seed uint64, parent string) (o Outcome, err error) {
+func (o Outcome) String() string {
+	text := fmt.Sprintf("%s seed %d", o.Row, o.Seed)
+	if len(o.Failures) > 0 {
+		return fmt.Sprintf("%s FAILED: %s\n    files: %s\n    again: make soak MODES=%s SEED=%d RETRY=100", text,
+			o.Failures[0], o.Dir, o.Row, o.Seed)
+	}
+	text += fmt.Sprintf(" passed: %v of virtual time in %v", o.Virtual.Round(time.Second), o.CPU.Round(time.Second/10))
+	return strings.TrimSpace(text + " " + o.Dir)
+}
+
+// A Runner runs one seed. Its error means that the seed could not be run, and says nothing about the members.
+type Runner func(ctx context.Context, row string, seed uint64) (Outcome, error)
+
+// Children run seeds in child processes.
+type Children struct {
+	Binary   string // of tests, built with bubble.BuildFlags, whose TestChild calls Child
+	Dir      string // gets a directory for each seed
+	CoverDir string // collects the children's coverage counters; empty if Binary has none
+}
+
+// Run is a Runner.
+func (c Children) Run(ctx context.Context, row string, seed uint64) (o Outcome, err error) {
 	o.Row, o.Seed = row, seed
-	if o.Dir, err = os.MkdirTemp(parent, fmt.Sprintf("%s-%d-", row, seed)); err != nil {
+	if o.Dir, err = os.MkdirTemp(c.Dir, fmt.Sprintf("%s-%d-", row, seed)); err != nil {
 		return o, err
 	}
 	output, err := os.Create(filepath.Join(o.Dir, outputFile))
@@ -70,7 +90,10 @@ func RunSeed(ctx context.Context, command []string, row string, seed uint64, par
 	defer output.Close()
 	bounded, cancel := context.WithTimeout(ctx, watchdog)
 	defer cancel()
-	child := exec.CommandContext(bounded, command[0], command[1:]...)
+	child := exec.CommandContext(bounded, c.Binary, "-test.run=^TestChild$")
+	if c.CoverDir != "" {
+		child.Args = append(child.Args, "-test.gocoverdir="+o.Dir)
+	}
 	// One thread is the cheapest way to run goroutines that mostly wake each other.
 	child.Env = append(os.Environ(), fmt.Sprintf("%s=%s:%d:%s", childVariable, row, seed, o.Dir), "GOMAXPROCS=1",
 		"GOGC=400")
@@ -89,5 +112,15 @@ func RunSeed(ctx context.Context, command []string, row string, seed uint64, par
 		first, _, _ := strings.Cut(string(text), "\n\n")
 		o.Failures = []string{fmt.Sprintf("the process died (%v): %.500s", err, first)}
 	}
-	return o, os.RemoveAll(filepath.Join(o.Dir, "tmp"))
+	return o, errors.Join(c.collectCoverage(o.Dir), os.RemoveAll(filepath.Join(o.Dir, "tmp")))
+}
+
+// collectCoverage copies a child's counters. Children that shared a directory would each read those of all others.
+func (c Children) collectCoverage(dir string) error {
+	names, err := filepath.Glob(filepath.Join(dir, "covcounters.*"))
+	for _, name := range names {
+		counters, failed := os.ReadFile(name)
+		err = errors.Join(err, failed, os.WriteFile(filepath.Join(c.CoverDir, filepath.Base(name)), counters, 0o644))
+	}
+	return err
 }
