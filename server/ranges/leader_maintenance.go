@@ -66,6 +66,8 @@ func (l *leader) resolveAbandoned(rep Replica) {
 		}
 		if !seen && !n.reaches(t.ID.Node) || at <= n.now {
 			at = n.now + n.Timeout
+			n.log("resolving a transaction whose coordinator is slow or has failed", "range", l.group,
+				"coordinator", t.ID.Node)
 			n.step(t.Primary, &kv.Finish{ID: t.ID}, at, func(r *kv.Result) {
 				if f, ok := r.Reply.(*kv.Finished); ok && t.Primary != l.group {
 					n.step(l.group, &kv.Finish{ID: t.ID, Decision: f.Decision}, n.now+n.Timeout, func(*kv.Result) {})

@@ -25,6 +25,12 @@ const (
 	unavailable
 )
 
+// transferReasons explain transfers in the log. An unavailable member tries without a pause, and would flood it.
+var transferReasons = map[health]string{
+	partitioned: "this member has no link to the meta group's leader",
+	diskFull:    "this member's disk is nearly full",
+}
+
 // ownHealth returns the health of this member.
 func (n *Node) ownHealth() health {
 	switch {
@@ -78,6 +84,9 @@ func (n *Node) transferLeadership(group uint32, rep Replica) {
 		return
 	}
 	route.nextTransferAt = n.now + 3*n.ElectionTimeout
+	if reason, ok := transferReasons[n.placement.health]; ok {
+		n.log("transferring the leadership of a range: "+reason, "range", group, "to", NodeOf(targets[0]))
+	}
 	n.host.Propose(group, process.Transfer, binary.AppendUvarint(nil, uint64(targets[0])), func(*kv.Result, error) {})
 }
 

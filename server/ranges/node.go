@@ -85,6 +85,14 @@ type Config struct {
 	ElectionTimeout time.Duration
 	// Timeout is how long an operation is tried.
 	Timeout time.Duration
+	// Log is told how the node works around a fault, with keys and values as in package log/slog. It may be nil.
+	Log func(message string, attrs ...any)
+}
+
+func (c *Config) log(message string, attrs ...any) {
+	if c.Log != nil {
+		c.Log(message, attrs...)
+	}
 }
 
 // A Node is one member's part of a sharded cluster. One goroutine drives it: first Advance, then any of Look, Receive,

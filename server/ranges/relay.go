@@ -20,6 +20,7 @@ type links struct {
 type peerLink struct {
 	id    process.ID
 	until time.Duration // when it counts as silent
+	via   process.ID    // the relay of the last link report that was due for the peer; 0: none
 	// The peer's last link report. A peer of release 0.2 sends none: it is assumed to hear this member, and relays
 	// nothing.
 	linkReport
@@ -81,6 +82,9 @@ func (n *Node) reaches(node process.ID) bool {
 // transmit sends a packet directly or through a relay.
 func (n *Node) transmit(to process.ID, p *Packet) {
 	hop := n.nextHop(to)
+	if p.links != nil {
+		n.noteHop(to, hop)
+	}
 	if hop == 0 || hop == to {
 		n.host.Send(to, p)
 		return
@@ -90,6 +94,21 @@ func (n *Node) transmit(to process.ID, p *Packet) {
 	}
 	p.links, p.origin, p.target = nil, n.Self, to
 	n.host.Send(hop, p)
+}
+
+// noteHop logs when the packets for a member start to go through a relay.
+func (n *Node) noteHop(to, hop process.ID) {
+	i, ok := n.links.find(to)
+	if !ok {
+		return
+	}
+	if hop == to {
+		hop = 0
+	}
+	if hop != 0 && hop != n.links.peers[i].via {
+		n.log("relaying requests to a member without a working link", "peer", to, "via", hop)
+	}
+	n.links.peers[i].via = hop
 }
 
 // relay forwards a packet of another member over the direct link, so that it cannot loop.

@@ -184,7 +184,7 @@ func (r *Ranges) run() {
 		}
 	}
 	n := ranges.New(ranges.Config{Self: r.Self, Incarnation: rand.Uint64(), ElectionTimeout: r.Election,
-		Timeout: r.Timeout}, (*host)(r), r.clock())
+		Timeout: r.Timeout, Log: r.Log.Info}, (*host)(r), r.clock())
 	alarm := time.NewTimer(0)
 	defer alarm.Stop()
 	var inputs []func(*ranges.Node)
