@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -72,7 +73,9 @@ func checkAvailability(ctx context.Context, s *rig.Scenario) {
 		}()
 		err := probe(bounded, s, serving)
 		cancel()
-		if _, now := s.Health(); now != version || ctx.Err() != nil {
+		// A new leader, or a new placement of the data, changes who must serve without changing the version.
+		if still, now := s.Health(); now != version || !slices.Equal(still, serving) || ctx.Err() != nil {
+			probed = 0
 			continue
 		}
 		if err != nil {

@@ -109,7 +109,7 @@ func (f *injection) cutLink() {
 	a, b := f.target, rng.Pick(f.random, others)
 	f.detail = "to " + b.Name
 	if f.Relays && len(others) > 1 {
-		a.Impair()() // Both ends keep serving, but they get time to notice the cut.
+		f.until(f.LoseLink(a, b))
 	} else {
 		f.until(a.Impair())
 		f.until(b.Exempt())

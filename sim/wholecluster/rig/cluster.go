@@ -40,6 +40,10 @@ type Settings struct {
 	Patience time.Duration
 	// Relays says that both ends of a cut link keep serving, through a common neighbor.
 	Relays bool
+	// NeedsLeader limits Relays: a member whose link to the Leader is cut may stop serving.
+	NeedsLeader bool
+	// Favored names the faults against which the mode has defenses of its own. Half of all sieges use one of them.
+	Favored []string
 	// Without names the faults that are outside the mode's fault model.
 	Without []string
 	// Tolerates returns how many of n members may be faulty while the others keep serving.
@@ -66,6 +70,7 @@ type Cluster struct {
 	mu       sync.Mutex
 	machines []*Machine // that are members, or about to be
 	hosts    int
+	cuts     [][2]*Machine // see LoseLink
 }
 
 // New returns a cluster without machines.
@@ -73,6 +78,7 @@ func New(seed uint64, s Settings, r *Recorder) *Cluster {
 	c := &Cluster{Settings: s, Recorder: r, seed: seed}
 	c.Net = simnet.New(*c.Random("network"), s.NetLatency)
 	c.Outside = c.Net.Start(c.NewHost())
+	c.ReachOnLog("snapshot transfer", "sent a snapshot")
 	return c
 }
 
@@ -147,15 +153,36 @@ func (c *Cluster) Leader() (leader *Machine) {
 	return leader
 }
 
+// LoseLink tells Health of a cut link whose ends keep serving, until the result is called. It counts as one faulty
+// member, because the two ends cannot form a quorum with each other.
+func (c *Cluster) LoseLink(a, b *Machine) (end func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.cuts = append(c.cuts, [2]*Machine{a, b})
+	c.changes.Add(1)
+	return sync.OnceFunc(func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		i := slices.Index(c.cuts, [2]*Machine{a, b})
+		c.cuts = slices.Delete(c.cuts, i, i+1)
+		c.changes.Add(1)
+	})
+}
+
 // Health returns the machines through which requests must succeed, which are none unless a quorum is healthy. The
 // version changes whenever a fault begins or ends, or a member starts or stops.
 func (c *Cluster) Health() (serving []*Machine, version int64) {
 	version = c.changes.Load()
-	all, faulty := c.Machines(), 0
+	c.mu.Lock()
+	cuts := slices.Clone(c.cuts)
+	c.mu.Unlock()
+	all, leader, faulty := c.Machines(), c.Leader(), len(cuts)
 	for _, m := range all {
 		switch {
 		case m.Member() == nil || m.impaired.Load() > 0:
 			faulty++
+		case c.NeedsLeader &&
+			(slices.Contains(cuts, [2]*Machine{m, leader}) || slices.Contains(cuts, [2]*Machine{leader, m})):
 		case m.exempt.Load() == 0:
 			serving = append(serving, m)
 		}

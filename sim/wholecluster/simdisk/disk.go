@@ -76,6 +76,13 @@ func (d *Disk) Fill(leave int64) (release func()) {
 	return func() { d.change(func() { d.filled -= taken }) }
 }
 
+// Free returns how many bytes can still be written.
+func (d *Disk) Free() int64 {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.free()
+}
+
 func (d *Disk) change(f func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
