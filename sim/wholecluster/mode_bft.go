@@ -1,3 +1,35 @@
 package wholecluster
 
-var bftMode = Mode{Name: "bft", Rows: []string{"pbft"}, plan: addCommon}
+import (
+	"time"
+
+	"althing/sim/rng"
+	"althing/sim/wholecluster/operator"
+	"althing/sim/wholecluster/rig"
+	"althing/sim/wholecluster/workload"
+)
+
+// The rare paths that the members' logs show.
+const (
+	certifiedSnapshot = "certified snapshot"
+	clusterVersion    = "cluster version raised"
+)
+
+// bftMode has only crash faults. Byzantine replicas are the subject of the protocol simulator.
+var bftMode = Mode{Name: "bft", Rows: []string{"pbft", "hotstuff", "tendermint"}, plan: planBFT,
+	Required: []string{certifiedSnapshot, clusterVersion, signedChange, proxyRestarted, workload.OverlappedRead}}
+
+func planBFT(s *rig.Scenario, r *rng.Source) {
+	// Signatures take most of the time, and their number grows with the square of the size, and with the heartbeats.
+	s.Size, s.MinSize = rng.Pick(r, []int{4, 4, 4, 4, 4, 4, 5, 5, 5, 6, 7}), 4
+	s.Heartbeat, s.Election = 250*time.Millisecond, time.Second
+	s.Tolerates = func(n int) int { return (n - 1) / 3 }
+	// Members reject a proxy whose clock is more than 5 minutes ahead of theirs.
+	s.MaxOffset = 4 * time.Minute
+	s.ReachOnLog(certifiedSnapshot, "sent a snapshot")
+	s.ReachOnLog(clusterVersion, "the cluster version has changed")
+	addSigning(s)
+	s.Workloads = append(s.Workloads, workload.NewReadAfterWrite(s.Cluster, addProxies(s, r)))
+	s.Procedures = append(s.Procedures, operator.Maintenance(s.Cluster), operator.Maintenance(s.Cluster))
+	addCommon(s, r)
+}
