@@ -1,0 +1,312 @@
+package workload
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"althing/protocol/pnyx"
+	"althing/server/consortium/api"
+	"althing/server/consortium/client"
+	"althing/sim/rng"
+	"althing/sim/wholecluster/rig"
+)
+
+// The rare paths that a Consortium counts.
+const (
+	reachedReceipt  = "consortium: receipt verified"
+	reachedDropped  = "consortium: transaction dropped"
+	reachedOutdated = "consortium: refused for a precondition"
+	reachedPolicy   = "consortium: refused by a policy"
+	reachedLate     = "consortium: committed without an answer"
+)
+
+// ConsortiumEvents are the events that a campaign with a Consortium must reach.
+var ConsortiumEvents = []string{reachedReceipt, reachedDropped, reachedOutdated, reachedPolicy, reachedLate}
+
+// maxPayment is the bound of the policy for accounts.
+const maxPayment = 100
+
+// A Consortium submits the transactions of a consortium: payments, which commute, and appends and transfers of assets,
+// which conflict. It checks receipts, policies and convergence, and that every export is the result of a strictly
+// serializable execution; see txHistory.
+type Consortium struct {
+	cluster *rig.Cluster
+	keyOf   func(name string) client.PublicKey
+	keys    int    // of each kind; fewer keys cause more conflicts
+	auditor string // who must endorse each payment; empty if there are no policies
+	log     io.Writer
+
+	mu      sync.Mutex
+	history txHistory
+	exports [][]pnyx.Item
+}
+
+// NewConsortium returns the workload for a cluster whose members will be called m1, m2 and so on.
+func NewConsortium(c *rig.Cluster, r *rng.Source, keyOf func(name string) client.PublicKey) *Consortium {
+	w := &Consortium{cluster: c, keyOf: keyOf, keys: r.Scale(1, 8), log: c.File("consortium.txt")}
+	if r.Below(3) > 0 {
+		w.auditor = fmt.Sprint("m", 1+r.Below(c.Size))
+	}
+	return w
+}
+
+// Policies returns the file of endorsement policies that the members need. It is empty if they have none.
+func (w *Consortium) Policies() string {
+	if w.auditor == "" {
+		return ""
+	}
+	var members []string
+	for i := 1; i <= w.cluster.Size; i++ {
+		members = append(members, fmt.Sprintf("m%d: %d", i, i))
+	}
+	return fmt.Sprintf(`members: {%s}
+policies:
+  - {keys: "asset/*", owner: true}
+  - {keys: "account/*", endorse: %s, operations: [add], min: -%d, max: %[3]d}
+`, strings.Join(members, ", "), w.auditor, maxPayment)
+}
+
+func (w *Consortium) at(m *rig.Machine) *client.Client {
+	return &client.Client{URL: m.ClientURL(), HTTP: w.cluster.HTTP(), User: rig.RootUser, Password: rig.RootPassword}
+}
+
+func (w *Consortium) memberKeys() map[string]client.PublicKey {
+	keys := make(map[string]client.PublicKey)
+	for _, m := range w.cluster.Machines() {
+		keys[m.Name] = w.keyOf(m.Name)
+	}
+	return keys
+}
+
+// Run implements rig.Workload.
+func (w *Consortium) Run(ctx context.Context) {
+	clients(ctx, w.cluster, "consortium", 5, time.Second, func(ctx context.Context, _ int, r *rng.Source) {
+		m := w.cluster.Pick(r)
+		if r.Below(10) == 0 {
+			_, _ = w.export(ctx, m) // Faults make requests fail.
+			w.countDropped(ctx, m)
+		} else if t, err := w.draw(ctx, m, r); err == nil {
+			if id, err := w.submit(ctx, w.at(m), t); err == nil && r.Below(4) == 0 {
+				w.checkReceipt(ctx, w.cluster.Pick(r), id, t)
+			}
+		}
+	})
+}
+
+// Probe implements rig.Prober. It trusts only a quorum, so the member must also supply a receipt.
+func (w *Consortium) Probe(ctx context.Context, m *rig.Machine) error {
+	c := w.at(m)
+	c.MemberKeys = w.memberKeys()
+	_, err := w.submit(ctx, c, &transaction{by: m.Name, text: "add probes 1"})
+	return err
+}
+
+// draw returns a random transaction. Its preconditions come from reads at the member, which may be stale.
+func (w *Consortium) draw(ctx context.Context, m *rig.Machine, r *rng.Source) (*transaction, error) {
+	t, a, b := &transaction{by: m.Name}, r.Below(w.keys), r.Below(w.keys)
+	switch r.Below(5) {
+	case 0, 1:
+		amount := 1 + r.Below(maxPayment*11/10)
+		t.text = fmt.Sprintf("add account/%d -%d ; add account/%d %[2]d", a, amount, w.keys+b)
+		t.forbidden = w.auditor != "" && amount > maxPayment
+	case 2:
+		t.text = fmt.Sprintf("append list/%d # ; append list/%d #", a, w.keys+b)
+	case 3: // Two of these with the keys swapped are a write skew, unless they are ordered.
+		list, err := w.at(m).Get(ctx, fmt.Sprint("list/", a))
+		t.text = fmt.Sprintf("at list/%d %d ; append list/%d #", a, list.Version, b)
+		return t, err
+	default:
+		asset, err := w.at(m).Get(ctx, fmt.Sprint("asset/", a))
+		if t.text = fmt.Sprintf("at asset/%d 0", a); asset.Version > 0 {
+			t.text = fmt.Sprintf("equal asset/%d %s", a, asset.Value)
+			t.forbidden = w.auditor != "" && string(asset.Value) != m.Name
+		}
+		t.text += fmt.Sprintf(" ; set asset/%d %s ; append list/deeds/%[1]d #", a, w.cluster.Pick(r))
+		return t, err
+	}
+	return t, nil
+}
+
+// submit numbers a transaction, records it and its outcome, and returns its ID. The number replaces each # in it.
+func (w *Consortium) submit(ctx context.Context, c *client.Client, t *transaction) (string, error) {
+	w.mu.Lock()
+	number := strconv.Itoa(len(w.history))
+	t.text = strings.ReplaceAll(t.text, "#", number+",") + " ; add " + markPrefix + number + " 1"
+	ops, err := pnyx.ParseCommand(t.text)
+	if err != nil {
+		panic(err) // The workload has written it.
+	}
+	t.ops, t.began, w.history = ops, w.cluster.Elapsed(), append(w.history, t)
+	w.mu.Unlock()
+	answer, err := c.Submit(ctx, t.text)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	t.outcome, t.ended = answer.Outcome, w.cluster.Elapsed()
+	fmt.Fprintf(w.log, "%v to %v at %s: %s: %s %s %v\n", t.began, t.ended, t.by, t.text, answer.ID, t.outcome, err)
+	switch {
+	case strings.Contains(answer.Text, "the policy for"):
+		w.cluster.Reach(reachedPolicy)
+		if !t.forbidden {
+			w.cluster.Failf("the policies allow %v, but it was refused: %s", t, answer.Text)
+		}
+	case strings.Contains(answer.Text, "not as required"):
+		w.cluster.Reach(reachedOutdated)
+	}
+	return answer.ID, err
+}
+
+// checkReceipt verifies the receipt of a committed transaction, if a member has one.
+func (w *Consortium) checkReceipt(ctx context.Context, m *rig.Machine, id string, t *transaction) {
+	receipt, err := w.cluster.Get(ctx, m.ClientURL()+"/tx/"+id+"/receipt")
+	if err != nil {
+		return // The member may be behind, or have dropped the proof.
+	}
+	switch p, err := client.VerifyReceipt(receipt, w.memberKeys()); {
+	case err != nil:
+		w.cluster.Failf("the receipt of %v from %s is invalid: %v", t, m, err)
+	case p.Outcome != "done" || p.Operations != t.text || p.Submitter != t.by:
+		w.cluster.Failf("the receipt of %v from %s says: %s", t, m, p.String())
+	case w.auditor != "" && strings.HasPrefix(t.text, "add account/") && !slices.Contains(p.Endorsed, w.auditor):
+		w.cluster.Failf("%v committed without the endorsement of %s: %s", t, w.auditor, p.String())
+	default:
+		w.cluster.Reach(reachedReceipt)
+	}
+}
+
+func (w *Consortium) countDropped(ctx context.Context, m *rig.Machine) {
+	troubled, _ := w.at(m).Troubled(ctx) // After an error there is nothing to count.
+	if slices.ContainsFunc(troubled, func(a api.Answer) bool { return a.Outcome == "dropped" }) {
+		w.cluster.Reach(reachedDropped)
+	}
+}
+
+// export returns a member's data, and checks them against the history so far.
+func (w *Consortium) export(ctx context.Context, m *rig.Machine) ([]byte, error) {
+	began := w.cluster.Elapsed()
+	text, err := w.at(m).Export(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("export the data of %s: %w", m, err)
+	}
+	items, _ := api.ParseExport(text) // The client has parsed it.
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	// A member answers only once the transaction is durable there. It may lack those that others have answered.
+	err = w.history.explains(items, func(t *transaction) bool { return t.by == m.Name && t.ended < began })
+	if err != nil {
+		w.cluster.Failf("the export of %s: %v", m, err)
+	}
+	w.exports = append(w.exports, items)
+	return text, nil
+}
+
+// Export returns the data of any member, for a backup.
+func (w *Consortium) Export(ctx context.Context) (text []byte, err error) {
+	turn := 0
+	err = w.cluster.Retry(ctx, func(ctx context.Context) (err error) {
+		all := w.cluster.Machines()
+		turn++
+		text, err = w.export(ctx, all[turn%len(all)])
+		return err
+	})
+	return text, err
+}
+
+// converged waits until all members export the same bytes, and returns their data.
+func (w *Consortium) converged(ctx context.Context) (items []pnyx.Item, err error) {
+	err = w.cluster.Retry(ctx, func(ctx context.Context) error {
+		var first []byte
+		for i, m := range w.cluster.Machines() {
+			text, err := w.at(m).Export(ctx)
+			if err != nil {
+				return fmt.Errorf("export the data of %s: %w", m, err)
+			}
+			if i == 0 {
+				first = text
+			} else if !bytes.Equal(text, first) {
+				return fmt.Errorf("%s does not converge with the first member", m)
+			}
+		}
+		items, err = api.ParseExport(first)
+		return err
+	})
+	return items, err
+}
+
+// Check implements rig.Workload.
+func (w *Consortium) Check(ctx context.Context) error {
+	if err := w.awaitDecided(ctx); err != nil {
+		return err
+	}
+	final, err := w.converged(ctx)
+	if err != nil {
+		return err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if err := w.history.explains(final, func(*transaction) bool { return true }); err != nil {
+		return err
+	}
+	data := indexItems(final)
+	for i, t := range w.history {
+		if t.outcome != "done" && data[markPrefix+strconv.Itoa(i)].Version > 0 {
+			w.cluster.Reach(reachedLate)
+		}
+	}
+	for _, x := range slices.Concat(w.exports...) {
+		ordered := strings.HasPrefix(x.Key, listPrefix)
+		if last := data[x.Key]; last.Version < x.Version || ordered && !bytes.HasPrefix(last.Value, x.Value) {
+			return fmt.Errorf("a member exported %s = %q, which does not lead to %q", x.Key, x.Value, last.Value)
+		}
+	}
+	return nil
+}
+
+// awaitDecided waits until no member has an open transaction. One that stayed open would block its keys for ever.
+func (w *Consortium) awaitDecided(ctx context.Context) error {
+	return w.cluster.Retry(ctx, func(ctx context.Context) error {
+		for _, m := range w.cluster.Machines() {
+			troubled, err := w.at(m).Troubled(ctx)
+			if err != nil {
+				return fmt.Errorf("list the open transactions of %s: %w", m, err)
+			}
+			if i := slices.IndexFunc(troubled, func(a api.Answer) bool { return a.Outcome == "open" }); i >= 0 {
+				return fmt.Errorf("a transaction stays open at %s: %+v", m, troubled[i])
+			}
+		}
+		return nil
+	})
+}
+
+// VerifyRestored returns an error unless all members of a new cluster have its initial data, and commit transactions
+// that require them.
+func (w *Consortium) VerifyRestored(ctx context.Context, initial []pnyx.Item) error {
+	items, err := w.converged(ctx)
+	if err != nil {
+		return err
+	}
+	if err := sameItems(indexItems(items), indexItems(initial)); err != nil {
+		return fmt.Errorf("the restored cluster lacks its initial data: %w", err)
+	}
+	text := "add restored 1"
+	for _, x := range initial[:min(len(initial), 8)] {
+		text += fmt.Sprintf(" ; at %s %d", x.Key, x.Version)
+	}
+	for _, m := range w.cluster.Machines() {
+		c := w.at(m)
+		c.MemberKeys = w.memberKeys()
+		if err := w.cluster.Retry(ctx, func(ctx context.Context) error {
+			_, err := c.Submit(ctx, text)
+			return err
+		}); err != nil {
+			return fmt.Errorf("submit a transaction at the restored %s: %w", m, err)
+		}
+	}
+	return nil
+}
