@@ -25,6 +25,11 @@ func (g *Group) reportRollback(es []process.Entry, sure uint64) {
 		n++
 	}
 	certain, possible := g.logRolledBack(es[:n], true), g.logRolledBack(es[n:], false)
+	// In a proof-of-work chain, a linearizable read is an entry too.
+	if len(es) > 0 && certain+possible == 0 && g.n.o.Protocol.Facts.Seals {
+		g.n.o.Log.Warn("blocks without writes were rolled back: the reads that they confirmed may have been stale",
+			"group", g.id, "first", es[0].Index, "last", es[len(es)-1].Index)
+	}
 	if hook := g.n.o.Hooks.Undone; hook != nil {
 		hook(g.id, certain, possible)
 	}
