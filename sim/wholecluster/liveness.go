@@ -79,7 +79,7 @@ func checkAvailability(ctx context.Context, s *rig.Scenario) {
 			continue
 		}
 		if err != nil {
-			s.Failf("the healthy quorum %v is unavailable: %v", serving, err)
+			s.Abortf("the healthy quorum %v is unavailable: %v", serving, err)
 		} else if len(serving) < len(s.Machines()) {
 			s.Reach("served despite a faulty member")
 		}

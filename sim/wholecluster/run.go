@@ -54,7 +54,7 @@ func Run(m Mode, seed uint64, dir string) Result {
 	go func() {
 		defer close(done)
 		if err := play(s); err != nil {
-			s.Failf("%v", err)
+			s.Abortf("%v", err)
 		}
 	}()
 	select {

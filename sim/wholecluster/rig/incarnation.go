@@ -163,6 +163,6 @@ func (m *Machine) judgeExit(p *incarnation, err error) {
 	m.cluster.Logf("%s exits: %v", m.Name, err)
 	unreachable := p.member.Load() == nil && strings.Contains(err.Error(), "join through")
 	if !excused && !unreachable && !m.leaving.Load() {
-		m.cluster.Failf("%s exited without a disk fault: %v", m.Name, err)
+		m.cluster.Abortf("%s exited without a disk fault: %v", m.Name, err)
 	}
 }

@@ -27,6 +27,8 @@ type Recorder struct {
 	reached  map[string]int
 	failures []string
 	patterns map[string]string // events, by the text of a log line that shows them
+	waiver   string            // see WaiveIf
+	held     []string          // failures that the waiver may still excuse
 }
 
 // NewRecorder returns a recorder that writes to an existing directory.
@@ -91,8 +93,31 @@ func (r *Recorder) scan(line []byte) {
 	}
 }
 
-// Failf records a violated guarantee, which ends the run.
+// WaiveIf names an event that voids the mode's guarantees, and that may be reported long after its effects. Failf then
+// lets the run continue, and its failures count only if the event is never reached. Call it before the run starts.
+func (r *Recorder) WaiveIf(event string) { r.waiver = event }
+
+// Waived reports whether the event of WaiveIf has been reached.
+func (r *Recorder) Waived() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.reached[r.waiver] > 0
+}
+
+// Failf records a violated guarantee. It is Abortf, unless WaiveIf was called.
 func (r *Recorder) Failf(format string, args ...any) {
+	if r.waiver == "" {
+		r.Abortf(format, args...)
+		return
+	}
+	r.Logf("FAILED, unless %q is reached: %s", r.waiver, fmt.Sprintf(format, args...))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.held = append(r.held, fmt.Sprintf(format, args...))
+}
+
+// Abortf records a failure that nothing excuses, which ends the run.
+func (r *Recorder) Abortf(format string, args ...any) {
 	r.Logf("FAILED: "+format, args...)
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -101,12 +126,15 @@ func (r *Recorder) Failf(format string, args ...any) {
 	}
 }
 
-// Failed is closed by the first call of Failf.
+// Failed is closed by the first call of Abortf.
 func (r *Recorder) Failed() <-chan struct{} { return r.failed }
 
 // Outcome returns the failures, and how often each event was reached.
 func (r *Recorder) Outcome() (failures []string, reached map[string]int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.Clone(r.failures), maps.Clone(r.reached)
+	if r.reached[r.waiver] == 0 {
+		failures = r.held
+	}
+	return slices.Concat(failures, r.failures), maps.Clone(r.reached)
 }
