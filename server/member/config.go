@@ -77,6 +77,7 @@ type Config struct {
 	Acks       int           // see process.Config.Acks
 
 	CompactEvery uint64 // applied entries between two checkpoints; see node.Limits
+	Trailing     uint64 // entries kept behind a checkpoint, for members that lag; 0: the default
 	etcd.Limits
 	Compaction etcd.Compaction
 	Backups    Backups

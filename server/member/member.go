@@ -127,7 +127,7 @@ func (m *Member) openNode(ctx context.Context) (err error) {
 		Protocol: m.mode.LogProtocol(), WireVersion: WireVersion, Listener: c.Peer, Log: h.Log,
 		Config: process.Config{
 			Heartbeat: c.Heartbeat, Election: process.Span{Min: c.Election, Max: 2 * c.Election},
-			Lease: c.LeaseReads, Drift: maxDrift, Acks: c.Acks,
+			Lease: c.LeaseReads, Drift: maxDrift, Acks: c.Acks, Trailing: c.Trailing,
 		},
 		Groups:    map[uint32]process.Machine{kv.MetaGroup: &machine{h.Store, m.members, m.mode}},
 		Introduce: m.members.introduce,

@@ -3,6 +3,8 @@ package wholecluster
 import (
 	"time"
 
+	"althing/server/member"
+	"althing/server/mode"
 	"althing/sim/rng"
 	"althing/sim/wholecluster/operator"
 	"althing/sim/wholecluster/rig"
@@ -13,21 +15,28 @@ import (
 const (
 	certifiedSnapshot = "certified snapshot"
 	clusterVersion    = "cluster version raised"
+	viewChange        = "view change"
 )
 
 // bftMode has only crash faults. Byzantine replicas are the subject of the protocol simulator.
 var bftMode = Mode{Name: "bft", Rows: []string{"pbft", "hotstuff", "tendermint"}, plan: planBFT,
-	Required: []string{certifiedSnapshot, clusterVersion, signedChange, proxyRestarted, workload.OverlappedRead}}
+	Required: []string{certifiedSnapshot, clusterVersion, viewChange, signedChange, proxyRestarted,
+		workload.OverlappedRead}}
 
 func planBFT(s *rig.Scenario, r *rng.Source) {
 	// Signatures take most of the time, and their number grows with the square of the size, and with the heartbeats.
 	s.Size, s.MinSize = rng.Pick(r, []int{4, 4, 4, 4, 4, 4, 5, 5, 5, 6, 7}), 4
 	s.Heartbeat, s.Election = 250*time.Millisecond, time.Second
+	s.CompactEvery = uint64(r.Scale(20, 400))
 	s.Tolerates = func(n int) int { return (n - 1) / 3 }
 	// Members reject a proxy whose clock is more than 5 minutes ahead of theirs.
 	s.MaxOffset = 4 * time.Minute
 	s.ReachOnLog(certifiedSnapshot, "sent a snapshot")
 	s.ReachOnLog(clusterVersion, "the cluster version has changed")
+	s.ReachOnLog(viewChange, "election_started") // Only PBFT logs it: the others rotate their leaders in any case.
+	// With a short log, a member that was down for a while needs a snapshot. With a long one, it executes the slots.
+	trailing := rng.Pick(r, []uint64{1, 20, 5000})
+	s.Configure = append(s.Configure, func(_ *rig.Machine, c *member.Config, _ *mode.Settings) { c.Trailing = trailing })
 	addSigning(s)
 	s.Workloads = append(s.Workloads, workload.NewReadAfterWrite(s.Cluster, addProxies(s, r)))
 	s.Procedures = append(s.Procedures, operator.Maintenance(s.Cluster), operator.Maintenance(s.Cluster))
