@@ -30,8 +30,10 @@ func (c *clocked) Progress(b []process.Progress) []process.Progress { return b }
 // or a lease would rest on an answer from before it was asked for.
 func TestAMessageIsNotOfThePast(t *testing.T) {
 	c := &clocked{}
-	n := &Node{origin: time.Now(), failed: make(chan struct{}), o: Options{Self: 1, Log: slog.New(slog.DiscardHandler),
-		Protocol: process.Protocol{New: func(process.Config) process.Process { return c }}}}
+	origin := time.Now()
+	n := &Node{failed: make(chan struct{}), o: Options{Self: 1, Log: slog.New(slog.DiscardHandler),
+		Stopwatch: func() time.Duration { return time.Since(origin) },
+		Protocol:  process.Protocol{New: func(process.Config) process.Process { return c }}}}
 	n.ctx = t.Context()
 	g := n.newGroup(0, nil, n.o.Protocol)
 	n.groups = map[uint32]*Group{0: g}

@@ -27,7 +27,8 @@ func (s *slowStager) Stage(r io.Reader) (process.State, error) {
 // A Byzantine member may send a state as slowly as it likes. It must not hold up the applier, nor the states of others.
 func TestSnapshotOfAByzantineMember(t *testing.T) {
 	m := new(slowStager)
-	g := &Group{n: &Node{origin: time.Now()}, machine: m, signer: new(signer)}
+	var now time.Duration
+	g := &Group{n: &Node{o: Options{Stopwatch: func() time.Duration { return now }}}, machine: m, signer: new(signer)}
 	g.app.ended = make(chan struct{})
 	close(g.app.ended) // whatever needs the applier fails
 	stage := func(meanwhile func()) error {
@@ -35,7 +36,7 @@ func TestSnapshotOfAByzantineMember(t *testing.T) {
 		_, err := g.stage(strings.NewReader("state"), 9)
 		return err
 	}
-	late := func() { g.n.origin = g.n.origin.Add(-stageTime - time.Second) }
+	late := func() { now += stageTime + time.Second }
 	if err := stage(late); !errors.Is(err, errSlowSnapshot) {
 		t.Errorf("a slow state: %v", err)
 	}
