@@ -151,7 +151,7 @@ func (s *Store) fork(from *engine.State, dir string, m meta, more func(*pebble.B
 	if err := s.opts.FS.RemoveAll(dir); err != nil {
 		return nil, err
 	}
-	if err := from.DB().Checkpoint(dir); err != nil {
+	if err := from.Checkpoint(dir); err != nil {
 		return nil, fmt.Errorf("link the files of the store to %s: %w", dir, err)
 	}
 	e, err := engine.Open(s.disk, dir)

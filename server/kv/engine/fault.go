@@ -55,6 +55,28 @@ func (f *Fault) race(do func() error) error {
 	}
 }
 
+// catchSyncPanic turns a panic with an I/O error into the result of do. Pebble panics if it cannot sync a directory
+// after it has moved a marker file, which it does when it opens a database and when it makes a checkpoint.
+func catchSyncPanic(do func() error) (err error) {
+	defer func() {
+		r := recover()
+		if r == nil {
+			return
+		}
+		var io *fs.PathError
+		if cause, ok := r.(error); !ok || !errors.As(cause, &io) {
+			panic(r)
+		}
+		err = fmt.Errorf("storage engine: %w", io)
+	}()
+	return do()
+}
+
+// Checkpoint makes a copy of the flushed state in a new directory, with hard links where it can.
+func (s *State) Checkpoint(dir string) error {
+	return catchSyncPanic(func() error { return s.DB().Checkpoint(dir) })
+}
+
 // ErrDamaged says that a file does not read back as it was written.
 var ErrDamaged = errors.New("a file of the store is damaged")
 

@@ -57,9 +57,13 @@ func shareFiles(blocks *pebble.Cache) (files *pebble.FileCache, release func()) 
 }
 
 // openEngine opens the database with the shared file cache.
-func (s *State) openEngine(opts *pebble.Options) (err error) {
+func (s *State) openEngine(opts *pebble.Options) error {
 	opts.FileCache, s.releaseFiles = shareFiles(opts.Cache)
-	if s.db, err = pebble.Open(s.dir, opts); err != nil {
+	err := catchSyncPanic(func() (err error) {
+		s.db, err = pebble.Open(s.dir, opts)
+		return err
+	})
+	if err != nil {
 		s.releaseFiles()
 	}
 	return err

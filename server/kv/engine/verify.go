@@ -34,7 +34,7 @@ func (s *State) VerifyFiles(
 	if err := errors.Join(s.Flush(ctx), s.fs.RemoveAll(dir)); err != nil {
 		return err
 	}
-	err := s.DB().Checkpoint(dir)
+	err := s.Checkpoint(dir)
 	if err == nil {
 		err = verifyFiles(ctx, c, dir, f)
 	}
