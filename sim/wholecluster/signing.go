@@ -26,7 +26,7 @@ func operatorKey() ed25519.PrivateKey { return keyOf("the operator") }
 func addSigning(s *rig.Scenario) {
 	s.Configure = append(s.Configure, func(m *rig.Machine, _ *member.Config, settings *mode.Settings) {
 		members := make(map[string]signing.Public)
-		if len(m.Join) > 0 {
+		if len(m.Founders) == 0 {
 			for _, other := range s.Machines() {
 				members[other.Name] = signing.Of(keyOf(other.Name))
 			}
