@@ -34,7 +34,7 @@ func linkLog(dataDir, walDir string) error {
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := os.MkdirAll(want, 0o700); err != nil {
+	if err := osDir(want).Create(); err != nil {
 		return err
 	}
 	inside, err := os.ReadDir(want)

@@ -77,7 +77,7 @@ func (r *Restoration) Run() (done *Restored, err error) {
 	dir := r.dir()
 	_, err = dir.FS.Stat(r.Dir)
 	fresh := errors.Is(err, fs.ErrNotExist)
-	if err := dir.FS.Engine().MkdirAll(r.Dir, 0o700); err != nil {
+	if err := dir.Create(); err != nil {
 		return nil, err
 	}
 	name, o := r.File, backup.Options{SkipDigest: r.SkipDigest}

@@ -52,6 +52,27 @@ type Dir struct {
 // Join returns the path of an entry of the directory.
 func (d Dir) Join(name string) string { return filepath.Join(d.Path, name) }
 
+// Create creates the directory and its missing parents durably. Otherwise a power loss could take the directory's name,
+// and with it all files that were synced inside.
+func (d Dir) Create() error {
+	path := filepath.Clean(d.Path)
+	parent := Dir{d.FS, filepath.Dir(path)}
+	if _, err := d.FS.Stat(path); !errors.Is(err, fs.ErrNotExist) || parent.Path == path {
+		return d.FS.Engine().MkdirAll(path, 0o700) // It fails unless the path is a directory.
+	}
+	if err := parent.Create(); err != nil {
+		return err
+	}
+	if err := d.FS.Engine().MkdirAll(path, 0o700); err != nil {
+		return err
+	}
+	// A parent that may be written but not read cannot be synced.
+	if err := d.FS.SyncDir(parent.Path); !errors.Is(err, fs.ErrPermission) {
+		return err
+	}
+	return nil
+}
+
 // OS is the file system of the operating system.
 type OS struct{}
 
