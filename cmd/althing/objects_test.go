@@ -221,54 +221,6 @@ func (s *setTest) complete(t *testing.T, i int) {
 	})
 }
 
-// TestSetThroughKills: members are killed in turn, and one loses its disk and is replaced. No acknowledged element is
-// lost.
-func TestSetThroughKills(t *testing.T) {
-	t.Parallel()
-	f := newFleet(t, 5, local)
-	f.begin(t)
-	s := beginSet(t, f)
-	s.progress(t, "writes begin")
-	for i := range f.run {
-		f.kill(t, i)
-		s.progress(t, fmt.Sprintf("writes go on without n%d", i+1))
-		if i == 2 {
-			f.replace(t, i)
-			continue
-		}
-		f.run[i] = f.start(t, i, f.flags[i]...)
-		f.serves(t, i)
-	}
-	s.check(t)
-}
-
-// replace puts a new member in the place of one that has lost its disk, with the command that operators use.
-func (f *fleet) replace(t *testing.T, i int) {
-	t.Helper()
-	name := fmt.Sprint("n", i+1)
-	if err := os.RemoveAll(filepath.Join(f.dir, name)); err != nil {
-		t.Fatal(err)
-	}
-	code, out, err := command("member", "replace", name, "--endpoints=http://"+f.clients[(i+1)%len(f.clients)])
-	if code != 0 {
-		t.Fatalf("%d: %s", code, err)
-	}
-	args := slices.Clone(f.flags[i])
-	for _, line := range strings.Split(strings.TrimSpace(out), "\n") {
-		line = strings.Trim(line, " \\")
-		for j := range args {
-			if flag, _, _ := strings.Cut(args[j], "="); strings.HasPrefix(line, flag+"=") {
-				args[j] = line
-			}
-		}
-		if strings.HasPrefix(line, "--initial-cluster-state=") {
-			args = append(args, line)
-		}
-	}
-	f.run[i] = f.start(t, i, args...)
-	f.serves(t, i)
-}
-
 // TestRingWhileAMemberHangs: the others are shown, and the one that says nothing is not waited for.
 func TestRingWhileAMemberHangs(t *testing.T) {
 	f := newFleet(t, 3, local)

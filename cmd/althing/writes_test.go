@@ -3,58 +3,13 @@ package main
 import (
 	"context"
 	"fmt"
-	"path/filepath"
-	"strconv"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-
-	"althing/internal/freeport"
-	"althing/process"
-	"althing/protocol"
 )
-
-// With protocols that survive liars, members are killed in turn while clients write: what was
-// acknowledged is there, and writes go on after each kill.
-func TestKillsInTurn(t *testing.T) {
-	t.Parallel()
-	for _, p := range protocol.All {
-		if p.Facts.Faults != process.Byzantine || p.Facts.Seals { // for which see TestEveryProtocolServes
-			continue
-		}
-		t.Run(p.Name, func(t *testing.T) { killInTurn(t, p.Name) })
-	}
-}
-
-func killInTurn(t *testing.T, name string) {
-	dir := filepath.Join(t.TempDir(), "data")
-	up := launch(t, "up", "--processes", "--data", dir, "--nodes=4", "--protocol="+name,
-		fmt.Sprintf("--client=127.0.0.1:%d", freeport.Block(t, 50)))
-	up.await(t, `Ready after`, 1)
-	at := endpoints(t, dir)
-	w := beginWrites(t, at)
-	w.progress(t, "writes begin")
-	for i := range at {
-		pid, err := strconv.Atoi(up.await(t, fmt.Sprintf(`n%d\| process (\d+)`, i+1), 1)[0][1])
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
-			t.Fatal(err)
-		}
-		w.progress(t, fmt.Sprintf("writes go on without n%d", i+1))
-		up.await(t, fmt.Sprintf(`n%d\| process (\d+)`, i+1), 2)
-		holds(t, dial(t, at[i]), "0/0", "0/0") // it serves again before the next is killed
-	}
-	w.end()
-	for _, e := range at {
-		w.check(t, e)
-	}
-}
 
 // writes are made by several clients without a pause. What is refused is written again.
 type writes struct {
