@@ -65,8 +65,8 @@ type document struct {
 
 type element struct {
 	added, removed writeOutcome
-	via            []*rig.Machine
-	lostDisks      int // since it was added
+	via            []string // the members that took its writes
+	lostDisks      int      // since it was added
 }
 
 type writeOutcome int
@@ -213,7 +213,7 @@ func (o *Objects) removeOne(ctx context.Context, m *rig.Machine, d *document, r 
 
 // route notes the machine that takes a write of an element. The caller holds mu.
 func (o *Objects) route(e *element, m *rig.Machine) {
-	if e.via = append(e.via, m); o.doomed != nil {
+	if e.via = append(e.via, m.Name); o.doomed != nil {
 		o.loseDisk(e)
 	}
 }
@@ -221,7 +221,7 @@ func (o *Objects) route(e *element, m *rig.Machine) {
 // loseDisk counts the doomed disk as lost for an element. A multi-leader store writes where the client asks, whereas
 // Dynamo's clients are not told which disks have their write.
 func (o *Objects) loseDisk(e *element) {
-	if o.dynamo || slices.Contains(e.via, o.doomed) {
+	if o.dynamo || slices.Contains(e.via, o.doomed.Name) {
 		e.lostDisks++
 	}
 }
