@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"althing/process"
+	"althing/server/member"
+	"althing/server/mode"
 	"althing/sim/rng"
 	"althing/sim/wholecluster/operator"
 	"althing/sim/wholecluster/rig"
@@ -12,17 +14,52 @@ import (
 
 // addCommon adds the workloads of the etcd API, which all modes serve, and the procedures of the capability matrix.
 func addCommon(s *rig.Scenario, _ *rng.Source) {
-	ledger := workload.NewLedger(s.Cluster)
-	s.Workloads = append(s.Workloads, ledger, workload.NewEtcdReplicas(s.Cluster))
+	c, r := s.Cluster, s.Random("etcd API")
+	ledger := workload.NewLedger(c)
+	s.Workloads = append(s.Workloads, ledger, workload.NewEtcdReplicas(c))
 	operator.AddMatrix(s, ledger)
 	facts := s.Protocol.Facts
-	if facts.Loses || facts.Order == process.Probabilistic {
-		return // A failover or a reorganization may undo acknowledged writes, which the other workloads would report.
+	if facts.Loses && !facts.Seals { // Proof of work waives the checks itself, after a deep reorganization.
+		return // A failover may undo acknowledged writes, which all other checks would report.
 	}
+	drawLimits(s, r)
 	period := time.Second
-	if facts.Faults == process.Byzantine {
+	switch {
+	case facts.Seals:
+		period *= 6 // Each request waits for several blocks.
+	case facts.Faults == process.Byzantine:
 		period *= 2 // Signatures make each request cost much more CPU time.
 	}
-	s.Workloads = append(s.Workloads,
-		workload.NewEtcdLists(s.Cluster, period), workload.NewEtcdRegisters(s.Cluster, period))
+	s.Workloads = append(s.Workloads, workload.NewEtcdLists(c, period), workload.NewEtcdRegisters(c, period))
+	// Each seed runs only some of these, which keeps it cheap and varies what the members are busy with.
+	for _, w := range []rig.Workload{
+		workload.NewEtcdWatches(c, period), workload.NewEtcdLeases(c, period), workload.NewEtcdLocks(c, period),
+	} {
+		if r.Below(2) == 0 {
+			s.Workloads = append(s.Workloads, w)
+		}
+	}
+	s.Procedures = append(s.Procedures, operator.Compaction(c))
+	// Requests bypass the fast path while authentication is enabled, so half of the seeds never enable it.
+	if auth := operator.NewAuthentication(c); r.Below(2) == 0 {
+		s.Procedures = append(s.Procedures, auth.Procedures()...)
+		if r.Below(2) == 0 {
+			s.Setup = append(s.Setup, auth.Enable)
+		}
+	}
+}
+
+// drawLimits makes the limits and intervals of the etcd API so small that a run reaches them.
+func drawLimits(s *rig.Scenario, r *rng.Source) {
+	sometimes := func(low, high time.Duration) time.Duration { return r.Span(low, high) * time.Duration(r.Below(2)) }
+	watchBytes, progress := r.Scale(256, 64<<10), r.Span(200*time.Millisecond, 5*time.Second)
+	retention := sometimes(3*time.Second, 20*time.Second)
+	compare, scrub := sometimes(5*time.Second, 20*time.Second), sometimes(10*time.Second, 30*time.Second)
+	s.Logf("etcd API: %d bytes for watches, progress every %v, retention %v, comparison every %v, scrub every %v",
+		watchBytes, progress, retention, compare, scrub)
+	s.Configure = append(s.Configure, func(_ *rig.Machine, c *member.Config, _ *mode.Settings) {
+		c.WatchBytes, c.ProgressInterval, c.Compaction.Period = watchBytes, progress, retention
+		c.CompareEvery, c.CheckDiskEvery = compare, scrub
+	})
+	s.ReachOnLog("etcd: automatic compaction", "compacted automatically")
 }
