@@ -6,11 +6,13 @@ import (
 	"io/fs"
 	"os"
 	"syscall"
+
+	"althing/server/member/core"
 )
 
 // EnsureDir creates the directory that a flag names if it is missing, and checks that it is writable.
 func EnsureDir(flag, dir string) error {
-	err := os.MkdirAll(dir, 0o700)
+	err := core.Dir{FS: core.OS{}, Path: dir}.Create()
 	if err == nil {
 		var probe *os.File
 		if probe, err = os.CreateTemp(dir, ".probe-*"); err == nil {
