@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"time"
 
+	"althing/server/kv"
 	"althing/server/member"
 	"althing/sim/rng"
 	"althing/sim/wholecluster/rig"
@@ -22,7 +23,7 @@ func (x *matrix) flipBit(ctx context.Context, r *rng.Source) error {
 	if !x.mayLoseDisk() {
 		return rig.ErrSkipped
 	}
-	m := x.victim(r)
+	m := victim(x.Cluster, r)
 	if err := x.beforeRemove(ctx, m, true); err != nil {
 		return err
 	}
@@ -44,9 +45,6 @@ func (x *matrix) flipBit(ctx context.Context, r *rng.Source) error {
 	if err := x.awaitScrub(ctx, m, earlier); err != nil {
 		return err
 	}
-	if err := x.beforeRemove(ctx, m, true); err != nil {
-		return err
-	}
 	return x.replaceMachine(ctx, r, m)
 }
 
@@ -56,6 +54,9 @@ func (x *matrix) awaitScrub(ctx context.Context, m *rig.Machine, earlier error) 
 	clean := false
 	if err := x.Retry(ctx, func(ctx context.Context) error {
 		if err := m.Exit(); err != nil && !errors.Is(err, earlier) {
+			if errors.Is(err, kv.ErrDamaged) {
+				x.Reach("exit after a bit flip")
+			}
 			return nil
 		}
 		metrics, err := x.Get(ctx, m.MetricsURL()+"/metrics")

@@ -76,9 +76,9 @@ func (x *matrix) others(m *rig.Machine) []*rig.Machine {
 }
 
 // victim returns a random machine. It prefers the leader, whose loss matters most.
-func (x *matrix) victim(r *rng.Source) *rig.Machine {
-	m := x.Pick(r)
-	if leader := x.Leader(); r.Below(3) == 0 && leader != nil {
+func victim(c *rig.Cluster, r *rng.Source) *rig.Machine {
+	m := c.Pick(r)
+	if leader := c.Leader(); r.Below(3) == 0 && leader != nil {
 		return leader
 	}
 	return m

@@ -173,7 +173,7 @@ func (x *matrix) remove(ctx context.Context, r *rng.Source) error {
 	if len(x.Machines()) <= x.MinSize {
 		return rig.ErrSkipped
 	}
-	m := x.victim(r)
+	m := victim(x.Cluster, r)
 	x.Logf("remove %s", m)
 	if err := x.beforeRemove(ctx, m, false); err != nil {
 		return err
@@ -199,7 +199,7 @@ func (x *matrix) replace(ctx context.Context, r *rng.Source) error {
 	if !x.mayLoseDisk() {
 		return rig.ErrSkipped
 	}
-	old := x.victim(r)
+	old := victim(x.Cluster, r)
 	if err := x.beforeRemove(ctx, old, true); err != nil {
 		return err
 	}
@@ -227,7 +227,7 @@ func (x *matrix) replaceMachine(ctx context.Context, r *rng.Source, old *rig.Mac
 }
 
 func (x *matrix) move(ctx context.Context, r *rng.Source) error {
-	old := x.victim(r)
+	old := victim(x.Cluster, r)
 	id, err := x.idOf(ctx, old)
 	if err != nil {
 		return err

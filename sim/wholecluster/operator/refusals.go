@@ -48,7 +48,7 @@ func (x *matrix) refuseAdd(ctx context.Context, _ *rng.Source) error {
 }
 
 func (x *matrix) refuseMove(ctx context.Context, r *rng.Source) error {
-	id, err := x.idOf(ctx, x.victim(r))
+	id, err := x.idOf(ctx, victim(x.Cluster, r))
 	if err != nil {
 		return err
 	}
@@ -59,7 +59,7 @@ func (x *matrix) refuseMove(ctx context.Context, r *rng.Source) error {
 }
 
 func (x *matrix) refuseRemove(ctx context.Context, r *rng.Source) error {
-	id, err := x.idOf(ctx, x.victim(r))
+	id, err := x.idOf(ctx, victim(x.Cluster, r))
 	if err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func (x *matrix) refuseReplace(ctx context.Context, r *rng.Source) error {
 	if x.Tolerates(len(x.Machines())) == 0 {
 		return rig.ErrSkipped
 	}
-	m := x.victim(r)
+	m := victim(x.Cluster, r)
 	id, err := x.idOf(ctx, m)
 	if err != nil {
 		return err
@@ -93,7 +93,7 @@ func (x *matrix) refuseReplace(ctx context.Context, r *rng.Source) error {
 
 // refuseForce starts a member with --force-new-cluster. It must exit, and work again without the flag.
 func (x *matrix) refuseForce(ctx context.Context, r *rng.Source) error {
-	m := x.victim(r)
+	m := victim(x.Cluster, r)
 	x.Logf("restart %s with --force-new-cluster", m)
 	earlier, endExcuse := m.Exit(), m.Excuse()
 	unset := x.restartWith(m, func(c *member.Config) { c.ForceNewCluster = true })
