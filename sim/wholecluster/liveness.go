@@ -52,8 +52,8 @@ func probe(ctx context.Context, s *rig.Scenario, machines []*rig.Machine) error 
 }
 
 // checkAvailability fails the run if a quorum is healthy for longer than Patience, and one of its members serves no
-// request in that time.
-func checkAvailability(ctx context.Context, s *rig.Scenario) {
+// request in that time. While it waits for its probes, it occupies the one slot of probing.
+func checkAvailability(ctx context.Context, s *rig.Scenario, probing chan struct{}) {
 	for probed := int64(0); ; {
 		_, before := s.Health()
 		if !rig.Sleep(ctx, settleTime) {
@@ -71,7 +71,9 @@ func checkAvailability(ctx context.Context, s *rig.Scenario) {
 			}
 			cancel()
 		}()
+		probing <- struct{}{}
 		err := probe(bounded, s, serving)
+		<-probing
 		cancel()
 		// A new leader, or a new placement of the data, changes who must serve without changing the version.
 		if still, now := s.Health(); now != version || !slices.Equal(still, serving) || ctx.Err() != nil {

@@ -94,9 +94,10 @@ func play(s *rig.Scenario) error {
 	for _, w := range s.Workloads {
 		clients.Go(func() { w.Run(traffic) })
 	}
-	clients.Go(func() { checkAvailability(traffic, s) })
+	probing := make(chan struct{}, 1)
+	clients.Go(func() { checkAvailability(traffic, s, probing) })
 	err := underFaults(s, "faults", storms, sieges, func(ctx context.Context, calm <-chan struct{}) error {
-		return operate(ctx, s, calm)
+		return operate(ctx, s, calm, probing)
 	})
 	if err != nil {
 		return err
@@ -153,7 +154,7 @@ func underFaults(
 }
 
 // operate runs random procedures until calm is closed.
-func operate(ctx context.Context, s *rig.Scenario, calm <-chan struct{}) error {
+func operate(ctx context.Context, s *rig.Scenario, calm <-chan struct{}, probing chan struct{}) error {
 	r := s.Random("operator")
 	// Some operators are busy. Others leave the cluster alone for so long that checkAvailability can judge it.
 	pause := r.Span(2*time.Second, 30*time.Second)
@@ -163,6 +164,9 @@ func operate(ctx context.Context, s *rig.Scenario, calm <-chan struct{}) error {
 			return nil
 		case <-time.After(r.Around(pause)):
 		}
+		// A procedure waits for the probes of checkAvailability, because a restart would end an outage unreported.
+		probing <- struct{}{}
+		<-probing
 		if err := perform(ctx, s, rng.Pick(r, s.Procedures), s.Random(fmt.Sprint("procedure ", i))); err != nil {
 			return err
 		}

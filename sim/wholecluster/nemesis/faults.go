@@ -107,7 +107,13 @@ func (f *injection) cutLink() {
 		return
 	}
 	a, b := f.target, rng.Pick(f.random, others)
-	f.detail = "to " + b.Name
+	leader := f.Leader()
+	followers := slices.DeleteFunc(f.Machines(), func(m *rig.Machine) bool { return m == leader })
+	if f.NeedsLeader && len(followers) > 1 && f.random.Below(2) == 0 { // Most targets are leaders, and need no relay.
+		i := f.random.Below(len(followers))
+		a, b = followers[i], followers[(i+1+f.random.Below(len(followers)-1))%len(followers)]
+	}
+	f.detail = a.Name + " to " + b.Name
 	if f.Relays && len(others) > 1 {
 		f.until(f.LoseLink(a, b))
 	} else {
