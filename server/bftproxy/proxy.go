@@ -15,6 +15,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"golang.org/x/crypto/bcrypt"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
@@ -39,6 +40,8 @@ type Options struct {
 	Progress time.Duration
 	// Together bounds the commands that share one signature. The default is the maximum, kv.MaxBatch.
 	Together int
+	// PasswordCost is the bcrypt cost of the passwords that are set through the proxy. The default is that of bcrypt.
+	PasswordCost int
 }
 
 // A Proxy implements the services of etcd, except for Maintenance.
@@ -49,6 +52,7 @@ type Proxy struct {
 	log       *slog.Logger
 	progress  time.Duration
 	together  int
+	hashCost  int
 	secure    bool // it has TLS, and so may have a certificate
 	gate      admission.Gate
 	anonymous *signer // for clients that have not signed in
@@ -79,6 +83,7 @@ const startTimeout = 30 * time.Second
 func New(ctx context.Context, o Options) (*Proxy, error) {
 	p := &Proxy{log: o.Log, operator: o.Operator, progress: cmp.Or(o.Progress, defaultProgress), secure: o.TLS != nil}
 	p.together = min(cmp.Or(max(o.Together, 0), kv.MaxBatch), kv.MaxBatch)
+	p.hashCost = cmp.Or(o.PasswordCost, bcrypt.DefaultCost)
 	p.life, p.end = context.WithCancel(context.Background())
 	p.gate.Wait, p.gate.Least, p.gate.Burst = maxWait, minAdmitted, initialAdmitted
 	p.faults = quorum.MostFaults(len(o.Endpoints), quorum.Byzantine)

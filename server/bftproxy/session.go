@@ -12,7 +12,6 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"golang.org/x/crypto/bcrypt"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
@@ -203,7 +202,7 @@ func change[R hasHeader](ctx context.Context, a *authService, r proto.Message, r
 	if err != nil {
 		return none, err
 	}
-	c, err := etcd.ChangeOf(r, bcrypt.DefaultCost)
+	c, err := etcd.ChangeOf(r, a.hashCost)
 	if err == nil {
 		err = etcd.AddPasswordKey(&c, r)
 	}

@@ -25,7 +25,7 @@ var bftMode = Mode{Name: "bft", Rows: []string{"pbft", "hotstuff", "tendermint"}
 
 func planBFT(s *rig.Scenario, r *rng.Source) {
 	// Signatures take most of the time, and their number grows with the square of the size, and with the heartbeats.
-	s.Size, s.MinSize = rng.Pick(r, []int{4, 4, 4, 4, 4, 4, 5, 5, 5, 6, 7}), 4
+	s.Size, s.MinSize = rng.Pick(r, []int{4, 4, 4, 4, 4, 4, 4, 4, 4, 4, 4, 5, 5, 5, 6, 7}), 4
 	s.Heartbeat, s.Election = 250*time.Millisecond, time.Second
 	s.CompactEvery = uint64(r.Scale(20, 400))
 	s.Tolerates = func(n int) int { return (n - 1) / 3 }

@@ -8,7 +8,10 @@ import (
 	"slices"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"golang.org/x/crypto/bcrypt"
+	"google.golang.org/grpc"
 
 	"althing/server/bftproxy"
 	"althing/server/grpcserver"
@@ -81,7 +84,7 @@ func (h *proxyHost) restart(ctx context.Context) error {
 	c := h.cluster
 	members, sockets := c.Machines(), c.Net.Start(h.addr)
 	o := bftproxy.Options{TLS: c.ClientTLS(), Dial: sockets.Dial, Operator: operatorKey(), Log: h.log,
-		Progress: 5 * time.Second, Together: rng.Pick(h.random, []int{0, 0, 2})}
+		Progress: 5 * time.Second, Together: rng.Pick(h.random, []int{0, 0, 2}), PasswordCost: bcrypt.MinCost}
 	for _, m := range members {
 		o.Endpoints = append(o.Endpoints, m.Address(rig.ClientPort))
 	}
@@ -98,7 +101,7 @@ func (h *proxyHost) restart(ctx context.Context) error {
 	if err != nil {
 		panic(err) // The previous proxy has been killed.
 	}
-	server := grpcserver.New(grpcserver.Options{MaxRequestBytes: 64 << 20, PingMin: 5 * time.Second})
+	server := grpcserver.New(grpcserver.Options{MaxRequestBytes: 64 << 20, PingMin: 5 * time.Second, Unary: h.count})
 	proxy.Register(server)
 	go func() { _ = server.Serve(listener) }() // It fails when the proxy is killed.
 	var delays []func()
@@ -118,6 +121,18 @@ func (h *proxyHost) restart(ctx context.Context) error {
 	return nil
 }
 
+// count is an interceptor that counts the membership changes which have succeeded.
+func (h *proxyHost) count(ctx context.Context, r any, _ *grpc.UnaryServerInfo, serve grpc.UnaryHandler) (any, error) {
+	response, err := serve(ctx, r)
+	switch r.(type) {
+	case *pb.MemberAddRequest, *pb.MemberRemoveRequest, *pb.MemberUpdateRequest:
+		if err == nil {
+			h.cluster.Reach(signedChange)
+		}
+	}
+	return response, err
+}
+
 // admin implements rig.Hooks.Admin.
 func (h *proxyHost) admin(ctx context.Context, change func(context.Context, *clientv3.Client) error) error {
 	err := h.cluster.Retry(ctx, func(ctx context.Context) error {
@@ -130,7 +145,6 @@ func (h *proxyHost) admin(ctx context.Context, change func(context.Context, *cli
 	if err != nil {
 		return fmt.Errorf("at %s: %w", h.name, err)
 	}
-	h.cluster.Reach(signedChange)
 	return nil
 }
 
