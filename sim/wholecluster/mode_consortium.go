@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"sync/atomic"
+	"time"
 
 	"althing/internal/signing"
 	"althing/policy"
@@ -26,12 +27,18 @@ const (
 )
 
 var consortiumMode = Mode{Name: "consortium", Rows: []string{"pnyx"}, plan: planConsortium,
-	Required: append([]string{consortiumAgreement, consortiumStateTransfer}, workload.ConsortiumEvents...)}
+	Required: append([]string{consortiumAgreement, consortiumStateTransfer, signedChange},
+		workload.ConsortiumEvents...)}
 
 func planConsortium(s *rig.Scenario, r *rng.Source) {
-	s.Size = rng.Pick(r, []int{1, 2, 3, 4, 4, 4, 4, 4, 4, 5, 5, 7})
+	// A proxy needs four members. Signatures take most of the time, and their number grows with the square of the size.
+	s.Size = rng.Pick(r, []int{4, 4, 4, 4, 4, 4, 4, 4, 5, 5, 6, 7})
+	s.Heartbeat, s.Election = 250*time.Millisecond, time.Second
+	s.MaxOffset = 4 * time.Minute // Members reject a proxy whose clock is more than 5 minutes ahead of theirs.
 	s.Tolerates = func(n int) int { return (n - 1) / 3 }
 	addSigning(s)
+	proxy := newProxyHost(s.Cluster, "proxy", 0)
+	s.Setup, s.Admin = append(s.Setup, proxy.boot), proxy.admin
 	w := workload.NewConsortium(s.Cluster, r, func(name string) signing.Public { return signing.Of(keyOf(name)) })
 	if text := w.Policies(); text != "" {
 		s.Logf("policies:\n%s", text)
