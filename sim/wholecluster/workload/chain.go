@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,6 +15,9 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"althing/blocks"
+	"althing/protocol/nakamoto"
+	"althing/server/mode/pow"
 	"althing/sim/rng"
 	"althing/sim/wholecluster/rig"
 )
@@ -44,9 +48,53 @@ func NewChain(c *rig.Cluster) *Chain {
 // Run implements rig.Workload. Each member has its own clients, so that both sides of a partition write.
 func (c *Chain) Run(ctx context.Context) {
 	all := c.cluster.Machines()
-	clients(ctx, c.cluster, "chain", 2*len(all), 3*time.Second, func(ctx context.Context, i int, _ *rng.Source) {
+	clients(ctx, c.cluster, "chain", 2*len(all), 3*time.Second, func(ctx context.Context, i int, r *rng.Source) {
 		_ = c.Probe(ctx, all[i%len(all)]) // Faults make requests fail.
+		if r.Below(8) == 0 {
+			c.checkUnconfirmed(ctx, c.cluster.Pick(r))
+			c.checkHeaders(ctx, c.cluster.Pick(r))
+		}
 	})
+}
+
+// checkUnconfirmed fails the run if a member lists a put in two blocks.
+func (c *Chain) checkUnconfirmed(ctx context.Context, m *rig.Machine) {
+	text, err := c.cluster.Get(ctx, m.ClientURL()+pow.UnconfirmedPath)
+	if err != nil {
+		return // Faults make requests fail.
+	}
+	var writes []pow.Unconfirmed
+	if err := json.Unmarshal(text, &writes); err != nil {
+		c.cluster.Abortf("the unconfirmed writes of %s: %v", m, err)
+	}
+	listed := make(map[string]bool)
+	for _, w := range writes {
+		if strings.HasPrefix(w.Key, chainPrefix) {
+			if listed[w.Key] {
+				c.cluster.Abortf("%s lists one put of %s twice as unconfirmed", m, w.Key)
+			}
+			listed[w.Key] = true
+			c.cluster.Reach("pow: unconfirmed write listed")
+		}
+	}
+}
+
+// checkHeaders fails the run unless a member's headers form a chain with the work that its schedule demands.
+func (c *Chain) checkHeaders(ctx context.Context, m *rig.Machine) {
+	raw, err := c.cluster.Get(ctx, m.MetricsURL()+pow.HeadersPath)
+	if err != nil {
+		return // Faults make requests fail.
+	}
+	var chain []blocks.Header
+	for part := range slices.Chunk(raw, blocks.HeaderSize) {
+		h, err := blocks.ParseHeader(part)
+		chain = append(chain, h)
+		if last := len(chain) - 2; err != nil || !h.Sealed() || last >= 0 && (h.Previous != chain[last].Hash() ||
+			h.Bits != nakamoto.Target(&chain[0], &chain[1], &chain[last], last)) {
+			c.cluster.Abortf("%s serves an invalid header at height %d: %x", m, last+1, part)
+			return
+		}
+	}
 }
 
 // Probe implements rig.Prober.

@@ -87,7 +87,7 @@ func (w *Consortium) memberKeys() map[string]client.PublicKey {
 
 // Run implements rig.Workload.
 func (w *Consortium) Run(ctx context.Context) {
-	clients(ctx, w.cluster, "consortium", 5, time.Second, func(ctx context.Context, _ int, r *rng.Source) {
+	clients(ctx, w.cluster, "consortium", 4, time.Second, func(ctx context.Context, _ int, r *rng.Source) {
 		m := w.cluster.Pick(r)
 		if r.Below(10) == 0 {
 			_, _ = w.export(ctx, m) // Faults make requests fail.
