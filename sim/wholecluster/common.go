@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"althing/process"
+	"althing/server/etcd"
 	"althing/server/member"
 	"althing/server/mode"
 	"althing/sim/rng"
@@ -22,7 +23,7 @@ func addCommon(s *rig.Scenario, _ *rng.Source) {
 	if facts.Loses && !facts.Seals { // Proof of work waives the checks itself, after a deep reorganization.
 		return // A failover may undo acknowledged writes, which all other checks would report.
 	}
-	drawLimits(s, r)
+	limits := drawLimits(s, r)
 	period := time.Second
 	switch {
 	case facts.Seals:
@@ -34,6 +35,7 @@ func addCommon(s *rig.Scenario, _ *rng.Source) {
 	// Each seed runs only some of these, which keeps it cheap and varies what the members are busy with.
 	for _, w := range []rig.Workload{
 		workload.NewEtcdWatches(c, period), workload.NewEtcdLeases(c, period), workload.NewEtcdLocks(c, period),
+		workload.NewEtcdQueries(c, period, limits), workload.NewMonitoring(c, period),
 	} {
 		if r.Below(2) == 0 {
 			s.Workloads = append(s.Workloads, w)
@@ -50,16 +52,18 @@ func addCommon(s *rig.Scenario, _ *rng.Source) {
 }
 
 // drawLimits makes the limits and intervals of the etcd API so small that a run reaches them.
-func drawLimits(s *rig.Scenario, r *rng.Source) {
+func drawLimits(s *rig.Scenario, r *rng.Source) etcd.Limits {
 	sometimes := func(low, high time.Duration) time.Duration { return r.Span(low, high) * time.Duration(r.Below(2)) }
-	watchBytes, progress := r.Scale(256, 64<<10), r.Span(200*time.Millisecond, 5*time.Second)
+	limits := etcd.Limits{TxnOps: 32 + r.Below(32), RequestBytes: r.Scale(128<<10, 256<<10),
+		WatchBytes: r.Scale(256, 64<<10), ProgressInterval: r.Span(200*time.Millisecond, 5*time.Second)}
 	retention := sometimes(3*time.Second, 20*time.Second)
 	compare, scrub := sometimes(5*time.Second, 20*time.Second), sometimes(10*time.Second, 30*time.Second)
-	s.Logf("etcd API: %d bytes for watches, progress every %v, retention %v, comparison every %v, scrub every %v",
-		watchBytes, progress, retention, compare, scrub)
+	s.Logf("etcd API: %+v, retention %v, comparison every %v, scrub every %v", limits, retention, compare, scrub)
 	s.Configure = append(s.Configure, func(_ *rig.Machine, c *member.Config, _ *mode.Settings) {
-		c.WatchBytes, c.ProgressInterval, c.Compaction.Period = watchBytes, progress, retention
-		c.CompareEvery, c.CheckDiskEvery = compare, scrub
+		c.TxnOps, c.RequestBytes = limits.TxnOps, limits.RequestBytes
+		c.WatchBytes, c.ProgressInterval = limits.WatchBytes, limits.ProgressInterval
+		c.Compaction.Period, c.CompareEvery, c.CheckDiskEvery = retention, compare, scrub
 	})
 	s.ReachOnLog("etcd: automatic compaction", "compacted automatically")
+	return limits
 }
