@@ -79,9 +79,47 @@ func (l *Ledger) put(ctx context.Context, m *rig.Machine, size int) error {
 	if err != nil {
 		return err
 	}
+	w := Write{key, size, r.Header.Revision}
+	if facts := l.cluster.Protocol.Facts; facts.Loses && !facts.Seals {
+		if err := l.awaitSettled(ctx, w); err != nil {
+			return err
+		}
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.acknowledged = append(l.acknowledged, Write{key, size, r.Header.Revision})
+	l.acknowledged = append(l.acknowledged, w)
+	return nil
+}
+
+// awaitSettled waits until a majority has applied a write. Asynchronous replication may undo it before that, but not
+// afterwards.
+func (l *Ledger) awaitSettled(ctx context.Context, w Write) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	machines := l.cluster.Machines()
+	applied := make(chan struct{}, len(machines))
+	for _, m := range machines {
+		go func() {
+			for rig.Sleep(ctx, l.cluster.Heartbeat) {
+				client, err := l.cluster.Etcd(m)
+				if err != nil {
+					continue
+				}
+				r, err := client.Get(ctx, w.Key, clientv3.WithSerializable(), clientv3.WithKeysOnly())
+				if err == nil && len(r.Kvs) == 1 && r.Kvs[0].ModRevision == w.Revision {
+					applied <- struct{}{}
+					return
+				}
+			}
+		}()
+	}
+	for range len(machines)/2 + 1 {
+		select {
+		case <-applied:
+		case <-ctx.Done():
+			return fmt.Errorf("no majority has applied %s: %w", w.Key, ctx.Err())
+		}
+	}
 	return nil
 }
 
