@@ -1,6 +1,7 @@
 package wholecluster
 
 import (
+	"slices"
 	"time"
 
 	"althing/process"
@@ -59,7 +60,8 @@ func drawLimits(s *rig.Scenario, r *rng.Source) etcd.Limits {
 	retention := sometimes(3*time.Second, 20*time.Second)
 	compare, scrub := sometimes(5*time.Second, 20*time.Second), sometimes(10*time.Second, 30*time.Second)
 	s.Logf("etcd API: %+v, retention %v, comparison every %v, scrub every %v", limits, retention, compare, scrub)
-	s.Configure = append(s.Configure, func(_ *rig.Machine, c *member.Config, _ *mode.Settings) {
+	// This comes first, so that a mode or a procedure can override it.
+	s.Configure = slices.Insert(s.Configure, 0, func(_ *rig.Machine, c *member.Config, _ *mode.Settings) {
 		c.TxnOps, c.RequestBytes = limits.TxnOps, limits.RequestBytes
 		c.WatchBytes, c.ProgressInterval = limits.WatchBytes, limits.ProgressInterval
 		c.Compaction.Period, c.CompareEvery, c.CheckDiskEvery = retention, compare, scrub

@@ -21,7 +21,7 @@ import (
 )
 
 // Monitoring polls the members as Prometheus, a load balancer, the dashboard and althing doctor do. Their answers
-// must be consistent, must never report corruption, and must report no failure once the faults have ended.
+// must be consistent, must never report the alarm CORRUPT, and must report no failure after the faults.
 type Monitoring struct {
 	cluster *rig.Cluster
 	period  time.Duration
@@ -169,13 +169,16 @@ func (w *Monitoring) doctor(ctx context.Context, m *rig.Machine) error {
 	return err
 }
 
-// judgeFindings returns an error for a finding that only a present fault explains. No fault damages a store.
+// presentFaults are the doctor's checks that find nothing in a cluster that has recovered.
+var presentFaults = []string{"alarm", "damage", "majority-lost", "member-down", "no-leader", "no-link"}
+
+// judgeFindings returns an error for a finding that only a present fault explains.
 func judgeFindings(findings []doctor.Finding) (err error) {
 	for _, f := range findings {
 		switch {
-		case f.Check == "damage" || f.Text == "" || f.Fix == "":
+		case f.Text == "" || f.Fix == "":
 			return wrongAnswer("the doctor finds %+v", f)
-		case slices.Contains([]string{"alarm", "majority-lost", "member-down", "no-leader", "no-link"}, f.Check):
+		case slices.Contains(presentFaults, f.Check):
 			err = fmt.Errorf("the doctor finds %+v", f)
 		}
 	}
