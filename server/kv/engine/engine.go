@@ -97,6 +97,7 @@ func Open(c Config, dir string) (*State, error) {
 	s.refs.Store(1)
 	s.backlog.limitBytes = min(backlogBytes, c.MemTableBytes/16) // twice that is no large batch to the engine
 	s.ctx, s.cancel = context.WithCancel(context.Background())
+	log := logger{c.Log, c.Fault, new(logLimiter)}
 	opts := &pebble.Options{
 		FS:                          c.FS,
 		Comparer:                    c.Comparer,
@@ -113,13 +114,14 @@ func Open(c Config, dir string) (*State, error) {
 		L0StopWritesThreshold: 128,
 		LBaseMaxBytes:         256 << 20,
 		FormatMajorVersion:    engineFormat,
-		Logger:                logger{c.Log, c.Fault, new(logLimiter)},
+		Logger:                log,
 		EventListener:         c.Fault.listen(),
 	}
 	if c.Paced {
 		s.pace = &pace{FS: c.FS, bufferBytes: int64(c.MemTableBytes), sleep: time.Sleep}
 		opts.FS, opts.EventListener.FlushBegin = s.pace, s.pace.beginFlush
 	}
+	opts.FS = blobGuard{opts.FS, log}
 	opts.TargetFileSizes[0] = 8 << 20
 	opts.Experimental.ValueSeparationPolicy = s.separation
 	opts.Experimental.SpanPolicyFunc = inline

@@ -1,0 +1,53 @@
+package engine
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// A blobGuard is a file system that reports I/O errors of blob files as fatal. Pebble 2.1.7 dereferences a nil pointer
+// if the last write, the sync or the close of such a file fails, in a goroutine of its own that nobody can recover.
+type blobGuard struct {
+	vfs.FS
+	log logger
+}
+
+func (g blobGuard) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	f, err := g.FS.Create(name, category)
+	if err != nil || !strings.HasSuffix(name, ".blob") {
+		return f, err
+	}
+	return &guardedBlob{File: f, log: g.log}, nil
+}
+
+func (g blobGuard) Unwrap() vfs.FS { return g.FS }
+
+type guardedBlob struct {
+	vfs.File
+	log       logger
+	abandoned bool // the engine was given an error, so it does not finish the file
+}
+
+// Write lets the engine abandon a file for lack of space, unless this is the last write. The engine buffers tailBytes,
+// so only the last one is shorter.
+func (f *guardedBlob) Write(b []byte) (int, error) {
+	n, err := f.File.Write(b)
+	if len(b) >= tailBytes && (Full(err) || errors.Is(err, errClosing)) {
+		f.abandoned = true
+	}
+	return n, f.check(err)
+}
+
+func (f *guardedBlob) Sync() error     { return f.check(f.File.Sync()) }
+func (f *guardedBlob) SyncData() error { return f.check(f.File.SyncData()) }
+func (f *guardedBlob) Close() error    { return f.check(f.File.Close()) }
+
+// check does not return if the error is fatal.
+func (f *guardedBlob) check(err error) error {
+	if err != nil && !f.abandoned {
+		f.log.Fatalf("write a blob file: %v", err)
+	}
+	return err
+}
