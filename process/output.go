@@ -96,6 +96,10 @@ func (o *Output) Undone(es []Entry, sure uint64) {
 	}
 }
 
+// UndoneUnlisted reports that entries may be undone which this replica has compacted, and so cannot pass to Undone. Its
+// effect has the kind Undone and no entries.
+func (o *Output) UndoneUnlisted() { o.next(Undone) }
+
 // Choose returns a number in [0, n). It is the only source of randomness for a process: a
 // node draws it at random, the simulator draws it from its seed, and the model checker
 // tries all values.

@@ -16,7 +16,7 @@ const (
 	// adrift themselves cast none.
 	votesNeeded = 6
 	// keepContents is how many of the last blocks keep their content. A replica that lacks more takes the application's
-	// state from others, and one whose chain is replaced can still name all that is undone.
+	// state from others, and one whose chain is replaced can name what is undone in as many blocks.
 	keepContents = 128
 )
 
@@ -31,7 +31,7 @@ func (r *Nakamoto) settle(out *process.Output) {
 		r.seek(out)
 	case r.adrift != nil, !r.has(r.settled):
 		r.overtaken(out)
-	case r.alone():
+	case r.alone(), r.blind:
 	case height >= r.settled.Height+1+uint64(r.cfg.Depth):
 		r.settled = r.at(height - uint64(r.cfg.Depth)).Place
 		m := &Settled{r.settled}
@@ -78,6 +78,7 @@ func (r *Nakamoto) parting(out *process.Output) *Adrift {
 		last = r.adrift.Fork
 	}
 	if _, known := r.nodes[last.Hash]; !known { // it left the chain before the oldest block whose content is kept
+		out.UndoneUnlisted()
 		return &Adrift{Fork: r.at(0).Place}
 	}
 	best := r.tip()
@@ -87,6 +88,8 @@ func (r *Nakamoto) parting(out *process.Output) *Adrift {
 	l := r.base
 	if l.Height <= a.Fork.Height {
 		a.Index = l.Index
+	} else if last.Height > a.Fork.Height {
+		out.UndoneUnlisted() // The contents between the fork and base are pruned.
 	}
 	for l.Height < last.Height {
 		next, es, _ := l.next(r.at(l.Height+1).block, r.has)

@@ -41,6 +41,14 @@ const maxSilent = 12
 // alone reports whether this replica is cut off from all others.
 func (r *Nakamoto) alone() bool { return r.silent > maxSilent && len(r.group) > 1 }
 
+// compare lets a replica that was alone commit again, once another one's chain ends in a block with no more work than
+// its own. If any message were enough, it would commit the blocks that it sealed alone just before it replaces them.
+func (r *Nakamoto) compare(theirs node) {
+	if r.blind && !r.tip().work.Less(theirs.work) {
+		r.blind, r.moved = false, true
+	}
+}
+
 // hear makes a replica a peer that speaks to this one.
 func (r *Nakamoto) hear(id process.ID) {
 	if id == r.cfg.Self {
@@ -99,6 +107,9 @@ func (r *Nakamoto) onHeaders(from process.ID, m *Headers, out *process.Output) {
 			return
 		}
 		r.aim(n)
+	}
+	if len(m.Headers) < maxHeaders { // Otherwise their chain may go on.
+		r.compare(r.nodes[m.Headers[len(m.Headers)-1].Hash()])
 	}
 	r.tree.prune()
 	if len(m.Headers) == maxHeaders {

@@ -71,6 +71,7 @@ type Nakamoto struct {
 	silent  int   // ticks since another replica was heard
 	stalled int   // ticks since the chain last got another end, while this replica is adrift
 	missed  int   // ticks since the last content came that was asked for
+	blind   bool  // it was alone, and has not compared its chain with another one since; see compare
 	moved   bool  // the chain has another end, in this Step
 	stale   bool  // the block that is sealed lacks transactions that wait
 	mining  bool  // there is one
@@ -191,6 +192,7 @@ func (r *Nakamoto) start(s *process.State, out *process.Output) {
 	}
 	r.choosePeers(out)
 	r.silent = maxSilent + 1
+	r.blind = r.alone() && r.life > 1
 	r.setTimer(out)
 	r.moved = true
 }
@@ -235,6 +237,7 @@ func (r *Nakamoto) setTimer(out *process.Output) {
 func (r *Nakamoto) tick(out *process.Output) {
 	r.setTimer(out)
 	r.silent = min(r.silent+1, maxSilent+1)
+	r.blind = r.blind || r.alone() && r.tip().Height > r.settled.Height
 	r.announce(0, out)
 	r.repeat(out)
 	r.retry(out)
@@ -342,7 +345,7 @@ func (r *Nakamoto) AppendState(b []byte) []byte {
 	b = wire.AppendUints(r.ledger.append(b), r.applied, uint64(r.opened), uint64(r.turn))
 	b = wire.AppendUints(b, uint64(r.missed), uint64(r.silent), uint64(r.stalled), uint64(r.lag))
 	b = signed.AppendOptional(b, r.adrift, signed.Append)
-	b = append(b, wire.Flag(r.stale, 2)|wire.Flag(r.mining, 4)|wire.Flag(r.lone, 8))
+	b = append(b, wire.Flag(r.stale, 2)|wire.Flag(r.mining, 4)|wire.Flag(r.lone, 8)|wire.Flag(r.blind, 16))
 	b = signed.AppendList(b, r.points, func(b []byte, l Ledger) []byte { return l.append(b) })
 	b = signed.AppendList(b, r.states, func(b []byte, s keptState) []byte {
 		return append(s.append(b), wire.Flag(s.usable, 1))

@@ -2,6 +2,7 @@ package nakamoto
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"althing/process"
@@ -55,4 +56,16 @@ func TestRestartWithAGapInTheChain(t *testing.T) {
 	w.do(w.Sync(3, w.Unsynced(3)))
 	w.reboot(3)
 	w.recovers(w.ids, 100)
+}
+
+func TestReorganizationOfPrunedBlocksIsReported(t *testing.T) {
+	r := leaveBehind(t, 0).Process(1).Clone().(*Nakamoto)
+	r.lead(r.at(1)) // The chain now lacks all later blocks, as after a reorganization.
+	var out process.Output
+	r.parting(&out)
+	if !slices.ContainsFunc(out.Effects, func(e process.Effect) bool {
+		return e.Kind == process.Undone && len(e.Entries) == 0
+	}) {
+		t.Errorf("the blocks up to height %d are pruned, and their loss is not reported", r.base.Height)
+	}
 }

@@ -64,3 +64,24 @@ func TestOwnStateThatTheHostDropped(t *testing.T) {
 	w.connect()
 	w.recovers(w.ids, 400)
 }
+
+// A replica that was isolated must not commit the blocks that it sealed alone as soon as it hears another one.
+func TestNoCommitOfSolitaryBlocksOnReconnecting(t *testing.T) {
+	w := newMiners(t, 3)
+	w.connect(3)
+	for range maxSilent + 1 {
+		w.announce(3)
+	}
+	w.do(w.Submit(3, []process.Request{{Cmd: []byte("append k alone,")}}))
+	w.deliver()
+	for range 3 {
+		w.seal(3)
+	}
+	w.commitAlone(1, 8)
+	w.connect()
+	w.announce(1)
+	if undone := w.Undone(); len(undone) > 0 {
+		t.Errorf("replica 3 has committed %d entries, and taken them back", len(undone))
+	}
+	w.recovers(w.ids, 100)
+}

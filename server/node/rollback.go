@@ -20,13 +20,17 @@ const (
 // reportRollback reports requests that this member had applied, or may have applied, and that were
 // rolled back. It waits until the lines are written, because the process then forgets them.
 func (g *Group) reportRollback(es []process.Entry, sure uint64) {
+	if len(es) == 0 {
+		g.n.o.Log.Warn("pruned blocks were rolled back: their writes are lost, and cannot be listed", "group", g.id)
+		return
+	}
 	n := 0
 	for n < len(es) && es[n].Index <= sure {
 		n++
 	}
 	certain, possible := g.logRolledBack(es[:n], true), g.logRolledBack(es[n:], false)
 	// In a proof-of-work chain, a linearizable read is an entry too.
-	if len(es) > 0 && certain+possible == 0 && g.n.o.Protocol.Facts.Seals {
+	if certain+possible == 0 && g.n.o.Protocol.Facts.Seals {
 		g.n.o.Log.Warn("blocks without writes were rolled back: the reads that they confirmed may have been stale",
 			"group", g.id, "first", es[0].Index, "last", es[len(es)-1].Index)
 	}

@@ -31,7 +31,7 @@ const chainPrefix = "chain/"
 var rolledBackKey = regexp.MustCompile(chainPrefix + `\d+`)
 
 // A Chain checks what a proof-of-work chain guarantees even if confirmed blocks are replaced: the members converge, no
-// write is applied twice, and an acknowledged write is lost only if its member logs the key as rolled back.
+// write is applied twice, and an acknowledged write is lost only if its member logs that it was rolled back.
 type Chain struct {
 	cluster *rig.Cluster
 
@@ -135,15 +135,16 @@ func (c *Chain) Check(ctx context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, m := range c.cluster.Machines() {
-		reported, err := c.rolledBack(m)
+		log, err := os.ReadFile(filepath.Join(c.cluster.Dir, m.Name+".log"))
 		if err != nil {
 			return err
 		}
+		reported := rolledBack(string(log))
 		for key, by := range c.acknowledged {
 			if by != m || present[key] {
 				continue
 			}
-			if !slices.Contains(reported, key) {
+			if !slices.Contains(reported, key) && !strings.Contains(string(log), "pruned blocks were rolled back") {
 				return fmt.Errorf("%s acknowledged %s, which is lost, and has not logged it as rolled back", m, key)
 			}
 			c.cluster.Reach(ReportedLoss)
@@ -183,12 +184,11 @@ func (c *Chain) converged(ctx context.Context) ([]*mvccpb.KeyValue, error) {
 }
 
 // rolledBack returns the keys that a member has logged as rolled back.
-func (c *Chain) rolledBack(m *rig.Machine) (keys []string, err error) {
-	log, err := os.ReadFile(filepath.Join(c.cluster.Dir, m.Name+".log"))
-	for line := range strings.Lines(string(log)) {
+func rolledBack(log string) (keys []string) {
+	for line := range strings.Lines(log) {
 		if strings.Contains(line, "keys of the rolled back writes") {
 			keys = append(keys, rolledBackKey.FindAllString(line, -1)...)
 		}
 	}
-	return keys, err
+	return keys
 }
