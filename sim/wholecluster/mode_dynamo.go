@@ -7,10 +7,12 @@ import (
 	"slices"
 	"time"
 
+	"althing/server/capability"
 	"althing/server/member"
 	"althing/server/mode"
 	"althing/server/mode/dynamo"
 	"althing/sim/rng"
+	"althing/sim/wholecluster/nemesis"
 	"althing/sim/wholecluster/rig"
 	"althing/sim/wholecluster/workload"
 )
@@ -32,36 +34,90 @@ func planDynamo(s *rig.Scenario, r *rng.Source) {
 	s.Configure = append(s.Configure, func(_ *rig.Machine, _ *member.Config, m *mode.Settings) { m.DataCache = cache })
 	objects := workload.NewObjects(s.Cluster)
 	s.Workloads = append(s.Workloads, objects)
-	s.BeforeRemove = func(ctx context.Context, m *rig.Machine, destroyed bool) error {
-		// A fault may begin after the check below. The leader then skips the handoff, as it does for a lost disk.
-		if objects.ExpectDiskLoss(m); destroyed {
-			return nil
-		}
-		return s.Retry(ctx, func(ctx context.Context) error { return leaderReaches(ctx, s.Cluster, m) })
-	}
-	s.Rebalanced = func(ctx context.Context) error {
-		defer objects.Rebalanced()
-		return awaitRing(ctx, s.Cluster)
-	}
-	s.Procedures = append(s.Procedures, powerLossAfterWrite(s.Cluster, objects))
+	operator := &ringOperator{cluster: s.Cluster, objects: objects, random: s.Random("ring operator")}
+	s.BeforeRemove, s.Rebalanced = operator.beforeRemove, operator.rebalanced
+	powerLoss := powerLossAfterWrite(s.Cluster, objects)
+	s.Procedures = append(s.Procedures, powerLoss, powerLoss)
 	if s.Row.Protocol == "dynamo" {
-		s.Procedures = append(s.Procedures, rig.Procedure{Name: "set bucket properties", Run: objects.ConfigureBucket})
+		configure := rig.Procedure{Name: "set bucket properties", Run: objects.ConfigureBucket}
+		s.Procedures = append(s.Procedures, configure, configure)
 	}
 	addCommon(s, r)
+	// Data are at risk mostly while the ring changes.
+	extra := map[string]int{capability.Add.String(): 2, capability.Remove.String(): 2, capability.Replace.String(): 5}
+	for _, p := range s.Procedures {
+		s.Procedures = append(s.Procedures, slices.Repeat([]rig.Procedure{p}, extra[p.Name])...)
+	}
 }
 
-// leaderReaches is the check of althing member remove: a member that the leader cannot reach hands off nothing.
-func leaderReaches(ctx context.Context, c *rig.Cluster, m *rig.Machine) error {
-	leader := c.Leader()
-	if leader == nil {
-		return errors.New("there is no leader")
+// A ringOperator takes the additional steps of membership changes, and tells the workload which disks are lost.
+type ringOperator struct {
+	cluster *rig.Cluster
+	objects *workload.Objects
+	random  *rng.Source
+
+	draining *rig.Machine // whose removal began in a healthy cluster
+	faults   int          // that had been injected by then
+}
+
+func (o *ringOperator) beforeRemove(ctx context.Context, m *rig.Machine, destroyed bool) error {
+	c := o.cluster
+	if destroyed {
+		o.objects.ExpectDiskLoss(m)
+		// A member has been down for a while when it is replaced, so the others hold hints for it.
+		defer m.Down(rig.Kill)()
+		rig.Sleep(ctx, o.random.Between(0, 6*time.Second))
+		return nil
 	}
-	ring, err := workload.RingAt(ctx, c, leader)
+	// Like althing member remove, wait until the leader reaches the member, which otherwise hands off nothing.
+	if err := c.Retry(ctx, func(ctx context.Context) error {
+		if leader := c.Leader(); leader != nil {
+			return reaches(ctx, c, leader, m)
+		}
+		return errors.New("there is no leader")
+	}); err != nil {
+		return err
+	}
+	// A fault may still separate the two. Without one, the removal must keep even the keys that have a single replica.
+	o.draining, o.faults = m, injectedFaults(c)
+	bounded, cancel := context.WithTimeout(ctx, c.RequestTimeout())
+	defer cancel()
+	serving, _ := c.Health()
+	if len(serving) < len(c.Machines()) ||
+		slices.ContainsFunc(serving, func(from *rig.Machine) bool { return reaches(bounded, c, from, m) != nil }) {
+		o.objects.ExpectDiskLoss(m)
+		o.draining = nil
+	}
+	return nil
+}
+
+func (o *ringOperator) rebalanced(ctx context.Context) error {
+	if o.draining != nil && injectedFaults(o.cluster) != o.faults {
+		o.objects.ExpectDiskLoss(o.draining)
+	}
+	o.draining = nil
+	if err := awaitRing(ctx, o.cluster); err != nil {
+		return err
+	}
+	return o.objects.Rebalanced(ctx)
+}
+
+func injectedFaults(c *rig.Cluster) (n int) {
+	_, reached := c.Outcome()
+	for _, name := range nemesis.Names() {
+		n += reached["fault: "+name]
+	}
+	return n
+}
+
+// reaches returns an error unless the store of one member gets an answer from another.
+func reaches(ctx context.Context, c *rig.Cluster, from, to *rig.Machine) error {
+	ring, err := workload.RingAt(ctx, c, from)
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(ring.Members, func(r dynamo.RingMember) bool { return r.Name == m.Name && !r.Reached }) {
-		return fmt.Errorf("the leader %s cannot reach %s", leader, m)
+	if slices.ContainsFunc(ring.Members, func(r dynamo.RingMember) bool { return r.Name == to.Name && !r.Reached }) {
+		return fmt.Errorf("%s cannot reach %s", from, to)
 	}
 	return nil
 }

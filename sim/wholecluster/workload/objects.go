@@ -27,7 +27,9 @@ type Objects struct {
 	// register is the encoding of the keys that overwriteDuringHandoff writes.
 	register *encoding
 	history  io.Writer
-	bursts   sync.WaitGroup
+	// everywhere has the documents that Check has found at every member.
+	everywhere []*document
+	bursts     sync.WaitGroup
 
 	mu        sync.Mutex
 	encodings []*encoding
@@ -47,6 +49,8 @@ type encoding struct {
 	disks int
 	// ordered says that each element overwrites the previous one, so that a read shows only the last.
 	ordered bool
+	// copies is the replication factor in a Dynamo store; 0: the default.
+	copies int
 	// replicas is the Riak path below which the replicas of a key can be inspected; "" if there is none.
 	replicas string
 
@@ -102,9 +106,9 @@ func NewObjects(c *rig.Cluster) *Objects {
 	o.register = o.redis.register()
 	o.encodings = append(o.redis.encodings(), o.register)
 	for _, b := range []riakBucket{
-		{o.riak, "sloppy", "", false, 2},
-		{o.riak, "one", "r=1&w=1", false, 1},
-		{o.riak, "strict", strictQuorums, true, 0},
+		{riakClient: o.riak, name: "sloppy", disks: 2},
+		{riakClient: o.riak, name: "one", quorums: "r=1&w=1", disks: 1},
+		{riakClient: o.riak, name: "strict", quorums: strictQuorums, strict: true},
 	} {
 		o.encodings = append(o.encodings, b.value(), b.register(), b.siblings(), b.counter(), b.set(), b.nestedMap())
 	}
@@ -242,11 +246,13 @@ func (o *Objects) ExpectDiskLoss(m *rig.Machine) {
 	}
 }
 
-// Rebalanced announces that a membership change is complete.
-func (o *Objects) Rebalanced() {
+// Rebalanced announces that a membership change is complete. After Check, that change has followed the loss of all
+// members but one, and the documents that every member had must have survived.
+func (o *Objects) Rebalanced(ctx context.Context) error {
 	o.mu.Lock()
-	defer o.mu.Unlock()
 	o.doomed = nil
+	o.mu.Unlock()
+	return o.verify(ctx, o.everywhere)
 }
 
 // record adds a write to the history, and returns its outcome.

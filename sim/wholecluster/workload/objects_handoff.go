@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	protocol "althing/protocol/dynamo"
 	"althing/server/mode/dynamo"
 	"althing/sim/wholecluster/rig"
 )
@@ -139,7 +141,7 @@ func RingAt(ctx context.Context, c *rig.Cluster, m *rig.Machine) (*dynamo.Ring, 
 	return ring, nil
 }
 
-// Check implements rig.Workload. The replicas must converge before the first read, which would repair them.
+// Check implements rig.Workload.
 func (o *Objects) Check(ctx context.Context) error {
 	o.bursts.Wait()
 	machines := o.cluster.Machines()
@@ -154,19 +156,32 @@ func (o *Objects) Check(ctx context.Context) error {
 			return fmt.Errorf("%s: %w", m, err)
 		}
 	}
+	if err := o.verify(ctx, o.documents); err != nil {
+		return err
+	}
+	o.everywhere = slices.DeleteFunc(slices.Clone(o.documents), func(d *document) bool {
+		return o.dynamo && cmp.Or(d.copies, protocol.Copies) < len(machines)
+	})
+	if !o.dynamo {
+		return nil
+	}
+	m := o.cluster.Pick(o.cluster.Random("tour"))
+	return errors.Join(o.riak.tour(ctx, m), o.redis.tour(ctx, m))
+}
+
+// verify checks the final state of some documents. Their replicas must converge before the first read, which would
+// repair them.
+func (o *Objects) verify(ctx context.Context, documents []*document) error {
+	machines := o.cluster.Machines()
 	for _, check := range []func(context.Context, *rig.Machine, *document) error{o.replicasAgree, o.finalState} {
-		for i, d := range o.documents {
+		for i, d := range documents {
 			m := machines[i%len(machines)]
 			if err := o.cluster.Retry(ctx, func(ctx context.Context) error { return check(ctx, m, d) }); err != nil {
 				return fmt.Errorf("%s (%s) at %s: %w", d.key, d.name, m, err)
 			}
 		}
 	}
-	if !o.dynamo {
-		return nil
-	}
-	m := o.cluster.Pick(o.cluster.Random("tour"))
-	return errors.Join(o.riak.tour(ctx, m), o.redis.tour(ctx, m))
+	return nil
 }
 
 // replicasAgree returns an error unless all replicas of a document are equal.

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"althing/sim/rng"
 	"althing/sim/wholecluster/rig"
@@ -61,17 +62,17 @@ func (c riakClient) expect(ctx context.Context, m *rig.Machine, q riakRequest, s
 	return riakResponse{response.StatusCode, response.Header, string(body)}, err
 }
 
-// A riakBucket is a bucket with the quorums that its clients use. See encoding for the last two fields.
+// A riakBucket is a bucket with the quorums that its clients use. See encoding for the last three fields.
 type riakBucket struct {
 	riakClient
 	name, quorums string
 	strict        bool
-	disks         int
+	disks, copies int
 }
 
 func (b riakBucket) encoding(name string, capacity int, bucketType string) *encoding {
 	return &encoding{name: "riak " + name + " in " + b.name, capacity: capacity, strict: b.strict, disks: b.disks,
-		replicas: "/types/" + bucketType + "/buckets/" + b.name + "/keys/"}
+		copies: b.copies, replicas: "/types/" + bucketType + "/buckets/" + b.name + "/keys/"}
 }
 
 // get returns the siblings of a key, and its causal context.
@@ -321,7 +322,12 @@ func (o *Objects) ConfigureBucket(ctx context.Context, r *rng.Source) error {
 	}); err != nil {
 		return err
 	}
-	for _, m := range o.cluster.Machines() {
+	// A member that loses power forgets the properties that it has learned in the last second, until it has caught up.
+	// The second round finds it.
+	for i, m := range slices.Repeat(o.cluster.Machines(), 2) {
+		if i == len(o.cluster.Machines()) {
+			rig.Sleep(ctx, 5*time.Second)
+		}
 		if err := o.cluster.Retry(ctx, func(ctx context.Context) error {
 			shown, err := o.riak.expect(ctx, m, riakRequest{method: http.MethodGet, path: path}, 200)
 			if err == nil && !strings.Contains(shown.body, `"pw":"quorum"`) {
@@ -332,7 +338,7 @@ func (o *Objects) ConfigureBucket(ctx context.Context, r *rng.Source) error {
 			return err
 		}
 	}
-	b := riakBucket{riakClient: o.riak, name: name, strict: copies > 1, disks: 1}
+	b := riakBucket{riakClient: o.riak, name: name, strict: copies > 1, disks: 1, copies: copies}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.encodings = append(o.encodings, b.value(), b.register()); siblings {
