@@ -144,6 +144,11 @@ func RingAt(ctx context.Context, c *rig.Cluster, m *rig.Machine) (*dynamo.Ring, 
 // Check implements rig.Workload.
 func (o *Objects) Check(ctx context.Context) error {
 	o.bursts.Wait()
+	// The replicas of Redis keys cannot be inspected, and their strict quorums need no convergence.
+	opaque := slices.DeleteFunc(slices.Clone(o.documents), func(d *document) bool { return d.replicas != "" })
+	if err := o.verify(ctx, opaque); err != nil {
+		return err
+	}
 	machines := o.cluster.Machines()
 	for _, m := range machines {
 		if err := o.cluster.Retry(ctx, func(ctx context.Context) error {
@@ -156,7 +161,8 @@ func (o *Objects) Check(ctx context.Context) error {
 			return fmt.Errorf("%s: %w", m, err)
 		}
 	}
-	if err := o.verify(ctx, o.documents); err != nil {
+	inspectable := slices.DeleteFunc(slices.Clone(o.documents), func(d *document) bool { return d.replicas == "" })
+	if err := o.verify(ctx, inspectable); err != nil {
 		return err
 	}
 	o.everywhere = slices.DeleteFunc(slices.Clone(o.documents), func(d *document) bool {
