@@ -17,6 +17,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"golang.org/x/crypto/bcrypt"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 
@@ -78,6 +79,11 @@ const defaultProgress = 10 * time.Minute
 // startTimeout bounds how long a new proxy waits until enough members answer.
 const startTimeout = 30 * time.Second
 
+// reconnect has gRPC's defaults, but for the longest pause. That is two minutes, for which a member that is back after
+// a long outage would still count as faulty.
+var reconnect = grpc.ConnectParams{MinConnectTimeout: 20 * time.Second,
+	Backoff: backoff.Config{BaseDelay: time.Second, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 2 * time.Second}}
+
 // New returns a proxy once enough members agree on the cluster ID. Its signing key is ephemeral: the proxy itself
 // collects the results of what it signs, and nobody else needs them.
 func New(ctx context.Context, o Options) (*Proxy, error) {
@@ -108,7 +114,7 @@ func New(ctx context.Context, o Options) (*Proxy, error) {
 	for _, e := range o.Endpoints {
 		m := &member{name: e}
 		m.conn, err = grpc.NewClient("passthrough:///"+e, grpc.WithTransportCredentials(secure),
-			etcd.DialWith(o.Dial), grpc.WithUnaryInterceptor(p.learnsID(m)),
+			etcd.DialWith(o.Dial), grpc.WithUnaryInterceptor(p.learnsID(m)), grpc.WithConnectParams(reconnect),
 			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)))
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("member %s: %w", e, err), p.Close())
