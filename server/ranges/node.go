@@ -217,6 +217,7 @@ func (n *Node) Receive(from process.ID, p *Packet) {
 			n.relay(p)
 			return
 		}
+		n.noteRelayed(p.origin, from)
 		from = p.origin
 	}
 	for i := range p.requests {

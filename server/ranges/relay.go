@@ -20,7 +20,8 @@ type links struct {
 type peerLink struct {
 	id    process.ID
 	until time.Duration // when it counts as silent
-	via   process.ID    // the relay of the last link report that was due for the peer; 0: none
+	// relayedUntil is when the next relayed packet of the peer starts a new episode, which is logged.
+	relayedUntil time.Duration
 	// The peer's last link report. A peer of release 0.2 sends none: it is assumed to hear this member, and relays
 	// nothing.
 	linkReport
@@ -39,16 +40,31 @@ func (l *links) find(id process.ID) (int, bool) {
 	return slices.BinarySearchFunc(l.peers, id, func(p peerLink, id process.ID) int { return int(p.id) - int(id) })
 }
 
+// peer returns the link to a member, which is silent at first.
+func (l *links) peer(id process.ID) *peerLink {
+	i, ok := l.find(id)
+	if !ok {
+		l.peers = slices.Insert(l.peers, i, peerLink{id: id})
+	}
+	return &l.peers[i]
+}
+
 // noteLink records that a packet has arrived directly from a member.
 func (n *Node) noteLink(from process.ID, b *linkReport) {
-	l := &n.links
-	i, ok := l.find(from)
-	if !ok {
-		l.peers = slices.Insert(l.peers, i, peerLink{id: from})
+	p := n.links.peer(from)
+	if p.until = n.now + n.linkTimeout(); b != nil {
+		p.linkReport = *b
 	}
-	if l.peers[i].until = n.now + n.linkTimeout(); b != nil {
-		l.peers[i].linkReport = *b
+}
+
+// noteRelayed records that a packet of a member has arrived through a relay. The recipient logs this, because a sender
+// also tries a relay for a member that has just crashed.
+func (n *Node) noteRelayed(origin, via process.ID) {
+	p := n.links.peer(origin)
+	if n.now >= p.relayedUntil {
+		n.log("the packets of another member arrive through a relay", "peer", origin, "via", via)
 	}
+	p.relayedUntil = n.now + n.linkTimeout()
 }
 
 // linked reports whether the direct link to a member works in both directions.
@@ -82,9 +98,6 @@ func (n *Node) reaches(node process.ID) bool {
 // transmit sends a packet directly or through a relay.
 func (n *Node) transmit(to process.ID, p *Packet) {
 	hop := n.nextHop(to)
-	if p.links != nil {
-		n.noteHop(to, hop)
-	}
 	if hop == 0 || hop == to {
 		n.host.Send(to, p)
 		return
@@ -94,21 +107,6 @@ func (n *Node) transmit(to process.ID, p *Packet) {
 	}
 	p.links, p.origin, p.target = nil, n.Self, to
 	n.host.Send(hop, p)
-}
-
-// noteHop logs when the packets for a member start to go through a relay.
-func (n *Node) noteHop(to, hop process.ID) {
-	i, ok := n.links.find(to)
-	if !ok {
-		return
-	}
-	if hop == to {
-		hop = 0
-	}
-	if hop != 0 && hop != n.links.peers[i].via {
-		n.log("relaying requests to a member without a working link", "peer", to, "via", hop)
-	}
-	n.links.peers[i].via = hop
 }
 
 // relay forwards a packet of another member over the direct link, so that it cannot loop.

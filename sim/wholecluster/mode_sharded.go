@@ -34,7 +34,7 @@ func planSharded(s *rig.Scenario, r *rng.Source) {
 	s.Favored = []string{"cut link", "full disk"}
 	s.ReachOnLog("replica moved", "removing a replica that has moved")
 	s.ReachOnLog("coordinator recovery", "resolving a transaction whose coordinator")
-	s.ReachOnLog("relaying", "relaying requests to a member")
+	s.ReachOnLog("relaying", "arrive through a relay")
 	s.ReachOnLog("leaving a full disk", "leadership of a range: this member's disk")
 	s.ReachOnLog("leaving a partitioned member", "leadership of a range: this member has no link")
 
