@@ -24,7 +24,9 @@ func planSharded(s *rig.Scenario, r *rng.Source) {
 	s.LeaseReads = r.Below(2) == 0
 	// A short trailing log makes a replica that has been away need a snapshot.
 	trailing := uint64(r.Scale(5, 500))
-	s.Configure = append(s.Configure, func(_ *rig.Machine, c *member.Config, _ *mode.Settings) { c.Trailing = trailing })
+	s.Configure = append(s.Configure, func(_ *rig.Machine, c *member.Config, _ *mode.Settings) {
+		c.Trailing = trailing
+	})
 	// A single group needs no relay for this: its members talk only to the leader.
 	s.Relays, s.NeedsLeader = true, true
 	if s.Row.Name == "raft" {

@@ -62,7 +62,9 @@ func (f *injection) until(end func()) { f.ends = append(f.ends, end) }
 
 // some returns the target and about half of the other machines.
 func (f *injection) some() []*rig.Machine {
-	some := slices.DeleteFunc(f.Machines(), func(m *rig.Machine) bool { return m != f.target && f.random.Below(2) == 0 })
+	some := slices.DeleteFunc(f.Machines(), func(m *rig.Machine) bool {
+		return m != f.target && f.random.Below(2) == 0
+	})
 	f.detail = fmt.Sprint(some)
 	return some
 }

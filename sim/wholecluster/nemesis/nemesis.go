@@ -24,7 +24,9 @@ func Run(ctx context.Context, c *rig.Cluster, name string, storms, sieges int) {
 	r := c.Random(name)
 	allowed := slices.DeleteFunc(slices.Clone(faults), func(f fault) bool { return slices.Contains(c.Without, f.name) })
 	masked := slices.DeleteFunc(slices.Clone(allowed), func(f fault) bool { return !f.masked })
-	favored := slices.DeleteFunc(slices.Clone(masked), func(f fault) bool { return !slices.Contains(c.Favored, f.name) })
+	favored := slices.DeleteFunc(slices.Clone(masked), func(f fault) bool {
+		return !slices.Contains(c.Favored, f.name)
+	})
 	for episode := 0; storms+sieges > 0 && rig.Sleep(ctx, r.Between(time.Second, 3*time.Second)); episode++ {
 		stream := func(i int) *rng.Source { return c.Random(fmt.Sprint(name, episode, i)) }
 		if r.Below(storms+sieges) < sieges {

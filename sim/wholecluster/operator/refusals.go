@@ -15,7 +15,8 @@ import (
 
 // isRefusal reports whether an error gives the reason why the row lacks a procedure.
 func (x *matrix) isRefusal(p capability.Procedure, err error) bool {
-	reason, _, _ := strings.Cut(x.Row.Refusal(p, capability.Target{}), ";")
+	row := capability.Of(x.Row.Protocol, len(x.Row.Flags) > 0) // Members call both sharded rows by the same name.
+	reason, _, _ := strings.Cut(row.Refusal(p, capability.Target{}), ";")
 	return strings.Contains(err.Error(), reason)
 }
 

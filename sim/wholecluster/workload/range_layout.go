@@ -62,7 +62,8 @@ func (l *RangeLayout) Ask(ctx context.Context, client *clientv3.Client, q admin.
 	}
 	keyed := listing.Ranges[1:]
 	for i, r := range keyed {
-		if next := keyed[(i+1)%len(keyed)]; !bytes.Equal(r.End, next.First) || (len(r.End) == 0) != (i == len(keyed)-1) {
+		next := keyed[(i+1)%len(keyed)]
+		if !bytes.Equal(r.End, next.First) || (len(r.End) == 0) != (i == len(keyed)-1) {
 			l.cluster.Failf("the ranges do not tile the key space: %s", DescribeRanges(listing))
 		}
 	}
