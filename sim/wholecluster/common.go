@@ -30,7 +30,7 @@ func addCommon(s *rig.Scenario, _ *rng.Source) {
 	case facts.Seals:
 		period *= 6 // Each request waits for several blocks.
 	case facts.Faults == process.Byzantine:
-		period *= 2 // Signatures make each request cost much more CPU time.
+		period *= 3 // Signatures make each request cost much more CPU time.
 	}
 	s.Workloads = append(s.Workloads, workload.NewEtcdLists(c, period), workload.NewEtcdRegisters(c, period))
 	// Each seed runs only some of these, which keeps it cheap and varies what the members are busy with.
@@ -44,11 +44,12 @@ func addCommon(s *rig.Scenario, _ *rng.Source) {
 	}
 	s.Procedures = append(s.Procedures, operator.Compaction(c))
 	// Requests bypass the fast path while authentication is enabled, so half of the seeds never enable it.
-	if auth := operator.NewAuthentication(c); r.Below(2) == 0 {
+	switch auth := operator.NewAuthentication(c); r.Below(4) {
+	case 0:
 		s.Procedures = append(s.Procedures, auth.Procedures()...)
-		if r.Below(2) == 0 {
-			s.Setup = append(s.Setup, auth.Enable)
-		}
+	case 1:
+		s.Setup = append(s.Setup, auth.Enable)
+		s.Workloads = append(s.Workloads, auth.Revocations(period))
 	}
 }
 

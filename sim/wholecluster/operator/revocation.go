@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -50,6 +51,33 @@ var permissionRevocations = []revocation{
 	{"the deletion of the role", func(ctx context.Context, c *clientv3.Client, t tenant) error {
 		return errorOf(c.RoleDelete(ctx, t))
 	}, false, true},
+}
+
+// Revocations returns a workload that revokes access about once in five periods, beside any other procedure. It
+// replaces Procedures in a cluster that has authentication enabled from the start.
+func (a *Authentication) Revocations(period time.Duration) rig.Workload {
+	return revocations{a, period}
+}
+
+type revocations struct {
+	auth   *Authentication
+	period time.Duration
+}
+
+func (w revocations) revokeAny(ctx context.Context, r *rng.Source) error {
+	return w.auth.revoke(ctx, r, rng.Pick(r, slices.Concat(credentialRevocations, permissionRevocations)))
+}
+
+// Run implements rig.Workload.
+func (w revocations) Run(ctx context.Context) {
+	for r := w.auth.cluster.Random("revocations"); rig.Sleep(ctx, r.Around(5*w.period)); {
+		_ = w.revokeAny(ctx, r) // It fails only when ctx ends.
+	}
+}
+
+// Check implements rig.Workload. Without faults, a revocation must finish.
+func (w revocations) Check(ctx context.Context) error {
+	return w.revokeAny(ctx, w.auth.cluster.Random("last revocation"))
 }
 
 // revoke creates a tenant, lets it log in at all members, and takes its access away. After any request of unknown

@@ -137,7 +137,8 @@ func etcdBursts(ctx context.Context, c *rig.Cluster, name string, n int, period 
 	var all sync.WaitGroup
 	for i := range n {
 		all.Go(func() {
-			for r := c.Random(fmt.Sprint(name, i)); rig.Sleep(ctx, period-c.Elapsed()%period+r.Between(0, 4*c.NetLatency)); {
+			r := c.Random(fmt.Sprint(name, i))
+			for rig.Sleep(ctx, period-c.Elapsed()%period+r.Between(0, 4*c.NetLatency)) {
 				// Impatient clients cancel requests at every stage, and move on to the members that still serve.
 				burst, cancel := context.WithTimeout(context.Background(), r.Span(c.Heartbeat, c.RequestTimeout()))
 				for left := 1 + r.Below(4); left > 0 && burst.Err() == nil; left-- {

@@ -181,7 +181,8 @@ func (l *heldLease) observe(ctx context.Context, c etcdSession) error {
 		return nil
 	}
 	if l.ended != "" {
-		l.cluster.Failf("%s still has keys of %q, although %s had found lease %x ended", c.machine, l.keys, l.ended, l.id)
+		l.cluster.Failf("%s still has keys of %q, although %s had found lease %x ended",
+			c.machine, l.keys, l.ended, l.id)
 	}
 	l.checkNotOverdue(sent)
 	return fmt.Errorf("lease %x with TTL %v has not expired: %s has keys of %q", l.id, l.ttl, c.machine, l.keys)

@@ -151,7 +151,7 @@ func (w *EtcdLocks) fence(ctx context.Context, c etcdSession, key string) error 
 	// The first holder finds no token, which parses as 0.
 	previous, _ := strconv.ParseInt(string(response.Responses[1].GetResponsePut().GetPrevKv().GetValue()), 10, 64)
 	if len(queue.Kvs) != 1 || string(queue.Kvs[0].Key) != key || previous >= token {
-		return fmt.Errorf("%w: at revision %d, %s holds it with token %d after token %d, and the first in the queue is %v",
+		return fmt.Errorf("%w: at revision %d, %s has token %d after token %d, and the queue starts with %v",
 			errNotExclusive, response.Header.Revision, key, token, previous, queue.Kvs)
 	}
 	w.cluster.Reach("etcd: lock held")

@@ -81,10 +81,13 @@ func (w *Monitoring) health(ctx context.Context, m *rig.Machine) error {
 
 func (w *Monitoring) why(ctx context.Context, m *rig.Machine) error {
 	said, err := member.AskWhy(ctx, w.cluster.HTTP(), m.ClientURL())
-	if err == nil && (said.Member != m.Name || said.Protocol != w.cluster.Protocol.Name || said.Waits && said.Text == "") {
+	if err != nil {
+		return err
+	}
+	if said.Member != m.Name || said.Protocol != w.cluster.Protocol.Name || said.Waits && said.Text == "" {
 		return wrongAnswer("%s answers %+v", member.WhyPath, said)
 	}
-	return err
+	return nil
 }
 
 // status also checks that a member which has served a revision reports no earlier one.

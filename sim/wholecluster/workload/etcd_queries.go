@@ -148,8 +148,8 @@ func (t *queryTable) update(ctx context.Context, c etcdSession) error {
 	}
 	old := t.rows[i]
 	t.last = response.Header.Revision
-	t.rows[i] = &mvccpb.KeyValue{Key: old.Key, Value: old.Value, CreateRevision: old.CreateRevision, ModRevision: t.last,
-		Version: 2}
+	t.rows[i] = &mvccpb.KeyValue{Key: old.Key, Value: old.Value, CreateRevision: old.CreateRevision,
+		ModRevision: t.last, Version: 2}
 	return sameRows("the previous key", []*mvccpb.KeyValue{response.PrevKv}, []*mvccpb.KeyValue{old})
 }
 
@@ -243,7 +243,8 @@ func (t *queryTable) nestedTxn(ctx context.Context, c etcdSession) error {
 	if response.Succeeded || !response.Responses[0].GetResponseTxn().GetSucceeded() {
 		return wrongAnswer("a nested transaction took the wrong branch: %v", response)
 	}
-	return sameRows("the nested read", response.Responses[0].GetResponseTxn().Responses[0].GetResponseRange().Kvs, t.rows)
+	read := response.Responses[0].GetResponseTxn().Responses[0].GetResponseRange()
+	return sameRows("the nested read", read.Kvs, t.rows)
 }
 
 // filteredWatch watches a key that is put and deleted, without the put.
@@ -261,7 +262,8 @@ func (t *queryTable) filteredWatch(ctx context.Context, c etcdSession) error {
 	if err := response.Err(); err != nil || !open {
 		return errors.Join(errors.New("the watch has ended"), err)
 	}
-	if e := response.Events; len(e) != 1 || e[0].Type != mvccpb.DELETE || e[0].Kv.ModRevision != deleted.Header.Revision {
+	e := response.Events
+	if len(e) != 1 || e[0].Type != mvccpb.DELETE || e[0].Kv.ModRevision != deleted.Header.Revision {
 		return wrongAnswer("a watch without puts has %v, expected the deletion at %d", e, deleted.Header.Revision)
 	}
 	return nil

@@ -198,7 +198,8 @@ func (x *etcdWatcher) follow(ctx context.Context, c etcdSession, until int64) er
 		return err
 	}
 	options := []clientv3.OpOption{clientv3.WithRange(watchedEnd), clientv3.WithRev(x.revision + 1)}
-	for _, o := range []clientv3.OpOption{clientv3.WithPrevKV(), clientv3.WithProgressNotify(), clientv3.WithFragment()} {
+	optional := []clientv3.OpOption{clientv3.WithPrevKV(), clientv3.WithProgressNotify(), clientv3.WithFragment()}
+	for _, o := range optional {
 		if x.random.Below(2) == 0 {
 			options = append(options, o)
 		}
