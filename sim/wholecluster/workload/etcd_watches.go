@@ -23,6 +23,9 @@ import (
 // The watched keys lie on both sides of "n", where a new sharded cluster has a range boundary.
 const watchedFirst, watchedEnd = "m~watch/", "n!watch0"
 
+// largePadding makes the events of a few writes exceed the size of a response, while each write fits into a request.
+const largePadding = 20_000
+
 var watchedKeys = []string{"m~watch/a", "m~watch/b", "m~watch/c", "n!watch/a", "n!watch/b", "n!watch/c"}
 
 // EtcdWatches checks that watches are ordered, gapless and atomic. Each watcher keeps a cache, as a Kubernetes informer
@@ -70,7 +73,11 @@ func (w *EtcdWatches) Run(ctx context.Context) {
 
 // write puts one key, and puts or deletes some others, in one transaction.
 func (w *EtcdWatches) write(ctx context.Context, c etcdSession, r *rng.Source) (revision int64, err error) {
-	value := fmt.Sprint(w.next.Add(1), strings.Repeat(" ", r.Scale(1, 2000)))
+	padding := r.Scale(1, 1000)
+	if r.Below(8) == 0 {
+		padding = largePadding
+	}
+	value := fmt.Sprint(w.next.Add(1), strings.Repeat(" ", padding))
 	var ops []clientv3.Op
 	first := r.Below(len(watchedKeys))
 	for i, key := range watchedKeys {
