@@ -15,8 +15,9 @@ var logonlyMode = Mode{
 	Name: "logonly",
 	Rows: []string{"multipaxos", "vr", "vr-diskless", "vsync", "chain", "chain-craq", "fastpaxos",
 		"fastpaxos-uncoordinated", "primarybackup", "primarybackup-semisync", "primarybackup-async"},
-	Required: []string{"snapshot transfer", "learner promoted", "served despite a faulty member"},
-	plan:     planLogonly,
+	Required: []string{"snapshot transfer", "learner promoted", "scrub found a flipped bit",
+		"served despite a faulty member"},
+	plan: planLogonly,
 }
 
 func planLogonly(s *rig.Scenario, r *rng.Source) {
