@@ -1,6 +1,7 @@
 package wholecluster
 
 import (
+	"slices"
 	"time"
 
 	"althing/server/member"
@@ -35,10 +36,17 @@ func planBFT(s *rig.Scenario, r *rng.Source) {
 	s.ReachOnLog(clusterVersion, "the cluster version has changed")
 	s.ReachOnLog(viewChange, "election_started") // Only PBFT logs it: the others rotate their leaders in any case.
 	// With a short log, a member that was down for a while needs a snapshot. With a long one, it executes the slots.
-	trailing := rng.Pick(r, []uint64{1, 20, 5000})
+	trailing := rng.Pick(r, []uint64{1, 20, 5000, 5000})
 	s.Configure = append(s.Configure, func(_ *rig.Machine, c *member.Config, _ *mode.Settings) { c.Trailing = trailing })
 	addSigning(s)
 	s.Workloads = append(s.Workloads, workload.NewReadAfterWrite(s.Cluster, addProxies(s, r)))
-	s.Procedures = append(s.Procedures, operator.Maintenance(s.Cluster), operator.Maintenance(s.Cluster))
 	addCommon(s, r)
+	for _, w := range s.Workloads {
+		if ledger, ok := w.(*workload.Ledger); ok {
+			ledger.Pause *= 4 // Each put costs a round of signed votes.
+		}
+	}
+	// Every fourth procedure is maintenance, because a member that has caught up must be able to vote at once.
+	s.Procedures = append(s.Procedures,
+		slices.Repeat([]rig.Procedure{operator.Maintenance(s.Cluster)}, len(s.Procedures)/3)...)
 }

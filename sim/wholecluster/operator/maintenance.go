@@ -20,7 +20,7 @@ func Maintenance(c *rig.Cluster) rig.Procedure {
 		}
 		first := r.Below(len(all))
 		second := (first + 1 + r.Below(len(all)-1)) % len(all)
-		if err := writeWithout(ctx, c, all[first], all[second], 30+r.Below(70)); err != nil {
+		if err := writeWithout(ctx, c, all[first], all[second], 50+r.Below(50)); err != nil {
 			return err
 		}
 		return writeWithout(ctx, c, all[second], all[first], 20)
