@@ -31,14 +31,18 @@ const schedules = 4000
 // soakPackage runs the whole-cluster simulation.
 const soakPackage = "./sim/wholecluster/soak"
 
+// An edit replaces one line.
+type edit struct{ was, is string }
+
 // A mutant is one deliberate mistake.
 type mutant struct {
-	name, why, file, was, is string
-	row                      string  // of the catalog, whose seeds find it
-	explored                 string  // arguments of "althing explore" that find it, too
-	pkg, tests               string  // what must fail, where dice are not what finds it
-	number                   int     // in the file, from 0
-	also                     *mutant // the same, for another that must find it too
+	name, why, file string
+	edits           []edit
+	row             string  // of the catalog, whose seeds find it
+	explored        string  // arguments of "althing explore" that find it, too
+	pkg, tests      string  // what must fail, where dice are not what finds it
+	number          int     // in the file, from 0
+	also            *mutant // the same, for another that must find it too
 }
 
 func mutants(t *testing.T) (ms []mutant) {
@@ -65,9 +69,9 @@ func mutants(t *testing.T) (ms []mutant) {
 		case "file":
 			m.file = rest
 		case "-":
-			m.was = rest
+			m.edits = append(m.edits, edit{was: rest})
 		case "+":
-			m.is = rest
+			m.edits[len(m.edits)-1].is = rest
 		case "seeds":
 			m.row = rest
 		case "explore":
@@ -100,15 +104,20 @@ func (m *mutant) apply() (string, error) {
 		return "", err
 	}
 	lines := strings.SplitAfter(string(text), "\n")
-	found := 0
-	for i, l := range lines {
-		if strings.TrimSpace(l) == m.was {
-			lines[i] = m.is + "\n"
-			found++
+	for _, e := range m.edits {
+		found := 0
+		for i, l := range lines {
+			if strings.TrimSpace(l) == e.was {
+				lines[i] = e.is + "\n"
+				found++
+			}
+		}
+		if found != 1 {
+			return "", fmt.Errorf("%s: %q stands %d times in %s, not once", m.name, e.was, found, m.file)
 		}
 	}
-	if found != 1 {
-		return "", fmt.Errorf("%s: %q stands %d times in %s, not once", m.name, m.was, found, m.file)
+	if len(m.edits) == 0 {
+		return "", fmt.Errorf("%s changes no line", m.name)
 	}
 	return strings.Join(lines, ""), nil
 }
