@@ -25,6 +25,10 @@ func addCommon(s *rig.Scenario, _ *rng.Source) {
 		return // A failover may undo acknowledged writes, which all other checks would report.
 	}
 	limits := drawLimits(s, r)
+	if !facts.Seals { // A campaign of proof of work sends too few requests to be sure of these.
+		s.Expect("etcd: transaction conflict", "etcd: watch progress", "etcd: automatic compaction",
+			"etcd: lease expired", "etcd: lock contended", "etcd: revoked token refused")
+	}
 	period := time.Second
 	switch {
 	case facts.Seals:

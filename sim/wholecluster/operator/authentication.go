@@ -30,13 +30,18 @@ func NewAuthentication(c *rig.Cluster) *Authentication { return &Authentication{
 
 // Procedures returns the procedures. Those that revoke access first enable authentication.
 func (a *Authentication) Procedures() []rig.Procedure {
+	toggle := rig.Procedure{Name: "toggle authentication", Run: func(ctx context.Context, _ *rng.Source) error {
+		if a.enabled {
+			return a.disable(ctx)
+		}
+		return a.Enable(ctx)
+	}}
+	// Few seeds have these procedures, so the one that only they run gets more weight.
+	return append(a.revocationProcedures(), toggle, toggle, toggle)
+}
+
+func (a *Authentication) revocationProcedures() []rig.Procedure {
 	return []rig.Procedure{
-		{Name: "toggle authentication", Run: func(ctx context.Context, _ *rng.Source) error {
-			if a.enabled {
-				return a.disable(ctx)
-			}
-			return a.Enable(ctx)
-		}},
 		{Name: "revoke credentials", Run: func(ctx context.Context, r *rng.Source) error {
 			return a.revoke(ctx, r, rng.Pick(r, credentialRevocations))
 		}},

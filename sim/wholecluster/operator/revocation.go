@@ -65,7 +65,12 @@ type revocations struct {
 }
 
 func (w revocations) revokeAny(ctx context.Context, r *rng.Source) error {
-	return w.auth.revoke(ctx, r, rng.Pick(r, slices.Concat(credentialRevocations, permissionRevocations)))
+	p := rng.Pick(r, w.auth.revocationProcedures())
+	err := p.Run(ctx, r)
+	if err == nil {
+		w.auth.cluster.Reach("procedure: " + p.Name)
+	}
+	return err
 }
 
 // Run implements rig.Workload.

@@ -76,6 +76,15 @@ func (r *Recorder) Reach(event string) {
 	r.reached[event]++
 }
 
+// Expect names events that a campaign must reach, in this run or in another.
+func (r *Recorder) Expect(events ...string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, event := range events {
+		r.reached[event] += 0
+	}
+}
+
 // ReachOnLog counts an event whenever a member logs a line that contains text.
 func (r *Recorder) ReachOnLog(event, text string) {
 	r.mu.Lock()
