@@ -2,11 +2,14 @@ package operator
 
 import (
 	"context"
+	"crypto/ed25519"
 	"errors"
 	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"althing/internal/signing"
+	"althing/process"
 	"althing/server/capability"
 	"althing/server/member"
 	"althing/sim/rng"
@@ -38,8 +41,14 @@ func (x *matrix) refused(
 	return err
 }
 
-// vacantURLs returns the peer URLs of an address at which no machine runs.
-func (x *matrix) vacantURLs() []string { return []string{x.Scheme() + "://127.1.1.1:2380"} }
+// vacantURLs returns the peer URLs of an address at which no machine runs, with an unused key if members sign.
+func (x *matrix) vacantURLs() []string {
+	key := ""
+	if x.Protocol.Facts.Faults == process.Byzantine {
+		key = signing.Of(ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))).String() + "@"
+	}
+	return []string{x.Scheme() + "://" + key + "127.1.1.1:2380"}
+}
 
 func (x *matrix) refuseAdd(ctx context.Context, _ *rng.Source) error {
 	return x.refused(ctx, capability.Add, func(ctx context.Context, c *clientv3.Client) error {
