@@ -2,6 +2,7 @@ package wholecluster
 
 import (
 	"context"
+	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -83,8 +84,12 @@ func (p *sharding) shardBefore(procedures []rig.Procedure) {
 	for i, procedure := range procedures {
 		procedures[i].Run = func(ctx context.Context, r *rng.Source) error {
 			if !p.Layout.Sharded() {
-				if err := p.shardOnline(ctx, p.Random("sharding")); err != nil {
-					return err
+				err := p.shardOnline(ctx, p.Random("sharding"))
+				if err == nil {
+					err = p.awaitAllSharded(ctx)
+				}
+				if err != nil {
+					return fmt.Errorf("shard the cluster first: %w", err)
 				}
 			}
 			return procedure.Run(ctx, r)
@@ -105,4 +110,15 @@ func (p *sharding) shardOnline(ctx context.Context, r *rng.Source) error {
 	p.flagged.Store(true)
 	m.Down(rig.Terminate)()
 	return p.Layout.Rebalanced(ctx)
+}
+
+// awaitAllSharded waits until every member serves the ranges. One that lags would still act as in a single group, and
+// accept --force-new-cluster.
+func (p *sharding) awaitAllSharded(ctx context.Context) error {
+	for _, m := range p.Machines() {
+		if err := p.Retry(ctx, func(ctx context.Context) error { return p.Layout.Probe(ctx, m) }); err != nil {
+			return fmt.Errorf("%s does not serve the ranges: %w", m, err)
+		}
+	}
+	return nil
 }
