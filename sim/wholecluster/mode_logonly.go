@@ -23,7 +23,9 @@ var logonlyMode = Mode{
 func planLogonly(s *rig.Scenario, r *rng.Source) {
 	s.LeaseReads = r.Below(2) == 0
 	trailing := uint64(r.Scale(4, 400)) // A member that lags by more needs a snapshot.
-	s.Configure = append(s.Configure, func(_ *rig.Machine, c *member.Config, _ *mode.Settings) { c.Trailing = trailing })
+	s.Configure = append(s.Configure, func(_ *rig.Machine, c *member.Config, _ *mode.Settings) {
+		c.Trailing = trailing
+	})
 	switch {
 	case s.Protocol.Facts.Volatile:
 		planDiskless(s)

@@ -192,7 +192,7 @@ func (x *matrix) remove(ctx context.Context, r *rng.Source) error {
 // mayLoseDisk reports whether the cluster can do without one member's data for good.
 func (x *matrix) mayLoseDisk() bool {
 	n := len(x.Machines())
-	// A Byzantine cluster of the smallest size replaces a member, too: it has one fewer only until the new one is added.
+	// Even the smallest Byzantine cluster replaces a member: it has one fewer only until the new one is added.
 	return (n > x.MinSize || x.Row.Cells[capability.Replace] == capability.Signed) && x.Tolerates(n) > 0
 }
 
