@@ -171,7 +171,8 @@ func (w *Builder) lookup(key []byte) (priorVersion, error) {
 // write writes what was gathered.
 func (w *Builder) write() error {
 	err := w.forget()
-	err = errors.Join(err, w.b.Commit(pebble.NoSync), w.b.Close())
+	b := w.b
+	err = errors.Join(err, w.e.UnlessFailed(func() error { return errors.Join(b.Commit(pebble.NoSync), b.Close()) }))
 	w.b = w.e.DB().NewBatch()
 	return err
 }
@@ -259,7 +260,7 @@ func (w *Builder) Finish(g process.Group, members []Member) error {
 	if w.meta.compacted > 0 {
 		err = errors.Join(err, w.b.Set(keySwept, swept{rev: w.meta.compacted}.append(nil), nil))
 	}
-	if err = errors.Join(err, w.write(), w.e.DB().Flush()); err != nil {
+	if err = errors.Join(err, w.write(), w.e.UnlessFailed(w.e.DB().Flush)); err != nil {
 		return fmt.Errorf("finish a state: %w", err)
 	}
 	return w.dir.Move(1)

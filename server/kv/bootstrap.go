@@ -46,7 +46,7 @@ func SetFounders(o Options, g process.Group, members []Member) (err error) {
 	if err != nil {
 		return err
 	}
-	return errors.Join(b.Commit(pebble.NoSync), e.DB().Flush())
+	return errors.Join(b.Commit(pebble.NoSync), e.UnlessFailed(e.DB().Flush))
 }
 
 // writeFounders adds the metadata and the member records of a state that a cluster is founded with.

@@ -72,6 +72,10 @@ func catchSyncPanic(do func() error) (err error) {
 	return do()
 }
 
+// UnlessFailed returns the result of do, or the engine's fault if that comes first: a commit or a flush would then wait
+// forever. It is for callers that do not watch the Fault themselves.
+func (s *State) UnlessFailed(do func() error) error { return s.fault.race(do) }
+
 // Checkpoint makes a copy of the flushed state in a new directory, with hard links where it can.
 func (s *State) Checkpoint(dir string) error {
 	return catchSyncPanic(func() error { return s.DB().Checkpoint(dir) })
