@@ -14,6 +14,9 @@ import (
 // settleTime is how long the cluster's health must be unchanged before probes are sent.
 const settleTime = 3 * time.Second
 
+// probeInterval is how often the probes are repeated while the health does not change.
+const probeInterval = 8 * time.Second
+
 func awaitAllReady(s *rig.Scenario) step {
 	return func(ctx context.Context) error {
 		for _, m := range s.Machines() {
@@ -54,16 +57,16 @@ func probe(ctx context.Context, s *rig.Scenario, machines []*rig.Machine) error 
 // checkAvailability fails the run if a quorum is healthy for longer than Patience, and one of its members serves no
 // request in that time. While it waits for its probes, it occupies the one slot of probing.
 func checkAvailability(ctx context.Context, s *rig.Scenario, probing chan struct{}) {
-	for probed := int64(0); ; {
+	for probed, last := int64(0), time.Now(); ; {
 		_, before := s.Health()
 		if !rig.Sleep(ctx, settleTime) {
 			return
 		}
 		serving, version := s.Health()
-		if version != before || version == probed || len(serving) == 0 {
+		if version != before || version == probed && time.Since(last) < probeInterval || len(serving) == 0 {
 			continue
 		}
-		probed = version
+		probed, last = version, time.Now()
 		bounded, cancel := context.WithTimeout(ctx, s.Patience-2*settleTime)
 		go func() {
 			for now := version; now == version && rig.Sleep(bounded, time.Second); {

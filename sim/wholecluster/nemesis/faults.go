@@ -136,10 +136,9 @@ func (f *injection) slowNetwork() {
 	}
 }
 
-// diskFault allows the target to exit, and to stop serving.
+// diskFault allows the target to stop serving.
 func (f *injection) diskFault() {
 	f.until(f.target.Impair())
-	f.until(f.target.Excuse())
 }
 
 func (f *injection) failDisk(op simdisk.Op) {

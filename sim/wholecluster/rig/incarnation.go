@@ -7,6 +7,7 @@ import (
 	"net"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"golang.org/x/crypto/bcrypt"
@@ -25,6 +26,8 @@ const (
 	closeTimeout    = 10 * time.Second
 	restartPause    = time.Second
 )
+
+var errSlowClose = errors.New("the member did not close in time")
 
 // An incarnation is one process of a machine. It does what althing serve does after it has parsed its flags.
 type incarnation struct {
@@ -125,7 +128,7 @@ func (p *incarnation) serve(ctx context.Context, config member.Config) error {
 	case err = <-closed:
 	case <-running.Broken():
 	case <-time.After(closeTimeout):
-		err = errors.New("the member did not close in time")
+		err = errSlowClose
 	}
 	return errors.Join(running.Err(), err)
 }
@@ -162,7 +165,10 @@ func (m *Machine) judgeExit(p *incarnation, err error) {
 	m.mu.Unlock()
 	m.cluster.Logf("%s exits: %v", m.Name, err)
 	unreachable := p.member.Load() == nil && strings.Contains(err.Error(), "join through")
-	if !excused && !unreachable && !m.leaving.Load() {
+	// A member must report the error of its disk, and not something that follows from mishandling it.
+	disk := errors.Is(err, member.ErrFull) || errors.Is(err, errSlowClose) && p.mount.Disturbed() ||
+		strings.Contains(err.Error(), syscall.EIO.Error()) || strings.Contains(err.Error(), syscall.ENOSPC.Error())
+	if !excused && !disk && !unreachable && !m.leaving.Load() {
 		m.cluster.Abortf("%s exited without a disk fault: %v", m.Name, err)
 	}
 }

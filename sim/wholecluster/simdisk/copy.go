@@ -10,7 +10,7 @@ func (d *Disk) CopyTo(to *Disk) {
 		if copies[n] != nil {
 			return copies[n]
 		}
-		c := &inode{links: n.links, data: slices.Clone(n.data), syncedSize: len(n.data)}
+		c := &inode{links: n.links, data: slices.Clone(n.data), versions: []*version{{size: len(n.data)}}}
 		copies[n], used = c, used+int64(len(n.data))
 		if n.entries != nil {
 			c.entries = make(map[string]*inode)

@@ -147,15 +147,23 @@ func (d *Disk) LosePower() {
 type inode struct {
 	links int
 
-	data       []byte
-	syncedSize int
-	before     map[int][]byte // the durable content of each overwritten sector
+	data    []byte
+	entries map[string]*inode // nil for a file
 
-	entries map[string]*inode   // nil for a file
-	undo    []map[string]*inode // for each unsynced change, the entries that it replaced; nil for a new name
+	// versions has the durable version, followed by the one that each sync in progress will make durable.
+	versions []*version
 }
 
-func newDir() *inode { return &inode{entries: make(map[string]*inode)} }
+// A version is an earlier state of an inode, as what it takes to undo the changes since.
+type version struct {
+	size   int
+	before map[int][]byte      // the content of each sector that has been overwritten
+	undo   []map[string]*inode // for each change of a directory, the entries that it replaced; nil for a new name
+}
+
+func newFile() *inode { return &inode{versions: []*version{{}}} }
+
+func newDir() *inode { return &inode{entries: make(map[string]*inode), versions: []*version{{}}} }
 
 // walk visits a directory before it reads its entries.
 func (n *inode) walk(path string, visit func(string, *inode)) {
@@ -166,44 +174,60 @@ func (n *inode) walk(path string, visit func(string, *inode)) {
 }
 
 func (n *inode) write(b []byte, at int) {
-	for s := at / sector; s*sector < min(at+len(b), n.syncedSize); s++ {
-		if n.before == nil {
-			n.before = make(map[int][]byte)
-		}
-		if n.before[s] == nil {
-			n.before[s] = slices.Clone(n.data[s*sector : min((s+1)*sector, n.syncedSize)])
+	for _, v := range n.versions {
+		for s := at / sector; s*sector < min(at+len(b), v.size); s++ {
+			if v.before == nil {
+				v.before = make(map[int][]byte)
+			}
+			if v.before[s] == nil {
+				v.before[s] = slices.Clone(n.data[s*sector : min((s+1)*sector, v.size)])
+			}
 		}
 	}
 	n.data = append(n.data, make([]byte, max(0, at+len(b)-len(n.data)))...)
 	copy(n.data[at:], b)
 }
 
-func (n *inode) sync() { n.syncedSize, n.before, n.undo = len(n.data), nil, nil }
+// beginSync returns the function that ends a sync. It covers no change that is made in between.
+func (n *inode) beginSync() (end func(succeeded bool)) {
+	v := &version{size: len(n.data)}
+	n.versions = append(n.versions, v)
+	return func(succeeded bool) {
+		switch i := slices.Index(n.versions, v); {
+		case i < 0: // A later sync has overtaken this one.
+		case succeeded:
+			n.versions = n.versions[i:]
+		default:
+			n.versions = slices.Delete(n.versions, i, i+1)
+		}
+	}
+}
 
 // revert undoes the unsynced changes that keep rejects, and describes the damage.
 func (n *inode) revert(keep func() bool) (event string) {
-	defer n.sync()
+	durable := n.versions[0]
+	defer func() { n.versions = []*version{{size: len(n.data)}} }()
 	survive := 0
-	for survive < len(n.undo) && keep() {
+	for survive < len(durable.undo) && keep() {
 		survive++
 	}
-	for _, replaced := range slices.Backward(n.undo[survive:]) {
+	for _, replaced := range slices.Backward(durable.undo[survive:]) {
 		event = "unsynced name lost"
 		n.setEntries(replaced)
 	}
 	kept, lost := false, false
-	for _, s := range slices.Sorted(maps.Keys(n.before)) {
+	for _, s := range slices.Sorted(maps.Keys(durable.before)) {
 		if keep() {
 			kept = true
 		} else {
 			lost = true
-			copy(n.data[s*sector:], n.before[s])
+			copy(n.data[s*sector:], durable.before[s])
 		}
 	}
-	if len(n.data) > n.syncedSize && !keep() {
-		n.data, lost = n.data[:n.syncedSize], true
+	if len(n.data) > durable.size && !keep() {
+		n.data, lost = n.data[:durable.size], true
 	}
-	for at := n.syncedSize; at < len(n.data); at += sector - at%sector {
+	for at := durable.size; at < len(n.data); at += sector - at%sector {
 		if keep() {
 			kept = true
 		} else {
@@ -234,7 +258,9 @@ func (n *inode) setEntries(change map[string]*inode) (replaced map[string]*inode
 // update changes entries of a directory atomically, and accounts for the space of files that lose their last name.
 func (d *Disk) update(dir *inode, change map[string]*inode) {
 	replaced := dir.setEntries(change)
-	dir.undo = append(dir.undo, replaced)
+	for _, v := range dir.versions {
+		v.undo = append(v.undo, replaced)
+	}
 	for name, n := range change {
 		d.link(n, 1)
 		d.link(replaced[name], -1)

@@ -112,3 +112,28 @@ func TestFaults(t *testing.T) {
 		}
 	})
 }
+
+func TestSyncCoversNoLaterWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		seen := make(map[string]bool)
+		for seed := range uint64(20) {
+			d, m := newDisk(seed, 1<<20)
+			must(t, m.WriteFile("/f", []byte("a")))
+			f, err := m.Open("/f")
+			must(t, err)
+			f.WriteAt([]byte("b"), 0)
+			resume := d.Hang()
+			time.AfterFunc(time.Second, func() {
+				f.WriteAt([]byte("c"), 0)
+				resume()
+			})
+			must(t, f.Sync())
+			d.LosePower()
+			got, _ := m.ReadFile("/f")
+			seen[string(got)] = true
+		}
+		if seen["a"] || !seen["b"] {
+			t.Errorf("power losses left %v", seen)
+		}
+	})
+}

@@ -60,25 +60,27 @@ func (f *file) WriteAt(b []byte, at int64) (int, error) {
 		d.used += int64(len(f.inode.data)) - size
 	}
 	if err != nil {
+		f.mount.disturbed = true
 		f.mount.sleep(errorLatency)
 		return len(b), &fs.PathError{Op: "write", Path: f.name, Err: err}
 	}
 	return len(b), nil
 }
 
-// Sync makes the file durable when it returns, so a crash meanwhile may lose the data.
+// Sync makes the earlier writes durable only when it returns, so a crash meanwhile may lose them.
 func (f *file) Sync() error {
 	defer f.mount.lock()()
-	d := f.mount.disk
+	d, end := f.mount.disk, f.inode.beginSync()
+	f.mount.disturbed = f.mount.disturbed || d.slowdown > 1 || d.hung > 0 || d.failIn[Sync] == 1
 	f.mount.sleep(d.random.Between(d.latency/2, d.latency) * time.Duration(d.slowdown))
 	for d.hung > 0 {
 		d.resumed.Wait()
 		f.mount.stopIfFenced()
 	}
-	if err := d.injected(Sync); err != nil {
+	err := d.injected(Sync)
+	if end(err == nil); err != nil {
 		return &fs.PathError{Op: "sync", Path: f.name, Err: err}
 	}
-	f.inode.sync()
 	return nil
 }
 

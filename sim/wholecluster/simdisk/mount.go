@@ -18,8 +18,9 @@ const errorLatency = 5 * time.Millisecond
 
 // A Mount is the access of one process to a disk. It implements vfs.FS.
 type Mount struct {
-	disk   *Disk
-	fenced bool
+	disk      *Disk
+	fenced    bool
+	disturbed bool
 }
 
 // Mount returns the disk for a new process.
@@ -27,6 +28,13 @@ func (d *Disk) Mount() *Mount { return &Mount{disk: d} }
 
 // Fence blocks all current and future operations of a mount forever, as if its process had died.
 func (m *Mount) Fence() { m.disk.change(func() { m.fenced = true }) }
+
+// Disturbed reports whether an operation of the mount has met a fault.
+func (m *Mount) Disturbed() bool {
+	m.disk.mu.Lock()
+	defer m.disk.mu.Unlock()
+	return m.disturbed || m.disk.filled > 0
+}
 
 // lock locks the disk, and returns the function that unlocks it.
 func (m *Mount) lock() (unlock func()) {
@@ -84,7 +92,7 @@ func (m *Mount) add(op, name string, n *inode, replace bool) error {
 
 func (m *Mount) create(name string, replace bool) (vfs.File, error) {
 	defer m.lock()()
-	n := new(inode)
+	n := newFile()
 	if err := m.add("create", name, n, replace); err != nil {
 		return nil, err
 	}
