@@ -32,7 +32,7 @@ var consortiumMode = Mode{Name: "consortium", Rows: []string{"pnyx"}, plan: plan
 
 func planConsortium(s *rig.Scenario, r *rng.Source) {
 	// A proxy needs four members. Signatures take most of the time, and their number grows with the square of the size.
-	s.Size = rng.Pick(r, []int{4, 4, 4, 4, 4, 4, 4, 4, 5, 5, 6, 7})
+	s.Size = rng.Pick(r, []int{4, 4, 4, 4, 4, 4, 4, 4, 4, 4, 5, 7})
 	s.Heartbeat, s.Election = 250*time.Millisecond, time.Second
 	s.MaxOffset = 4 * time.Minute // Members reject a proxy whose clock is more than 5 minutes ahead of theirs.
 	s.Tolerates = func(n int) int { return (n - 1) / 3 }

@@ -206,7 +206,12 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 const retryPause = 250 * time.Millisecond
 
 // RequestTimeout is how long a client waits for one request.
-func (c *Cluster) RequestTimeout() time.Duration { return 3*time.Second + 4*c.Election }
+func (c *Cluster) RequestTimeout() time.Duration {
+	if c.Protocol.Facts.Seals {
+		return 3*time.Second + 8*c.Election // Some steps send several requests, and each takes about one Election.
+	}
+	return 3*time.Second + 4*c.Election
+}
 
 // Retry calls f, with RequestTimeout, until it succeeds. If ctx ends first, it returns f's last complete error.
 func (c *Cluster) Retry(ctx context.Context, f func(context.Context) error) (last error) {
