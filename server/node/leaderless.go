@@ -118,6 +118,7 @@ type leaderlessInbox struct {
 	scanned     []scanResult
 	inspections []func(process.Process)
 	synced      uint64 // the records are durable that were written up to this LSN
+	crowded     bool   // the store keeps the oldest segment of a crowded WAL
 	stop        bool
 }
 

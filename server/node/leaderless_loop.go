@@ -133,7 +133,7 @@ func (s *LeaderlessReplica) processInbox() (on bool) {
 		s.input(process.Input{Kind: process.Scanned, Records: x.records, Range: &x.rest})
 	}
 	s.fireTimers()
-	s.compact(in.synced)
+	s.compact(in.synced, in.crowded)
 	s.submitCalls(in)
 	for _, look := range in.inspections {
 		look(s.proc)
@@ -186,12 +186,13 @@ const leaderlessCompactBytes = 64 << 20
 
 // compact asks the process for a checkpoint once the WAL is large enough. synced is the LSN up to which the database
 // became durable since the last turn, or 0. If it reaches the pending checkpoint, the WAL may drop what precedes that.
-func (s *LeaderlessReplica) compact(synced uint64) {
+// The WAL is shared, so even a store that writes little must checkpoint when the WAL is crowded.
+func (s *LeaderlessReplica) compact(synced uint64, crowded bool) {
 	if synced != 0 && synced == s.marked {
 		s.n.log.Release(s.id, s.marked)
 		s.marked, s.needsFlush = 0, true
 	}
-	if s.marked == 0 && s.logged > leaderlessCompactBytes {
+	if s.marked == 0 && (crowded || s.logged > leaderlessCompactBytes) {
 		s.logged = 0
 		s.input(process.Input{Kind: process.Compact, State: &process.State{}})
 	}
