@@ -65,7 +65,8 @@ func TestReconnectsSoonAfterALongOutage(t *testing.T) {
 		go s.Serve(l)
 		defer s.Stop()
 		var attempts atomic.Int32
-		p, err := New(t.Context(), Options{Endpoints: []string{"127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3", "127.0.0.1:4"},
+		p, err := New(t.Context(), Options{
+			Endpoints: []string{"127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3", "127.0.0.1:4"},
 			Dial: func(ctx context.Context, _, address string) (net.Conn, error) {
 				if address != "127.0.0.1:4" {
 					return l.DialContext(ctx)

@@ -37,7 +37,9 @@ func planBFT(s *rig.Scenario, r *rng.Source) {
 	s.ReachOnLog(viewChange, "election_started") // Only PBFT logs it: the others rotate their leaders in any case.
 	// With a short log, a member that was down for a while needs a snapshot. With a long one, it executes the slots.
 	trailing := rng.Pick(r, []uint64{1, 20, 5000, 5000})
-	s.Configure = append(s.Configure, func(_ *rig.Machine, c *member.Config, _ *mode.Settings) { c.Trailing = trailing })
+	s.Configure = append(s.Configure, func(_ *rig.Machine, c *member.Config, _ *mode.Settings) {
+		c.Trailing = trailing
+	})
 	addSigning(s)
 	s.Workloads = append(s.Workloads, workload.NewReadAfterWrite(s.Cluster, addProxies(s, r)))
 	addCommon(s, r)
