@@ -121,7 +121,7 @@ func Open(c Config, dir string) (*State, error) {
 		s.pace = &pace{FS: c.FS, bufferBytes: int64(c.MemTableBytes), sleep: time.Sleep}
 		opts.FS, opts.EventListener.FlushBegin = s.pace, s.pace.beginFlush
 	}
-	opts.FS = blobGuard{opts.FS, log}
+	opts.FS = panicGuard{opts.FS, log}
 	opts.TargetFileSizes[0] = 8 << 20
 	opts.Experimental.ValueSeparationPolicy = s.separation
 	opts.Experimental.SpanPolicyFunc = inline
@@ -277,7 +277,7 @@ func (p *DataDir) Move(number uint64) error {
 }
 
 func (p *DataDir) mark(version, number uint64) error {
-	if err := p.marker.Move(fmt.Sprintf("%d-%d", version, number)); err != nil {
+	if err := catchSyncPanic(func() error { return p.marker.Move(fmt.Sprintf("%d-%d", version, number)) }); err != nil {
 		return fmt.Errorf("move the marker of %s: %w", p.dir, err)
 	}
 	p.version, p.number = version, number

@@ -56,7 +56,7 @@ func (f *Fault) race(do func() error) error {
 }
 
 // catchSyncPanic turns a panic with an I/O error into the result of do. Pebble panics if it cannot sync a directory
-// after it has moved a marker file, which it does when it opens a database and when it makes a checkpoint.
+// after it has moved a marker file.
 func catchSyncPanic(do func() error) (err error) {
 	defer func() {
 		r := recover()
@@ -78,7 +78,7 @@ func (s *State) UnlessFailed(do func() error) error { return s.fault.race(do) }
 
 // Checkpoint makes a copy of the flushed state in a new directory, with hard links where it can.
 func (s *State) Checkpoint(dir string) error {
-	return catchSyncPanic(func() error { return s.DB().Checkpoint(dir) })
+	return s.UnlessFailed(func() error { return s.DB().Checkpoint(dir) })
 }
 
 // ErrDamaged says that a file does not read back as it was written.

@@ -54,3 +54,15 @@ func TestFailedDirectorySync(t *testing.T) {
 		}
 	}
 }
+
+func TestFailedSyncOfTheMarker(t *testing.T) {
+	files := failingDirFS{vfs.NewMem(), new(atomic.Int32)}
+	dir, err := OpenDataDir(files, "store", 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	files.left.Store(1)
+	if err := dir.Move(1); !errors.Is(err, syscall.EIO) {
+		t.Errorf("the move ended with %v", err)
+	}
+}

@@ -59,10 +59,8 @@ func shareFiles(blocks *pebble.Cache) (files *pebble.FileCache, release func()) 
 // openEngine opens the database with the shared file cache.
 func (s *State) openEngine(opts *pebble.Options) error {
 	opts.FileCache, s.releaseFiles = shareFiles(opts.Cache)
-	err := catchSyncPanic(func() (err error) {
-		s.db, err = pebble.Open(s.dir, opts)
-		return err
-	})
+	var err error
+	s.db, err = pebble.Open(s.dir, opts)
 	if err != nil {
 		s.releaseFiles()
 	}

@@ -7,14 +7,14 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// A blobGuard is a file system that reports I/O errors of blob files as fatal. Pebble 2.1.7 dereferences a nil pointer
-// if the last write, the sync or the close of such a file fails, in a goroutine of its own that nobody can recover.
-type blobGuard struct {
+// A panicGuard is a file system that reports as fatal the I/O errors on which Pebble 2.1.7 panics, in goroutines of its
+// own that nobody can recover: a failed sync of a directory, and a failed last write, sync or close of a blob file.
+type panicGuard struct {
 	vfs.FS
 	log logger
 }
 
-func (g blobGuard) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+func (g panicGuard) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	f, err := g.FS.Create(name, category)
 	if err != nil || !strings.HasSuffix(name, ".blob") {
 		return f, err
@@ -22,7 +22,27 @@ func (g blobGuard) Create(name string, category vfs.DiskWriteCategory) (vfs.File
 	return &guardedBlob{File: f, log: g.log}, nil
 }
 
-func (g blobGuard) Unwrap() vfs.FS { return g.FS }
+func (g panicGuard) OpenDir(name string) (vfs.File, error) {
+	dir, err := g.FS.OpenDir(name)
+	if err != nil {
+		return nil, err
+	}
+	return guardedDir{dir, g.log}, nil
+}
+
+func (g panicGuard) Unwrap() vfs.FS { return g.FS }
+
+type guardedDir struct {
+	vfs.File
+	log logger
+}
+
+func (d guardedDir) Sync() error {
+	if err := d.File.Sync(); err != nil {
+		d.log.Fatalf("sync a directory: %v", err)
+	}
+	return nil
+}
 
 type guardedBlob struct {
 	vfs.File
