@@ -1,6 +1,7 @@
 package member
 
 import (
+	"sync"
 	"errors"
 	"fmt"
 	"net"
@@ -18,10 +19,13 @@ func (m *Member) Close() error {
 func (m *Member) release() error {
 	h := m.host
 	var errs closeErrors
-	m.front.stop(&errs)
-	if m.mode != nil {
-		m.mode.Stop()
-	}
+	stopMode := sync.OnceFunc(func() {
+		if m.mode != nil {
+			m.mode.Stop()
+		}
+	})
+	m.front.stop(&errs, stopMode)
+	stopMode()
 	m.front.close(&errs)
 	switch {
 	case h.Node != nil:

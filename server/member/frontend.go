@@ -100,8 +100,9 @@ func (f *frontend) serve(life *core.Lifecycle, mode deploy.Mode) {
 	start(c.HTTP, f.metrics.Serve, "metrics", "serving metrics")
 }
 
-// stop stops the servers, including the etcd server.
-func (f *frontend) stop(errs *closeErrors) {
+// stop stops the servers, including the etcd server. It calls stopMode if calls outlast the grace period, because
+// those on the fast path of a sharded cluster do not end with their connection.
+func (f *frontend) stop(errs *closeErrors, stopMode func()) {
 	if f.dashboard != nil {
 		f.dashboard.Close()
 	}
@@ -112,7 +113,10 @@ func (f *frontend) stop(errs *closeErrors) {
 		errs.add("server", f.host.Server.Close())
 	}
 	if f.grpc != nil {
-		late := time.AfterFunc(shutdownGrace, f.grpc.Stop)
+		late := time.AfterFunc(shutdownGrace, func() {
+			f.grpc.Stop()
+			stopMode()
+		})
 		f.grpc.GracefulStop()
 		late.Stop()
 	}

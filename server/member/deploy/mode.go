@@ -67,7 +67,7 @@ type Lifecycle interface {
 	Run(ctx context.Context)
 	// Serve serves the mode's own client protocol at a listener, until Stop.
 	Serve(net.Listener) error
-	// Stop ends all work that uses the node. The gRPC and HTTP servers have stopped.
+	// Stop ends all work that uses the node, and fails pending requests. The gRPC server accepts no more calls.
 	Stop()
 	// Close releases the mode's storage, after the node and before the store. It is skipped if the store never opened.
 	Close() error
