@@ -25,7 +25,7 @@ var bftMode = Mode{Name: "bft", Rows: []string{"pbft", "hotstuff", "tendermint"}
 		workload.OverlappedRead}}
 
 func planBFT(s *rig.Scenario, r *rng.Source) {
-	// Signatures take most of the time, and their number grows with the square of the size, and with the heartbeats.
+	// Signatures take most of the time. Their number grows with the square of the size, and with the heartbeats.
 	s.Size, s.MinSize = rng.Pick(r, []int{4, 4, 4, 4, 4, 4, 4, 4, 4, 4, 4, 5, 5, 5, 6, 7}), 4
 	s.Heartbeat, s.Election = 250*time.Millisecond, time.Second
 	s.CompactEvery = uint64(r.Scale(20, 400))
@@ -35,7 +35,7 @@ func planBFT(s *rig.Scenario, r *rng.Source) {
 	s.ReachOnLog(certifiedSnapshot, "sent a snapshot")
 	s.ReachOnLog(clusterVersion, "the cluster version has changed")
 	s.ReachOnLog(viewChange, "election_started") // Only PBFT logs it: the others rotate their leaders in any case.
-	// With a short log, a member that was down for a while needs a snapshot. With a long one, it executes the slots.
+	// With a short log, a member that was down needs a snapshot. With a long one, it executes the slots.
 	trailing := rng.Pick(r, []uint64{1, 20, 5000, 5000})
 	s.Configure = append(s.Configure, func(_ *rig.Machine, c *member.Config, _ *mode.Settings) {
 		c.Trailing = trailing

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"runtime/pprof"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -83,7 +84,8 @@ func (p *incarnation) config() member.Config {
 		Name: m.Name, Dir: DataDir, Protocol: c.Protocol, Version: "simulated",
 		Founders: m.Founders, Join: m.Join, Others: m.Others, ForceNewCluster: m.ForceNewCluster,
 		Peer: p.listen(PeerPort), Clients: []net.Listener{p.listen(ClientPort)},
-		HTTP: []net.Listener{p.listen(MetricsPort)}, PeerURLs: []string{m.PeerURL()}, ClientURLs: []string{m.ClientURL()},
+		HTTP:     []net.Listener{p.listen(MetricsPort)},
+		PeerURLs: []string{m.PeerURL()}, ClientURLs: []string{m.ClientURL()},
 		Env:       core.Env{Clock: m.Clock, Dial: p.sockets.Dial, FS: p.mount.MemberFS(c.TempDir())},
 		ClientTLS: c.Certificates(), PeerTLS: c.Certificates(), PasswordCost: bcrypt.MinCost,
 		Heartbeat: c.Heartbeat, Election: c.Election, LeaseReads: c.LeaseReads, CompactEvery: c.CompactEvery,
@@ -128,7 +130,9 @@ func (p *incarnation) serve(ctx context.Context, config member.Config) error {
 	case err = <-closed:
 	case <-running.Broken():
 	case <-time.After(closeTimeout):
-		err = errSlowClose
+		if err = errSlowClose; !p.fenced.Load() && !p.mount.Disturbed() {
+			_ = pprof.Lookup("goroutine").WriteTo(p.machine.cluster.File("goroutines.txt"), 1) // It is a diagnostic.
+		}
 	}
 	return errors.Join(running.Err(), err)
 }

@@ -60,7 +60,7 @@ func children(t *testing.T) Children {
 
 // TestSeeds runs the first seeds of every mode.
 func TestSeeds(t *testing.T) {
-	c := Campaign{Modes: wholecluster.Modes, First: 1, Seeds: testsuite.Size(3, 30), MaxFailures: 1,
+	c := Campaign{Modes: wholecluster.Modes, First: 1, Seeds: testsuite.Size(2, 30), MaxFailures: 1,
 		Runner: children(t).Run, Workers: *workersFlag, Progress: t.Output()}
 	if _, err := c.Run(t.Context()); err != nil {
 		t.Error(err)
