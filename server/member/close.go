@@ -1,10 +1,10 @@
 package member
 
 import (
-	"sync"
 	"errors"
 	"fmt"
 	"net"
+	"sync"
 )
 
 // Close stops the member: first the client servers, then the node, then the store. Acknowledged writes are durable.

@@ -122,30 +122,33 @@ func (a *Authentication) createTenant(ctx context.Context, t tenant) error {
 		},
 		func(ctx context.Context, c *clientv3.Client) error { return errorOf(c.UserAdd(ctx, t, tenantPassword)) },
 		func(ctx context.Context, c *clientv3.Client) error { return errorOf(c.UserGrantRole(ctx, t, t)) },
-		func(ctx context.Context, c *clientv3.Client) error { return a.checkListed(ctx, c, t) },
 	} {
 		if err := a.askOnce(ctx, change); err != nil {
 			return fmt.Errorf("create %s: %w", t, err)
 		}
 	}
-	return nil
+	return a.checkListed(ctx, t)
 }
 
-// checkListed reads a new tenant back.
-func (a *Authentication) checkListed(ctx context.Context, c *clientv3.Client, t tenant) error {
-	users, err := c.UserList(ctx)
-	if err != nil {
-		return err
+// checkListed reads a new tenant back. Each read has its own timeout, because it may take several blocks.
+func (a *Authentication) checkListed(ctx context.Context, t tenant) error {
+	var (
+		users *clientv3.AuthUserListResponse
+		roles *clientv3.AuthRoleListResponse
+		user  *clientv3.AuthUserGetResponse
+		role  *clientv3.AuthRoleGetResponse
+		err   error
+	)
+	for _, read := range []authChange{
+		func(ctx context.Context, c *clientv3.Client) (err error) { users, err = c.UserList(ctx); return err },
+		func(ctx context.Context, c *clientv3.Client) (err error) { roles, err = c.RoleList(ctx); return err },
+		func(ctx context.Context, c *clientv3.Client) (err error) { user, err = c.UserGet(ctx, t); return err },
+		func(ctx context.Context, c *clientv3.Client) (err error) { role, err = c.RoleGet(ctx, t); return err },
+	} {
+		if err = a.askOnce(ctx, read); err != nil {
+			break
+		}
 	}
-	roles, err := c.RoleList(ctx)
-	if err != nil {
-		return err
-	}
-	user, err := c.UserGet(ctx, t)
-	if err != nil {
-		return err
-	}
-	role, err := c.RoleGet(ctx, t)
 	if err == nil && (!slices.Contains(users.Users, t) || !slices.Contains(roles.Roles, t) ||
 		!slices.Equal(user.Roles, []string{t}) || len(role.Perm) != 1 || string(role.Perm[0].Key) != t) {
 		a.cluster.Failf("%s is incomplete: users %q, roles %q, its roles %q, its permissions %v",
