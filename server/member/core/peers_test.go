@@ -40,7 +40,8 @@ type manualClock struct {
 	now time.Time
 }
 
-func (c *manualClock) Now() time.Time { return c.now }
+func (c *manualClock) Now() time.Time                  { return c.now }
+func (c *manualClock) Since(t time.Time) time.Duration { return c.Now().Sub(t) }
 
 type fixedMembers []Record
 
