@@ -4,9 +4,13 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"althing/server/kv"
 )
+
+// rollbackPause is how long CatchUp waits if the store lacks revisions that the hub has dispatched.
+const rollbackPause = 20 * time.Millisecond
 
 // A Watcher is one watch of one Reader.
 type Watcher struct {
@@ -182,6 +186,9 @@ func (r *Reader) CatchUp(ctx context.Context) (given []Delivery, gone []*Watcher
 	}
 	if err != nil {
 		return nil, nil, false, err
+	}
+	if next <= from { // A rollback has put the store behind the hub, and the caller would spin until it is back.
+		time.Sleep(rollbackPause)
 	}
 	return r.advance(changes, from, next), nil, true, nil
 }
