@@ -2,6 +2,7 @@ package rig
 
 import (
 	"context"
+	"errors"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -30,11 +31,7 @@ type Procedure struct {
 }
 
 // ErrSkipped says that a procedure did nothing.
-var ErrSkipped error = skipped{}
-
-type skipped struct{}
-
-func (skipped) Error() string { return "skipped" }
+var ErrSkipped = errors.New("skipped")
 
 // Hooks adapt the procedures of the capability matrix to a mode. Each may be nil.
 type Hooks struct {
