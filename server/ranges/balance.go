@@ -160,10 +160,11 @@ func (b *balancer) repair() {
 		}
 		// A move to a member that leaves would never end, so it is replaced.
 		stuck := r.Moving && len(nodes) < len(had)
-		if len(nodes) == len(had) && len(nodes) == want || !stuck && (!b.idle(r) || b.moves() >= maxMoves) {
+		throttled := len(nodes) < want && b.moves() >= maxMoves // Dropping replicas sends no data.
+		if len(nodes) == len(had) && len(nodes) == want || !stuck && (!b.idle(r) || throttled) {
 			continue
 		}
-		slices.SortStableFunc(nodes, func(x, y process.ID) int { return cmp.Compare(b.rank(x), b.rank(y)) })
+		slices.SortStableFunc(nodes, func(x, y process.ID) int { return cmp.Compare(b.rank(r, x), b.rank(r, y)) })
 		if nodes = append(nodes, b.byLoad(nodes)...); len(nodes) > 0 {
 			_ = r.assign(nodes[:min(want, len(nodes))]) // without a number for the replica the group stays as it is
 		}
@@ -188,9 +189,12 @@ func (b *balancer) evacuateFullDisks() {
 }
 
 // rank orders the members that have a replica: the last ones lose it first.
-func (b *balancer) rank(node process.ID) int {
-	if !slices.Contains(b.Healthy, node) {
+func (b *balancer) rank(r *Range, node process.ID) int {
+	switch {
+	case !slices.Contains(b.Healthy, node):
 		return MaxRanges + 2
+	case node == r.Leader:
+		return 0
 	}
 	return b.load(node)
 }

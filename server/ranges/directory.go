@@ -218,6 +218,10 @@ func replicaOn(ids []process.ID, node process.ID) process.ID {
 // Shard returns the command that shards a store over some members. An empty store gets all its ranges immediately, with
 // equal shares of the keys that start with a lowercase letter. Any other store becomes one range, which is then split
 // according to its keys.
+//
+// Every group starts on all members, and Balance then shrinks it to Settings.Copies. A member that lags receives a
+// snapshot of the meta group instead of this command, and makes no stores. A group that started only on such members
+// would never get its keys, which the meta group has dropped.
 func Shard(s Settings, members []process.ID, empty bool) (*kv.Split, error) {
 	if err := s.Check(); err != nil {
 		return nil, err
@@ -244,16 +248,13 @@ func Shard(s Settings, members []process.ID, empty bool) (*kv.Split, error) {
 	c := &kv.Split{Epoch: 1}
 	for i, span := range spans {
 		r := Range{Group: SequencerGroup + uint32(i), Span: span, Epoch: 1, Leader: members[i%len(members)]}
-		for j := range min(s.Copies, len(members)) {
-			r.Replicas = append(r.Replicas, members[(i+j)%len(members)])
-		}
-		slices.Sort(r.Replicas)
+		r.Replicas = slices.Sorted(slices.Values(members))
 		r.Used = r.Replicas
 		d.Groups = append(d.Groups, r)
 		c.Children = append(c.Children, kv.Child{Group: r.Group, Span: span, Voters: r.Replicas})
 	}
-	if s, node := &d.Groups[0], d.Groups[1].Leader; len(spans) == 2 && s.On(node) != 0 { // see spreadLeaders
-		s.Leader = node
+	if len(spans) == 2 { // see spreadLeaders
+		d.Groups[0].Leader = d.Groups[1].Leader
 	}
 	c.Directory = d.Encode()
 	return c, nil

@@ -75,6 +75,46 @@ func TestEveryNumberOfRangesCoversAllKeys(t *testing.T) {
 	}
 }
 
+// A member that receives a snapshot of the meta group skips the entry, and makes no stores. So whichever member applies
+// the entry must make all of them.
+func TestShardingSurvivesMembersThatSkipIt(t *testing.T) {
+	for _, empty := range []bool{false, true} {
+		s := DefaultSettings(20)
+		s.Copies = 1
+		c, err := Shard(s, members(7), empty)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, child := range c.Children {
+			for _, id := range members(7) {
+				if ChildOn(child, id, false, nil) == 0 {
+					t.Fatalf("group %d is lost if member %d alone applies the entry", child.Group, id)
+				}
+			}
+		}
+	}
+}
+
+func TestNewRangesShrinkToHealthyMembersAtOnce(t *testing.T) {
+	d := founded(t, 23, 7)
+	s := &Survey{Members: members(7), Healthy: members(6), Reports: make(map[uint32]Report)}
+	for _, r := range d.Groups {
+		s.Reports[r.Group] = Report{Group: r.Group, Leader: r.Leader, Epoch: r.Epoch, Settled: true}
+	}
+	next := Balance(d, s)
+	for i, r := range next.Groups {
+		if was := d.Groups[i].Leader; len(r.Replicas) != 3 || slices.Contains(r.Nodes(), was) != (was != 7) ||
+			slices.Contains(r.Nodes(), 7) {
+			t.Errorf("group %d, led by member %d, is placed on %v", r.Group, was, r.Nodes())
+		}
+	}
+	for _, id := range members(6) {
+		if n := (&balancer{Directory: next}).load(id); n < 11 || n > 13 {
+			t.Errorf("member %d has %d of 72 replicas", id, n)
+		}
+	}
+}
+
 func TestMembersComeAndGo(t *testing.T) {
 	d := settle(t, founded(t, 20, 3), 7, nil)
 	var holds, leads []int
