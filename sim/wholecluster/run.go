@@ -62,6 +62,9 @@ func Run(m Mode, seed uint64, dir string) Result {
 	case <-s.Failed():
 	}
 	failures, reached := s.Outcome()
+	if len(failures) > 0 {
+		s.Dump()
+	}
 	for _, event := range possibleEvents(s) {
 		reached[event] += 0
 	}

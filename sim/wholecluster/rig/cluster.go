@@ -146,11 +146,20 @@ func (c *Cluster) Swap(out, in *Machine) {
 func (c *Cluster) Leader() (leader *Machine) {
 	var epoch uint64
 	for _, m := range c.Machines() {
-		if s, leads := m.leads(); leads && s.Epoch >= epoch {
+		if s, leads := m.status(); leads && s.Epoch >= epoch {
 			leader, epoch = m, s.Epoch
 		}
 	}
 	return leader
+}
+
+// Dump writes the status of every member to the timeline, and all goroutines to a file.
+func (c *Cluster) Dump() {
+	for _, m := range c.Machines() {
+		s, _ := m.status()
+		c.Logf("status of %s: %+v", m, s)
+	}
+	c.dumpGoroutines()
 }
 
 // LoseLink tells Health of a cut link whose ends keep serving, until the result is called. It counts as one faulty
@@ -177,17 +186,22 @@ func (c *Cluster) Health() (serving []*Machine, version int64) {
 	cuts := slices.Clone(c.cuts)
 	c.mu.Unlock()
 	all, leader, faulty := c.Machines(), c.Leader(), len(cuts)
+	voters := len(all)
 	for _, m := range all {
-		switch {
-		case m.Member() == nil || m.impaired.Load() > 0:
+		if m.Member() == nil || m.impaired.Load() > 0 {
 			faulty++
-		case c.NeedsLeader &&
-			(slices.Contains(cuts, [2]*Machine{m, leader}) || slices.Contains(cuts, [2]*Machine{leader, m})):
-		case m.exempt.Load() == 0:
+			continue
+		}
+		// With dynamic voting, a quorum is a majority of the current view, which may lack a healthy member.
+		if s, _ := m.status(); c.Protocol.Facts.Shrinks && s.Role == "outside" {
+			voters--
+		}
+		cut := slices.Contains(cuts, [2]*Machine{m, leader}) || slices.Contains(cuts, [2]*Machine{leader, m})
+		if m.exempt.Load() == 0 && !(cut && c.NeedsLeader) {
 			serving = append(serving, m)
 		}
 	}
-	if faulty > c.Tolerates(len(all)) {
+	if faulty > c.Tolerates(voters) {
 		return nil, version
 	}
 	return serving, version

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"net"
-	"runtime/pprof"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -131,7 +130,7 @@ func (p *incarnation) serve(ctx context.Context, config member.Config) error {
 	case <-running.Broken():
 	case <-time.After(closeTimeout):
 		if err = errSlowClose; !p.fenced.Load() && !p.mount.Disturbed() {
-			_ = pprof.Lookup("goroutine").WriteTo(p.machine.cluster.File("goroutines.txt"), 1) // It is a diagnostic.
+			p.machine.cluster.dumpGoroutines()
 		}
 	}
 	return errors.Join(running.Err(), err)

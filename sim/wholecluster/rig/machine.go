@@ -94,7 +94,8 @@ func (m *Machine) Member() *member.Member {
 	return m.current.member.Load()
 }
 
-func (m *Machine) leads() (process.Status, bool) {
+// status returns the status of the running member, and whether it leads.
+func (m *Machine) status() (process.Status, bool) {
 	running := m.Member()
 	if running == nil {
 		return process.Status{}, false

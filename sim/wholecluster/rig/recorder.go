@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"runtime/pprof"
 	"slices"
 	"sync"
 	"time"
@@ -46,6 +47,10 @@ func (r *Recorder) File(name string) io.Writer {
 		panic(err) // The run cannot report anything without its directory.
 	}
 	return f
+}
+
+func (r *Recorder) dumpGoroutines() {
+	_ = pprof.Lookup("goroutine").WriteTo(r.File("goroutines.txt"), 1) // It is a diagnostic.
 }
 
 // TempDir returns a new directory of the operating system, for backups and other files outside a data directory.
