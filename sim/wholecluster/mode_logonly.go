@@ -49,8 +49,8 @@ func planLogonly(s *rig.Scenario, r *rng.Source) {
 // down or recovering. Procedures run one at a time, so they alone stop members.
 func planDiskless(s *rig.Scenario) {
 	s.Size, s.MinSize = max(s.Size, 3), 3
-	s.Without = append(s.Without, "terminate", "kill", "power loss", "power loss of all",
-		"power loss behind a slow disk", "failed write", "failed sync", "full disk")
+	s.Without = append(s.Without, "terminate", "kill", "power loss", "power loss of all", "full disk",
+		"power loss behind a slow disk", "power loss after a failed sync", "failed write", "failed sync")
 	crash := operator.CrashMinority(s.Cluster)
 	s.Procedures = append(s.Procedures, crash, crash, crash)
 }

@@ -34,6 +34,7 @@ var faults = []fault{
 	{"connection reset", func(f *injection) { f.Net.Reset(f.target.Addr) }, true},
 	{"failed write", func(f *injection) { f.failDisk(simdisk.Write) }, true},
 	{"failed sync", func(f *injection) { f.failDisk(simdisk.Sync) }, true},
+	{"power loss after a failed sync", (*injection).loseFailedSync, false},
 	{"full disk", (*injection).fillDisk, true},
 	{"slow disk", (*injection).slowDisk, false},
 	{"hung disk", func(f *injection) { f.diskFault(); f.until(f.target.Disk.Hang()) }, false},
@@ -81,6 +82,13 @@ func (f *injection) loseSlowDisk() {
 	time.Sleep(f.random.Between(100*time.Millisecond, time.Second))
 	f.down(rig.PowerLoss, f.target)
 	f.target.Disk.SetSlowdown(1)
+}
+
+// loseFailedSync gives the member time to restart, and to build on data that are only in the cache.
+func (f *injection) loseFailedSync() {
+	f.failDisk(simdisk.Sync)
+	time.Sleep(f.random.Between(time.Second, 4*time.Second))
+	f.down(rig.PowerLoss, f.target)
 }
 
 func (f *injection) partition(side []*rig.Machine, out, in bool) {

@@ -1,8 +1,9 @@
 // Package simdisk is an in-memory disk that can lose power, fail, fill up, hang and flip bits.
 //
 // It guarantees only what POSIX does. Data are durable once their file is synced, and names once their directory is. A
-// power loss keeps any subset of the unsynced sectors, and any prefix of each directory's unsynced changes. Pebble's
-// own in-memory file system has no capacity, tears only at 4 KiB, and copies a whole file at each sync.
+// power loss keeps any subset of the unsynced sectors, and any prefix of each directory's unsynced changes. As on
+// Linux, a failed sync leaves its data readable in the cache, and no later sync writes them. Pebble's own in-memory
+// file system has no capacity, tears only at 4 KiB, and copies a whole file at each sync.
 package simdisk
 
 import (
@@ -152,6 +153,8 @@ type inode struct {
 
 	// versions has the durable version, followed by the one that each sync in progress will make durable.
 	versions []*version
+	// dropped has the durable content of each sector that a failed sync has marked as clean.
+	dropped map[int][]byte
 }
 
 // A version is an earlier state of an inode, as what it takes to undo the changes since.
@@ -184,13 +187,16 @@ func (n *inode) write(b []byte, at int) {
 			}
 		}
 	}
+	for s := at / sector; s*sector < at+len(b) && len(n.dropped) > 0; s++ {
+		delete(n.dropped, s)
+	}
 	n.data = append(n.data, make([]byte, max(0, at+len(b)-len(n.data)))...)
 	copy(n.data[at:], b)
 }
 
 // beginSync returns the function that ends a sync. It covers no change that is made in between.
 func (n *inode) beginSync() (end func(succeeded bool)) {
-	v := &version{size: len(n.data)}
+	v := &version{size: len(n.data), before: maps.Clone(n.dropped)}
 	n.versions = append(n.versions, v)
 	return func(succeeded bool) {
 		switch i := slices.Index(n.versions, v); {
@@ -199,6 +205,23 @@ func (n *inode) beginSync() (end func(succeeded bool)) {
 			n.versions = n.versions[i:]
 		default:
 			n.versions = slices.Delete(n.versions, i, i+1)
+			n.dropDirtySectors()
+		}
+	}
+}
+
+func (n *inode) dropDirtySectors() {
+	durable := n.versions[0]
+	n.dropped = make(map[int][]byte)
+	for s := 0; s*sector < len(n.data); s++ {
+		from, to := s*sector, min((s+1)*sector, len(n.data))
+		was, overwritten := durable.before[s]
+		if !overwritten {
+			was = n.data[min(from, durable.size):min(to, durable.size)]
+		}
+		if overwritten || to > durable.size {
+			n.dropped[s] = make([]byte, to-from)
+			copy(n.dropped[s], was)
 		}
 	}
 }
@@ -206,7 +229,7 @@ func (n *inode) beginSync() (end func(succeeded bool)) {
 // revert undoes the unsynced changes that keep rejects, and describes the damage.
 func (n *inode) revert(keep func() bool) (event string) {
 	durable := n.versions[0]
-	defer func() { n.versions = []*version{{size: len(n.data)}} }()
+	defer func() { n.versions, n.dropped = []*version{{size: len(n.data)}}, nil }()
 	survive := 0
 	for survive < len(durable.undo) && keep() {
 		survive++

@@ -59,6 +59,34 @@ func TestPowerLossTearsOnlyUnsyncedSectors(t *testing.T) {
 	}
 }
 
+func TestSyncAfterAFailedOneCoversOnlyNewWrites(t *testing.T) {
+	seen := make(map[string]bool)
+	for seed := range uint64(50) {
+		d, m := newDisk(seed, 1<<20)
+		must(t, m.WriteFile("/f", sectors("aa")))
+		f, err := m.Open("/f")
+		must(t, err)
+		f.WriteAt(sectors("bbb"), 0)
+		if d.FailAfter(Sync, 1); f.Sync() == nil {
+			t.Fatal("the sync did not fail")
+		}
+		f.WriteAt(sectors("c"), 0)
+		must(t, f.Sync())
+		if cached, _ := m.ReadFile("/f"); !bytes.Equal(cached, sectors("cbb")) {
+			t.Fatalf("seed %d: the cache has lost a write", seed)
+		}
+		d.LosePower()
+		got, _ := m.ReadFile("/f")
+		if got[0] != 'c' {
+			t.Fatalf("seed %d: a synced write is lost", seed)
+		}
+		seen[string([]byte{got[sector], got[2*sector]})] = true
+	}
+	if !seen["a\x00"] || !seen["bb"] {
+		t.Errorf("power losses left %v", seen)
+	}
+}
+
 func TestNamesNeedADirectorySync(t *testing.T) {
 	seen := make(map[string]bool)
 	for seed := range uint64(50) {
