@@ -55,3 +55,31 @@ func TestStoreSendWaitsForTheDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+// A checkpointCounter counts the requests for a checkpoint.
+type checkpointCounter struct {
+	process.Process
+	asked int
+}
+
+func (c *checkpointCounter) Step(in process.Input, _ *process.Output) {
+	if in.Kind == process.Compact {
+		c.asked++
+	}
+}
+
+// The WAL is shared, so a store that writes nothing keeps all segments that the replicated log has filled since.
+func TestIdleStoreCheckpointsACrowdedWAL(t *testing.T) {
+	counter := new(checkpointCounter)
+	n := &Node{ctx: t.Context(), o: Options{Self: 1}}
+	s := n.newLeaderless(1, LeaderlessOptions{Protocol: process.Protocol{
+		New: func(process.Config) process.Process { return counter }}})
+	n.leaderless = map[uint32]*LeaderlessReplica{1: s}
+	if s.compact(0, s.in.crowded); counter.asked != 0 {
+		t.Fatal("an idle store makes a checkpoint without a reason")
+	}
+	n.onCrowded([]uint32{1})
+	if s.compact(0, s.in.crowded); counter.asked != 1 {
+		t.Errorf("%d checkpoints after the WAL was reported as crowded", counter.asked)
+	}
+}
