@@ -169,6 +169,9 @@ func (t *Transport) receive(conn net.Conn, h hello) error {
 	if e := conn.SetDeadline(time.Now().Add(t.c.Timeout)); e != nil { // entering may have taken long
 		return e
 	}
+	if err == nil && t.c.CheckIncarnation != nil { // A Remove since the first check did not see this connection.
+		err = t.c.CheckIncarnation(h.from, h.incarnation)
+	}
 	if err != nil {
 		return t.refuse(conn, err)
 	}

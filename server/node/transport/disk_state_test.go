@@ -175,3 +175,42 @@ func TestTried(t *testing.T) {
 		t.Errorf("nobody listens there: %v", err)
 	}
 }
+
+// A peer that restarts after a power loss waits for the end of its old connection. Its removal ends that wait.
+func TestRemovedWhileConnecting(t *testing.T) {
+	var removed atomic.Bool
+	checked := make(chan struct{}, 100)
+	a := start(t, 1, "127.0.0.1:0", func(c *Config) {
+		c.WireVersion, c.Timeout = 1, patience
+		c.CheckIncarnation = func(process.ID, uint64) error {
+			if removed.Load() {
+				return ErrRemoved
+			}
+			checked <- struct{}{}
+			return nil
+		}
+	})
+	ours, _ := net.Pipe()
+	old := &inbound{conn: ours, process: 1, done: make(chan struct{})}
+	must(t, a.registerInbound(2, old))
+	refusals := make(chan error, 100)
+	b := start(t, 2, "127.0.0.1:0", func(c *Config) {
+		c.WireVersion, c.Data = 1, DiskState{Incarnation: 5, Process: 2}
+		c.Refused = func(_ process.ID, why error) { refusals <- why }
+	})
+	b.Add(1, a.Addr().String())
+	wait(t, checked)
+	removed.Store(true)
+	a.mu.Lock()
+	delete(a.inbound, 2)
+	a.mu.Unlock()
+	close(old.done)
+	select {
+	case <-b.up:
+		t.Error("the removed peer was accepted")
+	case why := <-refusals:
+		if !errors.Is(why, ErrRemoved) {
+			t.Errorf("refused with %v", why)
+		}
+	}
+}
