@@ -73,7 +73,8 @@ func startBFT(t *testing.T, change func(i int, c *Config)) (seats []*seat, membe
 	for i, s := range seats {
 		m, err := s.start(t, func(c *Config) {
 			c.Protocol, c.Founders = pbft.Protocol, founders
-			c.Mode = mode.Settings{Signing: bft.Signing{Key: private[i], Members: public}}.New
+			c.Mode = mode.Settings{Signing: bft.Signing{Key: private[i], Members: public,
+				Operators: []signing.Public{signing.Of(testKey(operatorKey))}}}.New
 			c.PasswordCost = bcrypt.MinCost
 			change(i, c)
 		})
@@ -172,7 +173,7 @@ func refusesForgedToken(t *testing.T, s *seat, m *Member) {
 }
 
 func startProxy(t *testing.T, seats []*seat, config *tls.Config) (address string) {
-	o := bftproxy.Options{TLS: config}
+	o := bftproxy.Options{TLS: config, Operator: testKey(operatorKey)}
 	for _, s := range seats {
 		o.Endpoints = append(o.Endpoints, s.client)
 	}

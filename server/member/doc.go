@@ -9,6 +9,7 @@
 //	bootstrap              founds a cluster, joins one, or resumes
 //	membership             passes changes of the member list on
 //	removalDetector        notices a removal that the log does not show
+//	refusals               decides whether a peer's refusal stops the member
 //	spaceMonitor           tracks free disk space
 //	backupScheduler        writes periodic backups
 //	scrubber               checks the store's files for corruption

@@ -42,6 +42,7 @@ type Member struct {
 	peers    *core.Peers
 	members  *membership
 	observer *observer
+	refusals *refusals
 }
 
 // Start starts a member; ctx limits only the start. The member accepts requests immediately, but they wait or are
@@ -103,6 +104,7 @@ func (m *Member) openStore(ctx context.Context) error {
 		URLs: c.PeerURLs, TLS: h.PeerTLS, Log: h.Log, LowDisk: m.space.low.Load, OnLowDisk: m.space.onPeerReport})
 	m.observer = &observer{host: h, mode: m.mode, peers: m.peers, space: m.space, front: m.front}
 	m.members = &membership{host: h, mode: m.mode, peers: m.peers, observer: m.observer}
+	m.refusals = &refusals{host: h, mode: m.mode, advice: m.advice, observer: m.observer, life: m.life}
 	h.Metrics = telemetry.NewMetrics(c.Version, core.Hex(id.Member), m.observer.sample)
 	m.mode.Init()
 	o.Cluster, o.Negotiate, o.Metrics = id.Cluster, true, h.Metrics.Store
@@ -131,11 +133,7 @@ func (m *Member) openNode(ctx context.Context) (err error) {
 		},
 		Groups:    map[uint32]process.Machine{kv.MetaGroup: &machine{h.Store, m.members, m.mode}},
 		Introduce: m.members.introduce,
-		Refused: func(by process.ID, why error) {
-			if err := m.advice.refusal(by, why, m.observer.sawLeader.Load()); err != nil {
-				m.life.Fail(err)
-			}
-		},
+		Refused:   m.refusals.add,
 	}
 	o.CompactEvery, o.SegmentBytes = c.CompactEvery, m.space.Unit()
 	if err := m.peers.Configure(&o); err != nil {
@@ -145,6 +143,8 @@ func (m *Member) openNode(ctx context.Context) (err error) {
 	if err := m.mode.ConfigureNode(&o); err != nil {
 		return err
 	}
+	m.refusals.firstContact.Store(len(o.First) > 0)
+	defer m.refusals.firstContact.Store(false)
 	if h.Node, err = node.Open(o); errors.Is(err, transport.ErrLost) {
 		return m.Err() // It has the remedy.
 	} else if err != nil {
@@ -199,7 +199,8 @@ func (m *Member) compareData(ctx context.Context) error {
 // run starts the background tasks, and then serves clients.
 func (m *Member) run() {
 	c, h := &m.config, m.host
-	removal := &removalDetector{host: h, cluster: clusterClient{h, &c.ClientTLS}, advice: m.advice}
+	removal := &removalDetector{host: h, cluster: clusterClient{h, &c.ClientTLS}, advice: m.advice, mode: m.mode,
+		refusals: m.refusals}
 	backups := &backupScheduler{Backups: c.Backups, host: h, mode: m.mode}
 	scrub := &scrubber{host: h, every: c.CheckDiskEvery, stores: m.mode.Stores, lowDisk: m.space.low.Load,
 		advice: m.advice}
@@ -213,7 +214,7 @@ func (m *Member) run() {
 	for _, task := range []func(context.Context){
 		failOn(m.awaitFailure), m.members.run, failOn(removal.run), failOn(m.space.run), backups.run,
 		func(ctx context.Context) { watchCertificates(ctx, h, &c.ClientTLS, &c.PeerTLS) },
-		scrub.run, m.mode.Run, m.observer.recordHistory, m.advice.watchFounders,
+		scrub.run, m.mode.Run, m.observer.recordHistory, m.advice.watchFounders, m.refusals.run,
 	} {
 		m.life.Go(task)
 	}

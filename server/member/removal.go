@@ -3,7 +3,9 @@ package member
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -15,19 +17,32 @@ import (
 // it was removed.
 const leaderlessElections = 5
 
+// confirmPause is the shortest time between two checks of a claimed removal, which a Byzantine peer can cause at will.
+const confirmPause = 3 * time.Second
+
+const readdAdvice = "to bring this member back, add it again with an empty data directory"
+
 // A removalDetector finds out that the member was removed when its log does not say so: a leader sends nothing more to
 // a member that it has removed, not even the removal.
 type removalDetector struct {
-	host    *deploy.Host
-	cluster clusterClient
-	advice  *advisor
+	host     *deploy.Host
+	cluster  clusterClient
+	advice   *advisor
+	mode     deploy.Operations
+	refusals *refusals
 }
 
 // run returns ErrRemoved, or nil when ctx ends.
 func (d *removalDetector) run(ctx context.Context) error {
 	h := d.host
 	since, warned := h.Clock.Now(), false // since the last leader, or the last question
+	var checked time.Time                 // when the claim of a refusing peer was last checked
 	for range h.Ticks(ctx, deploy.PollInterval) {
+		if d.refusals.claimRemoval() && (checked.IsZero() || h.Since(checked) >= confirmPause) {
+			if checked = h.Clock.Now(); d.mode.ConfirmRemoval(ctx) {
+				return fmt.Errorf("%w: %s", ErrRemoved, readdAdvice)
+			}
+		}
 		if st, _ := h.Group.Status(); st.Leader != 0 {
 			since, warned = h.Clock.Now(), false
 		}
@@ -42,7 +57,7 @@ func (d *removalDetector) run(ctx context.Context) error {
 				warned = true
 				d.warnNoQuorum()
 			}
-		case removed:
+		case removed && d.mode.ConfirmRemoval(ctx):
 			return ErrRemoved
 		}
 	}

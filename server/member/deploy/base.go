@@ -96,6 +96,12 @@ func (b Base) LogProtocol() process.Protocol { return b.Host.Protocol }
 // Quorum returns a majority.
 func (Base) Quorum(voters int) int { return voters/2 + 1 }
 
+// Witnesses returns 1.
+func (Base) Witnesses() int { return 1 }
+
+// ConfirmRemoval trusts the peer.
+func (Base) ConfirmRemoval(context.Context) bool { return true }
+
 // Applied does nothing.
 func (Base) Applied() {}
 

@@ -79,6 +79,10 @@ type Operations interface {
 	LogProtocol() process.Protocol
 	// Quorum returns how many of the voters must be connected for progress.
 	Quorum(voters int) int
+	// Witnesses returns how many peers must refuse this member's data before it exits.
+	Witnesses() int
+	// ConfirmRemoval reports whether this member was removed, after one peer has claimed that it was.
+	ConfirmRemoval(context.Context) bool
 	// Applied runs on the apply path, after each batch or snapshot. It must be quick.
 	Applied()
 	// RefreshMembers runs when the member list may have changed, before the change is acknowledged, and every second.

@@ -68,8 +68,9 @@ func (m *Mode) confirmJoin(ctx context.Context, a deploy.JoinAttempt) *roster {
 			addresses = append(addresses, core.HostOf(member.PeerURLs...))
 		}
 	}
-	return m.poll(ctx, addresses, joinTally(m.signing.others(m.Host.Name)), func(r *roster) bool {
-		return slices.Contains(slices.Collect(maps.Values(r.Keys)), signing.Of(m.signing.Key))
+	t := joinTally(m.signing.others(m.Host.Name))
+	return m.poll(ctx, addresses, func(r *roster, signer signing.Public) bool {
+		return t.add(r, signer) && slices.Contains(slices.Collect(maps.Values(r.Keys)), signing.Of(m.signing.Key))
 	})
 }
 
@@ -79,11 +80,15 @@ func (m *Mode) Introduce(
 ) (*deploy.Introduction, error) {
 	ctx, cancel := context.WithTimeout(ctx, barrierTimeout)
 	defer cancel()
+	last := m.Host.Store.LastReplica()
 	answer, stale := list(ctx)
 	if len(answer.Members) == 0 {
 		return answer, stale
 	}
-	signed, err := m.signRoster(answer.Members)
+	if st, _ := m.Host.Group.Status(); st.Role == process.Regrouping {
+		last = 0
+	}
+	signed, err := m.signRoster(answer.Members, last)
 	if err != nil {
 		return nil, fmt.Errorf("sign the member list: %w", err)
 	}
@@ -95,9 +100,9 @@ func (m *Mode) Introduce(
 }
 
 // signRoster returns this member's signedRoster for a member list, in JSON.
-func (m *Mode) signRoster(members []*pb.Member) (json.RawMessage, error) {
+func (m *Mode) signRoster(members []*pb.Member, last process.ID) (json.RawMessage, error) {
 	id := m.Host.Self.Identity()
-	r := roster{id.Cluster, id.ProtocolName(), members, make(map[process.ID]signing.Public)}
+	r := roster{id.Cluster, id.ProtocolName(), members, make(map[process.ID]signing.Public), last}
 	for _, member := range members {
 		replica := core.ReplicaOf(member.ID)
 		if k, ok := id.Keys[replica]; ok {

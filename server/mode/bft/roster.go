@@ -24,6 +24,10 @@ type roster struct {
 	Protocol string                        `json:"protocol"`
 	Members  []*pb.Member                  `json:"members"`
 	Keys     map[process.ID]signing.Public `json:"keys"`
+	// LastReplica is the highest replica ID that had been assigned before Members was read. It tells a member that was
+	// removed from one whose addition the signer has not applied yet. It is 0 while the cluster may still need its
+	// removed members, and from earlier releases.
+	LastReplica process.ID `json:"lastReplica,omitempty"`
 }
 
 // A signedRoster is one member's statement of the roster.
@@ -62,7 +66,7 @@ type tally struct {
 	trusted []signing.Public
 	need    int
 	grows   bool                        // a roster of a larger group needs the signatures of f+1 of that group
-	signers map[string][]signing.Public // by roster
+	signers map[string][]signing.Public // by statement
 }
 
 // joinTally returns the tally of a joiner, whose operator has named the keys of the others.
@@ -75,23 +79,32 @@ func witnesses(n int) int { return quorum.MostFaults(n, quorum.Byzantine) + 1 }
 
 // add counts the signature of a roster, and reports whether that has enough.
 func (t *tally) add(r *roster, signer signing.Public) bool {
-	b, err := json.Marshal(r) // Other releases may have signed more fields.
-	if err != nil || !slices.Contains(t.trusted, signer) {
+	// Other releases sign more or fewer fields.
+	b, err := json.Marshal(roster{Cluster: r.Cluster, Protocol: r.Protocol, Members: r.Members, Keys: r.Keys})
+	if err != nil {
 		return false
+	}
+	n := t.count(string(b), signer)
+	return n >= t.need && (!t.grows || n >= witnesses(len(r.Members)))
+}
+
+// count adds a signer of a statement, and returns the number of its signers; 0 if this one is not trusted.
+func (t *tally) count(statement string, signer signing.Public) int {
+	if !slices.Contains(t.trusted, signer) {
+		return 0
 	}
 	if t.signers == nil {
 		t.signers = make(map[string][]signing.Public)
 	}
-	if !slices.Contains(t.signers[string(b)], signer) {
-		t.signers[string(b)] = append(t.signers[string(b)], signer)
+	if !slices.Contains(t.signers[statement], signer) {
+		t.signers[statement] = append(t.signers[statement], signer)
 	}
-	n := len(t.signers[string(b)])
-	return n >= t.need && (!t.grows || n >= witnesses(len(r.Members)))
+	return len(t.signers[statement])
 }
 
-// poll asks all addresses at once, and those that the answers name. It returns the first roster that enough of the
-// trusted members have signed and that is wanted, since an old one can be replayed; nil if there is none.
-func (m *Mode) poll(ctx context.Context, addresses []string, t *tally, wanted func(*roster) bool) *roster {
+// poll asks all addresses at once, and those that the answers name. It passes each roster with a valid signature to
+// accept, and returns the first that is accepted; nil if there is none. An old roster can be replayed.
+func (m *Mode) poll(ctx context.Context, addresses []string, accept func(*roster, signing.Public) bool) *roster {
 	h := m.Host
 	config, err := h.PeerTLS.Server()
 	if err != nil {
@@ -125,7 +138,7 @@ func (m *Mode) poll(ctx context.Context, addresses []string, t *tally, wanted fu
 		if r == nil {
 			continue
 		}
-		if t.add(r, s.Signer) && wanted(r) {
+		if accept(r, s.Signer) {
 			return r
 		}
 		for _, member := range r.Members {
@@ -148,8 +161,8 @@ func (m *Mode) watchKeys(ctx context.Context) {
 	}
 }
 
-// refreshKeys adds the keys that this member lacks, and corrects those that it was given in error.
-func (m *Mode) refreshKeys(ctx context.Context) {
+// knownMembers returns a tally that trusts the other members as this one knows them, and their addresses.
+func (m *Mode) knownMembers() (*tally, []string) {
 	h, self := m.Host, m.Host.Self.Identity()
 	known, addresses := self.Keys, slices.Collect(maps.Values(self.Peers))
 	group := slices.Collect(maps.Keys(known))
@@ -159,15 +172,26 @@ func (m *Mode) refreshKeys(ctx context.Context) {
 			group, addresses = append(group, process.ID(r.Replica)), append(addresses, core.HostOf(r.PeerURLs...))
 		}
 	}
+	if !slices.Contains(group, self.Replica) { // A removed member belongs to the old group until the new one runs.
+		group = append(group, self.Replica)
+	}
 	t := &tally{need: witnesses(len(group))}
 	for _, id := range group {
 		if k, ok := known[id]; ok && id != self.Replica {
 			t.trusted = append(t.trusted, k)
 		}
 	}
-	r := m.poll(ctx, addresses, t, func(r *roster) bool {
+	return t, addresses
+}
+
+// refreshKeys adds the keys that this member lacks, and corrects those that it was given in error.
+func (m *Mode) refreshKeys(ctx context.Context) {
+	h, self := m.Host, m.Host.Self.Identity()
+	known := self.Keys
+	t, addresses := m.knownMembers()
+	r := m.poll(ctx, addresses, func(r *roster, signer signing.Public) bool {
 		differs := func(id process.ID) bool { return r.Keys[id] != known[id] }
-		return r.Cluster == self.Cluster && r.Keys[self.Replica] == known[self.Replica] &&
+		return t.add(r, signer) && r.Cluster == self.Cluster && r.Keys[self.Replica] == known[self.Replica] &&
 			slices.ContainsFunc(slices.Collect(maps.Keys(r.Keys)), differs)
 	})
 	if r == nil {

@@ -106,3 +106,28 @@ func TestRosterNeedsOneHonestSignature(t *testing.T) {
 		}
 	}
 }
+
+func TestRemovalNeedsDistinctTrustedSigners(t *testing.T) {
+	key := func(n int) signing.Public { return signing.Of(testKey(n)) }
+	without, with := &roster{Cluster: 1, LastReplica: 4}, &roster{Cluster: 1, LastReplica: 4}
+	with.Members = []*pb.Member{{ID: 4}}
+	for _, c := range []struct {
+		name   string
+		second *roster
+		signer int
+		want   bool
+	}{
+		{"another member", without, 2, true},
+		{"a later roster", &roster{Cluster: 1, LastReplica: 6}, 2, true},
+		{"the same member", without, 1, false},
+		{"a stranger", without, 9, false},
+		{"a roster with the replica", with, 2, false},
+		{"a roster from before its addition", &roster{Cluster: 1, LastReplica: 3}, 2, false},
+		{"another cluster", &roster{Cluster: 2, LastReplica: 4}, 2, false},
+	} {
+		removed := (&tally{trusted: []signing.Public{key(1), key(2), key(3)}, need: 2}).removal(1, 4)
+		if first, second := removed(without, key(1)), removed(c.second, key(c.signer)); first || second != c.want {
+			t.Errorf("%s: got %t and %t, want false and %t", c.name, first, second, c.want)
+		}
+	}
+}
