@@ -1,9 +1,11 @@
 package wholecluster
 
 import (
+	"context"
 	"slices"
 	"time"
 
+	"althing/server/capability"
 	"althing/server/member"
 	"althing/server/mode"
 	"althing/sim/rng"
@@ -43,6 +45,7 @@ func planBFT(s *rig.Scenario, r *rng.Source) {
 	addSigning(s)
 	s.Workloads = append(s.Workloads, workload.NewReadAfterWrite(s.Cluster, addProxies(s, r)))
 	addCommon(s, r)
+	growBeforeRemoval(s)
 	for _, w := range s.Workloads {
 		if ledger, ok := w.(*workload.Ledger); ok {
 			ledger.Pause *= 4 // Each put costs a round of signed votes.
@@ -51,4 +54,20 @@ func planBFT(s *rig.Scenario, r *rng.Source) {
 	// Every fourth procedure is maintenance, because a member that has caught up must be able to vote at once.
 	s.Procedures = append(s.Procedures,
 		slices.Repeat([]rig.Procedure{operator.Maintenance(s.Cluster)}, len(s.Procedures)/3)...)
+}
+
+// growBeforeRemoval makes the removal of a member add one first if the cluster has the smallest size, as most do.
+func growBeforeRemoval(s *rig.Scenario) {
+	find := func(p capability.Procedure) *rig.Procedure {
+		return &s.Procedures[slices.IndexFunc(s.Procedures, func(q rig.Procedure) bool { return q.Name == p.String() })]
+	}
+	add, remove := find(capability.Add).Run, find(capability.Remove).Run
+	find(capability.Remove).Run = func(ctx context.Context, r *rng.Source) error {
+		if len(s.Machines()) <= s.MinSize {
+			if err := add(ctx, r); err != nil {
+				return err
+			}
+		}
+		return remove(ctx, r)
+	}
 }
