@@ -3,6 +3,7 @@ package ranges
 import (
 	"bytes"
 	"cmp"
+	"math"
 	"reflect"
 	"slices"
 
@@ -165,6 +166,9 @@ func (b *balancer) repair() {
 			continue
 		}
 		slices.SortStableFunc(nodes, func(x, y process.ID) int { return cmp.Compare(b.rank(r, x), b.rank(r, y)) })
+		if len(nodes) == len(had) && len(nodes) > want && !slices.Contains(b.Healthy, nodes[want-1]) {
+			continue // Nothing would replace a kept replica that is down, so the group waits for healthy ones.
+		}
 		if nodes = append(nodes, b.byLoad(nodes)...); len(nodes) > 0 {
 			_ = r.assign(nodes[:min(want, len(nodes))]) // without a number for the replica the group stays as it is
 		}
@@ -188,13 +192,14 @@ func (b *balancer) evacuateFullDisks() {
 	}
 }
 
-// rank orders the members that have a replica: the last ones lose it first.
+// rank orders the members that have a replica: the last ones lose it first. A group that Shard has just made keeps its
+// leader and the members that follow it on a ring, which spreads the replicas as evenly as the leaders.
 func (b *balancer) rank(r *Range, node process.ID) int {
 	switch {
 	case !slices.Contains(b.Healthy, node):
-		return MaxRanges + 2
-	case node == r.Leader:
-		return 0
+		return math.MaxInt
+	case r.Epoch == 1:
+		return (int(node) - int(r.Leader) + incarnationStep) % incarnationStep
 	}
 	return b.load(node)
 }

@@ -73,6 +73,9 @@
 // because its successor continues from the directory. A store knows its own span, so a gateway with a stale directory
 // is refused, and routes again with the next version.
 //
+// A replica that receives a snapshot instead of a split makes no store for the new group, and gets that by a snapshot
+// too. Until then the new group has fewer copies, and only one if all other replicas have skipped the split.
+//
 // # Partial partitions and full disks
 //
 // Members tell each other which of their links work. A packet for a member without a working link is relayed by a

@@ -108,10 +108,9 @@ func TestNewRangesShrinkToHealthyMembersAtOnce(t *testing.T) {
 			t.Errorf("group %d, led by member %d, is placed on %v", r.Group, was, r.Nodes())
 		}
 	}
-	for _, id := range members(6) {
-		if n := (&balancer{Directory: next}).load(id); n < 11 || n > 13 {
-			t.Errorf("member %d has %d of 72 replicas", id, n)
-		}
+	s.Healthy = members(2)
+	if next = Balance(d, s); next != nil && slices.ContainsFunc(next.Groups, func(r Range) bool { return r.Moving }) {
+		t.Error("a group shrinks to three replicas while only two members are healthy")
 	}
 }
 

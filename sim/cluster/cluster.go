@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"althing/process"
@@ -174,7 +175,12 @@ func (w *world) bootstrap() {
 	c, err := ranges.Shard(*w.settings(), w.ids(), true)
 	w.must(err)
 	w.repeat(func() (*member, kv.Command) { return w.members[0], c }, func() bool { return w.members[0].node != nil })
-	if !w.until(100*w.electionTimeout(), w.settled) {
+	shrunk := func() bool {
+		return w.settled() && !slices.ContainsFunc(w.members[0].directory.Groups, func(r ranges.Range) bool {
+			return len(r.Replicas) > w.settings().Copies
+		})
+	}
+	if !w.until(100*w.electionTimeout(), shrunk) {
 		w.fail("Liveness: the ranges have no leaders")
 	}
 }
