@@ -39,6 +39,8 @@ type cluster struct {
 	earlier bool // the members are like those of release 0.1 to one another
 	hidden  bool // the members tell client addresses that nobody listens at
 	compare time.Duration
+	// byzantine makes each member answer by itself what it would otherwise forward to the leader.
+	byzantine bool
 }
 
 type member struct {
@@ -93,7 +95,7 @@ func (c *cluster) place(id process.ID) *member {
 func (c *cluster) start(id process.ID, voters process.Group) {
 	c.t.Helper()
 	m := c.members[id]
-	o := kv.Options{Dir: filepath.Join(m.dir, "kv"), CacheBytes: 8 << 20, MemTableBytes: 1 << 20}
+	o := kv.Options{Dir: filepath.Join(m.dir, "kv"), CacheBytes: 8 << 20, MemTableBytes: 1 << 20, Byzantine: c.byzantine}
 	if len(voters.Voters) > 0 {
 		o.Group, o.Members = voters, c.records
 	}
@@ -133,7 +135,7 @@ func (c *cluster) start(id process.ID, voters process.Group) {
 		Store: m.store, Group: m.node.Group(group), Cluster: clusterID,
 		Member: c.recordOf(id).ID, Self: id, Name: fmt.Sprintf("m%d", id),
 		ClientURLs: []string{url}, Election: election, Limits: c.limits,
-		Scratch: m.dir, CompareEvery: c.compare,
+		Scratch: m.dir, CompareEvery: c.compare, Byzantine: c.byzantine,
 		Log: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {

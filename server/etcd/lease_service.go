@@ -139,27 +139,29 @@ func (s *leaseService) LeaseTimeToLive(
 	return response, nil
 }
 
+// timeToLive answers from this member's state. It confirms the epoch first, because that also waits for all writes that
+// were acknowledged before, such as the grant and the puts that attach keys.
 func (s *leaseService) timeToLive(
 	ctx context.Context, epoch uint64, r *pb.LeaseTimeToLiveRequest,
 ) (*pb.LeaseTimeToLiveResponse, error) {
-	if err := s.syncLease(ctx, r.GetID()); err != nil {
+	if err := s.trust.ConfirmEpoch(ctx, epoch); err != nil {
 		return nil, err
 	}
 	response := &pb.LeaseTimeToLiveResponse{Header: s.headerNow(), ID: r.GetID(), TTL: -1}
 	left, err := s.Store.Lessor().TimeToLive(r.GetID())
-	if err == nil {
-		if l, ok := s.Store.Lease(r.GetID()); ok {
-			// A negative TTL would say that the lease is gone while its keys still exist.
-			response.TTL, response.GrantedTTL = int64(max(left, 0)/time.Second), l.TTL
-			if r.GetKeys() {
-				response.Keys, err = s.keys.LeaseKeys(ctx, r.GetID())
-			}
-		}
+	var keys [][]byte
+	if err == nil && r.GetKeys() {
+		keys, err = s.keys.LeaseKeys(ctx, r.GetID())
 	}
 	if err != nil && !errors.Is(err, kv.ErrLeaseNotFound) {
 		return nil, err
 	}
-	return response, s.trust.ConfirmEpoch(ctx, epoch)
+	// The lease is read last, so that one which has ended meanwhile is not reported as alive and without keys.
+	if l, ok := s.Store.Lease(r.GetID()); ok && err == nil {
+		// A negative TTL would say that the lease is gone while its keys still exist.
+		response.TTL, response.GrantedTTL, response.Keys = int64(max(left, 0)/time.Second), l.TTL, keys
+	}
+	return response, nil
 }
 
 // LeaseLeases implements pb.LeaseServer. It lists the leases that this member knows, in order of expiry if it keeps the

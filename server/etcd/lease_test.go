@@ -265,3 +265,23 @@ func TestLeaseIsGoneWithItsKeys(t *testing.T) {
 	}
 	all.Wait()
 }
+
+// A member that lags must catch up before it lists the keys of a lease that it already knows.
+func TestTimeToLiveAtALaggingMember(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, etcd.Limits{}, func(c *cluster) { c.byzantine = true })
+	lagging, ctx := c.follower(), testContext(t)
+	behind, ahead := c.dial(lagging), c.dial(c.leader())
+	id := clientv3.LeaseID(lease(t, behind))
+	c.until("the member keeps the deadline", func() bool { return second(behind.TimeToLive(ctx, id)) == nil })
+	c.cut(lagging)
+	put(t, ahead, "k", "", clientv3.WithLease(id))
+	answer := ask(func() (*clientv3.LeaseTimeToLiveResponse, error) {
+		return behind.TimeToLive(ctx, id, clientv3.WithAttachedKeys())
+	})
+	get(t, behind, "k", clientv3.WithSerializable()) // This round trip gives the request time to arrive.
+	c.heal(lagging)
+	if r := <-answer; r.err != nil || len(r.value.Keys) != 1 {
+		t.Errorf("the lease has one key, but the member says %+v, %v", r.value, r.err)
+	}
+}
