@@ -52,7 +52,7 @@ func (s *Server) register(to grpc.ServiceRegistrar, encodes bool) {
 	pb.RegisterMaintenanceServer(to, &maintenanceService{backend: b, backups: s.backups})
 	pb.RegisterAuthServer(to, &authService{backend: b})
 	concurrency.Register(to, concurrency.Handlers{
-		KV: &authorizedKV{keys}, Lease: leases, Watch: &watchService{backend: b},
+		KV: &authorizedKV{keys}, Lease: leases, Watch: &watchService{backend: b}, Closed: b.life.Done(),
 	})
 	bftstream.Register(to, &batchService{b})
 	grpc_health_v1.RegisterHealthServer(to, s.health)

@@ -15,6 +15,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -27,6 +28,10 @@ import (
 
 // leaseSeconds is the TTL of the lease that is granted to a client without one.
 const leaseSeconds = 60
+
+// giveUpGrace bounds how long the removal of a waiting client's key may delay a shutdown. The request timeout alone is
+// too long for that: it grows with the election timeout, and a member without a quorum uses all of it.
+const giveUpGrace = 2 * time.Second
 
 // The texts are etcd's.
 var (
@@ -42,6 +47,8 @@ type Handlers struct {
 	KV    pb.KVServer
 	Lease pb.LeaseServer
 	Watch pb.WatchServer
+	// Closed, if set, is closed when the server begins to shut down.
+	Closed <-chan struct{}
 }
 
 // Register adds both services to a gRPC server.
@@ -144,7 +151,16 @@ func (h *Handlers) await(ctx context.Context, p *place, lost error) error {
 // giveUp removes the key of a client whose request has failed, because others wait for it. If that fails too, the
 // expiry of the lease ends their wait.
 func (h *Handlers) giveUp(ctx context.Context, p *place) {
-	_, _ = h.leave(context.WithoutCancel(ctx), p.key, p.created) // The handler has its own timeout.
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	go func() {
+		select {
+		case <-h.Closed:
+			time.AfterFunc(giveUpGrace, cancel)
+		case <-ctx.Done():
+		}
+	}()
+	_, _ = h.leave(ctx, p.key, p.created) // The handler has its own timeout.
 }
 
 // before returns the key right before a client's own, and notes whether there is none.
