@@ -56,6 +56,8 @@ func (r *Nakamoto) Explain(time.Duration) string {
 		return ""
 	case r.alone():
 		return "nothing heard of other members: what this one seals alone is not committed"
+	case r.blind:
+		return "this member was cut off or restarted: it commits nothing until another one announces the same chain"
 	}
 	number := r.pool.own[0].number
 	for height := r.ledger.Height + 1; height <= tip.Height; height++ {

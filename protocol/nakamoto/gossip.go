@@ -41,10 +41,11 @@ const maxSilent = 12
 // alone reports whether this replica is cut off from all others.
 func (r *Nakamoto) alone() bool { return r.silent > maxSilent && len(r.group) > 1 }
 
-// compare lets a replica that was alone commit again, once another one's chain ends in a block with no more work than
-// its own. If any message were enough, it would commit the blocks that it sealed alone just before it replaces them.
+// compare lets a replica that was alone commit again, once a peer's chain has all blocks that it would commit, and no
+// chain with more work is known. Less work at the peer is not enough: its announcement may be old, or it may lag
+// itself. If the blocks that were sealed alone do have the most work, the peer adopts and announces them.
 func (r *Nakamoto) compare(theirs node) {
-	if r.blind && !r.tip().work.Less(theirs.work) {
+	if r.blind && len(r.path) == 0 && r.has(theirs.Place) && theirs.Height+uint64(r.cfg.Depth) > r.tip().Height {
 		r.blind, r.moved = false, true
 	}
 }

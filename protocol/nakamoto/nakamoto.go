@@ -71,7 +71,7 @@ type Nakamoto struct {
 	silent  int   // ticks since another replica was heard
 	stalled int   // ticks since the chain last got another end, while this replica is adrift
 	missed  int   // ticks since the last content came that was asked for
-	blind   bool  // it was alone, and has not compared its chain with another one since; see compare
+	blind   bool  // it was alone, and no peer has confirmed its chain since; see compare
 	moved   bool  // the chain has another end, in this Step
 	stale   bool  // the block that is sealed lacks transactions that wait
 	mining  bool  // there is one

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"althing/blocks"
 	"althing/process"
 )
 
@@ -84,4 +85,79 @@ func TestNoCommitOfSolitaryBlocksOnReconnecting(t *testing.T) {
 		t.Errorf("replica 3 has committed %d entries, and taken them back", len(undone))
 	}
 	w.recovers(w.ids, 100)
+}
+
+// The first announcement after a partition may be an old one, or come from a peer that lags. Neither says that the
+// network has no better chain.
+func TestNoCommitOfSolitaryBlocksOnAnOldAnnouncement(t *testing.T) {
+	for solitary := 2; solitary <= 3; solitary++ {
+		w := newMiners(t, 3)
+		w.isolateAll()
+		for range maxSilent + 1 {
+			w.announce(3)
+		}
+		r := w.Process(3).(*Nakamoto)
+		shared := r.tip()
+		for range solitary {
+			w.seal(3)
+		}
+		receive(r, 2, &Headers{[]blocks.Header{shared.header}})
+		if r.settled.Height > shared.Height {
+			t.Errorf("%d solitary blocks: it commits block %d, which no peer has", solitary, r.settled.Height)
+		}
+	}
+}
+
+// A lagging peer adopts the solitary blocks. That proves nothing while a chain with more work is being fetched.
+func TestNoCommitOfSolitaryBlocksWhileFetchingABetterChain(t *testing.T) {
+	w := newMiners(t, 3)
+	w.isolateAll()
+	for range maxSilent + 1 {
+		w.announce(3)
+	}
+	r, other := w.Process(3).(*Nakamoto), w.Process(1).(*Nakamoto)
+	shared := r.tip()
+	for range 3 {
+		w.seal(3)
+	}
+	w.commitAlone(1, 8)
+	better := new(Headers)
+	for height := shared.Height + 1; height <= other.tip().Height; height++ {
+		better.Headers = append(better.Headers, other.at(height).header)
+	}
+	receive(r, 1, better)
+	if len(r.path) == 0 {
+		t.Fatal("it does not fetch the better chain")
+	}
+	receive(r, 2, &Headers{[]blocks.Header{r.tip().header}})
+	if r.settled.Height > shared.Height {
+		t.Errorf("it commits block %d, which it is about to replace", r.settled.Height)
+	}
+}
+
+// If the solitary blocks have the most work, the peers adopt them, and all commit them without a further block.
+func TestSolitaryBlocksAreCommittedOnceAPeerHasThem(t *testing.T) {
+	w := newMiners(t, 2)
+	w.isolateAll()
+	for range maxSilent + 1 {
+		w.announce(1)
+		w.announce(2)
+	}
+	before := w.Status(1).Commit
+	w.do(w.Submit(1, []process.Request{{Cmd: []byte("append k alone,")}}))
+	w.deliver()
+	for range 5 {
+		w.seal(1)
+	}
+	w.seal(2)
+	w.connect()
+	for range 2 {
+		w.announce(2)
+		w.announce(1)
+	}
+	for _, id := range w.ids {
+		if got := w.Status(id).Commit; got != before+1 {
+			t.Errorf("replica %d has committed entry %d, want %d", id, got, before+1)
+		}
+	}
 }
