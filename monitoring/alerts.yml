@@ -190,11 +190,13 @@ groups:
   - name: althing-safety
     rules:
       - alert: AlthingWritesUndone
-        expr: increase(althing_entries_undone_total{job=~".*althing.*",certainty="certain"}[1h]) > 0
+        expr: increase(althing_entries_undone_total{job=~".*althing.*",certainty=~"certain|unlisted"}[1h]) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }}: acknowledged writes were rolled back"
-          description: Some protocols allow that when members fail. The log of {{ $labels.instance }} names the keys.
+          description: >-
+            Some protocols allow that when members fail. The log of {{ $labels.instance }} names the keys, unless their
+            blocks were pruned.
 
       - alert: AlthingMemberLied
         expr: althing_proven_liars{job=~".*althing.*"} > 0

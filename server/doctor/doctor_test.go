@@ -101,6 +101,8 @@ func TestExamine(t *testing.T) {
 		{"a liar", []string{"althing_proven_liars 1\n", "", ""}, "critical liar n1 has equivocation evidence"},
 		{"writes undone", []string{`althing_entries_undone_total{certainty="certain"} 3` + "\n", "", ""},
 			"critical undone 3 acknowledged writes"},
+		{"pruned blocks undone", []string{`althing_entries_undone_total{certainty="unlisted"} 1` + "\n", "", ""},
+			"critical undone pruned blocks were rolled back at n1"},
 		{"a full disk", []string{"althing_disk_free_bytes 1e8\n", "", ""}, "critical disk-full 95.4 MiB free"},
 		{"a nearly full disk", []string{"althing_disk_free_bytes 1e9\n", "", ""}, "warning disk-full 954 MiB free"},
 		{"the quota", []string{

@@ -38,16 +38,19 @@ func checkDamage(c *Cluster, m *Member) (all []Finding) {
 			"Run althing evidence with its data directory to identify them, and inspect their machines.",
 			"%s has equivocation evidence against %.0f Byzantine members", m.Name, n))
 	}
-	undone := 0.0
+	undone := make(map[string]float64)
 	m.each("althing_entries_undone_total", func(labels map[string]string, v float64) {
-		if labels["certainty"] == "certain" {
-			undone += v
-		}
+		undone[labels["certainty"]] += v
 	})
-	if undone > 0 {
+	if n := undone["certain"]; n > 0 {
 		all = append(all, m.finds(Critical, "undone",
 			"Its log names the keys. The protocol allows that when members fail: see its notes.",
-			"%.0f acknowledged writes were rolled back at %s", undone, m.Name))
+			"%.0f acknowledged writes were rolled back at %s", n, m.Name))
+	}
+	if undone["unlisted"] > 0 {
+		all = append(all, m.finds(Critical, "undone",
+			"Their keys are unknown. Find the partition in its log, and have clients check what they wrote during it.",
+			"pruned blocks were rolled back at %s, with all writes in them", m.Name))
 	}
 	return all
 }

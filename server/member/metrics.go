@@ -66,8 +66,8 @@ func (o *observer) open(journal *telemetry.Journal) node.Hooks {
 				h.Metrics.StateSent(other, err)
 			}
 		},
-		Undone: h.Metrics.Undone,
-		Done:   func(_ uint32, kind process.Kind, took time.Duration, err error) { h.CountRequest(kind, took, err) },
+		Undone: h.Metrics.Undone, UndoneUnlisted: h.Metrics.UndoneUnlisted,
+		Done: func(_ uint32, kind process.Kind, took time.Duration, err error) { h.CountRequest(kind, took, err) },
 	}
 }
 

@@ -165,6 +165,8 @@ type Hooks struct {
 	// Undone counts the commands that this member applied and that were rolled back. The possible ones are those for
 	// which a restart erased whether they had been applied.
 	Undone func(group uint32, certain, possible int)
+	// UndoneUnlisted is called when applied entries were rolled back that are pruned, and so cannot be counted.
+	UndoneUnlisted func(group uint32)
 }
 
 // Open recovers the node from its directory and starts it.

@@ -22,8 +22,8 @@ const (
 func (g *Group) reportRollback(es []process.Entry, sure uint64) {
 	if len(es) == 0 {
 		g.n.o.Log.Warn("pruned blocks were rolled back: their writes are lost, and cannot be listed", "group", g.id)
-		if hook := g.n.o.Hooks.Undone; hook != nil {
-			hook(g.id, 0, 1) // The number is unknown, but an alert on the metric must fire.
+		if hook := g.n.o.Hooks.UndoneUnlisted; hook != nil {
+			hook(g.id)
 		}
 		return
 	}

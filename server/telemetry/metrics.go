@@ -91,8 +91,8 @@ func NewMetrics(version, id string, sample func() Sample) *Metrics {
 		"Snapshots sent to peers, by result.", "result", "success", "failure")
 	m.undone = m.counters("althing_entries_undone_total",
 		"Applied writes that a failure rolled back; possible: it is unknown whether they were applied before a "+
-			"restart.",
-		"certainty", "certain", "possible")
+			"restart; unlisted: one for each rollback of pruned blocks, whose writes cannot be counted.",
+		"certainty", "certain", "possible", "unlisted")
 	m.backups = m.counters("althing_backups_total", "Scheduled backups of this member, by result.",
 		"result", "success", "failure")
 	m.backedUp = m.gauge("althing_backup_last_success_timestamp_seconds",
@@ -194,6 +194,9 @@ func (m *Metrics) Undone(_ uint32, certain, possible int) {
 	m.undone.WithLabelValues("certain").Add(float64(certain))
 	m.undone.WithLabelValues("possible").Add(float64(possible))
 }
+
+// UndoneUnlisted counts a rollback of pruned blocks.
+func (m *Metrics) UndoneUnlisted(uint32) { m.undone.WithLabelValues("unlisted").Inc() }
 
 // Done counts one request of this member.
 func (m *Metrics) Done(o Operation, took time.Duration, err error) {

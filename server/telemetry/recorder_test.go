@@ -306,8 +306,10 @@ func TestDone(t *testing.T) {
 	b.State(0, 2, 10, errors.New("cut"))
 	b.m.Undone(0, 3, 2)
 	b.m.Undone(0, 0, 5)
+	b.m.UndoneUnlisted(0)
 	b.expect(t, `consensus_latency_seconds_count{operation_type="write"} 1`,
 		`althing_entries_undone_total{certainty="certain"} 3`, `althing_entries_undone_total{certainty="possible"} 7`,
+		`althing_entries_undone_total{certainty="unlisted"} 1`,
 		`etcd_server_proposals_failed_total 1`, `etcd_server_read_indexes_failed_total 1`,
 		`etcd_server_slow_read_indexes_total 2`, `etcd_server_heartbeat_send_failures_total 1`,
 		`etcd_disk_wal_fsync_duration_seconds_count 1`, `etcd_disk_wal_write_duration_seconds_count 1`,
