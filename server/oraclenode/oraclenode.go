@@ -20,7 +20,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"os"
 	"path/filepath"
 	"sync"
 	"time"
@@ -29,6 +28,7 @@ import (
 	"althing/oracle/feeds"
 	"althing/process"
 	"althing/protocol/ocr"
+	"althing/server/member/core"
 	"althing/server/node"
 	"althing/server/oraclenode/fetch"
 )
@@ -74,8 +74,9 @@ func Run(ctx context.Context, options Options) (err error) {
 	o.self = process.ID(o.network.Number(o.Key.Public().(ed25519.PublicKey)))
 	id := o.network.ID()
 	o.Dir = filepath.Join(o.Dir, fmt.Sprintf("%x", id[:8]))
-	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
-		return err
+	// If a power loss took the directory's name, the operator would forget the rounds in which it has voted.
+	if err := (core.Dir{FS: core.OS{}, Path: o.Dir}).Create(); err != nil {
+		return fmt.Errorf("create the data directory: %w", err)
 	}
 	o.metrics = newMetrics(o.reports)
 	o.tracker = newDeviationTracker(o)

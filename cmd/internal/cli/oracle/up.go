@@ -17,6 +17,7 @@ import (
 	"althing/internal/terminal"
 	"althing/oracle"
 	"althing/oracle/feeds"
+	"althing/server/member/core"
 	"althing/server/oraclenode"
 	"althing/server/oraclenode/client"
 )
@@ -149,7 +150,7 @@ func keyIn(dir string) (signing.Public, error) {
 	if key, err := signing.Load(filepath.Join(dir, keyName)); err == nil {
 		return signing.Of(key), nil
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := (core.Dir{FS: core.OS{}, Path: dir}).Create(); err != nil {
 		return signing.Public{}, err
 	}
 	return signing.Create(filepath.Join(dir, keyName))
