@@ -2,7 +2,6 @@ package wholecluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -117,25 +116,14 @@ func (p *miningPool) count(parent blocks.Hash) {
 	}
 }
 
-// assumeFinality makes the checks of the workloads and procedures that were added so far conditional. They hold only
-// if no member ever reports that confirmed blocks were replaced, which it may do long after a client saw the effect.
+// assumeFinality makes the checks of the workloads that were added so far conditional, and all that report with Failf.
+// They hold only if no member ever reports that confirmed blocks were replaced, which it may do long after a client saw
+// the effect. Procedures must finish in any case.
 func assumeFinality(s *rig.Scenario) {
 	s.ReachOnLog(powDeepReorg, "rolled back")
 	s.WaiveIf(powDeepReorg)
 	for i, w := range s.Workloads {
 		s.Workloads[i] = ifFinal{w, s.Cluster}
-	}
-	for _, all := range [][]rig.Procedure{s.Procedures, s.Disasters} {
-		for i, p := range all {
-			all[i].Run = func(ctx context.Context, r *rng.Source) error {
-				err := p.Run(ctx, r)
-				if err != nil && !errors.Is(err, rig.ErrSkipped) {
-					s.Failf("procedure %s: %v", p.Name, err)
-					return rig.ErrSkipped
-				}
-				return err
-			}
-		}
 	}
 }
 

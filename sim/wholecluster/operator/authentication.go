@@ -88,10 +88,19 @@ func (a *Authentication) Enable(ctx context.Context) error {
 	}); err != nil {
 		return fmt.Errorf("create root: %w", err)
 	}
+	var rootLost error
 	if err := a.ask(ctx, &a.lateEnable, func(ctx context.Context, client *clientv3.Client) error {
-		return errorOf(client.AuthEnable(ctx))
+		_, err := client.AuthEnable(ctx)
+		if isAnyOf(err, rpctypes.ErrRootUserNotExist, rpctypes.ErrRootRoleNotExist) {
+			rootLost, err = err, nil
+		}
+		return err
 	}); err != nil {
 		return fmt.Errorf("enable authentication: %w", err)
+	}
+	if rootLost != nil { // If a rollback explains it, the run goes on, and the procedure must still finish.
+		a.cluster.Failf("root was created, but enabling authentication fails: %v", rootLost)
+		return a.Enable(ctx)
 	}
 	a.enabled = true
 	a.readAnonymously(ctx, func(m *rig.Machine, err error) {

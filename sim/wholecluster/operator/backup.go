@@ -63,7 +63,7 @@ func (x *matrix) scheduleBackup(ctx context.Context, r *rng.Source) error {
 			return fmt.Errorf("%s writes no backup", m)
 		}
 		if err := x.checkBackup(files[0], writes); err != nil {
-			x.Failf("the scheduled backup of %s: %v", m, err)
+			x.Abortf("the scheduled backup of %s: %v", m, err)
 		}
 		return nil
 	}); err != nil {
@@ -72,7 +72,8 @@ func (x *matrix) scheduleBackup(ctx context.Context, r *rng.Source) error {
 	return x.AwaitReady(ctx, m)
 }
 
-// checkBackup returns an error unless a backup is intact, and has some writes.
+// checkBackup returns an error unless a backup is intact. It reports a missing write with Failf, because a rollback
+// may explain that.
 func (x *matrix) checkBackup(file string, writes []workload.Write) error {
 	f, err := backup.Open(file, backup.Options{Scratch: x.TempDir()})
 	if err != nil {
@@ -90,7 +91,8 @@ func (x *matrix) checkBackup(file string, writes []workload.Write) error {
 	}
 	for _, w := range writes {
 		if !found[w] {
-			return fmt.Errorf("the backup at revision %d lacks the acknowledged write %+v", f.Revision, w)
+			x.Failf("the backup at revision %d lacks the acknowledged write %+v", f.Revision, w)
+			break
 		}
 	}
 	return nil

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -91,10 +92,10 @@ func (a *Authentication) revoke(ctx context.Context, r *rng.Source, how revocati
 	if a.lateDisable {
 		return rig.ErrSkipped
 	}
-	if err := a.Enable(ctx); err != nil {
-		return err
-	}
 	for {
+		if err := a.Enable(ctx); err != nil {
+			return err
+		}
 		a.tenants++
 		err := a.revokeOnce(ctx, fmt.Sprintf("%c-tenant-%d", 'a'+r.Below(26), a.tenants), how)
 		if err == nil || !rig.Sleep(ctx, a.cluster.Election) {
@@ -172,11 +173,15 @@ func (a *Authentication) revokeOnce(ctx context.Context, t tenant, how revocatio
 			return
 		}
 		context.AfterFunc(ctx, func() { _ = client.Close() }) // Nothing depends on how the connection ends.
-		if l := (&tenantLogin{cluster: c, machine: m, client: client, tenant: t, how: how}); l.open(request) == nil {
+		l := &tenantLogin{cluster: c, machine: m, client: client, tenant: t, how: how}
+		err = l.open(request)
+		mu.Lock()
+		defer mu.Unlock()
+		if err == nil {
 			go l.watch(ctx)
-			mu.Lock()
-			defer mu.Unlock()
 			logins[m] = l
+		} else if errors.Is(err, rpctypes.ErrAuthNotEnabled) {
+			a.enabled = false // This has failed the run, unless a rollback explains it. Then it must be enabled again.
 		}
 	})
 	if len(logins) == 0 {

@@ -144,7 +144,8 @@ func (l *Ledger) Check(ctx context.Context) error {
 	return nil
 }
 
-// Verify returns an error unless a linearizable read at a member shows some writes, each applied once.
+// Verify checks that a linearizable read at a member shows some writes, each applied once. It reports a lost write with
+// Failf, because a rollback may explain that.
 func (l *Ledger) Verify(ctx context.Context, m *rig.Machine, writes []Write) error {
 	var all *clientv3.GetResponse
 	if err := l.cluster.Retry(ctx, func(ctx context.Context) error {
@@ -165,7 +166,8 @@ func (l *Ledger) Verify(ctx context.Context, m *rig.Machine, writes []Write) err
 	}
 	for _, w := range writes {
 		if found[w.Key] != w {
-			return fmt.Errorf("the acknowledged write %+v is lost: %s has %+v", w, m, found[w.Key])
+			l.cluster.Failf("the acknowledged write %+v is lost: %s has %+v", w, m, found[w.Key])
+			break
 		}
 	}
 	return nil
