@@ -3,8 +3,10 @@ package dynamo
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -19,6 +21,9 @@ import (
 
 // clockCheckPolls is the number of polls between two comparisons of the members' clocks.
 const clockCheckPolls = 10
+
+// yieldTimeout bounds one attempt to transfer the leadership, because its target may fail meanwhile.
+const yieldTimeout = 10 * time.Second
 
 // followMembers compares clocks, and on the leader keeps the ring in step with the member list.
 func (m *Mode) followMembers(ctx context.Context) {
@@ -69,7 +74,22 @@ func (m *Mode) alignRing(ctx context.Context) error {
 	if err := m.mayChangeRing(); err != nil {
 		return err
 	}
-	return m.setRing(ctx, want)
+	err = m.setRing(ctx, want)
+	if err != nil && !slices.Contains(now, m.Host.Self.Replica()) {
+		return errors.Join(err, m.yieldLeadership(ctx))
+	}
+	return err
+}
+
+// yieldLeadership transfers the leadership to a member of the ring. A new member can be elected before it has joined
+// the ring, which only the leader changes, and only if it knows the ring.
+func (m *Mode) yieldLeadership(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, yieldTimeout)
+	defer cancel()
+	return m.Host.TransferLeadership(ctx, func(id process.ID) bool {
+		held, err := m.objects.HoldingOf(ctx, id)
+		return err == nil && held.Role != "blank" && held.Role != "removed"
+	})
 }
 
 // mayChangeRing returns why members cannot be added to the store or removed from it now, or nil.
@@ -123,6 +143,10 @@ func (m *Mode) BeforeRemove(ctx context.Context, r *kv.Member) error {
 	}
 	if err != nil || id != h.Self.Replica() && !h.Node.Connected(id) {
 		return err
+	}
+	if len(now) == 0 && id != h.Self.Replica() {
+		return status.Errorf(codes.FailedPrecondition, "member %s has not joined the ring yet, so it cannot have %s "+
+			"hand over its data; try again soon", h.Name, h.NameOf(r))
 	}
 	if slices.Contains(now, id) && !m.leaving(r) {
 		if err := m.refuseSecondDrain(); err != nil {
