@@ -124,7 +124,7 @@ func (writer) Stats() map[string]any { return nil }
 type usual struct{}
 
 func (usual) Properties(string) (p objects.Properties, ok bool) { return p, false }
-func (usual) SetProperties(context.Context, string, *objects.Properties) error {
+func (usual) Update(context.Context, string, objects.Properties, objects.Change) error {
 	return errors.New("not here")
 }
 func (usual) Names() []string { return nil }

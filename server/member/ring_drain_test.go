@@ -9,6 +9,7 @@ import (
 
 	"althing/process"
 	"althing/protocol/dynamo"
+	"althing/server/member/core"
 	dynamomode "althing/server/mode/dynamo"
 )
 
@@ -55,4 +56,39 @@ func TestUnfinishedRemoval(t *testing.T) {
 			t.Errorf("althing_objects_draining of %s is not %s", seats[i].name, want)
 		}
 	}
+}
+
+// TestLeaderOutsideTheRing: a member that is elected before it has joined the ring still joins it.
+func TestLeaderOutsideTheRing(t *testing.T) {
+	ctx, a, b := t.Context(), newSeat(t, "a"), newSeat(t, "b")
+	_, err := a.start(t, func(c *Config) {
+		c.Protocol, c.Founders = dynamo.Protocol, map[string][]string{"a": a.peerURLs()}
+	})
+	must(t, err)
+	client := a.dial(t, nil)
+	added, err := client.MemberAddAsLearner(ctx, b.peerURLs())
+	must(t, err)
+	id := added.Member.ID
+	// The mark of a draining member keeps b out of the ring until it leads.
+	mark := "/althing/left/" + core.Hex(id)
+	_, err = client.Put(ctx, mark, "b")
+	must(t, err)
+	newcomer, err := b.start(t, func(c *Config) { c.Protocol, c.Join = dynamo.Protocol, []string{"http://" + a.client} })
+	must(t, err)
+	eventually(t, "promote b", func(ctx context.Context) error {
+		_, err := client.MemberPromote(ctx, id)
+		return err
+	})
+	if err := newcomer.mode.BeforeRemove(ctx, &newcomer.host.Store.Members()[0]); err == nil {
+		t.Error("b would remove a without draining it")
+	}
+	eventually(t, "make b the leader", func(ctx context.Context) error {
+		_, err := client.MoveLeader(ctx, id)
+		return err
+	})
+	eventually(t, "let b join", func(ctx context.Context) error {
+		_, err := client.Delete(ctx, mark)
+		return err
+	})
+	b.awaitRiak(t, "PUT", "/buckets/cart/keys/ann", "milk", "204")
 }

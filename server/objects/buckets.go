@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"althing/process"
 	"althing/server/kv"
@@ -21,24 +23,38 @@ const (
 	bucketsEnd    = "/althing/buckets0" // the first key behind them
 )
 
+// A bucketRecord is the stored form of a bucket's properties.
+type bucketRecord struct {
+	Properties
+	// Default says that the bucket has no properties of its own, so the record exists only while they are Changing.
+	Default bool `json:",omitempty"`
+
+	revision int64 // of its last change; 0: there is no record
+}
+
 // An Agreed has the properties of buckets in the store of the group that all members are in. It is read whenever
 // its revision has changed.
 type Agreed struct {
 	group *node.Group
 	store *kv.Store
+	local *Local
+
+	joined atomic.Bool             // the store has caught up with the addition of this member
+	fences map[int64]time.Duration // when LiftAbandonedFences first saw each, by revision
 
 	mu       sync.Mutex
 	revision int64
-	all      map[string]Properties
+	all      map[string]bucketRecord
 }
 
-// NewAgreed returns the properties of a cluster.
-func NewAgreed(group *node.Group, store *kv.Store) *Agreed {
-	return &Agreed{group: group, store: store}
+// NewAgreed returns the properties of a cluster, and has local answer the other members' questions about them.
+func NewAgreed(group *node.Group, store *kv.Store, local *Local) *Agreed {
+	local.agreed.Store(store)
+	return &Agreed{group: group, store: store, local: local}
 }
 
 // now returns the current properties.
-func (a *Agreed) now() map[string]Properties {
+func (a *Agreed) now() map[string]bucketRecord {
 	current, _ := a.store.Revisions()
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -49,9 +65,9 @@ func (a *Agreed) now() map[string]Properties {
 	if err != nil {
 		return a.all // A failed store stops the member.
 	}
-	all := make(map[string]Properties)
+	all := make(map[string]bucketRecord)
 	for i := range r.KVs {
-		var p Properties
+		p := bucketRecord{revision: r.KVs[i].Mod}
 		if json.Unmarshal(r.KVs[i].Value, &p) == nil {
 			all[strings.TrimPrefix(string(r.KVs[i].Key), bucketsPrefix)] = p
 		}
@@ -62,30 +78,66 @@ func (a *Agreed) now() map[string]Properties {
 
 // Properties implements Buckets.
 func (a *Agreed) Properties(bucket string) (p Properties, ok bool) {
-	p, ok = a.now()[bucket]
-	return p, ok
+	if !a.joined.Load() {
+		if group := a.store.State().Group; !group.Has(a.local.self) {
+			return Properties{Changing: true}, false
+		}
+		a.joined.Store(true)
+	}
+	r, ok := a.now()[bucket]
+	return r.Properties, ok
 }
 
 // Names implements Buckets.
 func (a *Agreed) Names() []string { return slices.Sorted(maps.Keys(a.now())) }
 
-// SetProperties implements Buckets.
-func (a *Agreed) SetProperties(ctx context.Context, bucket string, p *Properties) error {
-	key := []byte(bucketsPrefix + bucket)
-	var c kv.Command = &kv.DeleteRange{Key: key}
-	if p != nil {
-		value, err := json.Marshal(p)
-		if err != nil {
-			return err
-		}
-		c = &kv.Put{Key: key, Value: value}
+// Update implements Buckets.
+func (a *Agreed) Update(ctx context.Context, bucket string, defaults Properties, change Change) error {
+	if _, err := a.group.Barrier(ctx); err != nil {
+		return fmt.Errorf("read the properties of the bucket: %w", explain(err))
 	}
-	r, err := a.group.Do(ctx, process.Command, kv.Encode(a.store.AsRoot(c)))
+	old, ok := a.now()[bucket]
+	if !ok {
+		old = bucketRecord{Properties: defaults, Default: true}
+	}
+	old.Changing = false // This change supersedes an unfinished one, whose last step then fails.
+	p, err := change(old.Properties)
 	if err != nil {
-		return fmt.Errorf("save the properties of the bucket: %w", explain(err))
+		return err
 	}
-	if r, ok := r.(*kv.Result); ok {
-		return r.Err
+	next := bucketRecord{Properties: p, Default: p == defaults}
+	if next.Bucket != old.Bucket {
+		return a.rename(ctx, bucket, old, next)
 	}
-	return nil
+	_, err = a.swap(ctx, bucket, old.revision, next)
+	return err
+}
+
+// swap replaces the record of a bucket if it was last changed at a revision, and returns the new revision.
+func (a *Agreed) swap(ctx context.Context, bucket string, revision int64, next bucketRecord) (int64, error) {
+	key := []byte(bucketsPrefix + bucket)
+	var op kv.Op = &kv.DeleteRange{Key: key}
+	if !next.Default || next.Changing {
+		value, err := json.Marshal(&next)
+		if err != nil {
+			return 0, err
+		}
+		op = &kv.Put{Key: key, Value: value}
+	}
+	txn := &kv.Txn{Compare: []kv.Compare{{Key: key, Target: kv.CompareMod, Number: revision}}, Then: []kv.Op{op}}
+	outcome, err := a.group.Do(ctx, process.Command, kv.Encode(a.store.AsRoot(txn)))
+	if err != nil {
+		return 0, fmt.Errorf("save the properties of the bucket: %w", explain(err))
+	}
+	r, ok := outcome.(*kv.Result)
+	if !ok {
+		return 0, fmt.Errorf("save the properties of the bucket: %w", ErrUnsure)
+	}
+	if r.Err != nil {
+		return 0, r.Err
+	}
+	if reply, ok := r.Reply.(*kv.TxnReply); !ok || !reply.Succeeded {
+		return 0, &Refusal{Why: Busy, Text: "the properties of the bucket were changed concurrently: try again"}
+	}
+	return r.Revision, nil
 }

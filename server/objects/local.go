@@ -8,11 +8,13 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"althing/internal/wire"
 	"althing/process"
 	"althing/protocol/dynamo"
+	"althing/server/kv"
 	"althing/server/node"
 )
 
@@ -23,7 +25,8 @@ type Local struct {
 	members func() []process.ID
 	metrics *metrics
 	clock   *clusterClock
-	text    bool // the store understands text alone
+	text    bool                     // the store understands text alone
+	agreed  atomic.Pointer[kv.Store] // that has the properties of buckets; see NewAgreed
 
 	// Full, if set, returns why this node has no space for writes, or "" if it has. Deletes are always accepted.
 	Full func() string
@@ -124,6 +127,15 @@ type page struct {
 
 // Keys implements Store. All nodes are asked, for any of them may have a key that others do not have yet.
 func (l *Local) Keys(ctx context.Context, prefix string, cursor uint64, limit int) ([]string, uint64, error) {
+	return l.keys(ctx, prefix, cursor, limit, false)
+}
+
+// keysOfAll is Keys, but fails unless every node answers.
+func (l *Local) keysOfAll(ctx context.Context, prefix string, cursor uint64, limit int) ([]string, uint64, error) {
+	return l.keys(ctx, prefix, cursor, limit, true)
+}
+
+func (l *Local) keys(ctx context.Context, prefix string, cursor uint64, limit int, all bool) ([]string, uint64, error) {
 	if l.text {
 		return nil, 0, &Refusal{Why: Invalid, Text: "only members with --protocol=dynamo list keys"}
 	}
@@ -142,7 +154,8 @@ func (l *Local) Keys(ctx context.Context, prefix string, cursor uint64, limit in
 			pages = append(pages, p)
 		}
 	}
-	for _, id := range l.members() {
+	members := l.members()
+	for _, id := range members {
 		work.Go(func() {
 			if id == l.self {
 				p, err := l.page(ctx, prefix, cursor, limit)
@@ -161,6 +174,10 @@ func (l *Local) Keys(ctx context.Context, prefix string, cursor uint64, limit in
 	work.Wait()
 	if own != nil {
 		return nil, 0, explain(own)
+	}
+	if all && len(pages) < len(members) {
+		return nil, 0, &Refusal{Why: Busy, Text: fmt.Sprintf("only %d of %d members have listed their keys: try again",
+			len(pages), len(members))}
 	}
 	keys, next := mergePages(pages)
 	return keys, next, nil
@@ -215,12 +232,20 @@ func (l *Local) page(ctx context.Context, prefix string, cursor uint64, limit in
 const (
 	askKeys byte = iota + 1
 	askHolding
+	askDurable
 )
 
 // answer handles a peer RPC.
 func (l *Local) answer(ctx context.Context, _ process.ID, question []byte) []byte {
 	d := wire.Decoder{B: question}
-	if d.Byte() == askHolding {
+	switch d.Byte() {
+	case askDurable:
+		revision, store := int64(d.Uint()), l.agreed.Load()
+		if !d.Done() || store == nil || store.AwaitDurable(ctx, revision) != nil {
+			return nil
+		}
+		return []byte{askDurable}
+	case askHolding:
 		h, err := l.holding()
 		b, _ := json.Marshal(&h) // Numbers and strings always marshal.
 		if err != nil {

@@ -53,10 +53,17 @@ type Properties struct {
 	// Quorums of requests that choose none: words as for a request, "2" or "quorum"; empty: quorum, and for DW the
 	// same as W.
 	R, W, PR, PW, DW string
+	// Changing says that Bucket may be out of date, so that no key of the bucket can be served.
+	Changing bool `json:",omitempty"`
 }
 
 // RedisBucket has the properties of all keys of the Redis API. It is the bucket "redis" of the HTTP API.
 const RedisBucket = "default/redis"
+
+// RedisPrefix begins the names of the Redis API's keys in the store. The HTTP API has the bucket before the first
+// slash, and no bucket is empty: so neither API reaches the keys of the other, and roles of one say nothing about the
+// other.
+const RedisPrefix = "/"
 
 // Strict returns p with the defaults of the Redis API: unless PR and PW say otherwise, a read or write that waits for a
 // majority of the copies waits for a majority of the owners. Only then do reads and writes overlap during a partition.
@@ -71,12 +78,16 @@ func (p Properties) Strict() Properties {
 	return p
 }
 
+// A Change returns the properties that are to replace the current ones.
+type Change func(current Properties) (Properties, error)
+
 // Buckets are the properties of all buckets. They are the same at all members.
 type Buckets interface {
-	// Properties returns those of a bucket; ok is false if it has the defaults.
+	// Properties returns those of a bucket. If ok is false, it has the defaults, and only p.Changing is valid.
 	Properties(bucket string) (p Properties, ok bool)
-	// SetProperties changes them; nil: back to the defaults. It needs a majority of the members.
-	SetProperties(ctx context.Context, bucket string, p *Properties) error
+	// Update changes them atomically. It needs a majority of the members. A change of Properties.Bucket needs all of
+	// them, and fails with ErrBucketInUse if the bucket has keys.
+	Update(ctx context.Context, bucket string, defaults Properties, change Change) error
 	// Names returns the buckets that have properties of their own.
 	Names() []string
 }

@@ -44,6 +44,7 @@ type Mode struct {
 	// Start sets these.
 	replica *node.LeaderlessReplica
 	objects *objects.Local
+	buckets *objects.Agreed
 
 	// ClientHandler sets these.
 	gate  *leaderless.ListingGate
@@ -106,6 +107,7 @@ func (m *Mode) Start() {
 	})
 	m.objects.OnServed(leaderless.CountRequests(h))
 	m.objects.Full = m.diskFull
+	m.buckets = objects.NewAgreed(h.Group, h.Store, m.objects)
 	h.Metrics.Registry().MustRegister(m.objects.Collector())
 }
 
@@ -129,7 +131,7 @@ func (m *Mode) Register(e deploy.Endpoints) {
 // ClientHandler adds the Riak API, and creates the Redis server, which shares its buckets and users.
 func (m *Mode) ClientHandler(next http.Handler) http.Handler {
 	h := m.Host
-	buckets, guard := objects.NewAgreed(h.Group, h.Store), objects.NewUsers(h.Store)
+	buckets, guard := m.buckets, objects.NewUsers(h.Store)
 	m.gate, m.redis = leaderless.NewListingGate(h), redis.New(m.objects, buckets, guard)
 	riakAPI := m.gate.Handler(riak.New(riak.Options{Store: m.objects, Buckets: buckets, Guard: guard, Node: h.Name,
 		Now: m.objects.Now}))

@@ -25,10 +25,11 @@ const clockCheckPolls = 10
 // yieldTimeout bounds one attempt to transfer the leadership, because its target may fail meanwhile.
 const yieldTimeout = 10 * time.Second
 
-// followMembers compares clocks, and on the leader keeps the ring in step with the member list.
+// followMembers compares clocks, and on the leader keeps the ring in step with the member list, and lifts
+// abandoned fences of buckets.
 func (m *Mode) followMembers(ctx context.Context) {
 	h := m.Host
-	polls := 0
+	polls, stopwatch := 0, h.Stopwatch()
 	for range h.Ticks(ctx, deploy.PollInterval) {
 		if polls%clockCheckPolls == 0 || m.objects.ClockInDoubt() {
 			m.objects.CompareClocks(ctx, h.MemberID)
@@ -38,6 +39,9 @@ func (m *Mode) followMembers(ctx context.Context) {
 		}
 		if err := m.alignRing(ctx); err != nil && ctx.Err() == nil {
 			h.Log.Warn("could not change the ring; retrying every second", "error", err)
+		}
+		if err := m.buckets.LiftAbandonedFences(ctx, stopwatch()); err != nil && ctx.Err() == nil {
+			h.Log.Warn("could not cancel an abandoned change of bucket properties", "error", err)
 		}
 	}
 }

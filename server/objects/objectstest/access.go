@@ -1,6 +1,7 @@
 package objectstest
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -27,17 +28,20 @@ func (b *Buckets) Properties(bucket string) (p objects.Properties, ok bool) {
 	return p, ok
 }
 
-// SetProperties implements objects.Buckets.
-func (b *Buckets) SetProperties(ctx context.Context, bucket string, p *objects.Properties) error {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if err := ctx.Err(); err != nil {
+// Update implements objects.Buckets. It does not look for keys.
+func (b *Buckets) Update(ctx context.Context, bucket string, defaults objects.Properties, change objects.Change) error {
+	p, ok := b.Properties(bucket)
+	if !ok {
+		p = defaults
+	}
+	p, err := change(p)
+	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return err
 	}
-	if p == nil {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.all[bucket] = p; p == defaults {
 		delete(b.all, bucket)
-	} else {
-		b.all[bucket] = *p
 	}
 	return nil
 }

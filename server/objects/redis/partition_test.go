@@ -22,7 +22,8 @@ func sides(t *testing.T) (c *objectstest.Cluster, one, two *tester) {
 	for i := range 2 {
 		s, addr := serve(t, c.Node(i+1), objectstest.NewGuard(nil))
 		p := objects.Properties{R: "one", W: "one"}
-		if err := s.buckets.SetProperties(t.Context(), bucket, &p); err != nil {
+		change := func(objects.Properties) (objects.Properties, error) { return p, nil }
+		if err := s.buckets.Update(t.Context(), bucket, objects.Properties{}, change); err != nil {
 			t.Fatal(err)
 		}
 		all = append(all, dial(t, addr))

@@ -14,26 +14,26 @@ import (
 // bucket is where operators set the number of copies and the quorums of all keys of this API.
 const bucket = objects.RedisBucket
 
-// prefix begins the names of the keys in the store. The HTTP API has the bucket before the first slash, and no bucket
-// is empty: so neither API reaches the keys of the other, and roles of one say nothing about the other.
-const prefix = "/"
+// prefix begins the names of the keys in the store.
+const prefix = objects.RedisPrefix
 
 // A plan is what the properties of the bucket come to.
 type plan struct {
 	of                  objects.Properties
-	kind                dynamo.Bucket
+	begin               string // of the names of keys in the store
 	read, write, remove string // quorums, as a command has them
 }
 
 // name returns the name of a key in the store.
-func (p *plan) name(key []byte) string { return p.kind.Key(prefix + string(key)) }
+func (p *plan) name(key []byte) string { return p.begin + string(key) }
 
 // plan returns the plan for a request. Operators may change the properties at any time.
 func (s *Server) plan() *plan {
 	x, _ := s.buckets.Properties(bucket)
 	p := s.latest.Load()
 	if p == nil || p.of != x {
-		p = &plan{of: x, kind: dynamo.Bucket{Content: dynamo.Any, Copies: cmp.Or(x.Copies, dynamo.Copies)}}
+		kind := dynamo.Bucket{Content: dynamo.Any, Copies: cmp.Or(x.Copies, dynamo.Copies)}
+		p = &plan{of: x, begin: kind.Key(prefix)}
 		x = x.Strict()
 		p.read = quorums("r", x.R, "pr", x.PR)
 		p.write = quorums("w", x.W, "pw", x.PW, "dw", x.DW)
@@ -153,7 +153,10 @@ func (s *Server) after(key []byte, changes ...dynamo.Change) (*entry, error) {
 }
 
 func (s *Server) do(c *dynamo.Command) (*entry, error) {
-	a, err := s.store.Do(s.ctx, c)
+	a, err := objects.DoInBucket(s.ctx, s.store, c, func() bool {
+		p := s.plan()
+		return !p.of.Changing && strings.HasPrefix(c.Key, p.begin)
+	})
 	if err != nil {
 		return nil, err
 	}

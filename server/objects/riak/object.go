@@ -13,13 +13,21 @@ import (
 // name returns the full name of the key.
 func (q *request) name() string { return q.bucket.Key(q.id + "/" + q.key) }
 
+// do executes a command for the key.
+func (q *request) do(c *dynamo.Command) (*dynamo.Answer, error) {
+	return objects.DoInBucket(q.ctx, q.Store, c, func() bool {
+		p := q.properties()
+		return !p.Changing && p.Bucket == q.bucket.Bucket
+	})
+}
+
 // read gets the key as the request asks for it.
 func (q *request) read(token string) (*dynamo.Answer, error) {
 	quorums, err := q.reads(&q.bucket)
 	if err != nil {
 		return nil, err
 	}
-	return q.Store.Do(q.ctx, &dynamo.Command{Verb: "get", Quorums: quorums, Key: q.name(), Token: token})
+	return q.do(&dynamo.Command{Verb: "get", Quorums: quorums, Key: q.name(), Token: token})
 }
 
 // get answers with a value, or with siblings.
@@ -168,7 +176,7 @@ func (q *request) write(c *dynamo.Command) (*dynamo.Answer, bool) {
 	if c.Token == "" && c.Verb == "put" && q.bucket.Content == dynamo.Siblings {
 		c.Token = dynamo.Unseen(c.Key) // as in Riak: it replaces nothing
 	}
-	a, err := q.Store.Do(q.ctx, c)
+	a, err := q.do(c)
 	if err != nil {
 		q.refuse(err)
 		return nil, false
@@ -179,7 +187,7 @@ func (q *request) write(c *dynamo.Command) (*dynamo.Answer, bool) {
 // passes reports whether the conditions of a write hold, and answers the request if not. The write then replaces
 // what they were compared with, and no more.
 func (q *request) passes(c *dynamo.Command) bool {
-	a, err := q.Store.Do(q.ctx, &dynamo.Command{Verb: "get", Key: c.Key, Token: c.Token})
+	a, err := q.do(&dynamo.Command{Verb: "get", Key: c.Key, Token: c.Token})
 	if err != nil {
 		q.refuse(err)
 		return false
@@ -206,7 +214,7 @@ func newKey() string { return rand.Text() }
 func (q *request) properties() objects.Properties {
 	p, ok := q.Buckets.Properties(q.id)
 	if !ok {
-		p = q.kind.usual()
+		p.Bucket = q.kind.usual().Bucket
 	}
 	return p
 }

@@ -3,6 +3,7 @@ package riak
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -75,42 +76,25 @@ func (q *request) described() map[string]any {
 
 // setProps changes the properties, or takes the usual ones for DELETE.
 func (q *request) setProps() {
-	next, err := q.kind.usual(), error(nil)
-	if q.r.Method == http.MethodPut {
-		next, err = q.changedProps()
-	}
-	if err == nil && next.Bucket != q.bucket.Bucket {
-		err = q.unused()
-	}
-	if err != nil {
+	err := q.Buckets.Update(q.ctx, q.id, q.kind.usual(), func(current objects.Properties) (objects.Properties, error) {
+		q.bucket = current
+		next, err := q.kind.usual(), error(nil)
+		if q.r.Method == http.MethodPut {
+			next, err = q.changedProps()
+		}
+		if err == nil { // A bucket that is known to have keys is refused without interrupting its clients.
+			err = objects.CheckUnused(q.ctx, q.Store.Keys, q.id, current.Bucket, next.Bucket)
+		}
+		return next, err
+	})
+	switch {
+	case errors.Is(err, objects.ErrBucketInUse):
+		q.fail(http.StatusConflict, err.Error())
+	case err != nil:
 		q.fault(err)
-		return
+	default:
+		q.done(http.StatusNoContent)
 	}
-	p := &next
-	if next == q.kind.usual() {
-		p = nil
-	}
-	if err := q.Buckets.SetProperties(q.ctx, q.id, p); err != nil {
-		q.refuse(err)
-		return
-	}
-	q.done(http.StatusNoContent)
-}
-
-// unused returns an error if the bucket has keys: what it holds and on how many nodes is a part of their names.
-func (q *request) unused() error {
-	prefix := q.bucket.Key(q.id + "/")
-	for cursor, more := uint64(0), true; more; more = cursor != 0 {
-		names, next, err := q.Store.Keys(q.ctx, prefix, cursor, 1)
-		if err != nil {
-			return err
-		}
-		if cursor = next; len(names) > 0 {
-			return &problem{http.StatusConflict, "n_val, allow_mult and last_write_wins are chosen before a bucket " +
-				"has keys, and this one has some: choose them for a new bucket, and copy the keys"}
-		}
-	}
-	return nil
 }
 
 // changedProps returns the properties that a PUT asks for.
