@@ -7,8 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"althing/process"
 	"althing/server/capability"
 	"althing/server/member"
+	"althing/server/member/core"
 	"althing/server/mode"
 	"althing/server/mode/dynamo"
 	"althing/sim/rng"
@@ -21,7 +23,8 @@ var dynamoMode = Mode{
 	Name: "dynamo",
 	Rows: []string{"dynamo", "multileader", "dynamo", "dynamo", "multileader-lww", "dynamo"},
 	Required: []string{workload.RingChange, workload.HintedHandoff, workload.ReadRepair, workload.AntiEntropyRepair,
-		workload.PartitionTransfer, workload.ClockCorrection, workload.SiblingsRead},
+		workload.PartitionTransfer, workload.ClockCorrection, workload.SiblingsRead, workload.WriteDuringBucketChange,
+		workload.WriteOutlivesDisk},
 	plan: planDynamo,
 }
 
@@ -56,14 +59,19 @@ type ringOperator struct {
 	objects *workload.Objects
 	random  *rng.Source
 
+	replica  process.ID   // of the member that is leaving; 0 if it was not running
 	draining *rig.Machine // whose removal began in a healthy cluster
 	faults   int          // that had been injected by then
 }
 
 func (o *ringOperator) beforeRemove(ctx context.Context, m *rig.Machine, destroyed bool) error {
 	c := o.cluster
+	o.replica = 0
+	if running := m.Member(); running != nil {
+		o.replica = core.ReplicaOf(running.ID())
+	}
 	if destroyed {
-		o.objects.ExpectDiskLoss(m)
+		o.objects.ExpectDiskLoss(ctx, m, o.replica)
 		// A member has been down for a while when it is replaced, so the others hold hints for it.
 		defer m.Down(rig.Kill)()
 		rig.Sleep(ctx, o.random.Between(0, 6*time.Second))
@@ -85,7 +93,7 @@ func (o *ringOperator) beforeRemove(ctx context.Context, m *rig.Machine, destroy
 	serving, _ := c.Health()
 	if len(serving) < len(c.Machines()) ||
 		slices.ContainsFunc(serving, func(from *rig.Machine) bool { return reaches(bounded, c, from, m) != nil }) {
-		o.objects.ExpectDiskLoss(m)
+		o.objects.ExpectDiskLoss(ctx, m, o.replica)
 		o.draining = nil
 	}
 	return nil
@@ -93,7 +101,7 @@ func (o *ringOperator) beforeRemove(ctx context.Context, m *rig.Machine, destroy
 
 func (o *ringOperator) rebalanced(ctx context.Context) error {
 	if o.draining != nil && injectedFaults(o.cluster) != o.faults {
-		o.objects.ExpectDiskLoss(o.draining)
+		o.objects.ExpectDiskLoss(ctx, o.draining, o.replica)
 	}
 	o.draining = nil
 	if err := awaitRing(ctx, o.cluster); err != nil {

@@ -67,11 +67,7 @@ type document struct {
 	vclock   string // of the last write of an ordered document
 }
 
-type element struct {
-	added, removed writeOutcome
-	via            []string // the members that took its writes
-	lostDisks      int      // since it was added
-}
+type element struct{ added, removed write }
 
 type writeOutcome int
 
@@ -178,8 +174,7 @@ func (o *Objects) addTo(ctx context.Context, m *rig.Machine, d *document) error 
 		return errNoEffect
 	}
 	e := len(d.elements)
-	d.elements = append(d.elements, element{added: unknownOutcome})
-	o.route(&d.elements[e], m)
+	d.elements = append(d.elements, element{added: o.begin(m)})
 	d.closed = d.ordered || e+1 == d.capacity
 	o.mu.Unlock()
 
@@ -187,7 +182,7 @@ func (o *Objects) addTo(ctx context.Context, m *rig.Machine, d *document) error 
 
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	d.elements[e].added = o.record(m, d, fmt.Sprint("add ", e), err)
+	d.elements[e].added.outcome = o.record(m, d, fmt.Sprint("add ", e), err)
 	if d.ordered { // A write with an unknown outcome could still overwrite its successor.
 		d.closed = err != nil || e+1 == d.capacity
 	}
@@ -198,51 +193,20 @@ func (o *Objects) addTo(ctx context.Context, m *rig.Machine, d *document) error 
 func (o *Objects) removeOne(ctx context.Context, m *rig.Machine, d *document, r *rng.Source) {
 	o.mu.Lock()
 	e := r.Below(max(1, len(d.elements)))
-	if e >= len(d.elements) || d.elements[e].added != acknowledgedWrite || d.elements[e].removed != notAttempted {
+	if e >= len(d.elements) || d.elements[e].added.outcome != acknowledgedWrite ||
+		d.elements[e].removed.outcome != notAttempted {
 		o.mu.Unlock()
 		return
 	}
-	d.elements[e].removed = unknownOutcome
-	o.route(&d.elements[e], m)
+	d.elements[e].removed = o.begin(m)
 	o.mu.Unlock()
 
 	err := d.remove(ctx, m, d, e)
 
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if d.elements[e].removed = o.record(m, d, fmt.Sprint("remove ", e), err); errors.Is(err, errNoEffect) {
-		d.elements[e].removed = notAttempted
-	}
-}
-
-// route notes the machine that takes a write of an element. The caller holds mu.
-func (o *Objects) route(e *element, m *rig.Machine) {
-	if e.via = append(e.via, m.Name); o.doomed != nil {
-		o.loseDisk(e)
-	}
-}
-
-// loseDisk counts the doomed disk as lost for an element. A multi-leader store writes where the client asks, whereas
-// Dynamo's clients are not told which disks have their write.
-func (o *Objects) loseDisk(e *element) {
-	if o.dynamo || slices.Contains(e.via, o.doomed.Name) {
-		e.lostDisks++
-	}
-}
-
-// ExpectDiskLoss announces that the data of a machine are about to be lost, and with them the writes that no other
-// disk has. That holds for further writes too, until Rebalanced is called.
-func (o *Objects) ExpectDiskLoss(m *rig.Machine) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.doomed == m {
-		return
-	}
-	o.doomed = m
-	for _, d := range o.documents {
-		for i := range d.elements {
-			o.loseDisk(&d.elements[i])
-		}
+	if d.elements[e].removed.outcome = o.record(m, d, fmt.Sprint("remove ", e), err); errors.Is(err, errNoEffect) {
+		d.elements[e].removed = write{}
 	}
 }
 
@@ -306,7 +270,7 @@ func (d *document) explain(got []int, all []element) error {
 		switch {
 		case e < 0 || e >= len(all):
 			return fmt.Errorf("element %d was never written", e)
-		case all[e].added == refusedWrite:
+		case all[e].added.outcome == refusedWrite:
 			return fmt.Errorf("element %d was refused, but took effect", e)
 		case i > 0 && got[i-1] == e:
 			return fmt.Errorf("element %d was applied twice", e)
@@ -317,16 +281,20 @@ func (d *document) explain(got []int, all []element) error {
 	return nil
 }
 
+// shows reports whether the sorted elements of a read have an element, or one that has overwritten it.
+func (d *document) shows(got []int, e int) bool {
+	return slices.Contains(got, e) || d.ordered && len(got) > 0 && got[0] > e
+}
+
 // reflects returns an error unless a read shows the writes that were acknowledged before it. after is the history at
 // the end of the read.
 func (d *document) reflects(got []int, before, after []element) error {
 	for e := range before {
-		present := slices.Contains(got, e) || d.ordered && len(got) > 0 && got[0] > e
-		switch {
-		case !d.strict && after[e].lostDisks >= d.disks: // The store does not promise to survive that.
-		case before[e].removed == acknowledgedWrite && present:
+		switch present := d.shows(got, e); {
+		case present && before[e].removed.outcome == acknowledgedWrite && !d.excused(&after[e].removed):
 			return fmt.Errorf("element %d is back after its acknowledged removal", e)
-		case before[e].added == acknowledgedWrite && after[e].removed == notAttempted && !present:
+		case !present && before[e].added.outcome == acknowledgedWrite && after[e].removed.outcome == notAttempted &&
+			!d.excused(&after[e].added):
 			return fmt.Errorf("the acknowledged element %d is lost", e)
 		}
 	}

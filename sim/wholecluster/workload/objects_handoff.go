@@ -6,10 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"regexp"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -27,6 +25,9 @@ const (
 	PartitionTransfer = "partition transfer"
 	ClockCorrection   = "clock correction"
 	SiblingsRead      = "siblings read"
+
+	WriteDuringBucketChange = "write during a change of bucket properties"
+	WriteOutlivesDisk       = "write checked beyond the loss of its disks"
 )
 
 func (o *Objects) ringChanges() int {
@@ -193,41 +194,30 @@ func (o *Objects) verify(ctx context.Context, documents []*document) error {
 // replicasAgree returns an error unless all replicas of a document are equal.
 func (o *Objects) replicasAgree(ctx context.Context, m *rig.Machine, d *document) error {
 	if !o.dynamo {
-		return o.membersAgree(ctx, d)
+		_, err := o.membersAgree(ctx, d, o.cluster.Machines())
+		return err
 	}
 	if d.replicas == "" {
 		return nil
 	}
-	r, err := o.riak.expect(ctx, m, riakRequest{method: http.MethodGet, path: d.replicas + d.key + "?who=true"}, 200)
-	if err != nil {
-		return err
-	}
-	versions := make(map[string]bool)
-	for line := range strings.Lines(r.body) {
-		_, has, _ := strings.Cut(strings.TrimSpace(line), ": ")
-		versions[has] = true
-	}
-	if len(versions) != 1 || versions["no answer"] {
-		return fmt.Errorf("the replicas have not converged: %q", r.body)
-	}
-	return nil
+	_, err := o.ownersOf(ctx, m, d)
+	return err
 }
 
-// membersAgree is replicasAgree for a store whose members answer reads on their own.
-func (o *Objects) membersAgree(ctx context.Context, d *document) error {
-	var first []int
-	for i, m := range o.cluster.Machines() {
+// membersAgree is replicasAgree for a store whose members answer reads on their own. It returns their elements.
+func (o *Objects) membersAgree(ctx context.Context, d *document, members []*rig.Machine) (first []int, err error) {
+	for i, m := range members {
 		got, err := o.observe(ctx, m, d, false)
 		switch {
 		case err != nil:
-			return err
+			return nil, err
 		case i == 0:
 			first = got
 		case !slices.Equal(got, first):
-			return fmt.Errorf("the replicas have not converged: %s has %v, and another has %v", m, got, first)
+			return nil, fmt.Errorf("the replicas have not converged: %s has %v, and another has %v", m, got, first)
 		}
 	}
-	return nil
+	return first, nil
 }
 
 func (o *Objects) finalState(ctx context.Context, m *rig.Machine, d *document) error {

@@ -12,9 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
-	"althing/sim/rng"
 	"althing/sim/wholecluster/rig"
 )
 
@@ -306,43 +304,4 @@ func (b riakBucket) nestedMap() *encoding {
 		return got, err
 	}
 	return e
-}
-
-// ConfigureBucket gives a new bucket random properties. Once every member shows them, the clients write to it, and
-// rely on its default quorums.
-func (o *Objects) ConfigureBucket(ctx context.Context, r *rng.Source) error {
-	o.buckets++
-	name, copies, siblings := fmt.Sprint("configured", o.buckets), rng.Pick(r, []int{1, 2, 3, 5}), r.Below(2) == 0
-	path := "/buckets/" + name + "/props"
-	props := fmt.Sprintf(`{"props":{"n_val":%d,"allow_mult":%t,"pr":"quorum","pw":"quorum"}}`, copies, siblings)
-	o.cluster.Logf("bucket %s: %s", name, props)
-	if err := o.cluster.Retry(ctx, func(ctx context.Context) error {
-		_, err := o.riak.expect(ctx, o.cluster.Pick(r), riakRequest{http.MethodPut, path, props, nil}, 204)
-		return err
-	}); err != nil {
-		return err
-	}
-	// A member that loses power forgets the properties that it has learned in the last second, until it has caught up.
-	// The second round finds it.
-	for i, m := range slices.Repeat(o.cluster.Machines(), 2) {
-		if i == len(o.cluster.Machines()) {
-			rig.Sleep(ctx, 5*time.Second)
-		}
-		if err := o.cluster.Retry(ctx, func(ctx context.Context) error {
-			shown, err := o.riak.expect(ctx, m, riakRequest{method: http.MethodGet, path: path}, 200)
-			if err == nil && !strings.Contains(shown.body, `"pw":"quorum"`) {
-				return fmt.Errorf("%s still shows %s", m, shown.body)
-			}
-			return err
-		}); err != nil {
-			return err
-		}
-	}
-	b := riakBucket{riakClient: o.riak, name: name, strict: copies > 1, disks: 1, copies: copies}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.encodings = append(o.encodings, b.value(), b.register()); siblings {
-		o.encodings = append(o.encodings, b.siblings())
-	}
-	return nil
 }
