@@ -41,6 +41,7 @@ type cluster struct {
 	compare time.Duration
 	// byzantine makes each member answer by itself what it would otherwise forward to the leader.
 	byzantine bool
+	rollsBack bool // see etcd.Options
 }
 
 type member struct {
@@ -135,7 +136,7 @@ func (c *cluster) start(id process.ID, voters process.Group) {
 		Store: m.store, Group: m.node.Group(group), Cluster: clusterID,
 		Member: c.recordOf(id).ID, Self: id, Name: fmt.Sprintf("m%d", id),
 		ClientURLs: []string{url}, Election: election, Limits: c.limits,
-		Scratch: m.dir, CompareEvery: c.compare, Byzantine: c.byzantine,
+		Scratch: m.dir, CompareEvery: c.compare, Byzantine: c.byzantine, RollsBack: c.rollsBack,
 		Log: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {

@@ -24,6 +24,9 @@ const (
 	connectTimeout = 2 * time.Second
 	// lagTimeout is how long another member may take to reach the revision.
 	lagTimeout = 5 * time.Second
+	// forkRechecks is how often a difference must recur if the protocol rolls back. Each time, the revision is deeper in
+	// the log by at least the confirmations of one write.
+	forkRechecks = 2
 )
 
 // ErrDiffers says that a member's data differs from that of the others.
@@ -40,6 +43,32 @@ type corruptionChecker struct {
 type digest struct {
 	member *kv.Member
 	sum    uint32
+}
+
+// compare is digests within a time limit, and without the differences that a rollback is about to remove.
+func (c *corruptionChecker) compare(ctx context.Context, revision int64, connectWait time.Duration) ([]digest, error) {
+	rechecks, limit := 0, compareTimeout
+	if c.RollsBack {
+		rechecks = forkRechecks
+		limit += (1 + 2*forkRechecks) * c.timeout() // The others use a barrier in each round, and this member in between.
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return recheck(rechecks, func() error { return c.barrier(ctx) },
+		func() ([]digest, error) { return c.digests(ctx, revision, connectWait) })
+}
+
+// recheck repeats a comparison that finds a difference, at most some times and each time after a barrier. A fork ends
+// with a rollback, whereas corruption stays. It returns no digests if it cannot tell which of the two it has found.
+func recheck(times int, barrier func() error, compare func() ([]digest, error)) ([]digest, error) {
+	all, err := compare()
+	for ; times > 0 && len(differing(all)) > 0; times-- {
+		if err := barrier(); err != nil {
+			return nil, fmt.Errorf("catch up to compare again: %w", err)
+		}
+		all, err = compare()
+	}
+	return all, err
 }
 
 // digests returns the digests of the members as of a revision, this member's first. It omits members that are
@@ -99,13 +128,11 @@ func isFutureRevision(err error) bool {
 
 // checkAtStart implements Server.AgreesAtStart.
 func (c *corruptionChecker) checkAtStart(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
-	defer cancel()
 	revision, _ := c.Store.Revisions()
 	if revision <= 1 {
 		return nil // Nothing was written, or it has not arrived yet.
 	}
-	all, err := c.digests(ctx, revision, connectTimeout)
+	all, err := c.compare(ctx, revision, connectTimeout)
 	if errors.Is(err, context.DeadlineExceeded) || len(all) == 0 {
 		return nil // This member was removed, the others are too slow, or members hold different ranges.
 	}
@@ -133,10 +160,8 @@ func (c *corruptionChecker) run() {
 		if _, leads := c.leading(); !leads {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(c.life, compareTimeout)
 		revision, _ := c.Store.Revisions()
-		all, err := c.digests(ctx, revision, 0)
-		cancel()
+		all, err := c.compare(c.life, revision, 0)
 		if errors.Is(err, errNoHash) {
 			c.Log.Warn("the data of the members are not compared any more, because they hold different ranges")
 			return

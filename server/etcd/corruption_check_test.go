@@ -17,7 +17,12 @@ import (
 // TestDifferentData: a member whose store has another value than the others is found at its start, and by the
 // leader, which raises the alarm CORRUPT for it.
 func TestDifferentData(t *testing.T) {
-	c := newCluster(t, 3, etcd.Limits{}, func(c *cluster) { c.compare = 20 * time.Millisecond })
+	t.Run("final commits", func(t *testing.T) { testDifferentData(t, false) })
+	t.Run("rollbacks", func(t *testing.T) { testDifferentData(t, true) })
+}
+
+func testDifferentData(t *testing.T, rollsBack bool) {
+	c := newCluster(t, 3, etcd.Limits{}, func(c *cluster) { c.compare, c.rollsBack = 20*time.Millisecond, rollsBack })
 	f := c.follower()
 	agree := func() {
 		t.Helper()

@@ -52,6 +52,8 @@ type Options struct {
 
 	// Byzantine selects Byzantine fault tolerance, in which clients may sign their requests.
 	Byzantine bool
+	// RollsBack says that the protocol may undo applied writes, so that members can differ for a while at one revision.
+	RollsBack bool
 
 	// WireVersions returns the wire versions of the other members, as far as they are known: see transport.Peer. If it
 	// is nil, all members are taken to run this release.

@@ -130,6 +130,11 @@ func (p *peerServer) dispatch(ctx context.Context, method string, request []byte
 		if err := decode(&r); err != nil {
 			return nil, err
 		}
+		if m := p.maintenance; m.RollsBack { // A member on an abandoned branch must leave it before it is compared.
+			if err := m.barrier(ctx); err != nil {
+				return nil, err
+			}
+		}
 		return p.maintenance.HashKV(ctx, &r)
 	}
 	for _, of := range []struct {

@@ -166,11 +166,12 @@ func (m *Member) openServer(context.Context) error {
 	if err != nil {
 		return err
 	}
+	facts := m.mode.LogProtocol().Facts
 	o := etcd.Options{
 		Store: h.Store, Group: h.Group, Cluster: h.Self.Cluster(), Member: h.Self.Member(), Self: h.Self.Replica(),
 		Name: c.Name, ClientURLs: c.ClientURLs, Election: 2 * c.Election, Space: m.space.State,
-		Admits: m.mode.LogProtocol().Facts.Shrinks, Log: h.Log, Observe: m.front.onCall, Metrics: h.Metrics,
-		Limits: c.Limits, Compaction: c.Compaction, CompareEvery: c.CompareEvery,
+		Admits: facts.Shrinks, Log: h.Log, Observe: m.front.onCall, Metrics: h.Metrics,
+		Limits: c.Limits, Compaction: c.Compaction, CompareEvery: c.CompareEvery, RollsBack: facts.Loses || facts.Seals,
 		WireVersions: h.WireVersions, BeforeRemoval: m.mode.BeforeRemove, Mode: m.advice.capabilities,
 		Stopwatch: c.Stopwatch(), Date: c.Clock.Date, Dial: c.Dial,
 		Tokens: c.Tokens, PasswordCost: c.PasswordCost, NamedByCertificate: c.ClientTLS.ClientAuth,
