@@ -108,6 +108,12 @@ func play(s *rig.Scenario) error {
 	if err := inTime(s, "recovery", awaitAllReady(s), probeAll(s)); err != nil {
 		return err
 	}
+	if len(s.Favored) > 0 && s.Tolerates(len(s.Machines())) > 0 {
+		nemesis.Besiege(traffic, s.Cluster)
+		if err := inTime(s, "recovery", awaitAllReady(s), probeAll(s)); err != nil {
+			return err
+		}
+	}
 	stopTraffic()
 	clients.Wait()
 	for _, w := range s.Workloads {

@@ -24,18 +24,11 @@ func Run(ctx context.Context, c *rig.Cluster, name string, storms, sieges int) {
 	r := c.Random(name)
 	allowed := slices.DeleteFunc(slices.Clone(faults), func(f fault) bool { return slices.Contains(c.Without, f.name) })
 	masked := slices.DeleteFunc(slices.Clone(allowed), func(f fault) bool { return !f.masked })
-	favored := slices.DeleteFunc(slices.Clone(masked), func(f fault) bool {
-		return !slices.Contains(c.Favored, f.name)
-	})
 	for episode := 0; storms+sieges > 0 && rig.Sleep(ctx, r.Between(time.Second, 3*time.Second)); episode++ {
 		stream := func(i int) *rng.Source { return c.Random(fmt.Sprint(name, episode, i)) }
 		if r.Below(storms+sieges) < sieges {
 			sieges--
-			f := rng.Pick(r, masked)
-			if len(favored) > 0 && r.Below(2) == 0 {
-				f = rng.Pick(r, favored)
-			}
-			inject(ctx, c, f, stream(0), c.Patience+stormTime)
+			inject(ctx, c, rng.Pick(r, masked), stream(0), c.Patience+stormTime)
 			continue
 		}
 		storms--
@@ -50,6 +43,14 @@ func Run(ctx context.Context, c *rig.Cluster, name string, storms, sieges int) {
 		}
 		storm.Wait()
 	}
+}
+
+// Besiege injects one of the faults of rig.Settings.Favored for as long as a siege, and returns when it has ended.
+func Besiege(ctx context.Context, c *rig.Cluster) {
+	r := c.Random("favored siege")
+	name := rng.Pick(r, c.Favored)
+	inject(ctx, c, faults[slices.IndexFunc(faults, func(f fault) bool { return f.name == name })], r,
+		c.Patience+stormTime)
 }
 
 func inject(ctx context.Context, c *rig.Cluster, f fault, r *rng.Source, lasts time.Duration) {

@@ -42,7 +42,8 @@ type Settings struct {
 	Relays bool
 	// NeedsLeader limits Relays: a member whose link to the Leader is cut may stop serving.
 	NeedsLeader bool
-	// Favored names the faults against which the mode has defenses of its own. Half of all sieges use one of them.
+	// Favored names the faults against which the mode has defenses of its own. A run ends with a siege by one of
+	// them, which no procedure interrupts.
 	Favored []string
 	// Without names the faults that are outside the mode's fault model.
 	Without []string
