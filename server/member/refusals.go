@@ -82,8 +82,10 @@ func (r *refusals) run(ctx context.Context) {
 		witnesses := make(map[error]int)
 		for by, why := range r.standing() {
 			reason := why.Unwrap()
-			witnesses[reason]++
-			if !errors.Is(reason, transport.ErrRemoved) && witnesses[reason] >= r.mode.Witnesses() && !believed[reason] {
+			if believed[reason] || errors.Is(reason, transport.ErrRemoved) {
+				continue
+			}
+			if witnesses[reason]++; witnesses[reason] >= r.mode.Witnesses() {
 				believed[reason] = true
 				r.believe(by, why)
 			}
