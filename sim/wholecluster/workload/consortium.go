@@ -156,7 +156,7 @@ func (w *Consortium) submit(ctx context.Context, c *client.Client, t *transactio
 		if !t.forbidden {
 			w.cluster.Failf("the policies allow %v, but it was refused: %s", t, answer.Text)
 		}
-	case strings.Contains(answer.Text, "not as required"):
+	case strings.Contains(answer.Text, "was written since"), strings.Contains(answer.Text, "not as required"):
 		w.cluster.Reach(reachedOutdated)
 	}
 	return answer.ID, err
