@@ -74,7 +74,43 @@ func planPow(s *rig.Scenario, r *rng.Source) {
 	assumeFinality(s)
 	// It is checked first, because it waits until all members have one chain, and so have reported what they lost.
 	s.Workloads = slices.Insert(s.Workloads, 0, rig.Workload(workload.NewChain(s.Cluster)))
+	// A rollback waives most checks, so only a few seeds provoke one. Each side needs two members to confirm writes.
+	if s.Size >= 4 && r.Below(3) == 0 {
+		s.Workloads = append(s.Workloads, splitBrain{s.Cluster, sealing.Depth})
+	}
 }
+
+// A splitBrain partitions the cluster once, for so long that both sides confirm writes. The partitions of package
+// nemesis are too short for that, or isolate a single member.
+type splitBrain struct {
+	*rig.Cluster
+	depth int
+}
+
+func (b splitBrain) Run(ctx context.Context) {
+	if !rig.Sleep(ctx, b.Random("split brain").Between(0, b.Patience/2)) {
+		return
+	}
+	all := b.Machines()
+	minority, others := all[:2], all[2:]
+	lasts := time.Duration(len(all)*(b.depth+2)) * blockTime // The minority mines twice depth+2 blocks, on average.
+	b.Logf("fault: split brain, at %v, for %v", minority, lasts)
+	for _, m := range others {
+		defer m.Impair()()
+	}
+	for _, m := range minority {
+		defer m.Impair()()
+		for _, other := range others {
+			defer b.Net.Cut(m.Addr, other.Addr)()
+			defer b.Net.Cut(other.Addr, m.Addr)()
+		}
+	}
+	rig.Sleep(ctx, lasts)
+	b.Logf("fault ends: split brain")
+}
+
+// Check has nothing to do, because workload.Chain checks the outcome.
+func (splitBrain) Check(context.Context) error { return nil }
 
 // A miningPool mines for all machines in virtual time.
 type miningPool struct {
