@@ -96,7 +96,8 @@ func (c *cluster) place(id process.ID) *member {
 func (c *cluster) start(id process.ID, voters process.Group) {
 	c.t.Helper()
 	m := c.members[id]
-	o := kv.Options{Dir: filepath.Join(m.dir, "kv"), CacheBytes: 8 << 20, MemTableBytes: 1 << 20, Byzantine: c.byzantine}
+	o := kv.Options{Dir: filepath.Join(m.dir, "kv"), CacheBytes: 8 << 20, MemTableBytes: 1 << 20}
+	o.Byzantine = c.byzantine
 	if len(voters.Voters) > 0 {
 		o.Group, o.Members = voters, c.records
 	}

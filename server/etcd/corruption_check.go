@@ -24,8 +24,8 @@ const (
 	connectTimeout = 2 * time.Second
 	// lagTimeout is how long another member may take to reach the revision.
 	lagTimeout = 5 * time.Second
-	// forkRechecks is how often a difference must recur if the protocol rolls back. Each time, the revision is deeper in
-	// the log by at least the confirmations of one write.
+	// forkRechecks is how often a difference must recur if the protocol rolls back. Each time, the revision is deeper
+	// in the log by at least the confirmations of one write.
 	forkRechecks = 2
 )
 
@@ -50,7 +50,8 @@ func (c *corruptionChecker) compare(ctx context.Context, revision int64, connect
 	rechecks, limit := 0, compareTimeout
 	if c.RollsBack {
 		rechecks = forkRechecks
-		limit += (1 + 2*forkRechecks) * c.timeout() // The others use a barrier in each round, and this member in between.
+		// The others use a barrier in each round, and this member between two rounds.
+		limit += (1 + 2*forkRechecks) * c.timeout()
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
