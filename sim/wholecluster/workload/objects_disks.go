@@ -19,14 +19,13 @@ type write struct {
 	via     string // the member that took it
 	// lostDisks counts the lost disks that may have had it, without those whose loss it was seen to survive.
 	lostDisks int
-	lastLost  *rig.Machine
 }
 
 // begin returns a write that a machine is about to take. The caller holds mu.
 func (o *Objects) begin(m *rig.Machine) write {
 	w := write{outcome: unknownOutcome, via: m.Name}
 	if o.doomed != nil && o.mayHold(o.doomed, &w) {
-		w.lostDisks, w.lastLost = 1, o.doomed
+		w.lostDisks = 1
 	}
 	return w
 }
@@ -61,7 +60,7 @@ func (o *Objects) ExpectDiskLoss(ctx context.Context, m *rig.Machine, replica pr
 				d := atRisk[i]
 				before := o.elementsOf(d)
 				if got, ok := o.surviving(ctx, d, survivors, i, replica); ok {
-					o.spare(d, before, got, m)
+					o.spare(d, before, got)
 				}
 			}
 		})
@@ -78,8 +77,8 @@ func (o *Objects) doom(m *rig.Machine) (atRisk []*document) {
 		risk := false
 		for i := range d.elements {
 			for _, w := range []*write{&d.elements[i].added, &d.elements[i].removed} {
-				if w.lastLost != m && !d.excused(w) && o.mayHold(m, w) {
-					w.lostDisks, w.lastLost = w.lostDisks+1, m
+				if !d.excused(w) && o.mayHold(m, w) {
+					w.lostDisks++
 					risk = risk || d.excused(w)
 				}
 			}
@@ -117,8 +116,8 @@ func (o *Objects) surviving(ctx context.Context, d *document, survivors []*rig.M
 	return got, err == nil && slices.Equal(before, after)
 }
 
-// spare takes back the loss of a machine's disk for the acknowledged writes that a later read of the survivors shows.
-func (o *Objects) spare(d *document, before []element, got []int, m *rig.Machine) {
+// spare takes back the last loss of a disk for the acknowledged writes that a later read of the survivors shows.
+func (o *Objects) spare(d *document, before []element, got []int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for e := range before {
@@ -126,7 +125,7 @@ func (o *Objects) spare(d *document, before []element, got []int, m *rig.Machine
 		if !d.shows(got, e) {
 			was, w = before[e].removed, &d.elements[e].removed
 		}
-		if was.outcome == acknowledgedWrite && w.lastLost == m && d.excused(w) {
+		if was.outcome == acknowledgedWrite && d.excused(w) {
 			w.lostDisks--
 			o.cluster.Reach(WriteOutlivesDisk)
 		}
