@@ -43,7 +43,7 @@ func planDynamo(s *rig.Scenario, r *rng.Source) {
 	s.Procedures = append(s.Procedures, powerLoss, powerLoss)
 	if s.Row.Protocol == "dynamo" {
 		configure := rig.Procedure{Name: "set bucket properties", Run: objects.ConfigureBucket}
-		s.Procedures = append(s.Procedures, configure, configure)
+		s.Procedures = append(s.Procedures, slices.Repeat([]rig.Procedure{configure}, 4)...)
 	}
 	addCommon(s, r)
 	// Data are at risk mostly while the ring changes.

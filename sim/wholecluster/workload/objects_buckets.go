@@ -33,7 +33,7 @@ func (o *Objects) ConfigureBucket(ctx context.Context, r *rng.Source) error {
 		early: riakBucket{riakClient: o.riak, name: name, quorums: "r=1&w=1", disks: 1, copies: 1}.value()}
 	defer x.writes.Wait()
 	o.cluster.Logf("bucket %s: %s", name, x.props)
-	switch r.Below(4) {
+	switch r.Below(3) {
 	case 0:
 		x.writeBehindPartition(ctx, r)
 	case 1:
