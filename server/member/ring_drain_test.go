@@ -73,7 +73,9 @@ func TestLeaderOutsideTheRing(t *testing.T) {
 	mark := "/althing/left/" + core.Hex(id)
 	_, err = client.Put(ctx, mark, "b")
 	must(t, err)
-	newcomer, err := b.start(t, func(c *Config) { c.Protocol, c.Join = dynamo.Protocol, []string{"http://" + a.client} })
+	newcomer, err := b.start(t, func(c *Config) {
+		c.Protocol, c.Join = dynamo.Protocol, []string{"http://" + a.client}
+	})
 	must(t, err)
 	eventually(t, "promote b", func(ctx context.Context) error {
 		_, err := client.MemberPromote(ctx, id)
