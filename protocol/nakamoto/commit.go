@@ -32,12 +32,30 @@ func (r *Nakamoto) settle(out *process.Output) {
 	case r.adrift != nil, !r.has(r.settled):
 		r.overtaken(out)
 	case r.alone(), r.blind:
+	case r.outdone():
 	case height >= r.settled.Height+1+uint64(r.cfg.Depth):
 		r.settled = r.at(height - uint64(r.cfg.Depth)).Place
 		m := &Settled{r.settled}
 		out.Save(m) // before the application has what it settles
 		out.Send(r.cfg.Self, m)
 	}
+}
+
+// outdone reports whether a chain with more work was announced that lacks the last block which is deep enough here. A
+// replica whose messages are lost hears of that chain, but gets no contents. It must not commit its own blocks instead.
+// If the contents are withheld, the wait ends when this chain has more work.
+func (r *Nakamoto) outdone() bool {
+	n, known := r.nodes[r.rival.Hash]
+	if !known || !r.tip().work.Less(n.work) {
+		return false
+	}
+	if len(r.path) > 0 && r.path[len(r.path)-1] == n.Hash {
+		n = r.nodes[r.path[0]] // Otherwise a replica that catches up would walk the whole path for each block.
+	}
+	for known && !r.has(n.Place) {
+		n, known = r.nodes[n.header.Previous]
+	}
+	return known && n.Height+uint64(r.cfg.Depth) <= r.tip().Height
 }
 
 // deliver gives the application the entries up to a height of the chain, and answers the reads that came with the

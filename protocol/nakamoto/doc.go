@@ -58,7 +58,8 @@
 // What is committed can be undone, with a probability that falls with the depth: package confirm computes it, also
 // for a network with delays. A group that is divided for longer than Depth intervals commits two histories, and takes
 // the one with less work back. So the depth is to be chosen by the attackers' power and by the faults that are
-// expected. A replica that hears nobody commits nothing, until a peer has the blocks that it would commit.
+// expected. A replica that hears nobody commits nothing, until a peer has the blocks that it would commit. Nor
+// does it commit a block that an announced chain with more work lacks.
 //
 // # What differs from the paper
 //

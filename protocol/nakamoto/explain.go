@@ -58,6 +58,9 @@ func (r *Nakamoto) Explain(time.Duration) string {
 		return "nothing heard of other members: what this one seals alone is not committed"
 	case r.blind:
 		return "this member was cut off or restarted: it commits nothing until another one announces the same chain"
+	case r.outdone():
+		return fmt.Sprintf("a chain with more work was announced, up to block %v, but its blocks have not come: check "+
+			"that the other members hear this one", r.rival)
 	}
 	number := r.pool.own[0].number
 	for height := r.ledger.Height + 1; height <= tip.Height; height++ {

@@ -16,10 +16,10 @@ func TestCounts(t *testing.T) {
 		depth               int
 	}{
 		{group.Bounds{Replicas: 1, Seals: 3, Requests: 2, Crashes: 1, SlowDisks: true}, 1_532, 1_189, 14},
-		{group.Bounds{Replicas: 2, Seals: 3, Requests: 1, Ordered: true}, 9_925, 5_582, 19},
+		{group.Bounds{Replicas: 2, Seals: 3, Requests: 1, Ordered: true}, 10_277, 5_832, 19},
 		{group.Bounds{Replicas: 3, Seals: 1, Requests: 1, Ordered: true}, 105_721, 32_698, 19},
 		{group.Bounds{Replicas: 2, Elections: 1, Beats: 1, Seals: 2, Requests: 1, Ordered: true}, 65_661, 33_509, 20},
-		{group.Bounds{Replicas: 2, Seals: 2, Crashes: 1, Ordered: true, SlowDisks: true}, 9_457, 4_574, 23},
+		{group.Bounds{Replicas: 2, Seals: 2, Crashes: 1, Ordered: true, SlowDisks: true}, 9_673, 4_704, 23},
 	} {
 		g, err := group.New(Protocol, c.bounds)
 		if err != nil {

@@ -107,6 +107,9 @@ func (r *Nakamoto) onHeaders(from process.ID, m *Headers, out *process.Output) {
 		if !ok {
 			return
 		}
+		if r.nodes[r.rival.Hash].work.Less(n.work) {
+			r.rival = n.Place
+		}
 		r.aim(n)
 	}
 	if len(m.Headers) < maxHeaders { // Otherwise their chain may go on.

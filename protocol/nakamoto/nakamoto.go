@@ -64,6 +64,7 @@ type Nakamoto struct {
 	states  []keptState     // one for each state that the host keeps, the oldest first
 	images  signed.Images
 	pool    pool
+	rival   Place // the announced block with the most work; see outdone
 	date    int64
 	lag     int64 // seconds by which the time of new blocks is before date; see setDate
 	opened  int   // the blocks of path that were asked for
@@ -341,7 +342,7 @@ func (r *Nakamoto) Clone() process.Process {
 // AppendState implements process.Process.
 func (r *Nakamoto) AppendState(b []byte) []byte {
 	b = r.tree.appendState(wire.AppendUints(b, uint64(r.cfg.Self), r.life))
-	b = r.settled.append(r.base.append(b))
+	b = r.rival.append(r.settled.append(r.base.append(b)))
 	b = wire.AppendUints(r.ledger.append(b), r.applied, uint64(r.opened), uint64(r.turn))
 	b = wire.AppendUints(b, uint64(r.missed), uint64(r.silent), uint64(r.stalled), uint64(r.lag))
 	b = signed.AppendOptional(b, r.adrift, signed.Append)

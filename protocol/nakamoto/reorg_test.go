@@ -161,3 +161,38 @@ func TestSolitaryBlocksAreCommittedOnceAPeerHasThem(t *testing.T) {
 		}
 	}
 }
+
+// isolateOutgoing lets replica 3 hear the others, which do not hear it. So it learns of their blocks, but gets none.
+func isolateOutgoing(t *testing.T) *miners {
+	w := newMiners(t, 3)
+	w.do(w.Cut(3, 1))
+	w.do(w.Cut(3, 2))
+	return w
+}
+
+func TestNoCommitAgainstAnAnnouncedBetterChain(t *testing.T) {
+	w := isolateOutgoing(t)
+	w.commitAlone(1, 8)
+	for range 2 * maxSilent { // It gives up on the contents.
+		w.announce(1)
+		w.announce(3)
+	}
+	w.do(w.Submit(3, []process.Request{{Cmd: []byte("append k unheard,")}}))
+	w.deliver()
+	for range 4 {
+		w.seal(3)
+	}
+	w.connect()
+	w.run(withheldFor)
+	if undone := w.Undone(); len(undone) > 0 {
+		t.Errorf("replica 3 has committed %d entries, and taken them back", len(undone))
+	}
+	w.recovers(w.ids, 100)
+}
+
+// Headers whose contents never come hold commits back only until the chain has more work than they have.
+func TestCommitOnceAWithheldChainIsOvertaken(t *testing.T) {
+	w := isolateOutgoing(t)
+	w.commitAlone(1, 4)
+	w.commitAlone(3, 6)
+}
