@@ -189,12 +189,14 @@ func (c *Cluster) Health() (serving []*Machine, version int64) {
 	all, leader, faulty := c.Machines(), c.Leader(), len(cuts)
 	voters := len(all)
 	for _, m := range all {
-		if m.Member() == nil || m.impaired.Load() > 0 {
+		s, _ := m.status()
+		// A replica without a disk has failed until it has recovered its state, which takes a quorum of the others.
+		if m.Member() == nil || m.impaired.Load() > 0 || c.Protocol.Facts.Volatile && s.Role == "recovering" {
 			faulty++
 			continue
 		}
 		// With dynamic voting, a quorum is a majority of the current view, which may lack a healthy member.
-		if s, _ := m.status(); c.Protocol.Facts.Shrinks && s.Role == "outside" {
+		if c.Protocol.Facts.Shrinks && s.Role == "outside" {
 			voters--
 		}
 		cut := slices.Contains(cuts, [2]*Machine{m, leader}) || slices.Contains(cuts, [2]*Machine{leader, m})
