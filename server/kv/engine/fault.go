@@ -151,9 +151,16 @@ func (c *logLimiter) isNew(format string) bool {
 	return true
 }
 
+// damagePause delays each report of damage after the first. Pebble retries a failed merge of level 0 without a pause,
+// which would occupy a core until the store is closed.
+const damagePause = 100 * time.Millisecond
+
 // listen has the engine tell the fault of files that are damaged.
 func (f *Fault) listen() *pebble.EventListener {
 	return &pebble.EventListener{DataCorruption: func(i pebble.DataCorruptionInfo) {
+		if f.Err() != nil {
+			time.Sleep(damagePause)
+		}
 		f.set(fmt.Errorf("%w: %s: %w", ErrDamaged, i.Path, i.Details))
 	}}
 }

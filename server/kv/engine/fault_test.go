@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -65,4 +67,16 @@ func TestFailedSyncOfTheMarker(t *testing.T) {
 	if err := dir.Move(1); !errors.Is(err, syscall.EIO) {
 		t.Errorf("the move ended with %v", err)
 	}
+}
+
+func TestRetriesOfADamagedFilePause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, began := NewFault(), time.Now()
+		for range 3 {
+			f.listen().DataCorruption(pebble.DataCorruptionInfo{Path: "1.sst", Details: errors.New("checksum")})
+		}
+		if took := time.Since(began); !errors.Is(f.Err(), ErrDamaged) || took != 2*damagePause {
+			t.Errorf("three reports took %v of virtual time, and the fault is %v", took, f.Err())
+		}
+	})
 }
