@@ -20,7 +20,8 @@
 // # Watches
 //
 // The proxy merges the members' events by revision. It passes on a revision when f+1 members agree on it and on all
-// earlier ones.
+// earlier ones. When it reconnects to a member, it resumes from what has been agreed. It cancels a watch when f+1
+// members report a compaction beyond that.
 //
 // # Users
 //

@@ -37,7 +37,7 @@ func TestMemberCountsOnce(t *testing.T) {
 	}
 
 	s := &signer{Proxy: p, pending: map[uint64]*batch{1: {number: 1, said: make([]*bftstream.Answer, 4)}}}
-	m := merger{need: 2, distinct: p.distinct, ahead: make([]chan struct{}, 4), taken: make([]int, 4)}
+	m := merger{need: 2, distinct: p.distinct, ahead: make([]chan struct{}, 4)}
 	for i, want := range []bool{false, false, true} {
 		s.onAnswer(i, &bftstream.Answer{Number: 1})
 		m.ahead[i] = make(chan struct{}, 1)

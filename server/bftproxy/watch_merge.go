@@ -1,25 +1,37 @@
 package bftproxy
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
+	"slices"
 	"sync/atomic"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/protobuf/proto"
 )
 
 // A step is the next thing that a member reports for a watch: the events of one revision, or the end of the watch. Its
 // chain is a digest of all steps so far, so members that agree on it also agree on all earlier ones. A step with
-// neither is a progress notification, and is not counted.
+// neither is a progress notification or reports a compaction, and is not counted.
 type step struct {
-	from     int
-	chain    [sha256.Size]byte
-	revision int64
-	events   []*mvccpb.Event
-	end      *pb.WatchResponse
+	from      int
+	index     int   // the number of counted steps before it
+	compacted int64 // the member cannot resume the watch, because of a compaction at this revision
+	chain     [sha256.Size]byte
+	revision  int64
+	events    []*mvccpb.Event
+	end       *pb.WatchResponse
+}
+
+// A position is a place in the sequence of steps.
+type position struct {
+	steps int
+	chain [sha256.Size]byte // of the last step
+	next  int64             // the lowest revision that a further event can have
 }
 
 // maxAhead bounds the steps of one member that wait for the others.
@@ -30,22 +42,35 @@ func (w *watchStream) follow(ctx context.Context, x *watch, q *pb.WatchCreateReq
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	steps := make(chan step)
-	m := merger{need: w.faults + 1, ahead: make([]chan struct{}, len(w.members)), taken: make([]int, len(w.members)),
-		claims: make([]progressClaim, len(w.members)), distinct: w.distinct}
+	m := merger{need: w.faults + 1, ahead: make([]chan struct{}, len(w.members)), distinct: w.distinct,
+		claims: make([]progressClaim, len(w.members)), compactions: make([]int64, len(w.members))}
+	var agreed atomic.Pointer[position]
+	agreed.Store(&position{next: q.GetStartRevision()})
 	for i := range w.members {
 		m.ahead[i] = make(chan struct{}, maxAhead)
-		r := &reader{from: i, next: q.GetStartRevision(), ctx: w.outgoing(ctx, i), to: steps, ahead: m.ahead[i],
-			ask: x.asks[i]}
+		r := &reader{from: i, agreed: &agreed, ctx: w.outgoing(ctx, i), to: steps, ahead: m.ahead[i], ask: x.asks[i]}
 		w.work.Go(func() { w.listen(r, q) })
 	}
 	for {
 		select {
 		case s := <-steps:
-			if !w.pass(x, m.add(&s)) {
+			passed := m.add(&s)
+			reached := m.reached()
+			at := position{m.done, m.chain, max(agreed.Load().next, reached+1)}
+			for _, p := range passed {
+				at.next = max(at.next, p.revision+1)
+			}
+			agreed.Store(&at)
+			if end := m.compactedAfter(at.next); end != nil {
+				passed = append(passed, end)
+			} else if s.compacted > at.next {
+				x.ask() // If the others have passed the compaction, that member can resume from there.
+			}
+			if !w.pass(x, passed) {
 				w.forget(x.id)
 				return
 			}
-			if n := m.reached(); n > 0 && w.passed(x, n) != nil {
+			if reached > 0 && w.passed(x, reached) != nil {
 				return
 			}
 		case <-ctx.Done():
@@ -76,9 +101,13 @@ func (w *watchStream) pass(x *watch, agreed []*step) bool {
 	return true
 }
 
-// listen reads the steps of one member, and resumes the watch when the connection is lost.
+// listen reads the steps of one member, and resumes the watch when the connection is lost. It skips what the others
+// have agreed on meanwhile, which may have been compacted.
 func (w *watchStream) listen(r *reader, q *pb.WatchCreateRequest) {
 	for try := 2; r.ctx.Err() == nil; try++ {
+		if at := r.agreed.Load(); at.steps >= r.steps && at.next > r.next {
+			r.position = *at
+		}
 		q := proto.CloneOf(q)
 		q.StartRevision = r.next
 		err := r.read(w.members[r.from], q)
@@ -94,14 +123,14 @@ func (w *watchStream) listen(r *reader, q *pb.WatchCreateRequest) {
 
 // A reader turns the responses of one member into steps.
 type reader struct {
-	from  int
-	next  int64 // revision
-	chain [sha256.Size]byte
-	ctx   context.Context
-	to    chan<- step
-	ahead chan struct{}
-	ask   <-chan struct{} // the member is to say how far it is
-	asked atomic.Int32    // answers that the member owes, at most
+	position
+	agreed *atomic.Pointer[position] // what the client has been sent, or is about to be
+	from   int
+	ctx    context.Context
+	to     chan<- step
+	ahead  chan struct{}
+	ask    <-chan struct{} // the member is to say how far it is
+	asked  atomic.Int32    // answers that the member owes, at most
 }
 
 var errEnded = errors.New("the watch has ended")
@@ -143,9 +172,11 @@ func (r *reader) read(m *member, q *pb.WatchCreateRequest) error {
 		if err != nil {
 			return err
 		}
+		if w.GetCanceled() && w.GetCompactRevision() > 0 {
+			return cmp.Or(r.pass(step{compacted: w.GetCompactRevision()}), rpctypes.ErrCompacted)
+		}
 		if w.GetCanceled() {
-			end := &pb.WatchResponse{Canceled: true, CompactRevision: w.GetCompactRevision(),
-				CancelReason: w.GetCancelReason()}
+			end := &pb.WatchResponse{Canceled: true, CancelReason: w.GetCancelReason()}
 			if err := r.give(step{end: end}, end); err != nil {
 				return err
 			}
@@ -189,11 +220,13 @@ func (r *reader) give(s step, content proto.Message) error {
 	case <-r.ctx.Done():
 		return r.ctx.Err()
 	}
-	return r.pass(s)
+	err = r.pass(s)
+	r.steps++
+	return err
 }
 
 func (r *reader) pass(s step) error {
-	s.from, s.chain = r.from, r.chain
+	s.from, s.index, s.chain = r.from, r.steps, r.chain
 	select {
 	case r.to <- s:
 		return nil
@@ -204,14 +237,14 @@ func (r *reader) pass(s step) error {
 
 // A merger finds the steps that f+1 members agree on.
 type merger struct {
-	need     int
-	distinct func([]int) []int // see Proxy.distinct; nil: all endpoints are
-	ahead    []chan struct{}   // of each member: steps that are not agreed on yet
-	taken    []int             // of each member: all its steps
-	done     int               // steps agreed on
-	chain    [sha256.Size]byte // of the last of them
-	claims   []progressClaim   // of each member: the last
-	open     []map[[sha256.Size]byte][]*step
+	need        int
+	distinct    func([]int) []int // see Proxy.distinct; nil: all endpoints are
+	ahead       []chan struct{}   // of each member: steps that are not agreed on yet
+	done        int               // steps agreed on
+	chain       [sha256.Size]byte // of the last of them
+	claims      []progressClaim   // of each member: the last
+	compactions []int64           // of each member: the last that kept it from resuming
+	open        []map[[sha256.Size]byte][]*step
 }
 
 // enough reports whether some endpoints are f+1 members.
@@ -224,12 +257,15 @@ func (m *merger) enough(endpoints []int) bool {
 
 // add takes in the next step of a member, and returns those that are agreed on now.
 func (m *merger) add(s *step) (agreed []*step) {
-	if s.events == nil && s.end == nil {
-		m.claims[s.from] = progressClaim{steps: m.taken[s.from], chain: s.chain, revision: s.revision}
+	if s.compacted > 0 {
+		m.compactions[s.from] = s.compacted
 		return nil
 	}
-	at := m.taken[s.from] - m.done
-	m.taken[s.from]++
+	if s.events == nil && s.end == nil {
+		m.claims[s.from] = progressClaim{steps: s.index, chain: s.chain, revision: s.revision}
+		return nil
+	}
+	at := s.index - m.done
 	if at < 0 { // The others were faster.
 		<-m.ahead[s.from]
 		return nil
@@ -259,4 +295,22 @@ func (m *merger) add(s *step) (agreed []*step) {
 	m.open = m.open[at+1:]
 	m.done, m.chain = m.done+at+1, s.chain
 	return agreed
+}
+
+// compactedAfter returns the end of the watch if f+1 members report a compaction after a revision, and otherwise nil.
+// They may have seen different compactions, so it names the highest revision that f+1 have compacted.
+func (m *merger) compactedAfter(revision int64) *step {
+	var told []int
+	for i, compacted := range m.compactions {
+		if compacted > revision {
+			told = append(told, i)
+		}
+	}
+	slices.SortFunc(told, func(a, b int) int { return cmp.Compare(m.compactions[b], m.compactions[a]) })
+	for n, i := range told {
+		if m.enough(told[:n+1]) {
+			return &step{end: &pb.WatchResponse{Canceled: true, CompactRevision: m.compactions[i]}}
+		}
+	}
+	return nil
 }

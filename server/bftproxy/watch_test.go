@@ -26,7 +26,7 @@ func TestMerge(t *testing.T) {
 	truth := func(r int64) string { return string(rune('a' + r%26)) }
 	for seed := range uint64(200) {
 		rng := rand.New(rand.NewPCG(seed, 1))
-		m := merger{need: 2, ahead: make([]chan struct{}, 4), taken: make([]int, 4), claims: make([]progressClaim, 4)}
+		m := merger{need: 2, ahead: make([]chan struct{}, 4), claims: make([]progressClaim, 4)}
 		said := make([][]*step, 4)
 		for from := range said {
 			var rs []int64
@@ -72,7 +72,7 @@ func TestMerge(t *testing.T) {
 
 // The progress of a watch counts when f+1 members report it for the same events.
 func TestReached(t *testing.T) {
-	m := merger{need: 2, ahead: make([]chan struct{}, 4), taken: make([]int, 4), claims: make([]progressClaim, 4)}
+	m := merger{need: 2, ahead: make([]chan struct{}, 4), claims: make([]progressClaim, 4)}
 	steps := make([][]*step, 4)
 	for from := range steps {
 		m.ahead[from] = make(chan struct{}, maxAhead)
@@ -82,9 +82,14 @@ func TestReached(t *testing.T) {
 		}
 		steps[from] = stepsOf(t, from, told([]int64{5}, value), m.ahead[from])
 	}
+	taken := make([]int, 4)
+	take := func(from int) {
+		m.add(steps[from][0])
+		taken[from]++
+	}
 	say := func(from int, revision int64) {
-		s := step{from: from, revision: revision}
-		if m.taken[from] > 0 {
+		s := step{from: from, index: taken[from], revision: revision}
+		if taken[from] > 0 {
 			s.chain = steps[from][0].chain
 		}
 		m.add(&s)
@@ -96,15 +101,33 @@ func TestReached(t *testing.T) {
 		{func() { say(0, 100) }, 0},
 		{func() { say(1, 3) }, 3},
 		{func() { say(2, 4) }, 4},
-		{func() { m.add(steps[0][0]); say(0, 100) }, 3},
-		{func() { m.add(steps[1][0]); say(1, 9) }, 0}, // only one has nothing after revision 4
-		{func() { m.add(steps[2][0]) }, 0},
+		{func() { take(0); say(0, 100) }, 3},
+		{func() { take(1); say(1, 9) }, 0}, // only one has nothing after revision 4
+		{func() { take(2) }, 0},
 		{func() { say(2, 8) }, 8},
 		{func() { say(3, 7) }, 8}, // it has not come to the event
-		{func() { m.add(steps[3][0]); say(3, 20) }, 9},
+		{func() { take(3); say(3, 20) }, 9},
 	} {
 		if c.do(); m.reached() != c.want {
 			t.Errorf("after %d: revision %d, want %d", i, m.reached(), c.want)
+		}
+	}
+}
+
+// A compaction ends a watch if f+1 members report one beyond its position, even if they report different ones.
+func TestCompactedAfter(t *testing.T) {
+	m := merger{need: 2, compactions: make([]int64, 4)}
+	for i, c := range []struct {
+		from                  int
+		compacted, next, want int64
+	}{{0, 1000, 5, 0}, {0, 1000, 5, 0}, {1, 5, 5, 0}, {2, 7, 5, 7}, {3, 9, 5, 9}, {3, 9, 9, 0}} {
+		m.add(&step{from: c.from, compacted: c.compacted})
+		var got int64
+		if s := m.compactedAfter(c.next); s != nil {
+			got = s.end.CompactRevision
+		}
+		if got != c.want {
+			t.Errorf("after %d: revision %d, want %d", i, got, c.want)
 		}
 	}
 }
