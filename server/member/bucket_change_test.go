@@ -60,6 +60,19 @@ func TestBucketChange(t *testing.T) {
 	seats[2].awaitRiak(t, "PUT", "/buckets/agreed/keys/k", "milk", "204")
 	a.awaitRiak(t, "GET", "/buckets/agreed/keys/k", "", "200 milk")
 
+	// The instances of an application configure their bucket as they start.
+	var instances sync.WaitGroup
+	for _, s := range seats {
+		instances.Go(func() {
+			for _, props := range []string{twoCopies, `{"props":{"r":1}}`} {
+				if got := s.riak(t, "PUT", "/buckets/raced/props", props); got != "204 " {
+					t.Errorf("%s at %s: %s", props, s.name, got)
+				}
+			}
+		})
+	}
+	instances.Wait()
+
 	// The member that has set up this fence has failed.
 	_, err := a.dial(t, nil).Put(t.Context(), "/althing/buckets/default/fenced",
 		`{"Copies":3,"Changing":true,"Default":true}`)

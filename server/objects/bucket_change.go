@@ -28,6 +28,8 @@ import (
 const (
 	// confirmTimeout bounds the wait for the members to store a revision.
 	confirmTimeout = 3 * time.Second
+	// fenceWait is how long a change waits for another one, before it takes that for abandoned.
+	fenceWait = 2 * time.Second
 	// abandonedAfter is when the leader lifts a fence. It exceeds the timeouts of the steps of a change.
 	abandonedAfter = 2*confirmTimeout + 2*listTimeout + 4*time.Second
 )
@@ -76,6 +78,17 @@ func CheckUnused(ctx context.Context, list Lister, bucket string, from, to dynam
 		}
 	}
 	return nil
+}
+
+// awaitUnfenced returns the record of a bucket, after giving a change in progress some time to finish. Two clients
+// that make the same change would otherwise keep superseding each other.
+func (a *Agreed) awaitUnfenced(ctx context.Context, bucket string) (r bucketRecord, ok bool) {
+	ctx, cancel := context.WithTimeout(ctx, fenceWait)
+	defer cancel()
+	for r, ok = a.now()[bucket]; r.Changing && ctx.Err() == nil; r, ok = a.now()[bucket] {
+		time.Sleep(fenceWait / 100)
+	}
+	return r, ok
 }
 
 // rename changes properties that are encoded in the names of keys.

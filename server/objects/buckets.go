@@ -3,6 +3,7 @@ package objects
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -91,18 +92,33 @@ func (a *Agreed) Properties(bucket string) (p Properties, ok bool) {
 // Names implements Buckets.
 func (a *Agreed) Names() []string { return slices.Sorted(maps.Keys(a.now())) }
 
-// Update implements Buckets.
+// updateTries bounds the attempts of an Update that loses against concurrent ones. One of them wins in each round.
+const updateTries = 8
+
+var errConcurrentChange = &Refusal{Why: Busy, Text: "the properties of the bucket were changed concurrently: try again"}
+
+// Update implements Buckets. It calls change again if another update came first.
 func (a *Agreed) Update(ctx context.Context, bucket string, defaults Properties, change Change) error {
+	for try := 1; ; try++ {
+		err := a.tryUpdate(ctx, bucket, defaults, change)
+		if !errors.Is(err, errConcurrentChange) || try == updateTries {
+			return err
+		}
+	}
+}
+
+func (a *Agreed) tryUpdate(ctx context.Context, bucket string, defaults Properties, change Change) error {
 	if _, err := a.group.Barrier(ctx); err != nil {
 		return fmt.Errorf("read the properties of the bucket: %w", explain(err))
 	}
-	old, ok := a.now()[bucket]
+	old, ok := a.awaitUnfenced(ctx, bucket)
 	if !ok {
 		old = bucketRecord{Properties: defaults, Default: true}
 	}
+	fenced := old.Changing
 	old.Changing = false // This change supersedes an unfinished one, whose last step then fails.
 	p, err := change(old.Properties)
-	if err != nil {
+	if err != nil || p == old.Properties && !fenced {
 		return err
 	}
 	next := bucketRecord{Properties: p, Default: p == defaults}
@@ -137,7 +153,7 @@ func (a *Agreed) swap(ctx context.Context, bucket string, revision int64, next b
 		return 0, r.Err
 	}
 	if reply, ok := r.Reply.(*kv.TxnReply); !ok || !reply.Succeeded {
-		return 0, &Refusal{Why: Busy, Text: "the properties of the bucket were changed concurrently: try again"}
+		return 0, errConcurrentChange
 	}
 	return r.Revision, nil
 }

@@ -76,11 +76,16 @@ func (q *request) described() map[string]any {
 
 // setProps changes the properties, or takes the usual ones for DELETE.
 func (q *request) setProps() {
-	err := q.Buckets.Update(q.ctx, q.id, q.kind.usual(), func(current objects.Properties) (objects.Properties, error) {
+	body, err := readBody(q.r)
+	if err != nil {
+		q.fault(err)
+		return
+	}
+	err = q.Buckets.Update(q.ctx, q.id, q.kind.usual(), func(current objects.Properties) (objects.Properties, error) {
 		q.bucket = current
 		next, err := q.kind.usual(), error(nil)
 		if q.r.Method == http.MethodPut {
-			next, err = q.changedProps()
+			next, err = q.changedProps(body)
 		}
 		if err == nil { // A bucket that is known to have keys is refused without interrupting its clients.
 			err = objects.CheckUnused(q.ctx, q.Store.Keys, q.id, current.Bucket, next.Bucket)
@@ -98,14 +103,10 @@ func (q *request) setProps() {
 }
 
 // changedProps returns the properties that a PUT asks for.
-func (q *request) changedProps() (objects.Properties, error) {
+func (q *request) changedProps(body []byte) (objects.Properties, error) {
 	p := q.bucket
 	wrong := func(format string, a ...any) (objects.Properties, error) {
 		return p, &problem{http.StatusBadRequest, fmt.Sprintf(format, a...)}
-	}
-	body, err := readBody(q.r)
-	if err != nil {
-		return p, err
 	}
 	var sent struct{ Props map[string]any }
 	d := json.NewDecoder(bytes.NewReader(body))
