@@ -3,6 +3,7 @@
 package pow
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"sync/atomic"
@@ -47,6 +48,15 @@ func (m *Mode) VariantError(created string) error {
 	return fmt.Errorf("%s was created with %s, and not with %s: members that differ refuse each other's blocks: "+
 		"start with the same one", m.Host.Dir.Path, created, m.Host.Protocol.Variant)
 }
+
+// Witnesses returns f+1 of 2f+1, because proof of work tolerates any minority of Byzantine miners.
+func (m *Mode) Witnesses() int {
+	miners := max(len(m.Host.Store.Members()), len(m.Host.Self.Identity().Keys))
+	return (miners-1)/2 + 1
+}
+
+// ConfirmRemoval reports false, because the miners are fixed.
+func (m *Mode) ConfirmRemoval(context.Context) bool { return false }
 
 // ConfigureNode adds the mining settings.
 func (m *Mode) ConfigureNode(o *node.Options) error {
