@@ -135,6 +135,9 @@ func (c *corruptionChecker) checkAtStart(ctx context.Context) error {
 	}
 	all, err := c.compare(ctx, revision, connectTimeout)
 	if errors.Is(err, context.DeadlineExceeded) || len(all) == 0 {
+		if err != nil && !errors.Is(err, errNoHash) {
+			c.Log.Warn("could not compare the data with the other members", "revision", revision, "error", err)
+		}
 		return nil // This member was removed, the others are too slow, or members hold different ranges.
 	}
 	if err != nil {
