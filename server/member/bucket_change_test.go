@@ -92,4 +92,9 @@ func TestBucketChange(t *testing.T) {
 	a.awaitRiak(t, "PUT", "/buckets/missed/props", `{"props":{"r":1}}`, "204")
 	a.awaitRiak(t, "PUT", "/buckets/missed/props", twoCopies, "these did not: c;")
 	a.awaitRiak(t, "PUT", "/buckets/missed/keys/k", "jam", "204")
+
+	must(t, members[1].Close())
+	if got := a.riak(t, "PUT", "/buckets/missed/props", `{"props":{"r":2}}`); !strings.HasPrefix(got, "503") {
+		t.Errorf("a change without a majority: %s", got)
+	}
 }

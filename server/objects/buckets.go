@@ -92,13 +92,19 @@ func (a *Agreed) Properties(bucket string) (p Properties, ok bool) {
 // Names implements Buckets.
 func (a *Agreed) Names() []string { return slices.Sorted(maps.Keys(a.now())) }
 
-// updateTries bounds the attempts of an Update that loses against concurrent ones. One of them wins in each round.
-const updateTries = 8
+const (
+	// updateTries bounds the attempts of an Update that loses against concurrent ones. One of them wins in each round.
+	updateTries = 8
+	// majorityWait is how long an Update waits for a leader, which covers an election with the default timeouts.
+	majorityWait = 5 * time.Second
+)
 
 var errConcurrentChange = &Refusal{Why: Busy, Text: "the properties of the bucket were changed concurrently: try again"}
 
 // Update implements Buckets. It calls change again if another update came first.
 func (a *Agreed) Update(ctx context.Context, bucket string, defaults Properties, change Change) error {
+	ctx, cancel := context.WithTimeout(ctx, abandonedAfter)
+	defer cancel()
 	for try := 1; ; try++ {
 		err := a.tryUpdate(ctx, bucket, defaults, change)
 		if !errors.Is(err, errConcurrentChange) || try == updateTries {
@@ -108,8 +114,10 @@ func (a *Agreed) Update(ctx context.Context, bucket string, defaults Properties,
 }
 
 func (a *Agreed) tryUpdate(ctx context.Context, bucket string, defaults Properties, change Change) error {
-	if _, err := a.group.Barrier(ctx); err != nil {
-		return fmt.Errorf("read the properties of the bucket: %w", explain(err))
+	read, cancel := context.WithTimeout(ctx, majorityWait)
+	defer cancel()
+	if _, err := a.group.Barrier(read); err != nil {
+		return &Refusal{Why: Busy, Text: "a change of properties needs a majority of the members: " + err.Error()}
 	}
 	old, ok := a.awaitUnfenced(ctx, bucket)
 	if !ok {
