@@ -131,8 +131,8 @@ MINUTES = 10
 SEED = 1
 soak: ## whole clusters under faults, for MINUTES of CPU in each of MODES; resumable; PART=I/N; docs/testing/whole-clusters.md
 	$(GO) test -c -vet=off -tags=bubble -ldflags=-checklinkname=0 -o bin/soak.test ./sim/wholecluster/soak
-	bin/soak.test -test.run 'TestSoak$$' --dir $(CURDIR)/bin/soak --mode $(MODES) --minutes $(MINUTES) --seed $(SEED) \
-		$(if $(PART),--part $(PART)) $(if $(RETRY),--retry $(RETRY))
+	bin/soak.test -test.run 'TestSoak$$' --dir '$(CURDIR)/bin/soak' --mode '$(or $(MODES),all)' --minutes '$(MINUTES)' --seed '$(SEED)' \
+		$(if $(PART),--part '$(PART)') $(if $(RETRY),--retry '$(RETRY)')
 
 kubernetes: ## the storage tests of Kubernetes against clusters of ranges; downloads them into bin/kubernetes
 	tools/kubernetes/run.sh bin/kubernetes

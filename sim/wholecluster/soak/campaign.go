@@ -92,11 +92,14 @@ func (c *Campaign) Run(ctx context.Context) ([]*Tally, error) {
 		workers.Go(func() { errs[i] = c.work(ctx) })
 	}
 	workers.Wait()
+	if ctx.Err() != nil {
+		errs = []error{errors.New("interrupted: the same command resumes the campaign")}
+	}
 	for _, t := range c.tallies {
 		for _, o := range t.Failed {
 			errs = append(errs, errors.New(o.String()))
 		}
-		if missing := t.Unreached(); c.RequireReach && len(missing) > 0 && len(t.Failed) == 0 {
+		if missing := t.Unreached(); c.RequireReach && len(missing) > 0 && len(t.Failed) == 0 && ctx.Err() == nil {
 			errs = append(errs, fmt.Errorf("%s never reached %q: run a longer campaign, or fix the scenario",
 				t.Mode.Name, missing))
 		}

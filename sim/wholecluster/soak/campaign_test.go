@@ -86,6 +86,19 @@ func TestUnreachedEventFails(t *testing.T) {
 	}
 }
 
+func TestInterruptionIsNoVerdict(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	c := new(fakeRunner).campaign(time.Minute)
+	c.RequireReach, c.Modes[0].Required = true, []string{"rare"}
+	c.Runner = func(ctx context.Context, _ string, _ uint64) (Outcome, error) {
+		interrupt()
+		return Outcome{}, ctx.Err()
+	}
+	if _, err := c.Run(ctx); err == nil || err.Error() != "interrupted: the same command resumes the campaign" {
+		t.Errorf("an interrupted campaign ends with: %v", err)
+	}
+}
+
 func TestRetryStopsAtTheFailure(t *testing.T) {
 	f := new(fakeRunner)
 	f.fails = func(uint64) bool { return len(f.ran) == 3 }

@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -72,10 +73,10 @@ func TestSoak(t *testing.T) {
 	if *modeFlag == "" {
 		t.Skip("run by make soak")
 	}
-	if *minutesFlag <= 0 || *seedsFlag < 0 || *retryFlag < 0 || *failuresFlag < 1 || *workersFlag < 1 {
+	if !(*minutesFlag > 0) || *seedsFlag < 0 || *retryFlag < 0 || *failuresFlag < 1 || *workersFlag < 1 {
 		t.Fatal("-minutes, -seeds, -retry, -failures and -workers must be positive")
 	}
-	ctx, stop := signal.NotifyContext(t.Context(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(t.Context(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	modes, child := chosenModes(t), children(t)
 	c := Campaign{Modes: modes, First: *seedFlag, Seeds: *seedsFlag, Part: partFlag, MaxFailures: *failuresFlag,
