@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"althing/protocol/dynamo"
 	"althing/server/objects"
 )
 
@@ -41,19 +40,8 @@ func (s *seat) awaitRiak(t *testing.T, method, path, body, want string) {
 
 // TestBucketChange: no member acknowledges a write under properties that have been, or are being, replaced.
 func TestBucketChange(t *testing.T) {
-	seats, founders := []*seat{newSeat(t, "a"), newSeat(t, "b"), newSeat(t, "c")}, map[string][]string{}
-	for _, s := range seats {
-		founders[s.name] = s.peerURLs()
-	}
-	members, errs := make([]*Member, len(seats)), make([]error, len(seats))
-	var starting sync.WaitGroup
-	for i, s := range seats {
-		starting.Go(func() {
-			members[i], errs[i] = s.start(t, func(c *Config) { c.Protocol, c.Founders = dynamo.Protocol, founders })
-		})
-	}
-	starting.Wait()
-	must(t, errors.Join(errs...))
+	seats := []*seat{newSeat(t, "a"), newSeat(t, "b"), newSeat(t, "c")}
+	members := foundDynamo(t, seats)
 	a, host := seats[0], members[0].host
 	const twoCopies = `{"props":{"n_val":2}}`
 	a.awaitRiak(t, "PUT", "/buckets/agreed/props", twoCopies, "204")

@@ -3,6 +3,7 @@ package member
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"testing"
@@ -13,9 +14,10 @@ import (
 	dynamomode "althing/server/mode/dynamo"
 )
 
-// TestUnfinishedRemoval: a member whose removal was begun and abandoned is reported, and no second one is drained.
-func TestUnfinishedRemoval(t *testing.T) {
-	seats, founders := []*seat{newSeat(t, "a"), newSeat(t, "b"), newSeat(t, "c")}, map[string][]string{}
+// foundDynamo starts a new Dynamo cluster.
+func foundDynamo(t *testing.T, seats []*seat) []*Member {
+	t.Helper()
+	founders := make(map[string][]string)
 	for _, s := range seats {
 		founders[s.name] = s.peerURLs()
 	}
@@ -28,6 +30,13 @@ func TestUnfinishedRemoval(t *testing.T) {
 	}
 	starting.Wait()
 	must(t, errors.Join(errs...))
+	return members
+}
+
+// TestUnfinishedRemoval: a member whose removal was begun and abandoned is reported, and no second one is drained.
+func TestUnfinishedRemoval(t *testing.T) {
+	seats := []*seat{newSeat(t, "a"), newSeat(t, "b"), newSeat(t, "c")}
+	members := foundDynamo(t, seats)
 	a := members[0]
 	drain := func(ctx context.Context, id process.ID) error {
 		for _, r := range a.host.Store.Members() {
@@ -54,6 +63,26 @@ func TestUnfinishedRemoval(t *testing.T) {
 	for i, want := range []string{"0", "1", "0"} {
 		if !strings.Contains(seats[i].get(t, "/metrics"), "\nalthing_objects_draining "+want) {
 			t.Errorf("althing_objects_draining of %s is not %s", seats[i].name, want)
+		}
+	}
+}
+
+// TestRemovalFromTwoWaitsForTheHandoff: a repeated request finds a ring of one, and must wait all the same.
+func TestRemovalFromTwoWaitsForTheHandoff(t *testing.T) {
+	seats := []*seat{newSeat(t, "a"), newSeat(t, "b")}
+	members := foundDynamo(t, seats)
+	a, leaving := seats[0], &members[0].host.Store.Members()[1]
+	a.awaitRiak(t, "PUT", "/buckets/single/props", `{"props":{"n_val":1}}`, "204")
+	const keys = 200
+	for i := range keys {
+		a.awaitRiak(t, "PUT", fmt.Sprint("/buckets/single/keys/", i), "milk", "204")
+	}
+	members[0].mode.BeforeRemove(t.Context(), leaving) // This begins the handoff.
+	eventually(t, "drain b", func(ctx context.Context) error { return members[0].mode.BeforeRemove(ctx, leaving) })
+	must(t, members[1].Close())
+	for i := range keys {
+		if got := a.riak(t, "GET", fmt.Sprint("/buckets/single/keys/", i), ""); got != "200 milk" {
+			t.Fatalf("key %d after the removal: %s", i, got)
 		}
 	}
 }

@@ -157,12 +157,14 @@ func (m *Mode) BeforeRemove(ctx context.Context, r *kv.Member) error {
 			return err
 		}
 	}
-	if slices.Contains(now, id) && len(now) > 1 {
+	// The heirs take over its data. A repeated request finds a ring that has only them.
+	heirs := slices.DeleteFunc(slices.Clone(now), func(o process.ID) bool { return o == id })
+	if slices.Contains(now, id) && len(heirs) > 0 {
 		mark := &kv.Put{Key: []byte(leftPrefix + core.Hex(r.ID)), Value: []byte(h.NameOf(r))}
 		if _, err := h.Group.Do(ctx, process.Command, kv.Encode(h.Store.AsRoot(mark))); err != nil {
 			return err
 		}
-		if err := m.setRing(ctx, slices.DeleteFunc(now, func(o process.ID) bool { return o == id })); err != nil {
+		if err := m.setRing(ctx, heirs); err != nil {
 			return err
 		}
 	}
@@ -170,7 +172,7 @@ func (m *Mode) BeforeRemove(ctx context.Context, r *kv.Member) error {
 	if err != nil {
 		return fmt.Errorf("ask member %s what it holds: %w", h.NameOf(r), err)
 	}
-	if len(now) > 1 && (held.Role != "removed" || held.Leaving > 0 || held.Hints > 0) {
+	if len(heirs) > 0 && (held.Role != "removed" || held.Leaving > 0 || held.Hints > 0) {
 		return status.Errorf(codes.FailedPrecondition, "member %s is handing over its data: %d parts and %d other "+
 			"keys are left; try again soon. It has left the ring for good, so repeat the command until it succeeds. "+
 			"The other members must be up. If its data are lost, stop it first",
