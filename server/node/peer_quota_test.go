@@ -36,9 +36,19 @@ func idleGroup(t *testing.T, k Keys, m process.Msg) *Group {
 		Decode: func([]byte) (process.Msg, error) { return m, nil }})
 	n.groups = map[uint32]*Group{0: g}
 	n.newLoops()
-	g.startSigner(k)
+	go g.signer.run(g)
 	t.Cleanup(g.signer.close)
 	return g
+}
+
+// The transport delivers frames before the groups have started.
+func TestGroupVerifiesBeforeItStarts(t *testing.T) {
+	n := &Node{ctx: t.Context(), o: Options{Self: 1, Keys: func(uint32) Keys { return gateKeys{} }}}
+	g := n.newGroup(0, nil, process.Protocol{New: func(process.Config) process.Process { return &clocked{} }})
+	err := g.handleFrame(2, &transport.Frame{Kind: frameForward})
+	if err == nil || err.Error() != "only signed messages are accepted" {
+		t.Errorf("an unsigned request: %v", err)
+	}
 }
 
 // A member that sends large messages faster than they are verified or stepped waits, and the others do not.

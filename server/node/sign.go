@@ -42,7 +42,8 @@ type signer struct {
 	verifying sync.WaitGroup
 }
 
-func (g *Group) startSigner(k Keys) {
+// newSigner returns the signer of a group, which verifies messages at once, and signs them once it runs.
+func (g *Group) newSigner(k Keys) *signer {
 	ring, _ := k.(keyring)
 	if c, ok := g.machine.(process.Checker); ok {
 		k = checker{k, c}
@@ -50,8 +51,7 @@ func (g *Group) startSigner(k Keys) {
 	s := &signer{keys: k, ended: make(chan struct{}), forged: make(map[process.ID]uint64),
 		ring: ring, unchecked: make(map[process.ID]uint64), bulk: make(map[process.ID]*verifyQueue)}
 	s.more.L = &s.mu
-	g.signer = s
-	go s.run(g)
+	return s
 }
 
 // flush hands the messages of this turn to the signer's goroutine, so that one signature covers them all. It does
