@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"althing/blocks"
 	"althing/process"
 )
 
@@ -31,6 +32,10 @@ func (r *Nakamoto) settle(out *process.Output) {
 		r.seek(out)
 	case r.adrift != nil, !r.has(r.settled):
 		r.overtaken(out)
+	case r.lacksContents():
+		r.adrift = &Adrift{r.settled, r.applied}
+		out.Checkpoint(r.snapshot())
+		r.seek(out)
 	case r.alone(), r.blind:
 	case r.outdone():
 	case height >= r.settled.Height+1+uint64(r.cfg.Depth):
@@ -39,6 +44,14 @@ func (r *Nakamoto) settle(out *process.Output) {
 		out.Save(m) // before the application has what it settles
 		out.Send(r.cfg.Self, m)
 	}
+}
+
+// lacksContents reports whether the chain has a gap after what the application has. A replica meets the gap that
+// onPruned leaves a second time if it has returned to its own branch in between.
+func (r *Nakamoto) lacksContents() bool {
+	return slices.ContainsFunc(r.chain[min(r.ledger.Height, r.tip().Height)+1:], func(h blocks.Hash) bool {
+		return r.nodes[h].block == nil
+	})
 }
 
 // outdone reports whether a chain with more work was announced that lacks the last block which is deep enough here. A

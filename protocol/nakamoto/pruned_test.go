@@ -40,22 +40,40 @@ func TestCatchUpPastPrunedBlocks(t *testing.T) {
 	}
 }
 
-func TestRestartWithAGapInTheChain(t *testing.T) {
-	w := leaveBehind(t, 0)
-	w.reboot(3)
+// awaitGap delivers messages until replica 3 has adopted a chain with contents that it cannot get.
+func (w *miners) awaitGap() {
 	w.do(w.Timeout(1, tickTimer))
 	for w.Status(3).Role != "adrift" {
 		for _, id := range w.ids {
 			w.do(w.Sync(id, w.Unsynced(id)))
 		}
 		if len(w.Flights()) == 0 {
-			t.Fatalf("replica 3 has not noticed the gap: %+v", w.Status(3))
+			w.t.Fatalf("replica 3 has not noticed the gap: %+v", w.Status(3))
 		}
 		w.do(w.Deliver(w.Flights()[0].ID))
 	}
+}
+
+func TestRestartWithAGapInTheChain(t *testing.T) {
+	w := leaveBehind(t, 0)
+	w.reboot(3)
+	w.awaitGap()
 	w.do(w.Sync(3, w.Unsynced(3)))
 	w.reboot(3)
 	w.recovers(w.ids, 100)
+}
+
+// A replica's own branch may have the most work for a moment, which ends its wait for a state. The chain with the gap
+// then wins again, and still contains all that the replica has committed.
+func TestReturnToAChainWithAGap(t *testing.T) {
+	w := leaveBehind(t, 0)
+	w.reboot(3)
+	w.awaitGap()
+	r := w.Process(3).Clone().(*Nakamoto)
+	r.adrift = nil // as after rejoin
+	if r.follow(new(process.Output)); r.adrift == nil {
+		t.Error("the replica goes on without the contents of its chain")
+	}
 }
 
 func TestReorganizationOfPrunedBlocksIsReported(t *testing.T) {
