@@ -31,6 +31,7 @@ type cluster struct {
 }
 
 func newCluster(t testing.TB, n int, options func(*node.Options)) *cluster {
+	t.TempDir() // Cleanups run in reverse order, and the directories must outlive nodes that are added later.
 	c := &cluster{t: t, dirs: map[process.ID]string{}, addrs: map[process.ID]string{},
 		nodes: map[process.ID]*node.Node{}, apps: map[process.ID]*appender{}, options: options}
 	for id := process.ID(1); int(id) <= n; id++ {
