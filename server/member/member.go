@@ -18,7 +18,7 @@ import (
 
 // WireVersion is the version of the messages between members. It grows with each release whose messages an earlier
 // release would not understand: release 0.1 has version 0, and 0.2 has version 5.
-const WireVersion = 6
+const WireVersion = 7
 
 // maxDrift is how much faster one clock may run than another while the leader serves reads under a lease. It is a
 // hundred times the drift of synchronized clocks.
@@ -71,6 +71,7 @@ func newMember(config Config) *Member {
 	m.space = newSpaceMonitor(h, m.advice, m.life)
 	h.Space, h.OtherClientURL = m.space, m.advice.otherClientURL
 	h.Fail = func(err error) { m.life.Fail(m.advice.explain(err)) }
+	h.Repaired = func(part, detail string) { h.Log.Warn("repaired corrupted data", "part", part, "detail", detail) }
 	return m
 }
 

@@ -36,6 +36,9 @@ type Host struct {
 	Space                Space
 	// Fail stops the member because of a storage failure, and adds the remedy to the error.
 	Fail func(error)
+	// Repaired reports one completed repair of corrupted data. part is "wal", "store", "identity" or "partition", and
+	// detail says what was damaged and where the good copy came from.
+	Repaired func(part, detail string)
 	// OtherClientURL returns a client URL of another member, for advice to operators; "" if none is known.
 	OtherClientURL func() string
 
