@@ -105,7 +105,7 @@ func (g *gate) allowsAnonymous() bool { return !g.Store.Auth().On }
 
 // allowsCall reports whether the fast path may serve a call.
 func (g *gate) allowsCall(needsLeader bool) bool {
-	return g.allowsAnonymous() && g.isVoter() && g.checkMember(false, needsLeader) == nil
+	return g.allowsAnonymous() && g.isVoter() && g.checkMember(false, needsLeader) == nil && !g.rebuilding()
 }
 
 // allowsPut is checkProposal for the fast path.

@@ -67,6 +67,9 @@ func (s *Server) unary(
 		defer func() { s.Observe(info.FullMethod, time.Since(start), err) }()
 	}
 	b := s.backend
+	if err := b.checkRebuilt(info.FullMethod); err != nil {
+		return nil, err
+	}
 	if err := b.gate.checkMember(allowedOnLearner(r), requiresLeader(ctx)); err != nil {
 		return nil, err
 	}
@@ -102,6 +105,9 @@ func (s *Server) stream(
 	if s.Observe != nil {
 		start := time.Now()
 		defer func() { s.Observe(info.FullMethod, time.Since(start), err) }()
+	}
+	if err := s.backend.checkRebuilt(info.FullMethod); err != nil {
+		return err
 	}
 	learnerMayServe := info.FullMethod == pb.Maintenance_Snapshot_FullMethodName ||
 		info.FullMethod == grpc_health_v1.Health_Watch_FullMethodName

@@ -38,6 +38,9 @@ func (s *healthHandler) routes() http.Handler {
 func (s *healthHandler) serveHealth(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	reason := s.alarmReason(q["exclude"])
+	if err := s.checkRepaired(); err != nil && reason == "" && q.Get("serializable") != "true" {
+		reason = err.Error() // A liveness probe must not restart a member during its repair.
+	}
 	check := s.linearizableRead
 	if q.Get("serializable") == "true" {
 		check = s.serializableRead
@@ -158,7 +161,7 @@ func (s *healthHandler) noCorruption(context.Context) error {
 			return fmt.Errorf("member %x raised the alarm CORRUPT", a.Member)
 		}
 	}
-	return nil
+	return s.checkRepaired()
 }
 
 func (s *healthHandler) nonLearner(context.Context) error {

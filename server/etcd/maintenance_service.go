@@ -83,6 +83,9 @@ func (s *maintenanceService) Status(context.Context, *pb.StatusRequest) (*pb.Sta
 	if st.Leader == 0 {
 		response.Errors = append(response.Errors, rpctypes.ErrorDesc(rpctypes.ErrGRPCNoLeader))
 	}
+	for _, text := range s.unrepaired() {
+		response.Errors = append(response.Errors, RepairPrefix+text)
+	}
 	for _, a := range pbAlarms(s.alarms()) {
 		response.Errors = append(response.Errors, fmt.Sprintf("memberID:%d alarm:%s", a.MemberID, a.Alarm))
 	}

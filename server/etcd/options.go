@@ -74,6 +74,12 @@ type Options struct {
 	// Space, if set, reports the disk space of the members. It is called for every write, so it must be fast.
 	Space func() Space
 
+	// Rebuilding, if set, reports whether the store has replaced a damaged one and is not up to date yet. Such a store
+	// may lack keys, and also users and their permissions, so the member serves only its status. It must be fast.
+	Rebuilding func() bool
+	// Unrepaired, if set, describes the member's unfinished repairs of corrupted data.
+	Unrepaired func() []string
+
 	// Observe, if set, is called when a call or a stream ends.
 	Observe func(method string, took time.Duration, err error)
 	Metrics *telemetry.Metrics // nil exports none

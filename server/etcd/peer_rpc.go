@@ -105,6 +105,9 @@ func (p *peerServer) call(ctx context.Context, question []byte) (proto.Message, 
 	if d.Bad {
 		return nil, errInvalidRequest
 	}
+	if err := p.cluster.checkRebuilt(method); err != nil {
+		return nil, err
+	}
 	return p.trust.ServePeer(ctx, method, d.B, p.dispatch)
 }
 

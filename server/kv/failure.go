@@ -12,9 +12,15 @@ import (
 // ErrDamaged says that a file of the store does not read back as it was written.
 var ErrDamaged = engine.ErrDamaged
 
-// Failed is closed when the store can go on no longer: Err then says why. What the
-// storage engine was doing may never return then, so the process should end.
+// Failed is closed when the store can go on no longer: Err then says why.
 func (s *Store) Failed() <-chan struct{} { return s.disk.Fault.Done() }
+
+// Stuck is closed when the storage engine has stopped with its locks held. Calls of the store may then never return, so
+// the process should end.
+func (s *Store) Stuck() <-chan struct{} { return s.disk.Fault.Stuck() }
+
+// Condemn fails the store with an error that wraps ErrDamaged and the cause.
+func (s *Store) Condemn(cause error) { s.disk.Fault.Condemn(cause) }
 
 // Err returns why the store failed, nil if it did not.
 func (s *Store) Err() error { return s.disk.Fault.Err() }

@@ -23,7 +23,7 @@ import (
 // number of times that the list was requested.
 func impersonate(t *testing.T, s *seat, m *Member, refusal error) *atomic.Int64 {
 	var o node.Options
-	must(t, m.peers.Configure(&o))
+	must(t, m.current().peers.Configure(&o))
 	must(t, m.Close())
 	l, err := net.Listen("tcp", s.peer)
 	must(t, err)
@@ -33,7 +33,7 @@ func impersonate(t *testing.T, s *seat, m *Member, refusal error) *atomic.Int64 
 		CheckIncarnation: func(process.ID, uint64) error { return refusal },
 		Introduce: func(context.Context) ([]byte, error) {
 			asked.Add(1)
-			return json.Marshal(deploy.Introduction{Cluster: m.host.Self.Cluster()})
+			return json.Marshal(deploy.Introduction{Cluster: m.current().host.Self.Cluster()})
 		}})
 	must(t, err)
 	t.Cleanup(func() { must(t, peer.Close()) })
@@ -119,7 +119,7 @@ func TestByzantineMemberRemovedWhileDownExits(t *testing.T) {
 	})
 	eventually(t, "the others disconnect", func(context.Context) error {
 		for _, m := range members[1:] {
-			for _, p := range m.host.Node.Peers() {
+			for _, p := range m.current().host.Node.Peers() {
 				if p.ID == 1 && p.Addr != "" {
 					return errors.New("one could still send the removal")
 				}

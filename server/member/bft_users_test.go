@@ -83,8 +83,8 @@ func startBFT(t *testing.T, change func(i int, c *Config)) (seats []*seat, membe
 	}
 	for _, m := range members {
 		eventually(t, "the cluster version", func(context.Context) error {
-			if m.host.Store.ClusterVersion() == 0 {
-				return fmt.Errorf("the votes of %v are missing", m.host.Store.MissingVotes())
+			if m.current().host.Store.ClusterVersion() == 0 {
+				return fmt.Errorf("the votes of %v are missing", m.current().host.Store.MissingVotes())
 			}
 			return nil
 		})
@@ -154,7 +154,7 @@ func TestUsersWithByzantineFaultTolerance(t *testing.T) {
 
 // refusesForgedToken tries a token that any member can make from the replicated secret.
 func refusesForgedToken(t *testing.T, s *seat, m *Member) {
-	table := m.host.Store.Auth()
+	table := m.current().host.Store.Auth()
 	forged, err := token.Simple(time.Hour).Issue(table.Secret, token.Claims{User: "root", Revision: table.Revision})
 	must(t, err)
 	conn := s.dial(t, nil).ActiveConnection()

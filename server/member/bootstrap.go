@@ -19,6 +19,8 @@ type bootstrap struct {
 	host   *deploy.Host
 	mode   deploy.Mode
 	advice *advisor
+	// restarted says that the member has already run in this process, so its directory cannot be a new one.
+	restarted bool
 }
 
 // identity returns the member's identity, which is durable. For a founder it adds the first members to o.
@@ -27,6 +29,8 @@ func (b *bootstrap) identity(ctx context.Context, o *kv.Options) (*core.Identity
 	id, err := loadIdentity(dir, b.mode)
 	switch {
 	case err != nil:
+	case id == nil && b.restarted:
+		err = fmt.Errorf("%s was emptied while this member ran: %w", dir.Path, core.ErrLost)
 	case id == nil || !id.Restored && !id.Started:
 		id, err = b.create(ctx, id, o)
 	default:

@@ -42,7 +42,7 @@ func (s *seat) awaitRiak(t *testing.T, method, path, body, want string) {
 func TestBucketChange(t *testing.T) {
 	seats := []*seat{newSeat(t, "a"), newSeat(t, "b"), newSeat(t, "c")}
 	members := foundDynamo(t, seats)
-	a, host := seats[0], members[0].host
+	a, host := seats[0], members[0].current().host
 	const twoCopies = `{"props":{"n_val":2}}`
 	a.awaitRiak(t, "PUT", "/buckets/agreed/props", twoCopies, "204")
 	seats[2].awaitRiak(t, "PUT", "/buckets/agreed/keys/k", "milk", "204")

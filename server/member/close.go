@@ -7,16 +7,19 @@ import (
 	"sync"
 )
 
-// Close stops the member: first the client servers, then the node, then the store. Acknowledged writes are durable.
-func (m *Member) Close() error {
+// close stops the run: first the client servers, then the node, then the store.
+func (m *run) close() error {
+	m.closing.Store(true)
 	return m.life.Close(func() error {
-		m.observer.recorder.Close()
+		if m.observer != nil && m.observer.recorder != nil {
+			m.observer.recorder.Close()
+		}
 		return m.release()
 	})
 }
 
 // release closes whatever the start has opened, in reverse order.
-func (m *Member) release() error {
+func (m *run) release() error {
 	h := m.host
 	var errs closeErrors
 	stopMode := sync.OnceFunc(func() {

@@ -36,10 +36,10 @@ func TestCompareAtStart(t *testing.T) {
 	eventually(t, "a leader and two with the same", func(context.Context) error {
 		for n, m := range members {
 			switch st, _ := m.Status(); {
-			case st.Leader == 0 || slices.ContainsFunc(m.host.Store.Members(), unnamed) ||
-				m.host.Store.State().Index != members["a"].host.Store.State().Index:
+			case st.Leader == 0 || slices.ContainsFunc(m.current().host.Store.Members(), unnamed) ||
+				m.current().host.Store.State().Index != members["a"].current().host.Store.State().Index:
 				return errors.New("not yet")
-			case st.Leader == m.host.Self.Replica():
+			case st.Leader == m.current().host.Self.Replica():
 				other = n
 			default:
 				odd = n

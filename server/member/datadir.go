@@ -37,8 +37,8 @@ func loadIdentity(dir core.Dir, mode deploy.Bootstrap) (*core.Identity, error) {
 	}
 	var required []string
 	switch {
-	case id.Started:
-		required = append([]string{storeDir, logDir}, mode.RequiredDirs(id)...)
+	case id.Started: // A missing store is found when it is opened, and may be repaired.
+		required = append([]string{logDir}, mode.RequiredDirs(id)...)
 	case id.Restored:
 		required = append([]string{storeDir}, mode.RequiredDirs(id)...)
 	}

@@ -162,6 +162,10 @@ func (s *spaceMonitor) checkSubdirs() error {
 		is, err := s.host.FS.Stat(name)
 		switch {
 		case errors.Is(err, fs.ErrNotExist), err == nil && !first && !s.host.FS.SameFile(is, s.opened[subdir]):
+			if store := s.host.Store; subdir == storeDir && s.host.Repairs.Repairable(store) {
+				store.Condemn(fmt.Errorf("%s was deleted or replaced while this member ran", name))
+				return store.Err()
+			}
 			return fmt.Errorf("%s was deleted or replaced while this member ran: its data are lost, unless they were "+
 				"moved and can be moved back; %s", name, s.advice.recovery())
 		case err == nil && first:

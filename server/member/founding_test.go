@@ -33,10 +33,10 @@ func TestInterruptedFirstStartOfUnboundRestore(t *testing.T) {
 	m := start(seats[1])
 	put()
 	must(t, m.Close())
-	id := m.host.Self.Identity()
+	id := m.current().host.Self.Identity()
 	id.Started = false
 	must(t, id.Save(osDir(seats[1].dir)))
-	if again := start(seats[1]); again.host.Self.Identity().Incarnation != id.Incarnation {
+	if again := start(seats[1]); again.current().host.Self.Identity().Incarnation != id.Incarnation {
 		t.Fatal("its peer would take it for a member that has lost its data")
 	}
 	put()

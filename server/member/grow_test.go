@@ -54,7 +54,7 @@ func puts(t *testing.T, c *clientv3.Client, what string) {
 func voters(t *testing.T, m *Member, n int) {
 	t.Helper()
 	eventually(t, fmt.Sprint(n, " voters"), func(context.Context) error {
-		if g := m.host.Store.State().Group; len(g.Voters) != n || len(g.Learners) != 0 {
+		if g := m.current().host.Store.State().Group; len(g.Voters) != n || len(g.Learners) != 0 {
 			return fmt.Errorf("the group is %v", g)
 		}
 		return nil
@@ -167,7 +167,7 @@ func TestMovedWhileAnotherWasDown(t *testing.T) {
 		short, cancel := context.WithTimeout(ctx, patience/4)
 		defer cancel()
 		_, err := client.MemberUpdate(short, members["a"].ID(), a.peerURLs())
-		if slices.ContainsFunc(members["a"].host.Store.Members(), func(m kv.Member) bool {
+		if slices.ContainsFunc(members["a"].current().host.Store.Members(), func(m kv.Member) bool {
 			return slices.Equal(m.PeerURLs, a.peerURLs())
 		}) {
 			return nil // it is done, and the answer may be lost: nobody is at the new address yet

@@ -3,8 +3,8 @@ package member
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
+	"sync/atomic"
 
 	"althing/process"
 	"althing/server/etcd"
@@ -27,14 +27,17 @@ const maxDrift = 0.05
 // ErrRemoved means that the member was removed from the cluster.
 var ErrRemoved = errors.New("removed from the cluster")
 
-// A Member runs from Start until Close. It only wires its parts, starts them and closes them.
-type Member struct {
+// A run is a Member from one start until it is closed or restarts. It only wires its parts, starts and closes them.
+type run struct {
 	config Config
 	host   *deploy.Host
 	life   *core.Lifecycle
 	advice *advisor
 	space  *spaceMonitor
 	front  *frontend
+
+	restarted bool // an earlier run of this process had the data directory
+	closing   atomic.Bool
 
 	// These are nil until the step of the start that creates them.
 	mode     deploy.Mode
@@ -45,38 +48,36 @@ type Member struct {
 	refusals *refusals
 }
 
-// Start starts a member; ctx limits only the start. The member accepts requests immediately, but they wait or are
-// refused until there is a leader, and until a new member has received its state.
-func Start(ctx context.Context, c Config) (*Member, error) {
-	m := newMember(c)
+// start opens the parts and starts serving. If it fails, the caller releases what it has opened.
+func (m *run) start(ctx context.Context) error {
 	steps := []func(context.Context) error{m.openDir, m.openStore, m.openNode, m.openServer, m.compareData}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
-			return nil, errors.Join(fmt.Errorf("start member %s: %w", c.Name, m.advice.explain(err)),
-				m.life.Close(m.release))
+			m.condemnIfBehind(err)
+			return err
 		}
 	}
-	m.run()
-	return m, nil
+	m.serve()
+	return nil
 }
 
-func newMember(config Config) *Member {
-	m := &Member{config: config, life: core.NewLifecycle()}
+func newRun(config Config) *run {
+	m := &run{config: config, life: core.NewLifecycle()}
 	c := &m.config
-	c.setDefaults()
 	h := &deploy.Host{Env: c.Env, Name: c.Name, Dir: core.Dir{FS: c.FS, Path: c.Dir}, Protocol: c.Protocol,
 		PeerURLs: c.PeerURLs, ClientURLs: c.ClientURLs, PeerTLS: &c.PeerTLS, Heartbeat: c.Heartbeat,
 		Election: c.Election, Log: c.Journal.Log()}
 	m.host, m.advice, m.front = h, &advisor{h}, &frontend{config: c, host: h}
 	m.space = newSpaceMonitor(h, m.advice, m.life)
 	h.Space, h.OtherClientURL = m.space, m.advice.otherClientURL
+	h.Repairs = deploy.NewRepairs(h)
 	h.Fail = func(err error) { m.life.Fail(m.advice.explain(err)) }
 	h.Repaired = func(part, detail string) { h.Log.Warn("repaired corrupted data", "part", part, "detail", detail) }
 	return m
 }
 
 // openDir checks the settings, chooses the mode and locks the data directory.
-func (m *Member) openDir(context.Context) (err error) {
+func (m *run) openDir(context.Context) (err error) {
 	c := &m.config
 	if err := c.validate(); err != nil {
 		return err
@@ -89,12 +90,12 @@ func (m *Member) openDir(context.Context) (err error) {
 }
 
 // openStore establishes the member's identity, and opens its store.
-func (m *Member) openStore(ctx context.Context) error {
+func (m *run) openStore(ctx context.Context) error {
 	c, h := &m.config, m.host
 	o := kv.Options{Dir: h.Dir.Join(storeDir), FS: c.FS.Engine(), Now: c.Stopwatch(), Log: h.Log,
 		MemTableBytes: int(m.space.Unit())}
 	m.mode.ConfigureStore(&o)
-	boot := &bootstrap{config: c, host: h, mode: m.mode, advice: m.advice}
+	boot := &bootstrap{config: c, host: h, mode: m.mode, advice: m.advice, restarted: m.restarted}
 	id, err := boot.identity(ctx, &o)
 	if err != nil {
 		return err
@@ -109,7 +110,7 @@ func (m *Member) openStore(ctx context.Context) error {
 	h.Metrics = telemetry.NewMetrics(c.Version, core.Hex(id.Member), m.observer.sample)
 	m.mode.Init()
 	o.Cluster, o.Negotiate, o.Metrics = id.Cluster, true, h.Metrics.Store
-	if h.Store, err = kv.Open(o); err != nil {
+	if err := m.openMetaStore(id, o); err != nil {
 		return err
 	}
 	if id.Started {
@@ -121,7 +122,7 @@ func (m *Member) openStore(ctx context.Context) error {
 }
 
 // openNode opens the write-ahead log and the peer transport, and replays the log.
-func (m *Member) openNode(ctx context.Context) (err error) {
+func (m *run) openNode(ctx context.Context) (err error) {
 	c, h := &m.config, m.host
 	if err := linkLog(c.Dir, c.LogDir); err != nil {
 		return err
@@ -147,7 +148,7 @@ func (m *Member) openNode(ctx context.Context) (err error) {
 	m.refusals.firstContact.Store(len(o.First) > 0)
 	defer m.refusals.firstContact.Store(false)
 	if h.Node, err = node.Open(o); errors.Is(err, transport.ErrLost) {
-		return m.Err() // It has the remedy.
+		return m.life.Err() // It has the remedy.
 	} else if err != nil {
 		return err
 	}
@@ -161,7 +162,7 @@ func (m *Member) openNode(ctx context.Context) (err error) {
 }
 
 // openServer creates the etcd server, and the gRPC and HTTP servers in front of it.
-func (m *Member) openServer(context.Context) error {
+func (m *run) openServer(context.Context) error {
 	c, h := &m.config, m.host
 	serverTLS, err := c.ClientTLS.Server()
 	if err != nil {
@@ -176,6 +177,7 @@ func (m *Member) openServer(context.Context) error {
 		WireVersions: h.WireVersions, BeforeRemoval: m.mode.BeforeRemove, Mode: m.advice.capabilities,
 		Stopwatch: c.Stopwatch(), Date: c.Clock.Date, Dial: c.Dial,
 		Tokens: c.Tokens, PasswordCost: c.PasswordCost, NamedByCertificate: c.ClientTLS.ClientAuth,
+		Rebuilding: func() bool { return h.Repairs.Pending(storeDir) }, Unrepaired: h.Repairs.Unfinished,
 	}
 	m.mode.ConfigureServer(&o)
 	if o.ClientTLS, err = c.ClientTLS.Client(); err != nil {
@@ -191,15 +193,15 @@ func (m *Member) openServer(context.Context) error {
 }
 
 // compareData fails if the member's data differ from those of the others, and Config.CompareAtStart is set.
-func (m *Member) compareData(ctx context.Context) error {
-	if !m.config.CompareAtStart {
+func (m *run) compareData(ctx context.Context) error {
+	if !m.config.CompareAtStart || m.host.Repairs.Pending(storeDir) {
 		return nil
 	}
 	return m.host.Server.AgreesAtStart(ctx)
 }
 
-// run starts the background tasks, and then serves clients.
-func (m *Member) run() {
+// serve starts the background tasks, and then serves clients.
+func (m *run) serve() {
 	c, h := &m.config, m.host
 	removal := &removalDetector{host: h, cluster: clusterClient{h, &c.ClientTLS}, advice: m.advice, mode: m.mode,
 		refusals: m.refusals}
@@ -216,6 +218,7 @@ func (m *Member) run() {
 	for _, task := range []func(context.Context){
 		failOn(m.awaitFailure), m.members.run, failOn(removal.run), failOn(m.space.run), backups.run,
 		func(ctx context.Context) { watchCertificates(ctx, h, &c.ClientTLS, &c.PeerTLS) },
+		failOn(m.finishStoreRepair),
 		scrub.run, m.mode.Run, m.observer.recordHistory, m.advice.watchFounders, m.refusals.run,
 	} {
 		m.life.Go(task)
@@ -224,7 +227,7 @@ func (m *Member) run() {
 }
 
 // awaitFailure returns the first failure of the node or the store, or ErrRemoved; nil if ctx ends first.
-func (m *Member) awaitFailure(ctx context.Context) error {
+func (m *run) awaitFailure(ctx context.Context) error {
 	h := m.host
 	select {
 	case <-h.Node.Failed():

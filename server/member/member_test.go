@@ -247,7 +247,7 @@ func TestBlank(t *testing.T) {
 	put := func(ctx context.Context) error { _, err := client.Put(ctx, "k", "v"); return err }
 	eventually(t, "put", put)
 	eventually(t, "meeting", func(context.Context) error {
-		if members["a"].host.Self.Identity().Incarnations[3] == 0 {
+		if members["a"].current().host.Self.Identity().Incarnations[3] == 0 {
 			return errors.New("a has not met c")
 		}
 		return nil
@@ -264,7 +264,7 @@ func TestBlank(t *testing.T) {
 	must(t, members["a"].Close()) // it remembers whom it met
 	a, err := seats["a"].start(t, nil)
 	must(t, err)
-	if err := a.peers.CheckIncarnation(3, 77); err == nil || !strings.Contains(err.Error(), "lost its data") {
+	if err := a.current().peers.CheckIncarnation(3, 77); err == nil || !strings.Contains(err.Error(), "lost its data") {
 		t.Errorf("the blank replica is let in: %v", err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
@@ -369,7 +369,7 @@ func handOver(t *testing.T, members map[string]*Member) {
 	leader := func() (name string) {
 		for _, n := range slices.Sorted(maps.Keys(members)) {
 			m := members[n]
-			if st, _ := m.Status(); st.Leader == m.host.Self.Replica() {
+			if st, _ := m.Status(); st.Leader == m.current().host.Self.Replica() {
 				name = n
 			}
 		}
@@ -387,7 +387,7 @@ func handOver(t *testing.T, members map[string]*Member) {
 			}
 			t.Fatal(err)
 		}
-		if st, _ := members[from].Status(); st.Leader == members[from].host.Self.Replica() {
+		if st, _ := members[from].Status(); st.Leader == members[from].current().host.Self.Replica() {
 			t.Fatalf("%s has handed over and leads", from)
 		}
 		for n, m := range members { // of one that does not lead it does nothing
@@ -440,7 +440,7 @@ func TestOlderMember(t *testing.T) {
 	must(t, err)
 	puts(t, s.dial(t, nil), "before")
 	newer := []byte{255, 1}
-	_, _ = m.host.Group.Do(t.Context(), process.Command, newer) // which ends the member, or first the call
+	_, _ = m.current().host.Group.Do(t.Context(), process.Command, newer) // which ends the member, or first the call
 	<-m.Failed()
 	told := "upgrade this member to the release of the other members"
 	if !strings.Contains(m.Err().Error(), told) {

@@ -26,7 +26,7 @@ func TestMoveLeaderThroughFollower(t *testing.T) {
 	eventually(t, "a leader", func(context.Context) error {
 		leader, follower = nil, nil
 		for _, m := range members {
-			if st, _ := m.Status(); st.Leader == m.host.Self.Replica() {
+			if st, _ := m.Status(); st.Leader == m.current().host.Self.Replica() {
 				leader = m
 			} else if st.Leader != 0 {
 				follower = m

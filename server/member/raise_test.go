@@ -32,7 +32,7 @@ func (s *seat) startSharded(t *testing.T, r sharded.Settings) *Member {
 	})
 	must(t, err)
 	eventually(t, "divide the store", func(context.Context) error {
-		if !m.host.Store.Sharded() {
+		if !m.current().host.Store.Sharded() {
 			return errors.New("it is one group")
 		}
 		return nil
@@ -123,7 +123,7 @@ func TestClockRevisionsContinueAboveARestore(t *testing.T) {
 	for range 2 {
 		m := s.startSharded(t, sharded.Settings{Shard: &settings, Uncertainty: time.Millisecond})
 		last = continuesAbove(t, s.dial(t, nil), last)
-		if d := m.mode.(*sharded.Mode).Directory(); d.Format == 1 {
+		if d := m.current().mode.(*sharded.Mode).Directory(); d.Format == 1 {
 			t.Errorf("release 0.2 would read the directory, and ignore its offset of %d µs", d.ClockOffset)
 		}
 		must(t, m.Close())

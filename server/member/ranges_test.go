@@ -33,7 +33,7 @@ func TestRemovedLeaderOfRangesHasASuccessor(t *testing.T) {
 	leader := 0
 	eventually(t, "a leader of the sharded cluster", func(context.Context) error {
 		for i, m := range members {
-			if m.host.Leads() && m.host.Store.Sharded() {
+			if m.current().host.Leads() && m.current().host.Store.Sharded() {
 				leader = i
 				return nil
 			}

@@ -13,7 +13,7 @@ import (
 // requireListed fails unless the member's own list shows it as started.
 func requireListed(t *testing.T, m *Member, after string) {
 	t.Helper()
-	all := m.host.Store.Members()
+	all := m.current().host.Store.Members()
 	if !slices.ContainsFunc(all, func(r kv.Member) bool { return r.Name == m.Name() && len(r.ClientURLs) > 0 }) {
 		t.Errorf("%s is not listed as started after %s: %+v", m.Name(), after, all)
 	}

@@ -17,7 +17,7 @@ const (
 // awaitReplay waits until the store has everything that this member had applied before it stopped.
 func awaitReplay(ctx context.Context, h *deploy.Host) error {
 	from, to := h.Group.Applied(), h.Group.ReplayIndex()
-	if from >= to {
+	if from >= to || h.Repairs.Pending(storeDir) { // An empty store needs a peer, which may be down.
 		return nil
 	}
 	h.Log.Info("replaying the log", "entries", to-from)

@@ -32,7 +32,7 @@ func save(t *testing.T) (path string, revision int64) {
 	_, err = client.Put(t.Context(), "k", "v", clientv3.WithLease(lease.ID))
 	must(t, err)
 	path = filepath.Join(t.TempDir(), "backup.db")
-	revision, err = m.host.Server.Backup(t.Context(), path)
+	revision, err = m.current().host.Server.Backup(t.Context(), path)
 	must(t, err)
 	must(t, m.Close())
 	return path, revision

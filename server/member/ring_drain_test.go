@@ -39,9 +39,9 @@ func TestUnfinishedRemoval(t *testing.T) {
 	members := foundDynamo(t, seats)
 	a := members[0]
 	drain := func(ctx context.Context, id process.ID) error {
-		for _, r := range a.host.Store.Members() {
-			if process.ID(r.Replica) == id && r.Name != "" && a.host.Node.Connected(id) {
-				return a.mode.BeforeRemove(ctx, &r)
+		for _, r := range a.current().host.Store.Members() {
+			if process.ID(r.Replica) == id && r.Name != "" && a.current().host.Node.Connected(id) {
+				return a.current().mode.BeforeRemove(ctx, &r)
 			}
 		}
 		return errors.New("the member has not started")
@@ -71,14 +71,14 @@ func TestUnfinishedRemoval(t *testing.T) {
 func TestRemovalFromTwoWaitsForTheHandoff(t *testing.T) {
 	seats := []*seat{newSeat(t, "a"), newSeat(t, "b")}
 	members := foundDynamo(t, seats)
-	a, leaving := seats[0], &members[0].host.Store.Members()[1]
+	a, leaving := seats[0], &members[0].current().host.Store.Members()[1]
 	a.awaitRiak(t, "PUT", "/buckets/single/props", `{"props":{"n_val":1}}`, "204")
 	const keys = 200
 	for i := range keys {
 		a.awaitRiak(t, "PUT", fmt.Sprint("/buckets/single/keys/", i), "milk", "204")
 	}
-	members[0].mode.BeforeRemove(t.Context(), leaving) // This begins the handoff.
-	eventually(t, "drain b", func(ctx context.Context) error { return members[0].mode.BeforeRemove(ctx, leaving) })
+	members[0].current().mode.BeforeRemove(t.Context(), leaving) // This begins the handoff.
+	eventually(t, "drain b", func(ctx context.Context) error { return members[0].current().mode.BeforeRemove(ctx, leaving) })
 	must(t, members[1].Close())
 	for i := range keys {
 		if got := a.riak(t, "GET", fmt.Sprint("/buckets/single/keys/", i), ""); got != "200 milk" {
@@ -110,7 +110,7 @@ func TestLeaderOutsideTheRing(t *testing.T) {
 		_, err := client.MemberPromote(ctx, id)
 		return err
 	})
-	if err := newcomer.mode.BeforeRemove(ctx, &newcomer.host.Store.Members()[0]); err == nil {
+	if err := newcomer.current().mode.BeforeRemove(ctx, &newcomer.current().host.Store.Members()[0]); err == nil {
 		t.Error("b would remove a without draining it")
 	}
 	eventually(t, "make b the leader", func(ctx context.Context) error {

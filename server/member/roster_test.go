@@ -69,16 +69,16 @@ func (k *keyedCluster) start(n int) {
 func (k *keyedCluster) change(n int, name string, remove uint64) {
 	k.seats[n] = newSeat(k.t, name)
 	m := k.members[1]
-	g := process.Group{Outgoing: m.host.Store.State().Group.Voters}
+	g := process.Group{Outgoing: m.current().host.Store.State().Group.Voters}
 	removed := core.ReplicaOf(remove)
 	g.Voters = slices.DeleteFunc(slices.Clone(g.Outgoing), func(id process.ID) bool { return id == removed })
 	g.Voters = append(g.Voters, process.ID(n))
 	added := &kv.Member{ID: uint64(n), Replica: uint16(n), PeerURLs: keyedURL(n, k.seats[n].peer)}
 	change := kv.MemberChange{Upsert: added, Remove: remove}
-	cmd := kv.SignMembers(testKey(operatorKey), m.host.Self.Cluster(), g, change)
+	cmd := kv.SignMembers(testKey(operatorKey), m.current().host.Self.Cluster(), g, change)
 	ctx, cancel := context.WithTimeout(k.t.Context(), patience)
 	defer cancel()
-	_, err := m.host.Group.Do(ctx, process.Members, cmd)
+	_, err := m.current().host.Group.Do(ctx, process.Members, cmd)
 	must(k.t, err)
 }
 
@@ -87,7 +87,7 @@ func (k *keyedCluster) awaitRead(n int) {
 	eventually(k.t, fmt.Sprint("a read at member ", n), func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, patience/20)
 		defer cancel()
-		_, err := k.members[n].host.Group.Barrier(ctx)
+		_, err := k.members[n].current().host.Group.Barrier(ctx)
 		return err
 	})
 }
@@ -120,12 +120,12 @@ func TestMembersLearnMissingKeys(t *testing.T) {
 	}
 
 	must(t, k.members[6].Close())
-	id := k.members[6].host.Self.Identity()
+	id := k.members[6].current().host.Self.Identity()
 	id.Keys[5] = signing.Of(testKey(3)) // Release 0.2 took the founder's key for the member that replaced it.
 	must(t, id.Save(osDir(k.seats[6].dir)))
 	k.start(6)
 	eventually(t, "the current key", func(context.Context) error {
-		if k.members[6].host.Self.Identity().Keys[5] != signing.Of(testKey(5)) {
+		if k.members[6].current().host.Self.Identity().Keys[5] != signing.Of(testKey(5)) {
 			return errors.New("member 6 has the outdated one")
 		}
 		return nil

@@ -56,6 +56,7 @@ type Config struct {
 	Log           *slog.Logger // of the storage engine's complaints
 	Fault         *Fault
 	Paced         bool // flushes and merges make pauses while changes arrive; see pace
+	Existing      bool // the state must exist: Open returns ErrDamaged instead of creating it
 }
 
 // A State is one database on disk. It is reference-counted, so that it can be replaced at any time and is closed when
@@ -121,7 +122,8 @@ func Open(c Config, dir string) (*State, error) {
 		s.pace = &pace{FS: c.FS, bufferBytes: int64(c.MemTableBytes), sleep: time.Sleep}
 		opts.FS, opts.EventListener.FlushBegin = s.pace, s.pace.beginFlush
 	}
-	opts.FS = panicGuard{opts.FS, log}
+	opts.FS = panicGuard{footerGuard{opts.FS, c.Fault}, log}
+	opts.ErrorIfNotExists = c.Existing
 	opts.TargetFileSizes[0] = 8 << 20
 	opts.Experimental.ValueSeparationPolicy = s.separation
 	opts.Experimental.SpanPolicyFunc = inline
@@ -129,9 +131,9 @@ func Open(c Config, dir string) (*State, error) {
 		opts.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
 		opts.Levels[i].BlockSize = blockBytes
 	}
-	err := c.Fault.race(func() error { return s.openEngine(opts) })
-	if isDamage(err) && !errors.Is(err, ErrDamaged) {
-		err = fmt.Errorf("%w: %w", ErrDamaged, err)
+	err := c.Fault.unlessStuck(func() error { return s.openEngine(opts) })
+	if isDamage(err) || c.Existing && isUnopenable(err) {
+		err = asDamage(err)
 	}
 	if err != nil {
 		s.cancel()
@@ -178,7 +180,7 @@ func (s *State) Release() {
 		return
 	}
 	s.cancel()
-	s.err = s.fault.race(s.closeEngine)
+	s.err = s.fault.unlessStuck(s.closeEngine)
 	if s.doomed.Load() {
 		// What is left over is removed by the next Open.
 		s.err = errors.Join(s.err, s.fs.RemoveAll(s.dir))
@@ -241,6 +243,21 @@ func OpenDataDir(fs vfs.FS, dir string, versions ...uint64) (*DataDir, error) {
 	return p, nil
 }
 
+// OpenExistingDataDir is OpenDataDir for a directory that once had a state. If the state or its marker is gone, it
+// returns ErrDamaged and changes nothing.
+func OpenExistingDataDir(fs vfs.FS, dir string, versions ...uint64) (*DataDir, error) {
+	value, err := atomicfs.ReadMarker(fs, dir, markerName)
+	if isUnopenable(err) {
+		return nil, asDamage(err)
+	} else if err != nil {
+		return nil, err
+	}
+	if value == "" {
+		return nil, fmt.Errorf("%w: %s is empty, or has lost its marker file", ErrDamaged, dir)
+	}
+	return OpenDataDir(fs, dir, versions...)
+}
+
 func (p *DataDir) read(value string, names []string, versions []uint64) error {
 	if value != "" {
 		if _, err := fmt.Sscanf(value, "%d-%d", &p.version, &p.number); err != nil || p.number == 0 {
@@ -248,6 +265,9 @@ func (p *DataDir) read(value string, names []string, versions []uint64) error {
 		}
 		if !slices.Contains(versions, p.version) {
 			return fmt.Errorf("%s is of version %d: %w", p.dir, p.version, ErrFormat)
+		}
+		if !slices.Contains(names, p.fs.PathBase(p.Path(p.number))) {
+			return fmt.Errorf("%w: %s is missing", ErrDamaged, p.Path(p.number))
 		}
 	}
 	for _, name := range names {

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -18,10 +17,16 @@ type Fault struct {
 	once sync.Once
 	done chan struct{}
 	err  error // set before seen is closed
+
+	stuckOnce sync.Once
+	stuck     chan struct{}
 }
 
+// ErrStuck says that the engine has stopped with its locks held. Unlike one that has found damage, it cannot be closed.
+var ErrStuck = errors.New("the storage engine has stopped")
+
 // NewFault returns one that has not happened.
-func NewFault() *Fault { return &Fault{done: make(chan struct{})} }
+func NewFault() *Fault { return &Fault{done: make(chan struct{}), stuck: make(chan struct{})} }
 
 // Done is closed when the engine cannot go on: Err then says why.
 func (f *Fault) Done() <-chan struct{} { return f.done }
@@ -33,6 +38,31 @@ func (f *Fault) Err() error {
 		return f.err
 	default:
 		return nil
+	}
+}
+
+// Stuck is closed when the engine can no longer be closed.
+func (f *Fault) Stuck() <-chan struct{} { return f.stuck }
+
+// StuckErr returns an error that wraps ErrStuck and Err, or nil if the engine can be closed.
+func (f *Fault) StuckErr() error {
+	select {
+	case <-f.stuck:
+		return fmt.Errorf("%w: %w", ErrStuck, f.err)
+	default:
+		return nil
+	}
+}
+
+// unlessStuck is like race, but outlasts damage. It is for calls that take or release the files of a state.
+func (f *Fault) unlessStuck(do func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- do() }()
+	select {
+	case err := <-done:
+		return err
+	case <-f.stuck:
+		return f.StuckErr()
 	}
 }
 
@@ -76,19 +106,23 @@ func catchSyncPanic(do func() error) (err error) {
 // forever. It is for callers that do not watch the Fault themselves.
 func (s *State) UnlessFailed(do func() error) error { return s.fault.race(do) }
 
-// Checkpoint makes a copy of the flushed state in a new directory, with hard links where it can.
-func (s *State) Checkpoint(dir string) error {
-	return s.UnlessFailed(func() error { return s.DB().Checkpoint(dir) })
+// Sync flushes the state. It gives up if the engine fails, since a flush into a deleted directory is retried forever.
+func (s *State) Sync() error {
+	flushed, err := s.DB().AsyncFlush()
+	if err != nil {
+		return err
+	}
+	select {
+	case <-flushed:
+		return nil
+	case <-s.fault.done:
+		return s.fault.err
+	}
 }
 
-// ErrDamaged says that a file does not read back as it was written.
-var ErrDamaged = errors.New("a file of the store is damaged")
-
-// isDamage reports whether the engine cannot open a state because of what its files hold. A manifest that ends too
-// early names files that are gone since.
-func isDamage(err error) bool {
-	return err != nil && (pebble.IsCorruptionError(err) || errors.Is(err, fs.ErrNotExist) ||
-		strings.Contains(err.Error(), "object size mismatch")) // which has no error of its own
+// Checkpoint makes a copy of the flushed state in a new directory, with hard links where it can.
+func (s *State) Checkpoint(dir string) error {
+	return s.fault.unlessStuck(func() error { return s.DB().Checkpoint(dir) })
 }
 
 // logger forwards the errors of the storage engine.
@@ -117,6 +151,7 @@ func (l logger) Fatalf(format string, args ...any) {
 		}
 	}
 	l.fault.set(fmt.Errorf("storage engine: %w", f))
+	l.fault.stuckOnce.Do(func() { close(l.fault.stuck) })
 	select {}
 }
 

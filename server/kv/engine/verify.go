@@ -51,7 +51,8 @@ func verifyFiles(ctx context.Context, c Config, dir string, f func(context.Conte
 	defer files.Unref()
 	db, err := pebble.Open(dir, &pebble.Options{
 		FormatMajorVersion: engineFormat, FileCache: files,
-		FS: c.FS, Comparer: c.Comparer, Cache: cache, ReadOnly: true, DisableWAL: true, Logger: silentLogger{},
+		FS:       footerGuard{c.FS, NewFault()},
+		Comparer: c.Comparer, Cache: cache, ReadOnly: true, DisableWAL: true, Logger: silentLogger{},
 		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}}, // also an error
 	})
 	if err != nil {

@@ -39,6 +39,8 @@ type Host struct {
 	// Repaired reports one completed repair of corrupted data. part is "wal", "store", "identity" or "partition", and
 	// detail says what was damaged and where the good copy came from.
 	Repaired func(part, detail string)
+	// Repairs replaces damaged stores, and lists unfinished repairs.
+	Repairs *Repairs
 	// OtherClientURL returns a client URL of another member, for advice to operators; "" if none is known.
 	OtherClientURL func() string
 

@@ -3,7 +3,6 @@ package sharded
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"sync"
 	"time"
 
@@ -50,14 +49,6 @@ func New(h *deploy.Host, s Settings) *Mode { return &Mode{Base: deploy.Base{Host
 // Directory returns the range directory as this member has applied it; nil if the cluster is not sharded.
 func (m *Mode) Directory() *ranges.Directory { return m.ranges.Directory() }
 
-// RequiredDirs returns the stores of the member's range replicas.
-func (m *Mode) RequiredDirs(id *core.Identity) (dirs []string) {
-	for group, replica := range id.Replicas.Running {
-		dirs = append(dirs, filepath.Join(deploy.RangesDir, replicaDir(group, replica)))
-	}
-	return dirs
-}
-
 // ConfigureStore lets the store create the stores of the first ranges.
 func (m *Mode) ConfigureStore(o *kv.Options) {
 	o.Child = func(c kv.Child, build func(dir string) error) error { return m.ranges.Child(c, build) }
@@ -71,7 +62,7 @@ func (m *Mode) Init() {
 		Self: h.Self.Replica(), Dir: h.Dir.Join(deploy.RangesDir), Protocol: h.Protocol, FS: h.FS, Clock: h.Clock,
 		Roster: Roster(h.Self.Identity().Replicas), Save: m.saveRoster, Election: election, Timeout: timeout(h),
 		Uncertainty: m.settings.Uncertainty, MayShard: m.mayShard, Coming: m.settings.Shard, Log: h.Log,
-		Full: h.Space.Low, Resign: h.LeaveFullDisk,
+		Repairs: h.Repairs, Full: h.Space.Low, Resign: h.LeaveFullDisk,
 		Relays: func(id process.ID) bool { return h.Node.WireVersion(id) >= wireVersionRelays },
 	})
 }
@@ -118,6 +109,7 @@ func (m *Mode) Register(e deploy.Endpoints) { admin.Register(e.GRPC, m.ranges) }
 func (m *Mode) Run(ctx context.Context) {
 	var sharding sync.WaitGroup
 	defer sharding.Wait()
+	sharding.Go(func() { m.finishRepairs(ctx) })
 	if s := m.settings.Shard; s != nil {
 		sharding.Go(func() { m.shard(ctx, s) })
 	}

@@ -15,12 +15,15 @@ import (
 	"althing/process"
 	"althing/server/kv"
 	"althing/server/member/core"
+	"althing/server/member/deploy"
 	"althing/server/node"
 	"althing/server/ranges"
 )
 
 // Options configure the Ranges of a member.
 type Options struct {
+	Repairs *deploy.Repairs // opens the stores
+
 	Self     process.ID
 	Dir      string // of the stores
 	Protocol process.Protocol

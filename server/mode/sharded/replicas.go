@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -108,13 +109,12 @@ func (r *Ranges) Open(meta *kv.Store) (map[uint32]node.DynamicGroup, error) {
 func (r *Ranges) open(group uint32, id process.ID, eager bool) (node.DynamicGroup, error) {
 	r.files.Lock()
 	defer r.files.Unlock()
-	err := r.makeDir()
-	if err != nil {
+	if err := r.makeDir(); err != nil {
 		return node.DynamicGroup{}, err
 	}
 	x := &replica{id: id, closed: make(chan struct{})}
 	o := kv.Options{Dir: r.path(group, id), Meta: r.meta, FullBuffers: group == ranges.SequencerGroup+1, Child: r.Child}
-	if x.Store, err = kv.Open(o); err != nil {
+	if err := r.openStore(group, x, o); err != nil {
 		return node.DynamicGroup{}, fmt.Errorf("range %d: %w", group, err)
 	}
 	r.setReplica(group, x)
@@ -252,7 +252,7 @@ func (r *Ranges) remove(group uint32) error {
 	r.setReplica(group, nil)
 	r.Changed()
 	close(x.closed)
-	return errors.Join(x.Close(), r.FS.RemoveAll(r.path(group, x.id)))
+	return errors.Join(r.Repairs.Forget(storeDir(group, x.id)), x.Close(), r.FS.RemoveAll(r.path(group, x.id)))
 }
 
 // removeStaleStores removes the stores of replicas that have moved away before they ran, or whose removal a crash has
@@ -267,11 +267,12 @@ func (r *Ranges) removeStaleStores(d *ranges.Directory) error {
 	for _, e := range entries {
 		var group uint32
 		var id process.ID
-		if _, bad := fmt.Sscanf(e.Name(), "%d-%d", &group, &id); bad != nil || e.Name() != replicaDir(group, id) {
+		name, _, _ := strings.Cut(e.Name(), ".") // A repair leaves files with a suffix.
+		if _, bad := fmt.Sscanf(name, "%d-%d", &group, &id); bad != nil || name != replicaDir(group, id) {
 			continue // This is not a replica's store.
 		}
 		if of := d.Group(group); of != nil && of.Retired(id) && r.Roster.Running[group] != id {
-			err = errors.Join(err, r.FS.RemoveAll(r.path(group, id)))
+			err = errors.Join(err, r.FS.RemoveAll(filepath.Join(r.Dir, e.Name())))
 		}
 	}
 	return err

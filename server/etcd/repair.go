@@ -1,0 +1,42 @@
+package etcd
+
+import (
+	"errors"
+	"strings"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+)
+
+// RepairPrefix starts each error in a member's status that describes an unfinished repair.
+const RepairPrefix = "unfinished repair: "
+
+// errRebuilding has the code that makes a client try another member.
+var errRebuilding = status.Error(codes.Unavailable, "etcdserver: this member is rebuilding its damaged store: "+
+	"ask another member")
+
+func (r *replica) rebuilding() bool { return r.Rebuilding != nil && r.Rebuilding() }
+
+// checkRebuilt returns an error if a method needs the store, and that is being rebuilt.
+func (r *replica) checkRebuilt(method string) error {
+	if r.rebuilding() && method != pb.Maintenance_Status_FullMethodName {
+		return errRebuilding
+	}
+	return nil
+}
+
+func (r *replica) unrepaired() []string {
+	if r.Unrepaired == nil {
+		return nil
+	}
+	return r.Unrepaired()
+}
+
+// checkRepaired returns an error that describes the unfinished repairs, if there are any.
+func (r *replica) checkRepaired() error {
+	if all := r.unrepaired(); len(all) > 0 {
+		return errors.New(RepairPrefix + strings.Join(all, "; "))
+	}
+	return nil
+}

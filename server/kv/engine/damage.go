@@ -1,0 +1,94 @@
+package engine
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"math/bits"
+	"strings"
+	"syscall"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// ErrDamaged says that a file does not read back as it was written.
+var ErrDamaged = errors.New("a file of the store is damaged")
+
+// isDamage reports whether the engine cannot open a state because of what its files hold. A manifest that ends too
+// early names files that are gone since.
+func isDamage(err error) bool {
+	return err != nil && (pebble.IsCorruptionError(err) || errors.Is(err, fs.ErrNotExist) ||
+		strings.Contains(err.Error(), "object size mismatch")) // which has no error of its own
+}
+
+// isUnopenable is isDamage for a state that was once complete. Pebble has no typed errors for most of what it rejects
+// in its OPTIONS, MANIFEST and marker files, so every error counts that does not come from the operating system, a
+// lock or a newer release.
+func isUnopenable(err error) bool {
+	var errno syscall.Errno
+	var path *fs.PathError
+	return isDamage(err) || err != nil && !errors.As(err, &errno) && !errors.As(err, &path) &&
+		!errors.Is(err, ErrStuck) && !strings.Contains(err.Error(), "lock held") &&
+		!strings.Contains(err.Error(), "unknown format major version")
+}
+
+// asDamage makes sure that an error wraps ErrDamaged.
+func asDamage(err error) error {
+	if errors.Is(err, ErrDamaged) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", ErrDamaged, err)
+}
+
+// Condemn records damage that was found outside the engine.
+func (f *Fault) Condemn(cause error) { f.set(asDamage(cause)) }
+
+// A footerGuard is a file system that refuses to open a blob file with a damaged footer. Pebble 2.1.7 panics on one,
+// also in goroutines of its own that nobody can recover.
+type footerGuard struct {
+	vfs.FS
+	fault *Fault
+}
+
+func (g footerGuard) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
+	f, err := g.FS.Open(name, opts...)
+	if err != nil || !strings.HasSuffix(name, ".blob") {
+		return f, err
+	}
+	intact, err := hasBlobFooter(f)
+	if err == nil && !intact {
+		err = fmt.Errorf("%w: %s has an invalid footer: %w", ErrDamaged, name, pebble.ErrCorruption)
+		g.fault.set(err)
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+func (g footerGuard) Unwrap() vfs.FS { return g.FS }
+
+// The footer of a blob file in engineFormat starts with the CRC-32C of its other bytes, masked as in LevelDB.
+const (
+	blobFooterBytes = 38
+	crcRotation     = -15
+	crcDelta        = 0xa282ead8
+)
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+func hasBlobFooter(f vfs.File) (bool, error) {
+	info, err := f.Stat()
+	if err != nil || info.Size() < blobFooterBytes {
+		return false, err
+	}
+	var footer [blobFooterBytes]byte
+	if n, err := f.ReadAt(footer[:], info.Size()-blobFooterBytes); n < len(footer) {
+		return false, err
+	}
+	sum := bits.RotateLeft32(crc32.Checksum(footer[4:], castagnoli), crcRotation) + crcDelta
+	return binary.LittleEndian.Uint32(footer[:]) == sum, nil
+}

@@ -1,0 +1,262 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"althing/server/kv"
+	"althing/server/member/core"
+	"althing/server/node"
+)
+
+// A repair keeps its progress in the names of files beside the store, which no damaged block can change. Each step is
+// durable before the next, and a start repeats an interrupted one:
+//
+//  1. STORE.corrupt is written, with the cause as its content.
+//  2. The closed STORE is renamed to STORE.damaged.
+//  3. STORE.corrupt is renamed to STORE.repairing. Only now is an empty STORE created.
+//  4. Once STORE is up to date, STORE.damaged is deleted, and then STORE.repairing.
+const (
+	corruptSuffix   = ".corrupt"
+	damagedSuffix   = ".damaged"
+	repairingSuffix = ".repairing"
+)
+
+// A Failer is an open store.
+type Failer interface {
+	// Err returns why the store has failed, or nil. An error that wraps kv.ErrDamaged calls for a repair.
+	Err() error
+}
+
+// A StoreSpec describes a store in the data directory.
+type StoreSpec struct {
+	Dir      string // relative to the data directory
+	Existing bool   // it has been created, so it is damaged if it is missing
+	// Repairable reports whether peers can refill an empty store. If not, a damaged one is left as it is.
+	Repairable func() bool
+}
+
+// Repairs replaces damaged stores by empty ones, which their protocols then refill from peers. It also lists the
+// repairs that are unfinished. It is safe for concurrent use.
+type Repairs struct {
+	host *Host
+
+	mu         sync.Mutex
+	stores     map[string]openStore // by directory
+	pending    map[string]string    // the causes, by directory
+	unfinished map[string]string    // see SetUnfinished
+}
+
+type openStore struct {
+	StoreSpec
+	Failer
+}
+
+// NewRepairs returns the Repairs of a member that has opened no store yet.
+func NewRepairs(h *Host) *Repairs {
+	return &Repairs{host: h, stores: make(map[string]openStore), pending: make(map[string]string),
+		unfinished: make(map[string]string)}
+}
+
+// Open opens a store with open, which must return kv.ErrDamaged and change nothing if an existing store is missing or
+// unreadable. Such a store, or one that Mark has marked, is set aside, and open is called for an empty one.
+func (r *Repairs) Open(s StoreSpec, open func(existing bool) (Failer, error)) error {
+	store, err := r.resume(s, open)
+	if errors.Is(err, kv.ErrDamaged) && s.Repairable() {
+		if err = r.mark(s.Dir, err); err == nil {
+			store, err = r.resume(s, open)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.stores[s.Dir] = openStore{s, store}
+	return nil
+}
+
+// resume continues the repair of a store, if one has begun, and opens it.
+func (r *Repairs) resume(s StoreSpec, open func(existing bool) (Failer, error)) (Failer, error) {
+	h := r.host
+	path := h.Dir.Join(s.Dir)
+	if s.Repairable() {
+		if err := setAside(h.FS, path); err != nil {
+			return nil, fmt.Errorf("set the damaged store %s aside: %w", path, err)
+		}
+	}
+	if pending, err := exists(h.FS, path+repairingSuffix); err != nil {
+		return nil, err
+	} else if !pending {
+		return open(s.Existing)
+	}
+	content, _ := h.FS.ReadFile(path + repairingSuffix) // The cause only informs the operator.
+	cause := strings.TrimSpace(strings.ToValidUTF8(string(content), ""))
+	h.Log.Warn("a store is damaged, and is rebuilt from the other members", "store", path, "cause", cause)
+	r.mu.Lock()
+	r.pending[s.Dir] = cause
+	r.mu.Unlock()
+	return open(false)
+}
+
+func exists(files core.FS, name string) (bool, error) {
+	_, err := files.Stat(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// setAside takes steps 2 and 3, if the store is marked.
+func setAside(files core.FS, path string) error {
+	if marked, err := exists(files, path+corruptSuffix); !marked {
+		return err
+	}
+	kept, err := exists(files, path+damagedSuffix)
+	switch {
+	case err != nil:
+	case kept: // The replacement is damaged too. All that it has came from a peer or from the log.
+		err = files.RemoveAll(path)
+	default:
+		if err = files.Engine().Rename(path, path+damagedSuffix); errors.Is(err, fs.ErrNotExist) {
+			err = nil
+		}
+	}
+	if err == nil {
+		err = files.SyncDir(filepath.Dir(path))
+	}
+	if err == nil {
+		err = files.Engine().Rename(path+corruptSuffix, path+repairingSuffix)
+	}
+	if err != nil {
+		return err
+	}
+	return files.SyncDir(filepath.Dir(path))
+}
+
+// mark takes step 1.
+func (r *Repairs) mark(dir string, cause error) error {
+	h := r.host
+	text := strings.ReplaceAll(cause.Error(), "\n", "; ")
+	err := core.Dir{FS: h.FS, Path: filepath.Dir(h.Dir.Join(dir))}.Create()
+	if err == nil {
+		err = h.FS.WriteFile(h.Dir.Join(dir)+corruptSuffix, []byte(text+"\n"))
+	}
+	if err != nil {
+		return fmt.Errorf("mark %s for repair (%s): %w", h.Dir.Join(dir), text, err)
+	}
+	return nil
+}
+
+func (r *Repairs) openStores() []openStore {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Collect(maps.Values(r.stores))
+}
+
+// Mark marks the open stores that have failed with kv.ErrDamaged, so that the next Open replaces them. It reports
+// whether a restart of the member would repair it. Nothing is marked if one of them cannot be repaired.
+func (r *Repairs) Mark() (restart bool, err error) {
+	damaged := slices.DeleteFunc(r.openStores(), func(s openStore) bool { return !errors.Is(s.Err(), kv.ErrDamaged) })
+	if slices.ContainsFunc(damaged, func(s openStore) bool { return !s.Repairable() }) {
+		return false, nil
+	}
+	for _, s := range damaged {
+		if err := r.mark(s.Dir, s.Err()); err != nil {
+			return false, err
+		}
+	}
+	return len(damaged) > 0, nil
+}
+
+// Repairable reports whether an open store would be repaired if it failed with kv.ErrDamaged.
+func (r *Repairs) Repairable(store Failer) bool {
+	return slices.ContainsFunc(r.openStores(), func(s openStore) bool { return s.Failer == store && s.Repairable() })
+}
+
+// Pending reports whether an open store has replaced a damaged one, and Finish has not been called since.
+func (r *Repairs) Pending(dir string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	_, pending := r.pending[dir]
+	return pending
+}
+
+// Finish ends the repair of a store that is up to date again, and reports it. source says where the data came from.
+func (r *Repairs) Finish(dir, source string) error {
+	cause, pending, err := r.end(dir)
+	if pending && err == nil {
+		r.host.Repaired("store", fmt.Sprintf("%s was rebuilt from %s; the cause: %s", dir, source, cause))
+	}
+	return err
+}
+
+// Forget gives up a store that the member no longer needs, with its repair.
+func (r *Repairs) Forget(dir string) error {
+	r.mu.Lock()
+	delete(r.stores, dir)
+	r.mu.Unlock()
+	_, _, err := r.end(dir)
+	return err
+}
+
+// end takes step 4, if the store is pending.
+func (r *Repairs) end(dir string) (cause string, pending bool, err error) {
+	r.mu.Lock()
+	cause, pending = r.pending[dir]
+	r.mu.Unlock()
+	if !pending {
+		return "", false, nil
+	}
+	files, path := r.host.FS, r.host.Dir.Join(dir)
+	for _, name := range []string{path + damagedSuffix, path + repairingSuffix} {
+		if err := errors.Join(files.RemoveAll(name), files.SyncDir(filepath.Dir(path))); err != nil {
+			return cause, true, fmt.Errorf("finish the repair of %s: %w", path, err)
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	_, pending = r.pending[dir]
+	delete(r.pending, dir)
+	return cause, pending, nil
+}
+
+// SetUnfinished describes a repair that is waiting or cannot complete, other than that of a pending store. It replaces
+// the earlier text for the key; "" removes it.
+func (r *Repairs) SetUnfinished(key, text string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.unfinished[key] = text; text == "" {
+		delete(r.unfinished, key)
+	}
+}
+
+// Unfinished describes all unfinished repairs, in a stable order.
+func (r *Repairs) Unfinished() []string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	all := slices.Collect(maps.Values(r.unfinished))
+	for dir := range r.pending {
+		all = append(all, "the store "+dir+" was damaged, and waits for the data of another member")
+	}
+	slices.Sort(all)
+	return all
+}
+
+// Refilled reports whether a store that started empty has all that its group has committed. It needs a leader.
+func Refilled(ctx context.Context, store *kv.Store, g *node.Group) bool {
+	if store.State().Index == 0 {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, AskTimeout)
+	defer cancel()
+	_, err := g.Barrier(ctx)
+	return err == nil
+}

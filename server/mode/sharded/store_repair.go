@@ -1,0 +1,64 @@
+package sharded
+
+import (
+	"context"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"althing/process"
+	"althing/server/kv"
+	"althing/server/member/deploy"
+	"althing/server/ranges"
+)
+
+// storeDir returns the directory of a replica's store, relative to the data directory.
+func storeDir(group uint32, id process.ID) string {
+	return filepath.Join(deploy.RangesDir, replicaDir(group, id))
+}
+
+// openStore opens the store of a replica, or an empty one in place of a damaged one. The caller holds files.
+func (r *Ranges) openStore(group uint32, x *replica, o kv.Options) error {
+	spec := deploy.StoreSpec{Dir: storeDir(group, x.id), Existing: r.Roster.Running[group] == x.id,
+		Repairable: func() bool { return hasOtherReplica(r.Directory(), group, r.Self) }}
+	return r.Repairs.Open(spec, func(existing bool) (_ deploy.Failer, err error) {
+		o.Existing = existing
+		x.Store, err = kv.Open(o)
+		return x.Store, err
+	})
+}
+
+// hasOtherReplica reports whether another member may have the data of a group. A meta store that is itself being
+// rebuilt has no directory. Assuming a replica then loses nothing, because the damaged store is kept.
+func hasOtherReplica(d *ranges.Directory, group uint32, self process.ID) bool {
+	if d == nil || d.Group(group) == nil {
+		return true
+	}
+	of := d.Group(group)
+	return slices.ContainsFunc(slices.Concat(of.Replicas, of.Leaving), func(id process.ID) bool {
+		return ranges.NodeOf(id) != self
+	})
+}
+
+// finishRepairs ends the repair of each range store once it is up to date.
+func (m *Mode) finishRepairs(ctx context.Context) {
+	h := m.Host
+	for range h.NowAndEvery(ctx, h.Election) {
+		var checks sync.WaitGroup
+		for group, x := range m.ranges.allReplicas() {
+			dir, g := storeDir(group, x.id), h.Node.Group(group)
+			if g == nil || !h.Repairs.Pending(dir) {
+				continue
+			}
+			checks.Go(func() {
+				if !deploy.Refilled(ctx, x.Store, g) {
+					return
+				}
+				if err := h.Repairs.Finish(dir, "a peer's snapshot"); err != nil {
+					h.Fail(err)
+				}
+			})
+		}
+		checks.Wait()
+	}
+}
