@@ -11,6 +11,11 @@ type Repairer interface {
 	// reads it.
 	Summary() Msg
 
+	// Promise returns a value that changes whenever the replica promises something that no peer could restore, such
+	// as a term and a vote. Before a Send reveals a new promise, the host makes a Summary with it durable that
+	// survives the loss of the whole log.
+	Promise() [2]uint64
+
 	// Salvage replaces the Recover steps of the records up to a Summary, if some of them are unreadable. The Recover
 	// steps of the records after that Summary follow, and then Start.
 	Salvage(Loss)
@@ -35,15 +40,8 @@ type Loss struct {
 	Summary Msg
 	// Records are the readable records up to Summary, in order.
 	Records []Msg
-	// Unbounded says that records after Summary may be lost too. Their Summaries had the same promise; see Promiser.
+	// Unbounded says that records after Summary may be lost too. Their Summaries had the same Promise.
 	Unbounded bool
-}
-
-// A Promiser is a Summary that contains a promise, such as a term and a vote, which no peer could restore. Before a
-// Send reveals a new promise, the host makes a copy durable that survives the loss of the whole log.
-type Promiser interface {
-	// Promise returns a value that changes whenever the promise does.
-	Promise() [2]uint64
 }
 
 // Damage describes what a damaged replica lacks, and what its repair waits for.
