@@ -12,7 +12,8 @@ import (
 
 // TestNoCallsForLiars: a Byzantine member cannot have another one end or renew a lease in that one's name.
 func TestNoCallsForLiars(t *testing.T) {
-	s := &peerServer{trust: newTrust(newReplica(t.Context(), &Options{Byzantine: true}), nil)}
+	r := newReplica(t.Context(), &Options{Byzantine: true})
+	s := newPeerServer(&backend{replica: r, trust: newTrust(r, nil)}, nil, nil)
 	for _, method := range []string{pb.Lease_LeaseRevoke_FullMethodName, pb.Lease_LeaseKeepAlive_FullMethodName,
 		pb.Cluster_MemberUpdate_FullMethodName} {
 		if _, err := s.call(t.Context(), wire.AppendString(nil, method)); status.Code(err) != codes.PermissionDenied {

@@ -77,8 +77,9 @@ func TestRemovalFromTwoWaitsForTheHandoff(t *testing.T) {
 	for i := range keys {
 		a.awaitRiak(t, "PUT", fmt.Sprint("/buckets/single/keys/", i), "milk", "204")
 	}
-	members[0].current().mode.BeforeRemove(t.Context(), leaving) // This begins the handoff.
-	eventually(t, "drain b", func(ctx context.Context) error { return members[0].current().mode.BeforeRemove(ctx, leaving) })
+	mode := members[0].current().mode
+	mode.BeforeRemove(t.Context(), leaving) // This begins the handoff.
+	eventually(t, "drain b", func(ctx context.Context) error { return mode.BeforeRemove(ctx, leaving) })
 	must(t, members[1].Close())
 	for i := range keys {
 		if got := a.riak(t, "GET", fmt.Sprint("/buckets/single/keys/", i), ""); got != "200 milk" {
