@@ -26,6 +26,10 @@ type Repairer interface {
 	// Discard gives up what the replica lacks, although it may have been committed. It is an operator's decision. The
 	// host takes out as that of a Step. It has no effect unless Damage().Discardable is set.
 	Discard(out *Output)
+
+	// Discarded returns the index from which a repair has dropped entries since Start, instead of restoring them. It
+	// returns 0 if none has.
+	Discarded() uint64
 }
 
 // RepairQuery is the Kind of the message with which a damaged replica turns to its peers. It is the first of every
@@ -40,7 +44,8 @@ type Loss struct {
 	Summary Msg
 	// Records are the readable records up to Summary, in order.
 	Records []Msg
-	// Unbounded says that records after Summary may be lost too. Their Summaries had the same Promise.
+	// Unbounded says that records after Summary may be lost too. Their Summaries had the same Promise. Only the records
+	// before the first gap after Summary are then passed to Recover.
 	Unbounded bool
 }
 
