@@ -20,6 +20,11 @@ const (
 	tagHardState
 	tagEntries
 	tagCheckpoint
+	tagSummary
+	tagSalvaged
+	tagRepairQuery
+	tagRepairReply
+	tagRepairSnapshot
 )
 
 func (m *RequestVote) AppendBinary(b []byte) ([]byte, error) {
@@ -128,7 +133,7 @@ func (d *decoder) message(tag byte) process.Msg {
 		m.Entries = d.Entries(m.Base)
 		return m
 	}
-	return nil
+	return d.repairMessage(tag)
 }
 
 func (d *decoder) flags() (one, two bool) {

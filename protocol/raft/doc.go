@@ -8,6 +8,9 @@
 // version, 2014: cited as §. Ongaro, "Consensus: Bridging Theory and Practice", 2014:
 // cited as thesis §. Names are those of Figure 2 where it has them.
 //
+// Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018: the
+// repair of damaged logs.
+//
 // # Words
 //
 //	term         a numbered period with at most one leader
@@ -28,6 +31,8 @@
 //	Heartbeat         leader, all           HeartbeatReply    the timer, a read, a new commit index
 //	InstallSnapshot   leader, follower      AppendReply       it needs entries that the log no longer has
 //	TimeoutNow        leader, follower      RequestVote       leadership is transferred
+//	RepairQuery       damaged server, all   RepairReply       it lacks entries, and hears no leader
+//	RepairSnapshot    any, damaged server                     it accepted the offer of a RepairReply
 //
 // On its disk a server has HardState (term and vote), Entries, and sometimes a Checkpoint,
 // which replaces everything before it.
@@ -59,8 +64,26 @@
 // directly if one voter changes, through a joint group if several do. To transfer
 // leadership, the leader tells a server that has the whole log to start an election.
 //
+// # Storage faults
+//
+// The host keeps a Summary apart from the records: the term, the vote, and the index and
+// term of every entry. A server that cannot read some entries, or whose application lost
+// its state, is damaged. Its checkpoints are then Salvaged records.
+//
+//  1. It votes as if it could read its whole log, and does not campaign.
+//  2. A leader repairs it like any follower that is behind.
+//  3. Without a leader, it asks all peers for its first missing entry. Each answers with
+//     what it can read, or offers its application state. (RepairQuery, RepairReply,
+//     RepairSnapshot)
+//  4. It discards the entry only if a majority of the other servers lack it, in a term in
+//     which it has acknowledged nothing. Otherwise it waits.
+//  5. If only an older Summary survived, it does not know where its log ended. It then
+//     does not vote until it has caught up with a leader.
+//
 // # Differences from the papers
 //
+//   - In protocol-aware recovery a damaged server may be elected, and then repairs its log.
+//     Here it repairs its log first, so a leader never has unreadable entries.
 //   - The answer to a heartbeat is a separate message, because it need not wait for the
 //     disk: a slow disk does not delay reads and elections.
 //   - A server that answered a leader votes for no other one for the shortest election

@@ -12,6 +12,10 @@ func (r *Raft) onTimeout(t process.Timer, out *process.Output) {
 	case t == electionTimer && r.role != leader:
 		r.leader = 0
 		r.contact.End()
+		if r.damage != nil {
+			r.search(out)
+			return
+		}
 		r.campaign(true, false, out)
 	case t == heartbeatTimer && r.role == leader:
 		r.beginRound(out)
@@ -27,6 +31,9 @@ func (r *Raft) onTimeout(t process.Timer, out *process.Output) {
 // was removed by an entry not yet decided may be needed to decide it.
 // Thesis §4.2.2
 func (r *Raft) mayCampaign() bool {
+	if r.damage != nil {
+		return false // A leader must be able to read its whole log.
+	}
 	if r.log.Group().Votes(r.cfg.Self) {
 		return true
 	}
@@ -74,11 +81,14 @@ func (r *Raft) onReceive(in *process.Input, out *process.Output) {
 	if v, ok := m.(*RequestVote); ok && r.sticky(v) {
 		return
 	}
-	switch t := m.term(); {
-	case t > r.currentTerm && !hypothetical(m):
+	if t := m.term(); t > r.currentTerm && !hypothetical(m) {
 		r.setTerm(t, 0, out) // §5.1
 		r.becomeFollower(0, out)
-	case t < r.currentTerm:
+	}
+	if r.onRepair(in, m, out) {
+		return
+	}
+	if m.term() < r.currentTerm {
 		r.onStale(in.From, m, out)
 		return
 	}
@@ -143,9 +153,12 @@ func (r *Raft) onStale(from process.ID, m message, out *process.Output) {
 // onRequestVote grants at most one vote a term, to a log as complete as ours.
 // §5.2, §5.4.1
 func (r *Raft) onRequestVote(from process.ID, m *RequestVote, out *process.Output) {
+	if r.damage != nil && r.damage.unbounded {
+		return // It cannot tell whether the candidate has every entry that it acknowledged.
+	}
 	ask := election.Request{Epoch: m.Term, LastIndex: m.LastIndex, LastEpoch: m.LastTerm, Pre: m.Pre}
 	free := r.role == follower && (r.votedFor == 0 || r.votedFor == from)
-	v := election.Answer(ask, r.currentTerm, free, &r.log)
+	v := election.Answer(ask, r.currentTerm, free, r.votingLog())
 	if v.Granted && !v.Pre {
 		if r.votedFor == 0 {
 			r.setTerm(r.currentTerm, from, out)

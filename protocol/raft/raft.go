@@ -70,6 +70,11 @@ type Raft struct {
 	now         time.Duration    // of the present Input
 	contact     election.Contact // with the leader
 
+	// Recovery from storage faults.
+	damage        *damage // nil: intact
+	unboundedLoss uint64  // until Start: the ID of a Loss that later records cannot undo
+	discarded     uint64  // see Discarded
+
 	// Volatile on candidates.
 	granted election.Votes // who voted for us in this campaign
 	byOrder bool           // the campaign was ordered by TimeoutNow
@@ -94,6 +99,9 @@ func (r *Raft) Step(in process.Input, out *process.Output) {
 		r.recover(in.Msg)
 	case process.Start:
 		r.start(in.State, out)
+		if r.damage != nil {
+			r.advanceRepair(out)
+		}
 		r.commitTo(min(in.Decided, r.log.Last()), out)
 	case process.Submit:
 		r.onSubmit(in.Reqs, out)
@@ -103,6 +111,9 @@ func (r *Raft) Step(in process.Input, out *process.Output) {
 		r.onReceive(&in, out)
 	case process.Compact:
 		r.onCompact(in.State, out)
+	}
+	if r.damage != nil && in.Kind != process.Recover {
+		r.advanceRepair(out)
 	}
 	assert(r.commitIndex <= r.log.Last(), "nothing is committed beyond the log")
 	assert(r.commitIndex >= r.log.Base(), "only committed entries leave the log")
@@ -116,9 +127,11 @@ func (r *Raft) recover(m process.Msg) {
 	case *HardState:
 		r.currentTerm, r.votedFor = m.Term, m.Vote
 	case *Entries:
-		r.log.Replace(m.Prev, m.Entries)
+		r.recoverEntries(m)
+	case *Salvaged:
+		r.recoverSalvaged(m)
 	case *Checkpoint:
-		r.currentTerm, r.votedFor = m.Term, m.Vote
+		r.currentTerm, r.votedFor, r.damage = m.Term, m.Vote, nil
 		r.log.Reset(&process.State{Index: m.Base, Epoch: m.BaseTerm, Group: m.Group})
 		r.log.Append(m.Entries)
 	}
@@ -128,11 +141,11 @@ func (r *Raft) recover(m process.Msg) {
 // start begins to take part. The application's state may be ahead of the log,
 // for it is kept elsewhere and a commit does not wait for this disk.
 func (r *Raft) start(s *process.State, out *process.Output) {
-	s.Rest(r.log.Base())
 	r.contact.Start(r.now)
 	if s.Epoch > r.currentTerm { // this disk had not heard of it: so it has no vote there
 		r.currentTerm, r.votedFor = s.Epoch, 0
 	}
+	r.startDamaged(s, out)
 	if !r.lived || !r.log.Has(s.Index, s.Epoch) {
 		r.log.Reset(s) // as if a snapshot had come. §7
 		r.checkpoint(s.Index, out)
@@ -159,7 +172,7 @@ func (r *Raft) Progress(b []process.Progress) []process.Progress {
 // copied by whichever side appends first.
 func (r *Raft) Clone() process.Process {
 	c := *r
-	c.log = r.log.Clone()
+	c.log, c.damage = r.log.Clone(), r.damage.clone()
 	c.granted = slices.Clone(r.granted)
 	c.peers, c.rounds = r.peers.Clone(), r.rounds.Clone()
 	return &c
@@ -173,7 +186,7 @@ func (r *Raft) AppendState(b []byte) []byte {
 	b = r.contact.AppendState(flags(b, r.lived, r.byOrder), r.now)
 	b = r.granted.AppendState(r.log.AppendState(b))
 	if r.role != leader {
-		return b
+		return r.damage.appendState(b)
 	}
 	b = r.peers.AppendState(b)
 	b = flags(wire.AppendUints(b, uint64(r.transferee)), r.leaseOver, false)

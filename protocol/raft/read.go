@@ -67,7 +67,10 @@ func (r *Raft) onHeartbeat(from process.ID, m *Heartbeat, out *process.Output) {
 		// for a later one; and with leases we do not vote at once when we restart.
 		out.SendNow(from, &HeartbeatReply{Term: r.currentTerm, Round: m.Round})
 	}
-	if last := r.log.Last(); m.Commit > last {
+	if r.damage != nil && m.Round > 0 {
+		r.askEnd(from, out)
+	}
+	if last := r.log.Last(); m.Commit > last || r.damage != nil && m.Round > 0 {
 		// Now: it claims nothing durable: it says that entries are missing.
 		out.SendNow(from, &AppendReply{Term: r.currentTerm, Match: last, HintTerm: r.currentTerm})
 	}

@@ -1,0 +1,211 @@
+package raft
+
+import (
+	"reflect"
+	"slices"
+	"testing"
+
+	"althing/process"
+)
+
+// corrupt restarts a server without the records that hold the given entries, and with the application's state app.
+func (g *group) corrupt(id process.ID, app process.State, indexes ...uint64) {
+	old := g.servers[id]
+	records := slices.DeleteFunc(slices.Clone(old.records), func(m process.Msg) bool {
+		e, ok := m.(*Entries)
+		return ok && slices.Contains(indexes, e.Prev+1) // Each record has one entry.
+	})
+	g.salvage(id, app, process.Loss{ID: 7, Summary: old.Summary(), Records: records})
+}
+
+func (g *group) salvage(id process.ID, app process.State, l process.Loss) {
+	cfg := g.cfg
+	cfg.Self = id
+	s := &server{Raft: New(cfg).(*Raft), app: app, timers: map[process.Timer]process.Span{}}
+	s.Salvage(l)
+	g.servers[id] = s
+	g.step(id, process.Input{Kind: process.Start, State: &s.app})
+}
+
+// timeouts lets the election timer of each server fire n times, unless it leads.
+func (g *group) timeouts(n int, ids ...process.ID) {
+	for range n {
+		for _, id := range ids {
+			if g.servers[id].role != leader {
+				g.fire(id, electionTimer)
+				g.settle()
+			}
+		}
+	}
+}
+
+func (g *group) heartbeats(id process.ID) {
+	for range 3 {
+		g.fire(id, heartbeatTimer)
+		g.settle()
+	}
+}
+
+// written returns a group of three whose leader, 1, has committed entries 1 to 6, and the founders' state.
+func written(t *testing.T) (*group, process.State) {
+	g := newGroup(t, process.Config{}, 1, 2, 3)
+	founded := g.servers[1].app
+	g.elect(1)
+	for range 5 {
+		g.submit(1, command("a"))
+		g.settle()
+	}
+	return g, founded
+}
+
+func (g *group) requireIntact(last uint64, ids ...process.ID) {
+	g.t.Helper()
+	for _, id := range ids {
+		if s := g.servers[id]; s.Damage() != nil || !s.log.Has(last, 1) && s.log.Base() <= last {
+			g.t.Errorf("server %d lacks entry %d: its log is %s, its damage %+v", id, last, s.logOf(), s.Damage())
+		}
+	}
+}
+
+func TestRepairWithoutLeader(t *testing.T) {
+	g, founded := written(t)
+	g.corrupt(1, founded, 2, 5)
+	g.corrupt(2, founded, 3, 5)
+	g.corrupt(3, founded, 2, 4)
+	g.crash(2) // The damage outlasts a restart.
+	if d := g.servers[2].Damage(); d == nil || d.Index != 3 || d.Epoch != 1 || d.ID != 7 {
+		t.Fatalf("the damage of server 2 is %+v", d)
+	}
+	g.timeouts(1, 1, 2, 3)
+	g.requireIntact(6, 1, 2, 3)
+	g.elect(2)
+	if c := g.servers[3].commits; len(c) != 7 {
+		t.Errorf("server 3 commits %v", c)
+	}
+}
+
+func TestRepairByLeader(t *testing.T) {
+	g, founded := written(t)
+	g.corrupt(2, founded, 3)
+	g.corrupt(3, process.State{}) // The leader has its log from the beginning, but that is of no use without a state.
+	g.heartbeats(1)
+	g.requireIntact(6, 2, 3)
+	if got := g.servers[3].app; got.Index != 6 || len(g.servers[3].commits) != 0 {
+		t.Errorf("server 3 has the state %+v after the commits %v", got, g.servers[3].commits)
+	}
+}
+
+// The only intact store is older than the logs of the others, and each entry after it has one copy.
+func TestRepairFromOneStore(t *testing.T) {
+	g, founded := written(t)
+	for id, index := range map[process.ID]uint64{2: 3, 3: 5} {
+		g.step(id, process.Input{Kind: process.Compact, State: &process.State{Index: index}})
+	}
+	g.corrupt(1, founded, 4, 5, 6)
+	g.corrupt(2, process.State{})
+	g.corrupt(3, process.State{})
+	g.timeouts(2, 3, 2, 1)
+	g.requireIntact(6, 1, 2, 3)
+}
+
+// Server 2 loses an entry that it has acknowledged. It must not elect server 3, which never had it.
+func TestDamagedServerWaitsForTheLastCopy(t *testing.T) {
+	g, founded := written(t)
+	g.drop = cut(3)
+	g.submit(1, command("b"))
+	g.settle()
+	g.drop = cut(1)
+	g.corrupt(2, founded, 7)
+	g.timeouts(3, 3, 2)
+	want := &process.Damage{ID: 7, Index: 7, Epoch: 1, Absent: []process.ID{1}, Discardable: true}
+	if got := g.servers[2].Damage(); !reflect.DeepEqual(got, want) || g.servers[3].role == leader {
+		t.Fatalf("the damage is %+v, and server 3 is %v", got, g.servers[3].role)
+	}
+	g.drop = nil
+	g.crash(1)
+	g.timeouts(1, 2)
+	g.requireIntact(7, 2)
+}
+
+func TestEveryCopyLost(t *testing.T) {
+	g, founded := written(t)
+	g.drop = cut(3)
+	g.submit(1, command("b"))
+	g.settle()
+	g.drop = nil
+	g.corrupt(1, founded, 7)
+	g.corrupt(2, founded, 7)
+	g.timeouts(4, 1, 2, 3)
+	for _, id := range []process.ID{1, 2} {
+		s := g.servers[id]
+		if d := s.Damage(); d == nil || !d.Lost || d.Index != 7 || g.servers[3].role == leader {
+			t.Fatalf("the damage of server %d is %+v", id, d)
+		}
+	}
+	s := g.servers[1]
+	if s.Discard(&s.out); s.Damage() != nil || s.Discarded() != 7 {
+		t.Fatalf("after Discard the damage is %+v", s.Damage())
+	}
+	g.elect(1)
+}
+
+// The old leader's last entry reached nobody. It is discarded only in a new term, and only on a majority's word.
+func TestUncommittedEntryIsDiscarded(t *testing.T) {
+	g, founded := written(t)
+	g.drop = cut(1)
+	g.submit(1, command("b"))
+	g.settle()
+	g.corrupt(1, founded, 7)
+	g.drop = cut(3)
+	g.timeouts(2, 1)
+	if g.servers[1].Damage() == nil {
+		t.Fatal("one answer is taken as proof")
+	}
+	g.drop = nil
+	g.timeouts(1, 1)
+	if s := g.servers[1]; s.Damage() != nil || s.Discarded() != 7 || g.servers[3].currentTerm != 2 {
+		t.Errorf("the damage is %+v, the log %s, the term of server 3 is %d", s.Damage(), s.logOf(),
+			g.servers[3].currentTerm)
+	}
+}
+
+func TestUnboundedLoss(t *testing.T) {
+	g, founded := written(t)
+	older := g.servers[2].Summary()
+	g.drop = cut(3)
+	g.submit(1, command("b"))
+	g.settle()
+	g.drop = cut(1)
+	g.salvage(2, founded, process.Loss{ID: 7, Summary: older, Unbounded: true})
+	g.crash(2)
+	g.timeouts(3, 3, 2)
+	if d := g.servers[2].Damage(); d == nil || !d.Unbounded || d.Lost || g.servers[3].role == leader {
+		t.Fatalf("the damage is %+v, and server 3 is %v", d, g.servers[3].role)
+	}
+	g.drop = nil
+	g.heartbeats(1)
+	g.requireIntact(7, 2)
+}
+
+func TestRepairMessagesRoundTrip(t *testing.T) {
+	g, founded := written(t)
+	g.corrupt(2, founded, 3)
+	s := g.servers[2]
+	reply := &RepairReply{Term: 1, Loss: 2, Prev: 2, Epoch: 4, Committed: 5, End: 6, Offer: true,
+		Entries: g.servers[1].log.Slice(2, 4)}
+	for _, m := range []process.Msg{s.Summary(), s.records[0], s.query(), reply, &RepairSnapshot{Term: 3}} {
+		b, _ := m.AppendBinary(nil)
+		got, err := Decode(b)
+		if err != nil {
+			t.Fatalf("%s: %v", m.Kind(), err)
+		}
+		if again, _ := got.AppendBinary(nil); got.Kind() != m.Kind() || !slices.Equal(again, b) {
+			t.Errorf("%+v is read as %+v", m, got)
+		}
+		for n := range b {
+			if _, err := Decode(b[:n]); err == nil {
+				t.Errorf("%d of the %d bytes of a %s are accepted", n, len(b), m.Kind())
+			}
+		}
+	}
+}
