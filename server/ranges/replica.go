@@ -86,6 +86,11 @@ func (r *replica) Step(in process.Input, out *process.Output) {
 		r.tries = 0
 	}
 	r.dropNotices(out, first)
+	r.translate(out, first)
+}
+
+// translate addresses the effects from first on to members, and puts their messages into envelopes.
+func (r *replica) translate(out *process.Output, first int) {
 	for i := first; i < len(out.Effects); i++ {
 		e := &out.Effects[i]
 		if e.Msg != nil {
