@@ -38,6 +38,7 @@ type Disk struct {
 	capacity int64
 	used     int64 // by files that have a name
 	filled   int64 // by other programs
+	boots    int   // power losses so far
 
 	latency  time.Duration // of a sync
 	slowdown int
@@ -131,6 +132,7 @@ func (d *Disk) LosePower() {
 	keepPercent := rng.Pick(&d.random, []int{0, 0, 50, 90})
 	keep := func() bool { return d.random.Below(100) < keepPercent }
 	d.used = 0
+	d.boots++
 	seen := make(map[*inode]bool)
 	d.root.walk("", func(_ string, n *inode) {
 		if !seen[n] {

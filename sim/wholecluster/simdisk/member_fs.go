@@ -85,6 +85,7 @@ type logDir struct {
 }
 
 func (d logDir) String() string               { return d.path }
+func (d logDir) Boot() string                 { return d.fs.Boot() }
 func (d logDir) at(name string) string        { return path.Join(d.path, name) }
 func (d logDir) List() ([]string, error)      { return d.fs.List(d.path) }
 func (d logDir) Rename(from, to string) error { return d.fs.Rename(d.at(from), d.at(to)) }

@@ -1,6 +1,7 @@
 package simdisk
 
 import (
+	"fmt"
 	"io"
 	"io/fs"
 	"maps"
@@ -34,6 +35,12 @@ func (m *Mount) Disturbed() bool {
 	m.disk.mu.Lock()
 	defer m.disk.mu.Unlock()
 	return m.disturbed || m.disk.filled > 0
+}
+
+// Boot identifies the page cache, as the kernel's boot ID does. It changes at each power loss.
+func (m *Mount) Boot() string {
+	defer m.lock()()
+	return fmt.Sprint("boot ", m.disk.boots)
 }
 
 // lock locks the disk, and returns the function that unlocks it.
