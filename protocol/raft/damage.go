@@ -100,7 +100,7 @@ func (r *Raft) Damage() *process.Damage {
 		v.Epoch = d.outline.EpochAt(v.Index)
 	}
 	// A server that has not found its group in the log yet can only wait for a leader.
-	alone := len(r.repairPeers()) == 0
+	alone := r.leader == 0 && len(r.repairPeers()) == 0
 	if len(d.outline.Group().Voters) > 0 && (d.stuck || alone) {
 		v.Absent = d.absent
 		v.Lost = len(d.absent) == 0 && (!d.unbounded || v.State || alone)

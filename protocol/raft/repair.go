@@ -34,7 +34,12 @@ func (r *Raft) onRepair(in *process.Input, m message, out *process.Output) bool 
 
 // repairPeers returns the servers that may have the first missing entry, or may have helped to commit it.
 func (r *Raft) repairPeers() []process.ID {
-	ids := r.damage.outline.Group().Members()
+	groups := r.damage.outline.Groups
+	latest := &groups[len(groups)-1]
+	ids := latest.Group.Members()
+	if len(groups) > 1 && latest.Index > r.commitIndex { // A server that it removes may have the only copy.
+		ids = slices.Concat(ids, groups[len(groups)-2].Group.Members())
+	}
 	if !r.needsState() {
 		ids = slices.Concat(ids, r.log.Group().Members())
 	}

@@ -108,6 +108,33 @@ func TestRepairFromOneStore(t *testing.T) {
 	g.requireIntact(6, 1, 2, 3)
 }
 
+// The only application state is on a server whose removal is not committed.
+func TestRepairFromAServerThatIsBeingRemoved(t *testing.T) {
+	g, _ := written(t)
+	g.drop = cut(1)
+	g.submit(1, members(process.Group{Voters: []process.ID{1, 2}}))
+	g.settle()
+	g.drop = nil
+	g.corrupt(1, process.State{})
+	g.corrupt(2, process.State{})
+	g.timeouts(2, 1)
+	g.requireIntact(7, 1)
+}
+
+// Server 2 has restored an uncommitted group of itself alone. That is no reason to give up on the next entry.
+func TestUncommittedGroupOfOneIsNotAlone(t *testing.T) {
+	g := newGroup(t, process.Config{}, 1, 2)
+	founded := g.servers[2].app
+	g.elect(1)
+	g.drop = func(d delivery) bool { return d.from == 2 }
+	g.submit(1, members(process.Group{Voters: []process.ID{2}}), command("a"))
+	g.settle()
+	g.corrupt(2, founded, 3)
+	if d := g.servers[2].Damage(); d == nil || d.Index != 3 || d.Lost {
+		t.Errorf("the damage is %+v", d)
+	}
+}
+
 // Server 2 loses an entry that it has acknowledged. It must not elect server 3, which never had it.
 func TestDamagedServerWaitsForTheLastCopy(t *testing.T) {
 	g, founded := written(t)
