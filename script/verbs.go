@@ -35,6 +35,7 @@ func init() { // a literal would refer to itself
 		"restart":   replica((*world.World).Restart),
 		"losedisk":  replica((*world.World).LoseDisk),
 		"corrupt":   replica((*world.World).Corrupt),
+		"damage":    damage,
 		"flush":     replica((*world.World).Flush),
 		"compact":   replica((*world.World).Compact),
 		"pause":     replica((*world.World).Pause),
@@ -282,6 +283,21 @@ func crash(do func(*world.World, process.ID, int) error) func(*script, []string)
 		delete(s.shown, id)
 		return do(s.w, id, keep)
 	}
+}
+
+func damage(s *script, args []string) error {
+	if len(args) < 2 {
+		return errUsage
+	}
+	id, err := number(args[0])
+	if err != nil {
+		return err
+	}
+	d, err := world.ParseDamage(strings.Join(args[1:], " "))
+	if err != nil {
+		return err
+	}
+	return s.w.Damage(id, d)
 }
 
 func replica(do func(*world.World, process.ID) error) func(*script, []string) error {

@@ -30,6 +30,18 @@
 // store with quorums, removal and addition are separate changes, live members come and go
 // too, and each change leaves some keys unwritten until the next one.
 //
+// For a process.Repairer, corrupt damages the disks of up to all replicas, again and again,
+// and they return: see world.Damage. The group must recover while one application state and
+// a copy of every later entry survive, and a majority knows where their logs end. Some seeds
+// destroy more. The group may then stop, but only if a replica reports the loss.
+// Result.Repairs counts what happened:
+//
+//	entry, state, tail  a replica got an entry, an application state, or the end of its log back
+//	discard             it gave up an uncommitted entry
+//	leaderless          it did one of these while the group had no leader
+//	interrupted         it crashed during a repair
+//	stopped             the group was beyond repair
+//
 // In addition, many seeds have a mood, which causes situations that are rare by chance. It
 // uses only the Status that every protocol shows.
 //

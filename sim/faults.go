@@ -21,7 +21,7 @@ func (s *sim) startFaults() {
 			s.nextFault(i)
 		}
 	}
-	if s.plan.faults.Has(Members | LoseDisk | Corrupt) {
+	if s.plan.faults.Has(Members) || s.plan.losesReplicas() {
 		s.heap.Push(eventqueue.Event{At: s.operator.Between(time.Second, 2*time.Second), Kind: evOperator})
 	}
 }
@@ -66,6 +66,10 @@ func (s *sim) fault(i int) {
 		s.bringAnother(d)
 	}
 	id := s.victim(d)
+	if kind == Corrupt && s.plan.damage.on {
+		s.corrupt(id, d)
+		return
+	}
 	if !s.w.Up(id) && kind != Partition {
 		return
 	}
@@ -202,7 +206,7 @@ func (s *sim) forget(id process.ID) {
 	n := s.node(id)
 	n.life++
 	n.timers = [process.MaxTimer + 1]deadline{}
-	n.fetching = 0
+	n.fetching, n.damage = 0, nil
 	n.syncing, n.failing, n.doomed, n.inbox, n.draining = 0, false, false, n.inbox[:0], false
 }
 

@@ -189,7 +189,7 @@ func (s *sim) somebody(d *rng.Source) process.ID {
 // are lost: see loseDisk; nor where no order keeps two changes from emptying the
 // group together. Partitioned stores have changes of their own: see rebalance.
 func (s *sim) random() bool {
-	return s.plan.faults.Has(Members) && !s.plan.faults.Has(LoseDisk|Corrupt) && !s.settling.on && !s.store
+	return s.plan.faults.Has(Members) && !s.plan.losesReplicas() && !s.settling.on && !s.store
 }
 
 // change turns g into the group that is wanted next, if another is.

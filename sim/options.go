@@ -118,7 +118,11 @@ type plan struct {
 	liars               int
 	attack              attack
 	absent              process.ID // see drawOutage; 0: nobody
+	damage              damagePlan
 }
+
+// losesReplicas reports whether faults remove replicas for good.
+func (p *plan) losesReplicas() bool { return p.faults.Has(LoseDisk|Corrupt) && !p.damage.on }
 
 // bear takes out what the protocol does not claim to survive: replicas that are gone for good where
 // it needs all, or cannot replace them; clocks off by more than drift, in ppm, where it leans on them.

@@ -59,6 +59,9 @@ func (s *sim) settleDown() {
 		if t.over = !s.store || t.last; !t.over {
 			s.lastReads()
 		}
+	case s.beyondRepair():
+		t.over = true
+		s.repairs["stopped"]++
 	case s.now >= t.since+s.opt.Settle && !s.catchingUp():
 		s.violation = &world.Violation{Name: "Liveness", Detail: s.stuck(quiet)}
 		if s.w.Converged(s.agreeing()) {
@@ -119,6 +122,9 @@ func (s *sim) core() (how int) {
 		s.endOutage()
 		return 0
 	}
+	if s.counts["damage"] > 0 {
+		return 0 // Any replica may have the only copy of an entry.
+	}
 	if s.opt.Whole || s.plan.whole || s.operator.asked > 0 || s.operator.lost > 0 || d.Chance(500_000) {
 		return 0
 	}
@@ -171,6 +177,9 @@ func (s *sim) stuck(quiet bool) string {
 		fmt.Fprintf(&b, " [%d %s", i+1, trace.Status(&st))
 		if why := s.w.Explain(process.ID(i + 1)); why != "" {
 			fmt.Fprintf(&b, ": %s", why)
+		}
+		if d := s.nodes[i].damage; d != nil {
+			fmt.Fprintf(&b, ", damage %+v", *d)
 		}
 		b.WriteByte(']')
 	}

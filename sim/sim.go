@@ -29,9 +29,10 @@ type Result struct {
 	Undone    int    // committed and then undone, as a protocol that Loses may
 	Dropped   int    // writes that stores dropped in favour of one whose client had not seen them
 	Faults    map[string]int
-	Accused   int           // liars against which a replica has a proof
-	Virtual   time.Duration // time that passed in the World
-	Took      time.Duration // by the clock on the wall
+	Repairs   map[string]int // steps of a process.Repairer's recovery, by kind; see the package comment
+	Accused   int            // liars against which a replica has a proof
+	Virtual   time.Duration  // time that passed in the World
+	Took      time.Duration  // by the clock on the wall
 	Violation *world.Violation
 	History   []history.Op
 	Digest    uint64 // of all that happened: equal for equal options
@@ -76,6 +77,7 @@ type sim struct {
 
 	ops       []history.Op
 	counts    map[string]int
+	repairs   map[string]int
 	elections uint64
 	epoch     uint64 // the highest in which a leader took office
 	splits    uint64 // cuts of a mood: each takes the place of all that was cut
@@ -106,6 +108,9 @@ type node struct {
 	epoch            uint64 // as last shown
 	leads            bool   // it led in that epoch
 	first            uint64 // leading: what it had committed when it began, until it commits more
+
+	damage    *process.Damage // as last shown in this life
+	unbounded bool            // it does not know where its log ends
 }
 
 // A deadline is when a timer fires, and the time of the event that will look
@@ -143,7 +148,9 @@ func newSim(p process.Protocol, o Options) *sim {
 		s.opt.Settle *= 3 // each answer waits for several blocks
 	}
 	s.plan.bear(&p, int(o.Process.Drift*1e6), o.Liars)
+	s.repairs = map[string]int{}
 	s.drawOutage()
+	s.drawDamage()
 	s.w = world.New(p, s.config())
 	s.settle, s.mood = rng.New(o.Seed, settleStream), rng.New(o.Seed, strikeStream)
 	s.operator.Source = rng.New(o.Seed, operatorStream)
@@ -255,6 +262,8 @@ func (s *sim) happen(e *eventqueue.Event) {
 		if id := process.ID(e.Node); s.node(id).life == e.Arg && !s.settling.on {
 			s.crash(id, schedule.Crash, Crash)
 		}
+	case evDamage:
+		s.interruptRepair(e)
 	case evRelapse:
 		s.relapse(process.ID(e.Node))
 	case evImprovise:
@@ -318,6 +327,9 @@ func (s *sim) absorb(id process.ID) {
 	s.startSync(id)
 	s.startFetch(id)
 	s.checkStability(id)
+	if s.plan.damage.on {
+		s.watchRepair(id)
+	}
 	s.turn(id)
 }
 
@@ -421,7 +433,7 @@ func (s *sim) result() Result {
 		Seed: s.opt.Seed, Options: s.opt.String(), Events: s.w.Events(), Elections: s.elections,
 		Done: len(s.ops) - s.open, Open: s.open, Entries: s.entries(), Undone: len(s.w.Undone()),
 		Dropped: len(storeclient.Keys(s.stores())),
-		Faults:  s.counts, Accused: len(s.w.Accused()), Virtual: s.now,
+		Faults:  s.counts, Repairs: s.repairs, Accused: len(s.w.Accused()), Virtual: s.now,
 		Took: s.took, Violation: s.violation, History: s.ops, Digest: s.w.Digest(),
 	}
 }
@@ -444,6 +456,7 @@ const (
 	liarStream   = 8 << 10
 	miningStream = 9 << 10
 	outageStream = 10 << 10
+	damageStream = 11 << 10
 	attackStream = 1 << 32
 )
 
@@ -466,6 +479,7 @@ const (
 	evOperator                             // the operator looks at the group
 	evHurry                                // the operator asks for much at once
 	evStrike                               // a replica crashes; arg: life
+	evDamage                               // a fault interrupts a repair; arg: life
 	evRelapse                              // a twin goes on from an older state
 	evImprovise                            // the adversary sends a message of its own accord
 	evFlood                                // the adversary floods a copy of an honest replica

@@ -42,6 +42,7 @@
 //	fetch                    the data for the n-th input that waited for them were read
 //	crash, flushfail         a replica stops; n unsynced records survive
 //	losedisk, corrupt        its disk is gone, or can no longer be trusted
+//	damage                   its disk is damaged as note says; it can restart and repair it
 //	flush, compact           the application is durable; the process hears so
 //	pause, resume            a replica gets nothing for a while
 //	cut, mend, heal          a link fails in one direction, works; all work

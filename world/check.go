@@ -53,6 +53,9 @@ type check struct {
 	monitor   process.Monitor
 
 	compromised set // these may invent commands
+
+	destroyed map[place]bool // entries whose last copy a Damage has destroyed
+	ruined    bool           // a committed entry is among them
 }
 
 type submission struct {

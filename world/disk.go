@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"althing/process"
+	"althing/process/logdamage"
 	"althing/process/memrecords"
 )
 
@@ -18,6 +19,7 @@ type disk struct {
 	data    memrecords.Records // of a Keeper: the durable records
 	held    []held             // messages that wait, in order; those before next have left
 	next    int
+	faults  logdamage.Tracker // of a Repairer
 
 	decided committed // the last that is durable
 	latest  committed // one that is not yet
@@ -53,6 +55,7 @@ type record struct {
 	decoded    bool // msg has passed through its bytes, so a later restart need not repeat that
 	records    []process.Record
 	erase      *process.Range
+	summary    *logdamage.Summary // of a Repairer: becomes durable with this record
 }
 
 type held struct {
@@ -87,13 +90,17 @@ func (d *disk) sync(n int) {
 		}
 		d.data.Write(r.records)
 		d.data.Erase(r.erase)
-		r.records, r.erase = nil, nil
+		if r.summary != nil {
+			d.faults.Note(r.summary, i+1)
+		}
+		r.records, r.erase, r.summary = nil, nil, nil
 	}
 	d.durable += uint64(n)
 	d.settle()
 	if checkpoint > 0 {
 		d.first = d.start() + uint64(checkpoint)
 		d.records = slices.Delete(d.records, 0, checkpoint)
+		d.faults.Drop(checkpoint)
 	}
 }
 

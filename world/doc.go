@@ -6,7 +6,7 @@
 //	the network   Deliver Drop Duplicate Cut Mend Heal
 //	a replica     Timeout Submit Seal Pause Resume Crash Restart Join
 //	an adversary  Twin Compromise Forge
-//	its disk      Sync Fetch Flush Compact FailFlush LoseDisk Corrupt
+//	its disk      Sync Fetch Flush Compact FailFlush LoseDisk Corrupt Damage
 //	its clock     Advance (all clocks) SetClock
 //
 // A method returns nil; or a Cannot, if the event is not possible now (the replica is
@@ -41,6 +41,11 @@
 // A lost disk never returns: a blank replica under an old ID could vote twice. LoseDisk
 // and Corrupt remove a replica for good, and Join adds a blank one with a new ID, which
 // the group must then accept.
+//
+// A process.Repairer also survives Damage: unreadable records, lost Summaries, or
+// an empty application. The World keeps the Summary of the durable records apart from them,
+// and the first Summary of each promise apart from both. Restart then goes through Salvage,
+// until a Checkpoint has replaced the damaged records.
 //
 // The application is a small set of registers with a session table: small enough to copy,
 // and enough to detect requests that were lost, applied twice, or applied in an impossible

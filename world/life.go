@@ -182,10 +182,14 @@ func (w *World) boot(r *replica, kind string) error {
 		c.Known = &g
 	}
 	r.proc, r.app, r.proofs, r.data = w.protocol.New(c), r.disk.kept.clone(), 0, maps.Clone(r.disk.data)
-	for i := range r.disk.records {
+	salvaged, err := w.salvage(r)
+	if err != nil {
+		return w.end(err)
+	}
+	for i := salvaged; i < len(r.disk.records); i++ {
 		rec := &r.disk.records[i]
-		if rec.msg == nil {
-			continue // an image that was loaded: it is in the application
+		if rec.msg == nil || !r.disk.faults.Readable(i) {
+			continue // An image that was loaded is in the application.
 		}
 		if !rec.decoded {
 			m, err := w.decoded(rec.msg)
@@ -228,7 +232,7 @@ func (w *World) LoseDisk(id process.ID) error {
 }
 
 // Corrupt damages a record in a replica's log. The replica does not notice while it runs;
-// once down, it refuses to start again.
+// once down, it refuses to start again. Damage is the fault that a replica can repair.
 func (w *World) Corrupt(id process.ID) error {
 	r := w.replica(id)
 	switch {

@@ -33,6 +33,7 @@ func (w *World) take(r *replica, image *Machine) error {
 	if err := w.call(r); err != nil {
 		return err
 	}
+	records := len(r.disk.records)
 	for i := range w.out.Effects {
 		e := &w.out.Effects[i]
 		w.mix(uint64(e.Kind)<<32|uint64(e.To)<<8|uint64(e.Timer), e.Index)
@@ -45,6 +46,7 @@ func (w *World) take(r *replica, image *Machine) error {
 		}
 	}
 	w.out.Reset()
+	w.summarize(r, len(r.disk.records) > records)
 	if r.status = r.proc.Status(); r.status.Commit != r.app.state.Index {
 		return violation("Status", "replica %d says that it handed over %d, but the application is at %d",
 			r.id, r.status.Commit, r.app.state.Index)

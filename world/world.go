@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"althing/process"
+	"althing/process/logdamage"
 	"althing/process/memrecords"
 	"althing/trace"
 )
@@ -50,6 +51,7 @@ type World struct {
 	remember    bool
 	slowReads   bool
 	uncertified bool
+	repairs     bool // the processes are Repairers
 	seed        uint64
 	first       process.Group
 	now         time.Duration
@@ -216,6 +218,7 @@ func New(p process.Protocol, c Config) *World {
 	w.check.submitted, w.check.seen = map[submission]struct{}{}, map[submission]struct{}{}
 	w.check.committed = map[place]submission{}
 	w.out.Chooser = w.choose
+	w.repairs = logdamage.Repairs(p)
 	if p.Monitor != nil {
 		w.check.monitor = p.Monitor()
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"althing/process"
+	"althing/process/logdamage"
 )
 
 // A disk says how a replica's disk behaves in a state.
@@ -19,6 +20,7 @@ type record struct {
 	checkpoint bool
 	records    []process.Record // of a process.Keeper
 	erase      *process.Range
+	summary    *logdamage.Summary // becomes durable with this record
 }
 
 // A pending is a record that is not durable yet, or a message (to is set) that
@@ -48,11 +50,16 @@ func (x *stage) sync(n int) {
 
 // keep makes one record durable.
 func (r *replica) keep(x record) {
-	if x.state != nil && x.state.Index > r.kept.Index {
+	if x.state != nil && (x.state.Index > r.kept.Index || len(r.kept.Group.Voters) == 0) {
 		r.kept = clone(x.state)
 	}
 	if x.checkpoint {
+		r.faults.Drop(len(r.durable))
 		r.durable = nil
+	}
+	if x.summary != nil {
+		r.faults.Note(x.summary, len(r.durable)+1)
+		x.summary = nil
 	}
 	if x.records != nil || x.erase != nil {
 		r.stored = changed(r.stored, x.records, x.erase)
@@ -82,9 +89,8 @@ func (r *replica) unsynced() (n int) {
 	return n
 }
 
-// crash leaves what is durable and n records more, and starts again.
-func (x *stage) crash(n int) {
-	r := &x.r
+// powerOff leaves what is durable and n records more.
+func (r *replica) powerOff(n int) {
 	for i := 0; i < len(r.pending) && n > 0; i++ {
 		if r.pending[i].to == 0 {
 			r.keep(r.pending[i].record)
@@ -92,10 +98,20 @@ func (x *stage) crash(n int) {
 		}
 	}
 	r.pending, r.waits, r.timers, r.mines = nil, nil, 0, nil
+}
+
+// crash stops the replica, damages its disk if arg says so, and starts it again.
+func (x *stage) crash(arg uint32) {
+	r := &x.r
+	keep, _ := crashOf(arg, 0)
+	r.powerOff(keep)
+	_, damage := crashOf(arg, r.faults.Covered())
+	r.corrupt(damage)
 	r.proc, r.app, r.data = x.g.protocol.New(x.g.config(r.id)), clone(&r.kept), r.stored
 	x.o.crashed = true
-	for _, d := range r.durable {
-		if d.msg == nil || x.o.err != nil {
+	for i := x.salvage(); i < len(r.durable); i++ {
+		d := &r.durable[i]
+		if d.msg == nil || !r.faults.Readable(i) || x.o.err != nil {
 			continue // a state that was loaded: it is in the application
 		}
 		var m process.Msg
@@ -118,7 +134,12 @@ func (x *record) appendState(b []byte) []byte {
 	if x.msg != nil {
 		flags |= 4
 	}
-	b = append(b, flags)
+	if x.summary != nil {
+		flags |= 8
+	}
+	if b = append(b, flags); x.summary != nil {
+		b = appendMsg(b, x.summary.Msg)
+	}
 	if x.state != nil {
 		b = appendAppState(b, x.state)
 	}

@@ -7,6 +7,10 @@
 // compacted, messages are duplicated or lost. Where a process makes a random choice, every
 // outcome is tried.
 //
+// For a process.Repairer, some of the crashes may also be corruptions: the replica loses any
+// one record, all records, its log with the latest Summaries, or its application's state.
+// Nothing protects the last copy of an entry, because safety must hold without it too.
+//
 // Each step is checked like in package world (Agreement, Order, Validity, Staleness,
 // Status, Contract, Codec, Panic). In addition, no read may return an older state than a
 // client has already seen (Linearizability), and the protocol's own Monitor is asked if

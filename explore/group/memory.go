@@ -34,11 +34,11 @@ func (g *Model) AppendMemory(b []byte) []byte {
 	return b
 }
 
-// about names the protocol and the bounds. Memories from before there were liars, or seals, do
-// not mention them.
+// about names the protocol and the bounds. Memories from before there were liars, seals or
+// corruptions do not mention them.
 func (g *Model) about() string {
 	about := fmt.Sprintf("%s %+v\n", g.protocol.Name, g.bounds)
-	return strings.NewReplacer(" Seals:0", "", " Liar:0", "").Replace(about)
+	return strings.NewReplacer(" Seals:0", "", " Liar:0", "", " Corruptions:0", "").Replace(about)
 }
 
 func (o *origin) append(b []byte) []byte {

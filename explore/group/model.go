@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"althing/process"
+	"althing/process/logdamage"
 	"althing/trace"
 )
 
@@ -22,6 +23,7 @@ type Bounds struct {
 	Requests    int // commands, each to any replica
 	Reads       int // reads past the log, each to any replica
 	Crashes     int // each with a restart, which keeps any prefix of what was not durable yet
+	Corruptions int // crashes that also damage the disk of a process.Repairer; see world.Damage
 	Compactions int // the application becomes durable and tells its replica so
 	Duplicates  int // messages that come twice
 	Drops       int // messages lost; Ordered only
@@ -133,6 +135,13 @@ func New(p process.Protocol, b Bounds) (*Model, error) {
 		if n < 0 || n > MaxBound {
 			return nil, fmt.Errorf("group: %d of %q: expected 0 to %d", n, kinds[k], MaxBound)
 		}
+	}
+	switch {
+	case b.Corruptions < 0 || b.Corruptions > b.Crashes:
+		return nil, fmt.Errorf("group: %d corruptions: expected 0 to %d, the number of crashes",
+			b.Corruptions, b.Crashes)
+	case b.Corruptions > 0 && !logdamage.Repairs(p):
+		return nil, fmt.Errorf("group: a bound on corruptions, but %s does not repair its disk", p.Name)
 	}
 	if b.Drops > 0 && !b.Ordered {
 		return nil, fmt.Errorf("group: a bound on losses where links are not ordered: " +
@@ -344,7 +353,9 @@ func (g *Model) local(s *explore.Steps, i int, d disk) {
 	if g.left(doCrash) {
 		after := g.disk(int(g.view.count[doCrash]) + 1)
 		for keep := 0; keep <= unsynced; keep++ {
-			g.happen(s, i, event{doCrash, uint32(keep), after}, -1)
+			for c := range g.corruptions(r, keep) {
+				g.happen(s, i, event{doCrash, uint32(c<<keepBits | keep), after}, -1)
+			}
 		}
 	}
 	if g.left(doCompact) && r.kept.Index < r.app.Index {
@@ -452,7 +463,7 @@ func (g *Model) Describe(_ []byte, a explore.Action) string {
 	case doSync:
 		return fmt.Sprintf("a record of %d is durable", id)
 	case doCrash:
-		return fmt.Sprintf("%d crashes, %d more records survive, and restarts", id, arg)
+		return describeCrash(id, arg)
 	}
 	return fmt.Sprintf("%d compacts", id)
 }

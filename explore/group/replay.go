@@ -114,8 +114,13 @@ func (p *replay) step(before *state, a explore.Action) {
 	case doCrash:
 		d = p.g.disk(int(before.count[doCrash]) + 1)
 		p.choose(before, id, event{doCrash, arg, d}, a)
-		p.say("crash %d keep=%d", id, arg)
-		p.do(p.w.Crash(id, int(arg)))
+		keep, _ := crashOf(arg, 0)
+		p.say("crash %d keep=%d", id, keep)
+		p.do(p.w.Crash(id, keep))
+		if _, damage := crashOf(arg, p.w.Damageable(id)); damage != (world.Damage{}) {
+			p.say("damage %d %v", id, damage)
+			p.do(p.w.Damage(id, damage))
+		}
 		p.say("restart %d", id)
 		p.do(p.w.Restart(id))
 	case doCompact:

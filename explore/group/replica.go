@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"althing/process"
+	"althing/process/logdamage"
 	"althing/process/memrecords"
 	"althing/process/simsig"
 	"althing/world"
@@ -29,6 +30,9 @@ type replica struct {
 	stored  memrecords.Records // of data, what a crash leaves
 
 	mines process.Sealed // what it has sealed
+
+	faults      logdamage.Tracker // of durable
+	corruptions int               // that it has had
 }
 
 // An envelope is a message on its way.
@@ -121,7 +125,7 @@ func (x *stage) end(before uint32) {
 	}
 	x.settle()
 	if x.disk.final {
-		x.r.durable, x.r.stored = nil, nil
+		x.r.durable, x.r.stored, x.r.faults, x.r.corruptions = nil, nil, logdamage.Tracker{}, 0
 	}
 	r := x.r
 	x.g.buf = r.appendState(x.g.buf[:0])
@@ -174,7 +178,7 @@ func (x *stage) do(e event) {
 	case doSync:
 		x.sync(1)
 	case doCrash:
-		x.crash(int(e.arg))
+		x.crash(e.arg)
 	case doCompact:
 		x.r.kept = clone(&x.r.app)
 		s := clone(&x.r.kept)
@@ -212,7 +216,7 @@ func (x *stage) step(in process.Input, image *process.State) {
 	if k, ok := x.r.proc.(process.Keeper); ok && (in.Kind == process.Receive || in.Kind == process.Submit) {
 		in.Records = x.r.data.Read(k.Needs(&in, nil))
 	}
-	effects := x.call(in)
+	effects, records := x.call(in), x.r.unsynced()
 	for i := range effects {
 		if x.o.err == nil && in.Kind != process.Recover {
 			x.effect(&in, &effects[i], image)
@@ -220,6 +224,9 @@ func (x *stage) step(in process.Input, image *process.State) {
 	}
 	if in.Kind == process.Recover || x.o.err != nil {
 		return
+	}
+	if in.Kind == process.Start || x.r.unsynced() > records {
+		x.summarize()
 	}
 	if s := x.r.proc.Status(); s.Commit != x.r.app.Index {
 		x.o.err = violation("Status", "replica %d says that it handed over %d, but the application is at %d",
@@ -237,17 +244,19 @@ func (x *stage) step(in process.Input, image *process.State) {
 func (x *stage) call(in process.Input) (effects []process.Effect) {
 	out := &x.g.out
 	out.Reset()
-	defer func() {
-		if p := recover(); p != nil {
-			x.o.err = violation("Panic", "replica %d: %v", x.r.id, p)
-		}
-	}()
+	defer x.catchPanic()
 	x.r.proc.Step(in, out)
 	effects = slices.Clone(out.Effects)
 	if x.g.monitored {
 		x.o.calls = append(x.o.calls, call{in, x.r.proc.Clone(), effects})
 	}
 	return effects
+}
+
+func (x *stage) catchPanic() {
+	if p := recover(); p != nil {
+		x.o.err = violation("Panic", "replica %d: %v", x.r.id, p)
+	}
 }
 
 func (x *stage) effect(in *process.Input, e *process.Effect, image *process.State) {
@@ -429,6 +438,9 @@ func (r *replica) appendState(b []byte) []byte {
 		b = binary.AppendUvarint(b, n)
 	}
 	b = appendShelf(appendShelf(b, r.data), r.stored)
+	if b = r.faults.AppendState(b); r.corruptions > 0 {
+		b = binary.AppendUvarint(b, uint64(r.corruptions))
+	}
 	if r.mines != nil {
 		b, _ = r.mines.AppendBinary(b) // never fails, by its contract
 	}

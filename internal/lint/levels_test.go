@@ -5,7 +5,7 @@ var levels = map[string]int{
 	// Libraries.
 	"clock": 0, "process": 0, "process/processtest": 2, "process/simsig": 1, "process/memrecords": 1,
 	"process/memrecords/tally": 1, "internal/wire": 0, "internal/lthash": 0, "internal/nearest": 0,
-	"internal/textfile": 0, "internal/units": 0, "internal/signing": 1, "internal/webui": 1,
+	"internal/textfile": 0, "internal/units": 0, "internal/signing": 1, "internal/webui": 1, "process/logdamage": 1,
 	"blocks": 1, "confirm": 1, "lease": 1, "oplog": 1, "partition": 1, "policy": 1, "quorum": 1, "region": 1,
 	"replication": 1, "retry": 1, "timing": 1, "crdt": 2,
 	// Protocols, and what several share.

@@ -61,6 +61,7 @@ type world struct {
 	config   process.Config
 	costs    Costs
 	faults   fault.Set // that happen now
+	corrupts bool      // fault.Corrupt damages disks, and the protocol repairs them
 	rate     int       // of each fault of a message, in a million
 
 	now     time.Duration

@@ -28,7 +28,8 @@ func swarm(t *testing.T, o Options, n int) {
 		}
 		sum.Add(&r)
 	}
-	if t.Logf("%+v", sum); min(sum.Writes, sum.Across, sum.Reads, sum.Splits, sum.Crashes, sum.Leases) == 0 {
+	if t.Logf("%+v", sum); min(sum.Writes, sum.Across, sum.Reads, sum.Splits, sum.Crashes, sum.Leases,
+		sum.Corruptions) == 0 {
 		t.Errorf("the runs have not done everything: %+v", sum)
 	}
 }

@@ -24,10 +24,11 @@ type member struct {
 	fs         vfs.FS
 	ids        map[uint32]process.ID // of the replicas that it runs
 	gone       map[uint32]process.ID
-	logs       map[uint32][]process.Msg // durable
-	lost       bool                     // its disk is gone
-	clockError time.Duration            // of its date
-	ppm        time.Duration            // by which its timers are fast
+	logs       map[uint32]*wal
+	repairing  map[uint32]bool // groups that are damaged, until their repair is durable
+	lost       bool            // its disk is gone
+	clockError time.Duration   // of its date
+	ppm        time.Duration   // by which its timers are fast
 
 	full          bool // its disk is nearly full, and all members know that
 	storesStalled bool // they apply nothing
@@ -56,7 +57,7 @@ type member struct {
 
 func newMember(w *world, id process.ID) *member {
 	m := &member{w: w, id: id, fs: vfs.NewMem(), ids: map[uint32]process.ID{kv.MetaGroup: id},
-		gone: make(map[uint32]process.ID), logs: make(map[uint32][]process.Msg)}
+		gone: make(map[uint32]process.ID), logs: make(map[uint32]*wal), repairing: make(map[uint32]bool)}
 	// The clocks are as far apart as they may be.
 	m.clockError = w.Error * time.Duration(int(id)%3-1)
 	return m
@@ -190,7 +191,9 @@ func (m *member) open(group uint32, eager bool) {
 	id, p := m.ids[group], m.w.protocol
 	o := kv.Options{Dir: dirOf(group, id), FS: m.fs, Now: m.clock, CacheBytes: 8 << 20, Child: m.child}
 	if group == kv.MetaGroup {
-		o.Group.Voters = m.w.ids()
+		if m.logs[group] == nil { // A store that replaces a lost one is empty.
+			o.Group.Voters = m.w.ids()
+		}
 	} else {
 		o.Meta, p = m.replicas[kv.MetaGroup].store, ranges.Protocol(p, id, eager)
 	}
@@ -233,6 +236,7 @@ func (m *member) arrange() {
 		delete(m.replicas, group)
 		delete(m.ids, group)
 		delete(m.logs, group)
+		delete(m.repairing, group)
 	}
 	for _, group := range start {
 		r := m.directory.Group(group)

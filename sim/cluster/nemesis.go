@@ -28,13 +28,18 @@ func (n *nemesis) begin() {
 			m.ppm = time.Duration(w.rand.Below(100_000))
 		}
 	}
+	losses := fault.LoseDisk | fault.Corrupt
+	if w.corrupts {
+		losses = fault.LoseDisk
+	}
 	for _, f := range []struct {
 		kinds fault.Set
 		do    func()
 	}{
 		{fault.Crash | fault.FailFlush, n.crash}, {fault.Partition, n.partition}, {fault.Pause, n.pause},
-		{fault.SlowDisk, n.slowDisk}, {fault.LoseDisk | fault.Corrupt, n.loseDisk}, {fault.Compact, n.checkpoint},
+		{fault.SlowDisk, n.slowDisk}, {losses, n.loseDisk}, {fault.Compact, n.checkpoint},
 		{fault.Compact, n.compact}, {fault.Members, n.split}, {fault.Members, n.move}, {fault.Transfer, n.transfer},
+		{fault.Corrupt &^ losses, n.corrupt},
 	} {
 		if w.faults&f.kinds != 0 {
 			n.every(w.rand.Span(w.electionTimeout(), 16*w.electionTimeout()), f.do)
@@ -94,7 +99,7 @@ func (n *nemesis) slowDisk() { rng.Pick(&n.w.rand, n.w.members).slow = n.w.now +
 func (n *nemesis) loseDisk() {
 	w := n.w
 	lost := slices.ContainsFunc(w.members, func(m *member) bool { return m.lost })
-	if len(w.members) < 4 || w.settings().Copies < 3 || w.Lost != 0 || lost {
+	if len(w.members) < 4 || w.settings().Copies < 3 || w.Lost != 0 || lost || !w.intact() {
 		return
 	}
 	m := rng.Pick(&w.rand, w.members)
@@ -207,6 +212,8 @@ func (w *world) unfinished() string {
 		}
 		for _, r := range m.sorted() {
 			switch s := r.store.RangeState(); {
+			case r.damaged():
+				return fmt.Sprintf("member %d does not repair group %d", m.id, r.group)
 			case s.RangeDescriptor == nil:
 				return "a replica has no state"
 			case len(s.Prepared) > 0:

@@ -21,6 +21,8 @@ type replica struct {
 	closed   bool
 	leader   process.ID
 
+	committed uint64 // the current Step saves no entry up to here, except in a Checkpoint
+
 	timers [process.MaxTimer + 1]uint64 // counts how often each was set or stopped
 	queue  []process.Request
 	calls  map[uint64]func(*kv.Result, error) // by Seq
@@ -37,9 +39,10 @@ func startReplica(m *member, group uint32, p process.Protocol, store *kv.Store) 
 	c.Self = m.id
 	r := &replica{m: m, group: group, protocol: p, proc: p.New(c), store: store,
 		calls: make(map[uint64]func(*kv.Result, error))}
-	for _, record := range m.logs[group] {
-		r.proc.Step(process.Input{Kind: process.Recover, Msg: record}, new(process.Output))
+	if m.logs[group] == nil {
+		m.logs[group] = new(wal)
 	}
+	m.logs[group].replay(r.proc)
 	s := store.State()
 	r.step(process.Input{Kind: process.Start, State: &s})
 	return r
@@ -56,9 +59,23 @@ func (r *replica) step(in process.Input) {
 	}
 	out := process.Output{Chooser: r.m.w.rand.Below}
 	in.Now = r.m.clock()
+	if r.committed = 0; !r.damaged() {
+		r.committed = r.proc.Status().Commit
+	}
 	r.proc.Step(in, &out)
+	last := -1 // The Summary follows the last record, ahead of the messages that wait for it.
 	for i := range out.Effects {
-		r.runEffect(&out.Effects[i])
+		if kind := out.Effects[i].Kind; kind == process.Save || kind == process.Checkpoint {
+			last = i
+		}
+	}
+	if last < 0 && in.Kind == process.Start {
+		r.summarize()
+	}
+	for i := range out.Effects {
+		if r.runEffect(&out.Effects[i]); i == last {
+			r.summarize()
+		}
 	}
 	if leader := r.proc.Status().Leader; leader != r.leader {
 		r.leader, r.m.changed = leader, true
@@ -69,13 +86,13 @@ func (r *replica) runEffect(e *process.Effect) {
 	m := r.m
 	switch e.Kind {
 	case process.Save, process.Checkpoint:
-		record := r.roundTrip(e.Msg)
+		saved := record{r.roundTrip(e.Msg), r.committed, r.proc.Status().Last}
+		if e.Kind == process.Checkpoint {
+			saved.low = 0
+		}
 		m.unsynced = append(m.unsynced, func() {
-			if e.Kind == process.Checkpoint && !r.closed {
-				m.logs[r.group] = nil
-			}
 			if !r.closed {
-				m.logs[r.group] = append(m.logs[r.group], record)
+				m.logs[r.group].append(saved, e.Kind == process.Checkpoint)
 			}
 		})
 	case process.Send, process.SendState:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"althing/process"
+	"althing/process/logdamage"
 	"althing/sim/fault"
 	"althing/sim/rng"
 )
@@ -32,6 +33,7 @@ type Result struct {
 	Leases        int // that ended with keys
 	Splits, Moves int
 	Crashes       int
+	Corruptions   int // faults that damaged the disks of one member, or of all
 }
 
 // Add adds the counts of another run.
@@ -39,6 +41,7 @@ func (r *Result) Add(o *Result) {
 	r.Writes, r.Across, r.Reads = r.Writes+o.Writes, r.Across+o.Across, r.Reads+o.Reads
 	r.Unknown, r.Events, r.Leases = r.Unknown+o.Unknown, r.Events+o.Events, r.Leases+o.Leases
 	r.Splits, r.Moves, r.Crashes = r.Splits+o.Splits, r.Moves+o.Moves, r.Crashes+o.Crashes
+	r.Corruptions += o.Corruptions
 }
 
 // String returns the counts as a sentence.
@@ -59,6 +62,7 @@ func Run(p process.Protocol, o Options) (result Result, err error) {
 		return result, fmt.Errorf("%w: %w", ErrOptions, err)
 	}
 	w := newWorld(p, o.Shape)
+	w.corrupts = o.Faults.Has(fault.Corrupt) && logdamage.Repairs(p)
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("at %v: Panic: %v", w.now, r)

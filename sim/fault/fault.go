@@ -21,7 +21,7 @@ const (
 	SlowDisk                  // a disk becomes slow for a while
 	FailFlush                 // a flush fails: the replica stops
 	LoseDisk                  // a replica's disk is gone for good
-	Corrupt                   // a record is spoilt: the replica will not start again
+	Corrupt                   // a disk is damaged: a process.Repairer repairs it, any other will not start again
 	Skew                      // clocks show different times, and jump at a restart
 	Drift                     // clocks run at different rates
 	Pause                     // a replica gets nothing for a while

@@ -15,6 +15,7 @@ import (
 
 	"althing/internal/testsuite"
 	"althing/process"
+	"althing/process/logdamage"
 	"althing/sim"
 	"althing/spec"
 	"althing/trace"
@@ -86,12 +87,16 @@ func Runs(t *testing.T, s *steps.Specification, p process.Protocol, runs int) {
 	if *seeds > 0 {
 		runs = *seeds
 	}
+	faults := sim.All
+	if logdamage.Repairs(p) {
+		faults &^= sim.Corrupt // No specification models a repair.
+	}
 	for seed := *first; seed < *first+runs; seed++ {
-		o := sim.Options{Seed: uint64(seed), Nodes: 3 + 2*(seed%2), Faults: sim.All, Duration: 4 * time.Second}
+		o := sim.Options{Seed: uint64(seed), Nodes: 3 + 2*(seed%2), Faults: faults, Duration: 4 * time.Second}
 		if err := s.Follow(Reader(t, Record(t, p, o)), nil); err != nil {
 			t.Fatalf("seed %d, %d replicas: Refinement: %v\n"+
-				"replay: althing sim %s --seed %d --nodes %d --duration 4s",
-				seed, o.Nodes, err, p.Name, seed, o.Nodes)
+				"replay: althing sim %s --seed %d --nodes %d --duration 4s --faults %v",
+				seed, o.Nodes, err, p.Name, seed, o.Nodes, faults)
 		}
 	}
 }

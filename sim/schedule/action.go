@@ -25,6 +25,8 @@ type Action struct {
 	Reqs  []process.Request
 	Data  []byte // a forged message
 
+	Damage world.Damage
+
 	Flight world.FlightID // the message, in the World where it was done
 	Msg    string         // its kind, and
 	Key    uint64         // a condensate of its bytes: which it is in another World
@@ -72,6 +74,7 @@ const (
 	Seal
 	Compromise
 	Forge
+	Damage
 )
 
 // Do does a to w. It returns the violation that this showed, and whether it was
@@ -105,6 +108,8 @@ func do(w *world.World, a *Action) error {
 		return w.LoseDisk(a.Node)
 	case Corrupt:
 		return w.Corrupt(a.Node)
+	case Damage:
+		return w.Damage(a.Node, a.Damage)
 	case Flush:
 		return w.Flush(a.Node)
 	case Compact:

@@ -241,6 +241,12 @@ func (r *player) local(e *trace.Event) error {
 		return w.LoseDisk(e.Node)
 	case "corrupt":
 		return w.Corrupt(e.Node)
+	case "damage":
+		d, err := world.ParseDamage(e.Note)
+		if err != nil {
+			return err
+		}
+		return w.Damage(e.Node, d)
 	case "flush":
 		return w.Flush(e.Node)
 	case "compact":

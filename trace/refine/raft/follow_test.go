@@ -19,7 +19,7 @@ func TestRuns(t *testing.T) { refinetest.Runs(t, Specification, raft.Protocol, 6
 func much(t testing.TB) []byte {
 	t.Helper()
 	return refinetest.Record(t, raft.Protocol,
-		sim.Options{Seed: 51, Nodes: 5, Faults: sim.All, Duration: 4 * time.Second})
+		sim.Options{Seed: 51, Nodes: 5, Faults: sim.All &^ sim.Corrupt, Duration: 4 * time.Second})
 }
 
 // lies are one for each thing that is compared, and what is said of it.

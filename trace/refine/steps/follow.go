@@ -227,6 +227,9 @@ func (f *follower[R, C]) explain(e *trace.Event, n *node[R, C]) error {
 	case "compromise":
 		return fmt.Errorf("%w: the specifications do not model forged messages: simulate with --twins-only",
 			errors.ErrUnsupported)
+	case "damage":
+		return fmt.Errorf("%w: the specifications do not model damaged disks: simulate without the fault corrupt",
+			errors.ErrUnsupported)
 	case "sync":
 		return f.synced(e, n)
 	case "crash", "flushfail":

@@ -35,6 +35,7 @@ type exploreCommand struct {
 	Requests    int  `default:"1" placeholder:"N" help:"Number of commands; each may go to any replica (default 1)."`
 	Reads       int  `default:"0" placeholder:"N"`
 	Crashes     int  `default:"0" placeholder:"N"`
+	Corruptions int  `default:"0" placeholder:"N" help:"Number of the crashes that also damage the disk (raft only)."`
 	Compactions int  `default:"0" placeholder:"N"`
 	Duplicates  int  `default:"0" placeholder:"N" help:"Number of messages that arrive twice."`
 	Drops       int  `default:"0" placeholder:"N"`
@@ -88,8 +89,8 @@ func (e *exploreCommand) Run(to *terminal.Output) error {
 func (e *exploreCommand) explore(p process.Protocol, to *terminal.Output) error {
 	b := group.Bounds{Replicas: e.Replicas, Elections: e.Elections, Beats: e.Beats, Requests: e.Requests,
 		Reads: e.Reads, Crashes: e.Crashes, Compactions: e.Compactions, Duplicates: e.Duplicates, Drops: e.Drops,
-		Seals: e.Seals,
-		Liar:  e.Liar, Ordered: !e.Unordered, SlowDisks: !e.QuickDisks && e.Crashes > 0}
+		Seals: e.Seals, Corruptions: e.Corruptions,
+		Liar: e.Liar, Ordered: !e.Unordered, SlowDisks: !e.QuickDisks && e.Crashes > 0}
 	g, err := group.New(p, b)
 	switch {
 	case err != nil:
@@ -160,7 +161,7 @@ func bounds(b *group.Bounds) string {
 	}{
 		{b.Elections, "election timeout"}, {b.Beats, "timeout of a leader"}, {b.Requests, "request"}, {b.Reads, "read"},
 		{b.Crashes, "crash"}, {b.Compactions, "compaction"}, {b.Duplicates, "duplicate"}, {b.Drops, "loss"},
-		{b.Seals, "sealed block"},
+		{b.Seals, "sealed block"}, {b.Corruptions, "corruption"},
 	} {
 		if c.n > 0 {
 			parts = append(parts, count(c.n, c.what))

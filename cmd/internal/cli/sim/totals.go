@@ -17,7 +17,7 @@ type totals struct {
 	accused, dropped                   int
 	events, elections                  uint64
 	virtual                            time.Duration
-	faults                             map[string]int
+	faults, repairs                    map[string]int
 }
 
 func (t *totals) add(r *sim.Result) {
@@ -32,10 +32,13 @@ func (t *totals) add(r *sim.Result) {
 	t.elections += r.Elections
 	t.virtual += r.Virtual
 	if t.faults == nil {
-		t.faults = make(map[string]int)
+		t.faults, t.repairs = make(map[string]int), make(map[string]int)
 	}
 	for k, n := range r.Faults {
 		t.faults[k] += n
+	}
+	for k, n := range r.Repairs {
+		t.repairs[k] += n
 	}
 }
 
@@ -55,14 +58,20 @@ func (t *totals) print(to *terminal.Output, name string, took time.Duration) {
 		fmt.Fprintf(to.Out, "  lost           %d writes, to later ones whose clients had not seen them\n", t.dropped)
 	}
 	fmt.Fprintf(to.Out, "  operations     %d answered, %d unanswered\n", t.done, t.open)
-	var faults []string
-	for _, k := range slices.Sorted(maps.Keys(t.faults)) {
-		faults = append(faults, fmt.Sprintf("%s %d", k, t.faults[k]))
-	}
-	if len(faults) > 0 {
-		fmt.Fprintf(to.Out, "  faults         %s\n", strings.Join(faults, ", "))
-	}
+	printCounts(to, "faults", t.faults)
+	printCounts(to, "repairs", t.repairs)
 	if n := t.faults["liar"]; n > 0 {
 		fmt.Fprintf(to.Out, "  proofs         that %d of %d Byzantine replicas equivocated\n", t.accused, n)
+	}
+}
+
+// printCounts prints a line of counts, unless there are none.
+func printCounts(to *terminal.Output, label string, counts map[string]int) {
+	var parts []string
+	for _, k := range slices.Sorted(maps.Keys(counts)) {
+		parts = append(parts, fmt.Sprintf("%s %d", k, counts[k]))
+	}
+	if len(parts) > 0 {
+		fmt.Fprintf(to.Out, "  %-14s %s\n", label, strings.Join(parts, ", "))
 	}
 }
