@@ -113,9 +113,22 @@ func work(rnd *rand.Rand, l *Log, k *book) (off bool) {
 	}
 }
 
-// written makes a log of batches of these sizes, one record each, and returns
-// its files and where in the last segment the batches end.
+// written is like identified, but returns the files that a release without identifiers writes.
 func written(t testing.TB, o Options, kinds []byte, sizes ...int) (
+	k *book, files map[string][]byte, ends []int64) {
+	t.Helper()
+	k, files, ends = identified(t, o, kinds, sizes...)
+	delete(files, syncedFile)
+	delete(files, liveFile)
+	for _, b := range files {
+		clear(b[capacity(int64(len(b))):])
+	}
+	return k, files, ends
+}
+
+// identified makes a log of batches of these sizes, one record each, and returns
+// its files and where in the last segment the batches end.
+func identified(t testing.TB, o Options, kinds []byte, sizes ...int) (
 	k *book, files map[string][]byte, ends []int64) {
 	t.Helper()
 	d := newRAM()
@@ -288,7 +301,8 @@ func checkAfterFailure(t *testing.T, d *ram, k *book) {
 func TestShortWriteWithoutError(t *testing.T) {
 	d := newRAM()
 	var k book
-	l := k.reopen(t, shortFS{d}, small, 0)
+	l := k.reopen(t, d, small, 0)
+	l.active = shortFile{l.active}
 	l.Append(1, false, text("x"))
 	l.Flush()
 	<-l.done
@@ -298,14 +312,7 @@ func TestShortWriteWithoutError(t *testing.T) {
 	l.Close()
 }
 
-// shortFS writes less than it is given and says nothing, but for zeros.
-type shortFS struct{ *ram }
-
-func (s shortFS) Open(name string) (File, error) {
-	f, err := s.ram.Open(name)
-	return shortFile{f}, err
-}
-
+// A shortFile writes less than it is given and says nothing.
 type shortFile struct{ File }
 
 func (f shortFile) WriteAt(b []byte, off int64) (int, error) {
@@ -339,6 +346,9 @@ func TestOpenFails(t *testing.T) {
 		}
 		l, _, err := open(d, small)
 		if err == nil {
+			d.mu.Lock()
+			d.fault = nil
+			d.mu.Unlock()
 			l.Close()
 			if what != "" && what != "syncdir " { // that may be of a spare file
 				t.Fatalf("Open does not mind the failure of %s", what)

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// TestFlip flips every bit of a log of several batches in two segments. The
+// TestFlip flips every bit of a log without identifiers, of several batches in two segments. The
 // result is all, or all but the last batch, or a refusal that says where.
 func TestFlip(t *testing.T) {
 	k, files, _ := written(t, Options{SegmentBytes: MinSegmentBytes}, []byte{save, save, checkpoint},
@@ -113,6 +113,7 @@ func TestRefusals(t *testing.T) {
 	}
 	later := slices.Clone(files[names[0]])
 	binary.LittleEndian.PutUint32(later[4:], version+1)
+	binary.LittleEndian.PutUint32(later[52:], crc32.Checksum(later[:52], castagnoli))
 	for _, c := range []struct {
 		what, says string
 		change     func(m map[string][]byte)

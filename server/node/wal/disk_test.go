@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -177,7 +178,7 @@ func (d *ram) Open(name string) (File, error) {
 		return nil, err
 	}
 	if d.names[name] == nil {
-		return nil, fmt.Errorf("%s does not exist", name)
+		return nil, fmt.Errorf("%s: %w", name, fs.ErrNotExist)
 	}
 	return handle{d, d.names[name], name}, nil
 }
@@ -190,7 +191,7 @@ func (d *ram) Rename(from, to string) error {
 	}
 	f := d.names[from]
 	if f == nil {
-		return fmt.Errorf("%s does not exist", from)
+		return fmt.Errorf("%s: %w", from, fs.ErrNotExist)
 	}
 	d.change(func(m map[string]*inode) { delete(m, from); m[to] = f })
 	return nil

@@ -69,7 +69,8 @@ func parseHeader(b []byte, nonce uint64) (h header, s headerStatus) {
 	h.nonce = le.Uint64(b[8:])
 	mine := nonce == 0 || h.nonce == nonce
 	if le.Uint32(b[4:]) != version {
-		if mine { // else any record with the right bytes in it would count
+		// Without the nonce, any record with the right bytes in it would count.
+		if mine && le.Uint32(b[4:]) > version && !damagedVersion(b) {
 			return header{}, newer
 		}
 		return header{}, noHeader
@@ -83,6 +84,13 @@ func parseHeader(b []byte, nonce uint64) (h header, s headerStatus) {
 		return h, foreign
 	}
 	return h, ours
+}
+
+// damagedVersion reports whether the header in b is valid except for its version field.
+func damagedVersion(b []byte) bool {
+	head := [batchHeader]byte(b)
+	binary.LittleEndian.PutUint32(head[4:], version)
+	return binary.LittleEndian.Uint32(head[52:]) == crc32.Checksum(head[:52], castagnoli)
 }
 
 // frameSize returns the bytes a batch with so many bytes of records takes on
@@ -154,6 +162,7 @@ func eachRecord(h *header, body []byte, f func(lsn uint64, r record) error) erro
 // A retentionPoint is where the records that a group still needs begin.
 type retentionPoint struct {
 	seq, lsn uint64
+	replaces bool            // the record there replaces all earlier ones of the group
 	bytes    int64           // of the checkpoint there, 0 if it is none
 	mark     *retentionPoint // the latest one that was not released
 }
@@ -180,10 +189,10 @@ func (p retention) note(h *header, body []byte) (moved bool, err error) {
 			if !known {
 				at = retentionPoint{seq: h.seq, lsn: lsn}
 			}
-			at.mark = &retentionPoint{seq: h.seq, lsn: lsn, bytes: int64(len(r.body))}
+			at.mark = &retentionPoint{seq: h.seq, lsn: lsn, replaces: true, bytes: int64(len(r.body))}
 			p[r.group] = at
 		case r.kind == checkpoint:
-			p[r.group] = retentionPoint{seq: h.seq, lsn: lsn, bytes: int64(len(r.body))}
+			p[r.group] = retentionPoint{seq: h.seq, lsn: lsn, replaces: true, bytes: int64(len(r.body))}
 			moved = true
 		case !known:
 			p[r.group] = retentionPoint{seq: h.seq, lsn: lsn}
@@ -210,8 +219,8 @@ func (p retention) before(seq uint64) (groups []uint32, bytes int64) {
 // is false when no group has any.
 func (p retention) oldest() (group uint32, seq uint64, ok bool) {
 	least := retentionPoint{seq: ^uint64(0), lsn: ^uint64(0)}
-	for g, at := range p { // no two groups have one LSN, so the order is all one
-		if at.lsn < least.lsn {
+	for g, at := range p {
+		if at.lsn < least.lsn || at.lsn == least.lsn && g < group { // The groups with a Loss all have LSN 0.
 			group, least, ok = g, at, true
 		}
 	}

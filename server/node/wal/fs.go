@@ -20,7 +20,7 @@ type FS interface {
 	List() ([]string, error)
 	// Create makes an empty file, which must not exist.
 	Create(name string) (File, error)
-	// Open opens a file for reading and writing.
+	// Open opens a file for reading and writing. It fails with fs.ErrNotExist if there is none.
 	Open(name string) (File, error)
 	// Rename renames a file, in place of one that has the new name.
 	Rename(from, to string) error
@@ -41,6 +41,22 @@ type File interface {
 	Sync() error
 	// Datasync makes what was written within the file's length durable.
 	Datasync() error
+}
+
+// Boot returns a string that changes whenever the page cache of fs is lost, or "" if fs has no method Boot that tells.
+func Boot(fs FS) string {
+	if b, ok := fs.(interface{ Boot() string }); ok {
+		return b.Boot()
+	}
+	return ""
+}
+
+// evict makes the next reads of f go to the disk, if f has a method Evict for that.
+func evict(f File) error {
+	if e, ok := f.(interface{ Evict() error }); ok {
+		return e.Evict()
+	}
+	return nil
 }
 
 // ErrLocked says that another process has the log open.

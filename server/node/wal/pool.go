@@ -1,7 +1,9 @@
 package wal
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"strconv"
 	"strings"
 	"sync"
@@ -73,6 +75,29 @@ func (p *pool) take(size int64, large bool) (string, error) {
 		p.preallocate()
 	}
 	return name, nil
+}
+
+// takeOpen is like take, but also opens the file and returns its size. It passes over spare files that were deleted or
+// truncated while they waited.
+func (p *pool) takeOpen(size int64, large bool) (name string, f File, got int64, err error) {
+	for range p.maxFiles + 2 { // The last try gets a new file.
+		if name, err = p.take(size, large); err != nil {
+			return "", nil, 0, err
+		}
+		if f, err = p.fs.Open(name); errors.Is(err, fs.ErrNotExist) {
+			continue
+		} else if err != nil {
+			break
+		}
+		if got, err = f.Size(); err == nil && got >= size {
+			return name, f, got, nil
+		}
+		if err = closeFile(f, err); err != nil {
+			break
+		}
+		err = errors.Join(errors.New("the file is truncated"), p.fs.Remove(name))
+	}
+	return "", nil, 0, fmt.Errorf("open %s: %w", name, err)
 }
 
 // preallocate starts to create a file in the background if none is left.
@@ -182,17 +207,17 @@ func closeFile(f File, err error) error {
 // recycle takes over a segment that is not needed any more. The directory is
 // synced each time, so that a crash never leaves an older segment than one
 // that is gone.
-func (p *pool) recycle(name string, size int64) error {
+func (p *pool) recycle(name string, size int64, damaged bool) error {
 	p.mu.Lock()
 	full := len(p.free) >= p.maxFiles
 	p.mu.Unlock()
-	if full || size != p.bytes {
-		if err := p.fs.Remove(name); err != nil {
+	if full || size != p.bytes || damaged {
+		if err := p.fs.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("remove %s: %w", name, err)
 		}
 	} else {
 		free := fileName(p.number(), freeExt)
-		if err := p.fs.Rename(name, free); err != nil {
+		if err := p.fs.Rename(name, free); err != nil && !errors.Is(err, fs.ErrNotExist) { // See takeOpen.
 			return fmt.Errorf("rename %s to %s: %w", name, free, err)
 		}
 		p.mu.Lock()

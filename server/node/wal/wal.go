@@ -19,12 +19,28 @@
 // a sequence number, and a CRC-32C over header and records. A batch that does not fit starts the next segment, and one
 // that is larger than a segment gets its own.
 //
+// # Identifiers
+//
+// A torn last batch and a corrupted one look the same, and a log without its last segment looks complete. So each batch
+// has an identifier that is stored elsewhere: its numbers, and the Summary of each group that has one.
+//
+//   - Two slots at the end of each segment take the identifiers in turn, each with a copy of its batch and in the same
+//     sync. A batch that is too large for that gets its identifier in a second sync.
+//   - The file "identifiers" is synced when a Promise changes, when a segment starts, and by Open and Close.
+//   - The file "identifiers.live" follows every batch, but is never synced. It is exact only within the same boot.
+//
+// All of this precedes Durable.
+//
 // # Recovery
 //
 // Batch n+1 is written only after the sync of batch n has returned. So if the disk honors syncs, and n is invalid
-// although n+1 or a segment for it exists, then n is not a torn write. It was corrupted later, and records that others
-// may rely on are gone. Open then fails, reports the position and changes nothing. If nothing later exists, the crash
-// interrupted n: its sync never returned, nobody was told that it is durable, and Open truncates it.
+// although n+1, a segment for it or a synced identifier of n exists, then n is not a torn write. It was corrupted
+// later, and records that others may rely on are gone. Unless a slot has a copy, that is a hole, and each group without
+// a later checkpoint has a Loss. If none of these exists, the crash interrupted n: nobody was told that it is durable,
+// and Open discards it.
+//
+// A crash tears at most one slot. If the active segment has no valid slot, and no file tells where the log ended, then
+// the hole has no known end, and the log continues with much higher numbers.
 //
 // Stale batches in a recycled segment have lower sequence numbers than the expected one, and batches of another log
 // have another nonce.
@@ -35,8 +51,8 @@
 // Open rewrites and syncs the last batch before it replays anything. A process that was killed, or whose sync failed,
 // may have left that batch only in the page cache, where it reads back correctly.
 //
-// Two faults cannot be told from a crash: corruption of the very last batch, which looks like a torn write, and the
-// loss of the last segment or of the whole directory. Only other replicas protect against those.
+// The loss of the last batches together with all their identifiers cannot be told from a crash. Only other replicas
+// protect against that.
 package wal
 
 import (
@@ -53,8 +69,8 @@ const (
 	// DefaultSegmentBytes: a rename and a directory sync per 64 MiB cost
 	// nothing, and a small node spends 128 MiB of disk.
 	DefaultSegmentBytes = 64 << 20
-	// MinSegmentBytes leaves room for a few small batches. For tests.
-	MinSegmentBytes = 4 << 10
+	// MinSegmentBytes leaves room for a few small batches, beside the slots. For tests.
+	MinSegmentBytes = 4<<10 + 2*minSlotBytes
 	// MaxSegmentBytes keeps offsets far below every limit.
 	MaxSegmentBytes = 1 << 30
 	// DefaultBufferBytes is a third of a second of a fast disk: more would not
@@ -83,8 +99,8 @@ const (
 
 // Options configure a Log. The zero value is valid.
 //
-// Durable, Failed, Synced and Crowded are called by the writer goroutine, one at a time. They must not call the log, or
-// wait for a goroutine that may be in Append.
+// The functions are called by Open or by the writer goroutine, one at a time. They must not call the log, or wait for a
+// goroutine that may be in Append.
 type Options struct {
 	// SegmentBytes is the size of a segment, a multiple of 512 within
 	// [MinSegmentBytes, MaxSegmentBytes]; 0 means DefaultSegmentBytes.
@@ -95,6 +111,21 @@ type Options struct {
 	// Spares is how many files are kept for reuse, at least 1; 0 means
 	// DefaultSpares.
 	Spares int
+
+	// Boot is the result of the function Boot. If it is empty, the page cache is not trusted to survive a restart.
+	Boot string
+
+	// Groups are those that may have had records, even if none of them is readable.
+	Groups []uint32
+	// Damaged is called for each group with a Loss, before Open changes anything. An error ends Open. If it is nil,
+	// Open refuses every log with a hole.
+	Damaged func(group uint32, loss *Loss) error
+	// Recovered is called after the replay. It returns the Summary of each group that has one. An error ends Open.
+	Recovered func() (map[uint32]Summary, error)
+	// Repaired is told of damage that the log has repaired from its own copies.
+	Repaired func(detail string)
+	// Noted is told of other events that an operator may want to know, such as a torn batch.
+	Noted func(detail string)
 
 	// Durable tells that all records up to lsn survive. LSNs only rise.
 	Durable func(lsn uint64)
@@ -130,6 +161,12 @@ func (o *Options) check() error {
 	}
 	if o.Crowded == nil {
 		o.Crowded = func([]uint32) {}
+	}
+	if o.Repaired == nil {
+		o.Repaired = func(string) {}
+	}
+	if o.Noted == nil {
+		o.Noted = func(string) {}
 	}
 	if o.Written == nil {
 		o.Written = func(time.Duration) {}
@@ -172,25 +209,30 @@ type Log struct {
 	pool pool
 	done chan struct{} // closed when the writer has ended
 
-	mu      sync.Mutex
-	work    sync.Cond // there is something for the writer
-	room    sync.Cond // the writer took the buffer
-	buf     []byte    // the next batch, after room for its header
-	count   uint32    // records in it
-	lsn     uint64    // of the last record appended
-	woken   bool      // Flush was called since the writer last took the buffer
-	closing bool
-	err     error
-	stats   Stats
+	mu        sync.Mutex
+	work      sync.Cond // there is something for the writer
+	room      sync.Cond // the writer took the buffer
+	buf       []byte    // the next batch, after room for its header
+	count     uint32    // records in it
+	lsn       uint64    // of the last record appended
+	woken     bool      // Flush was called since the writer last took the buffer
+	closing   bool
+	err       error
+	stats     Stats
+	summaries summaryTable // as of the last record appended
+	damage    Damage
+	tasks     []task
 
 	// The writer's own.
-	spare  []byte // the other buffer
-	nonce  uint64
-	seq    uint64 // of the last batch
-	floor  uint64 // no batch below is needed
-	pins   retention
-	segs   []segment // oldest first; the last is written to
-	active File      // of the last segment
+	spare     []byte // the other buffer
+	nonce     uint64
+	seq       uint64 // of the last batch
+	floor     uint64 // no batch below is needed
+	pins      retention
+	segs      []segment // oldest first; the last is written to
+	active    File      // of the last segment
+	ids       identifierWriter
+	condemned uint64 // the segments before this batch are to be deleted; see Condemned
 }
 
 // A segment is one file of batches.
@@ -206,8 +248,8 @@ var (
 	errTooLarge = fmt.Errorf("the record is larger than %d bytes", MaxRecordBytes)
 )
 
-// Append buffers m as a record of group and returns its LSN, which is the
-// number of records ever appended. A checkpoint stands for all earlier
+// Append buffers m as a record of group and returns its LSN, which is one more than
+// that of the record before. A checkpoint stands for all earlier
 // records of the group: these will not be replayed. Append waits while
 // Options.BufferBytes are buffered, and for nothing else. Once the log has
 // failed or is closed, the record is lost and its LSN never becomes durable.
@@ -219,6 +261,33 @@ func (l *Log) Append(group uint32, isCheckpoint bool, m encoding.BinaryAppender)
 		kind = checkpoint
 	}
 	return l.add(group, kind, m)
+}
+
+// A Record is one of the records of AppendAll.
+type Record struct {
+	Body         encoding.BinaryAppender
+	IsCheckpoint bool
+}
+
+// AppendAll is Append for a group that has a Summary, which must use nothing else. The records and the Summary that
+// includes them go into the same batch. It returns the LSN of the last record.
+func (l *Log) AppendAll(group uint32, records []Record, s Summary) uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.awaitRoom()
+	at, err := l.summaries.set(group, s)
+	if err != nil && l.err == nil {
+		l.err = fmt.Errorf("encode the summary of group %d: %w", group, err)
+		l.wake()
+	}
+	for _, r := range records {
+		kind := save
+		if r.IsCheckpoint {
+			kind, at.unbounded = checkpoint, false
+		}
+		l.buffer(group, kind, r.Body)
+	}
+	return l.lsn
 }
 
 // Mark is Append of a record that stands for all earlier ones of the group only together with something
@@ -244,10 +313,21 @@ func (empty) AppendBinary(b []byte) ([]byte, error) { return b, nil }
 func (l *Log) add(group uint32, kind byte, m encoding.BinaryAppender) uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.awaitRoom()
+	if kind == drop {
+		l.summaries.drop(group)
+	}
+	return l.buffer(group, kind, m)
+}
+
+func (l *Log) awaitRoom() {
 	for len(l.buf) >= batchHeader+l.o.BufferBytes && l.err == nil && !l.closing {
 		l.wake() // or nobody would, for the caller that would Flush waits here
 		l.room.Wait()
 	}
+}
+
+func (l *Log) buffer(group uint32, kind byte, m encoding.BinaryAppender) uint64 {
 	l.lsn++
 	if l.err != nil || l.closing {
 		return l.lsn
@@ -301,7 +381,7 @@ func (l *Log) Close() error {
 		return errClosed
 	}
 	l.pool.wait()
-	return errors.Join(l.err, l.active.Close(), l.lock.Close())
+	return errors.Join(l.err, l.active.Close(), l.ids.close(), l.lock.Close())
 }
 
 // Stats returns the current statistics.

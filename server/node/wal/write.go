@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"io"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -16,13 +15,12 @@ func (l *Log) run() {
 	for {
 		h, frame, err := l.next()
 		if err == nil && frame == nil {
-			return
+			if err = l.ids.writeAll(l.active, flagClosed); err == nil {
+				return
+			}
 		}
 		if err == nil {
-			err = l.write(&h, frame)
-			for full(err) && l.awaitSpace() {
-				err = l.write(&h, frame)
-			}
+			err = l.retryWhileFull(func() error { return l.write(&h, frame) })
 		}
 		if err == nil {
 			err = l.sync(&h, frame)
@@ -38,13 +36,21 @@ func (l *Log) run() {
 	}
 }
 
+func (l *Log) retryWhileFull(write func() error) error {
+	err := write()
+	for full(err) && l.awaitSpace() {
+		err = write()
+	}
+	return err
+}
+
 // next waits for Flush or Close and takes the buffer, with room for a header
 // before the records and zeros behind them. It returns nil when nothing more
 // is to come.
 func (l *Log) next() (h header, frame []byte, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for l.err == nil && (l.count == 0 || !l.woken && !l.closing) {
+	for l.runTasks(); l.err == nil && (l.count == 0 || !l.woken && !l.closing); l.runTasks() {
 		if l.closing {
 			return header{}, nil, nil
 		}
@@ -59,6 +65,8 @@ func (l *Log) next() (h header, frame []byte, err error) {
 	frame = append(l.buf, zeros[:frameSize(int64(h.length))-int64(len(l.buf))]...)
 	l.buf = l.spare
 	l.count, l.woken = 0, false
+	l.ids.next.summaries = l.summaries.append(l.ids.next.summaries[:0])
+	l.ids.copyDue, l.summaries.promised = l.ids.copyDue || l.summaries.promised, false
 	l.room.Broadcast()
 	return h, frame, nil
 }
@@ -87,28 +95,39 @@ func (l *Log) write(h *header, frame []byte) error {
 	h.sum = crc32.Checksum(frame[batchHeader:batchHeader+h.length], castagnoli)
 	h.put(frame)
 	size := int64(len(frame))
-	if s := l.last(); s.size-s.end < size {
+	if s := l.last(); capacity(s.size)-s.end < size {
 		if err := l.rotate(h.seq, size); err != nil {
 			return err
 		}
 	}
 	s, start := l.last(), time.Now()
-	n, err := l.active.WriteAt(frame, s.end)
-	if err == nil && n != len(frame) {
-		err = io.ErrShortWrite
-	}
-	if err != nil {
+	if err := writeAt(l.active, frame, s.end); err != nil {
 		return fmt.Errorf("write batch %d to %s at %d: %w", h.seq, s.name, s.end, err)
+	}
+	if l.ids.begin(h, frame, s) {
+		if err := l.ids.writeSlot(l.active, l.ids.slot, l.ids.next, 0); err != nil {
+			return err
+		}
 	}
 	l.o.Written(time.Since(start))
 	return nil
 }
 
-// sync makes the batch that was written last durable.
+// sync makes the batch that was written last durable, and its identifier.
 func (l *Log) sync(h *header, frame []byte) error {
 	s, start := l.last(), time.Now()
 	if err := l.active.Datasync(); err != nil {
 		return fmt.Errorf("sync batch %d in %s: %w", h.seq, s.name, err)
+	}
+	l.ids.last, l.ids.next = l.ids.next, l.ids.last
+	if len(l.ids.last.frame) > 0 {
+		l.ids.slot ^= 1
+	} else if err := l.retryWhileFull(func() error { return l.ids.syncSlot(l.active, 0, File.Datasync) }); err != nil {
+		// An identifier without a copy must follow the sync of its batch, or a torn batch would look like a lost one.
+		return err
+	}
+	if err := l.retryWhileFull(func() error { return l.ids.writeFiles(0) }); err != nil {
+		return err
 	}
 	l.o.Synced(time.Since(start), len(frame))
 	s.end += int64(len(frame))
@@ -123,20 +142,26 @@ func (l *Log) last() *segment { return &l.segs[len(l.segs)-1] }
 // All earlier batches are durable. The segment's name says so: it is in the
 // directory before anything is written to it.
 func (l *Log) rotate(seq uint64, size int64) error {
-	free, err := l.pool.take(size, l.large(seq))
+	bytes := max(size, l.o.SegmentBytes)
+	for capacity(bytes) < size {
+		bytes += sector
+	}
+	free, f, got, err := l.pool.takeOpen(bytes, l.large(seq))
 	if err != nil {
 		return err
 	}
-	name := fileName(seq, logExt)
-	if err := l.fs.Rename(free, name); err != nil {
-		return fmt.Errorf("rename %s to %s: %w", free, name, err)
+	s := segment{name: fileName(seq, logExt), first: seq, size: got}
+	if err := closeFile(f, l.ids.fillSlots(f, &s)); err != nil {
+		return err
+	}
+	if err := l.fs.Rename(free, s.name); err != nil {
+		return fmt.Errorf("rename %s to %s: %w", free, s.name, err)
 	}
 	if err := l.fs.Sync(); err != nil {
-		return fmt.Errorf("sync the directory for %s: %w", name, err)
+		return fmt.Errorf("sync the directory for %s: %w", s.name, err)
 	}
-	f, err := l.fs.Open(name)
-	if err != nil {
-		return fmt.Errorf("open %s: %w", name, err)
+	if f, err = l.fs.Open(s.name); err != nil {
+		return fmt.Errorf("open %s: %w", s.name, err)
 	}
 	if l.active != nil {
 		if err := l.active.Close(); err != nil {
@@ -145,14 +170,11 @@ func (l *Log) rotate(seq uint64, size int64) error {
 		}
 	}
 	l.active = f
-	got, err := f.Size()
-	if err != nil {
-		return fmt.Errorf("stat %s: %w", name, err)
-	}
 	if n := len(l.segs); n > 0 && l.segs[n-1].first == seq {
 		l.segs = l.segs[:n-1] // it had no batch and too little room; the rename replaced it
 	}
-	l.segs = append(l.segs, segment{name: name, first: seq, size: got})
+	l.segs = append(l.segs, s)
+	l.ids.enter(&s)
 	return nil
 }
 
@@ -173,7 +195,7 @@ func (l *Log) large(seq uint64) bool {
 // the floor for the next one.
 func (l *Log) releaseSegments(h *header, frame []byte) error {
 	for len(l.segs) > 1 && l.segs[1].first <= h.floor {
-		if err := l.pool.recycle(l.segs[0].name, l.segs[0].size); err != nil {
+		if err := l.pool.recycle(l.segs[0].name, l.segs[0].size, l.segs[0].first < l.condemned); err != nil {
 			return err
 		}
 		l.segs = append(l.segs[:0], l.segs[1:]...)
@@ -194,6 +216,7 @@ func (l *Log) releaseSegments(h *header, frame []byte) error {
 	l.stats.Batches++
 	l.stats.Bytes += uint64(len(frame))
 	l.stats.Segments = len(l.segs)
+	l.publishCondemned()
 	if moved || !l.stats.Pinned {
 		l.stats.Oldest, _, l.stats.Pinned = l.pins.oldest()
 	}
@@ -220,7 +243,7 @@ func (l *Log) needed() uint64 {
 	_, seq, ok := l.pins.oldest()
 	for i := len(l.segs) - 1; i >= 0; i-- {
 		if first := l.segs[i].first; !ok || first <= seq {
-			return first
+			return max(first, l.floor)
 		}
 	}
 	return l.floor
