@@ -8,11 +8,15 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"althing/server/kv"
 )
+
+// stalledReadTimeout bounds a check on a stalled disk, so that a probe gets the reason within its usual second.
+const stalledReadTimeout = 500 * time.Millisecond
 
 // healthHandler serves the HTTP health checks.
 type healthHandler struct {
@@ -28,7 +32,7 @@ func (s *healthHandler) routes() http.Handler {
 	mux.HandleFunc("GET /health", s.serveHealth)
 	mux.Handle("GET /livez", s.checks("livez", "serializable_read"))
 	mux.Handle("GET /livez/{check}", s.checks("livez", "serializable_read"))
-	ready := []string{"data_corruption", "serializable_read", "linearizable_read", "non_learner"}
+	ready := []string{"data_corruption", "serializable_read", "linearizable_read", "non_learner", "disk_stall"}
 	mux.Handle("GET /readyz", s.checks("readyz", ready...))
 	mux.Handle("GET /readyz/{check}", s.checks("readyz", ready...))
 	mux.HandleFunc("GET /version", s.serveVersion)
@@ -40,6 +44,9 @@ func (s *healthHandler) serveHealth(w http.ResponseWriter, r *http.Request) {
 	reason := s.alarmReason(q["exclude"])
 	if err := s.checkRepaired(); err != nil && reason == "" && q.Get("serializable") != "true" {
 		reason = err.Error() // A liveness probe must not restart a member during its repair.
+	}
+	if err := s.noDiskStall(r.Context()); err != nil && reason == "" && q.Get("serializable") != "true" {
+		reason = err.Error() // A restart would not help, and could not complete.
 	}
 	check := s.linearizableRead
 	if q.Get("serializable") == "true" {
@@ -89,6 +96,7 @@ func (s *healthHandler) checks(name string, names ...string) http.Handler {
 		"serializable_read": s.serializableRead,
 		"linearizable_read": s.linearizableRead,
 		"non_learner":       s.nonLearner,
+		"disk_stall":        s.noDiskStall,
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		todo := names
@@ -138,6 +146,11 @@ func (s *healthHandler) serializableRead(context.Context) error {
 
 // linearizableRead also requires that the member is listed as started, so that /health and /readyz both imply it.
 func (s *healthHandler) linearizableRead(ctx context.Context) error {
+	if s.noDiskStall(ctx) != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, stalledReadTimeout)
+		defer cancel()
+	}
 	if !s.hasLeader() {
 		return rpctypes.ErrGRPCNoLeader // A probe should not wait for an election.
 	}
@@ -162,6 +175,13 @@ func (s *healthHandler) noCorruption(context.Context) error {
 		}
 	}
 	return s.checkRepaired()
+}
+
+func (s *healthHandler) noDiskStall(context.Context) error {
+	if s.CheckDisk == nil {
+		return nil
+	}
+	return s.CheckDisk()
 }
 
 func (s *healthHandler) nonLearner(context.Context) error {

@@ -150,7 +150,7 @@ func TestHealth(t *testing.T) {
 	expect("/health", 200, `{"health":"true","reason":""}`)
 	expect("/livez", 200, "ok")
 	expect("/readyz?verbose", 200, "[+]data_corruption ok\n[+]serializable_read ok\n[+]linearizable_read ok\n"+
-		"[+]non_learner ok\nok")
+		"[+]non_learner ok\n[+]disk_stall ok\nok")
 	expect("/readyz/linearizable_read", 200, "ok")
 	expect("/readyz/no_such_check", 404, "")
 	expect("/version", 200, `{"etcdserver":"`+etcd.APIVersion+`"`)

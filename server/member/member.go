@@ -34,6 +34,7 @@ type run struct {
 	life   *core.Lifecycle
 	advice *advisor
 	space  *spaceMonitor
+	stalls *stallMonitor
 	front  *frontend
 
 	restarted bool // an earlier run of this process had the data directory
@@ -69,7 +70,8 @@ func newRun(config Config) *run {
 		Election: c.Election, Log: c.Journal.Log()}
 	m.host, m.advice, m.front = h, &advisor{h}, &frontend{config: c, host: h}
 	m.space = newSpaceMonitor(h, m.advice, m.life)
-	h.Space, h.OtherClientURL = m.space, m.advice.otherClientURL
+	m.stalls = newStallMonitor(h, m.life)
+	h.Space, h.Stalls, h.OtherClientURL = m.space, m.stalls, m.advice.otherClientURL
 	h.Repairs = deploy.NewRepairs(h)
 	h.Fail = func(err error) { m.life.Fail(m.advice.explain(err)) }
 	h.Repaired = func(part, detail string) { h.Log.Warn("repaired corrupted data", "part", part, "detail", detail) }
@@ -104,7 +106,7 @@ func (m *run) openStore(ctx context.Context) error {
 	h.Self = core.NewSelf(h.Dir, id)
 	m.peers = core.NewPeers(core.PeersOptions{Env: c.Env, Self: h.Self, Membership: storedMembers{h},
 		URLs: c.PeerURLs, TLS: h.PeerTLS, Log: h.Log, LowDisk: m.space.low.Load, OnLowDisk: m.space.onPeerReport})
-	m.observer = &observer{host: h, mode: m.mode, peers: m.peers, space: m.space, front: m.front}
+	m.observer = &observer{host: h, mode: m.mode, peers: m.peers, space: m.space, stalls: m.stalls, front: m.front}
 	m.members = &membership{host: h, mode: m.mode, peers: m.peers, observer: m.observer}
 	m.refusals = &refusals{host: h, mode: m.mode, advice: m.advice, observer: m.observer, life: m.life}
 	h.Metrics = telemetry.NewMetrics(c.Version, core.Hex(id.Member), m.observer.sample)
@@ -137,7 +139,7 @@ func (m *run) openNode(ctx context.Context) (err error) {
 		Introduce: m.members.introduce,
 		Refused:   m.refusals.add,
 	}
-	o.CompactEvery, o.SegmentBytes = c.CompactEvery, m.space.Unit()
+	o.CompactEvery, o.SegmentBytes, o.OnStallReport = c.CompactEvery, m.space.Unit(), m.stalls.onPeerReport
 	if err := m.peers.Configure(&o); err != nil {
 		return err
 	}
@@ -175,7 +177,7 @@ func (m *run) openServer(context.Context) error {
 		Admits: facts.Shrinks, Log: h.Log, Observe: m.front.onCall, Metrics: h.Metrics,
 		Limits: c.Limits, Compaction: c.Compaction, CompareEvery: c.CompareEvery, RollsBack: facts.Loses || facts.Seals,
 		WireVersions: h.WireVersions, BeforeRemoval: m.mode.BeforeRemove, Mode: m.advice.capabilities,
-		Stopwatch: c.Stopwatch(), Date: c.Clock.Date, Dial: c.Dial,
+		Stopwatch: c.Stopwatch(), Date: c.Clock.Date, Dial: c.Dial, CheckDisk: m.stalls.check,
 		Tokens: c.Tokens, PasswordCost: c.PasswordCost, NamedByCertificate: c.ClientTLS.ClientAuth,
 		Rebuilding: func() bool { return h.Repairs.Pending(storeDir) }, Unrepaired: h.Repairs.Unfinished,
 	}
@@ -216,7 +218,7 @@ func (m *run) serve() {
 		}
 	}
 	for _, task := range []func(context.Context){
-		failOn(m.awaitFailure), m.members.run, failOn(removal.run), failOn(m.space.run), backups.run,
+		failOn(m.awaitFailure), m.members.run, failOn(removal.run), failOn(m.space.run), backups.run, m.stalls.run,
 		func(ctx context.Context) { watchCertificates(ctx, h, &c.ClientTLS, &c.PeerTLS) },
 		failOn(m.finishStoreRepair),
 		scrub.run, m.mode.Run, m.observer.recordHistory, m.advice.watchFounders, m.refusals.run,

@@ -17,11 +17,12 @@ import (
 
 // An observer feeds the events and the state of a member into its metrics and its journal.
 type observer struct {
-	host  *deploy.Host
-	mode  deploy.Operations
-	peers *core.Peers
-	space *spaceMonitor
-	front *frontend
+	host   *deploy.Host
+	mode   deploy.Operations
+	peers  *core.Peers
+	space  *spaceMonitor
+	stalls *stallMonitor
+	front  *frontend
 
 	recorder  *telemetry.Recorder   // nil before open
 	sawLeader atomic.Bool           // the member has known a leader since it started
@@ -89,6 +90,8 @@ func (o *observer) sample() (s telemetry.Sample) {
 	}
 	s.SlowWatchers, s.PendingEvents = h.Server.Behind()
 	s.DiskFree, s.DiskReserve = o.space.usage()
+	disk := o.stalls.verdict.Load()
+	s.DiskPending, s.DiskStalled, s.DiskDegraded = disk.Pending, disk.Stalled, disk.Degraded
 	s.ReceivedBytes, s.SentBytes = o.front.grpc.Traffic()
 	o.mode.Sample(&s)
 	s.ClusterVersion = h.Store.ClusterVersion()

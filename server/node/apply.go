@@ -28,6 +28,7 @@ type applier struct {
 	deferredBytes int // of the tasks added by commitDeferred
 
 	appliedBytes atomic.Int64 // of all commands applied since the start
+	applying     busyTimer
 
 	// Owned by the applier's goroutine.
 	session    uint64 // the ID of this member's session
@@ -193,11 +194,12 @@ func (a *applier) apply() {
 	if len(es) == 0 {
 		return
 	}
-	g, began := a.g, a.g.n.clock()
+	g := a.g
+	a.applying.start(g.n.clock())
 	g.machine.Apply(es, func(i int, result any) { a.result(&es[i], result) })
-	last := es[len(es)-1].Index
+	last, took := es[len(es)-1].Index, a.applying.stop(g.n.clock())
 	if hook := g.n.o.Hooks.Applied; hook != nil {
-		hook(g.id, len(es), last, g.n.clock()-began)
+		hook(g.id, len(es), last, took)
 	}
 	a.sinceSize += a.batchBytes
 	a.appliedBytes.Add(int64(a.batchBytes))

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"althing/server/node/stall"
 	"althing/server/node/wal"
 )
 
@@ -19,7 +20,7 @@ import (
 //
 // The file has one slot per group: the group number (4 bytes), a CRC-32C of the slot computed with this field zeroed (4
 // bytes) and the index (8 bytes), all little-endian. Killing the process loses nothing. A power failure loses at most
-// the last second.
+// the last second. One zero byte may follow the slots; see probe.
 type commitIndexFile struct {
 	file  wal.File
 	slots map[uint32]*commitSlot // fixed at open
@@ -41,8 +42,8 @@ const CommitFile = "committed"
 
 const (
 	slotSize = 16
-	// commitSyncInterval is how often the file is made durable, if it changed.
-	commitSyncInterval = time.Second
+	// commitSyncInterval is how often the file is made durable.
+	commitSyncInterval = stall.ProbeInterval
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -133,11 +134,23 @@ func (n *Node) runSyncer() {
 		if n.durable.Load() != told {
 			told = n.broadcastWALEnd()
 		}
-		if n.commitFile.dirty.Swap(false) {
-			if err := n.commitFile.file.Sync(); err != nil {
-				n.fail(fmt.Errorf("record the commit index: %w", err))
-			}
+		n.stalls.syncing.start(n.clock())
+		if !n.commitFile.dirty.Swap(false) {
+			n.commitFile.probe()
+		} else if err := n.commitFile.file.Sync(); err != nil {
+			n.fail(fmt.Errorf("record the commit index: %w", err))
 		}
+		n.stalls.directory.Observe(n.stalls.syncing.stop(n.clock()))
+	}
+}
+
+// probe writes and syncs a byte behind the slots, so that a disk without load is measured too. A failure, as on a full
+// copy-on-write file system, must not stop an idle member. It may have dropped the slots' page, so they are rewritten.
+func (m *commitIndexFile) probe() {
+	if _, err := m.file.WriteAt([]byte{0}, int64(len(m.slots)*slotSize)); err == nil && m.file.Datasync() != nil {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.unwritten = true
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 func (n *Node) handle(from process.ID, frames []transport.Frame) error {
 	for i := range frames {
 		f := &frames[i]
-		if f.Kind == frameNews || f.Kind == frameWALEnd || f.Kind == frameNote {
+		if f.Kind == frameNews || f.Kind == frameWALEnd || f.Kind == frameNote || f.Kind == frameStallReport {
 			if err := n.handleNodeFrame(from, f); err != nil {
 				return fmt.Errorf("frame of kind %d: %w", f.Kind, err)
 			}

@@ -43,6 +43,8 @@ func (n *Node) handleNodeFrame(from process.ID, f *transport.Frame) error {
 		n.o.OnNews(from, f.Payload)
 	case f.Kind == frameNote && n.o.OnNote != nil:
 		return n.o.OnNote(from, f.Payload)
+	case f.Kind == frameStallReport && n.o.OnStallReport != nil:
+		return n.handleStallReport(from, f.Payload)
 	case f.Kind == frameWALEnd && n.o.Heard != nil:
 		c := newFrameDecoder(f.Payload)
 		data := transport.DiskState{Process: c.Uint(), End: c.Uint()}

@@ -31,6 +31,7 @@ import (
 	"time"
 
 	"althing/process"
+	"althing/server/node/stall"
 	"althing/server/node/transport"
 	"althing/server/node/wal"
 )
@@ -91,6 +92,8 @@ type Options struct {
 	// Both may be nil. Members of earlier releases neither send nor read it.
 	News   func() []byte
 	OnNews func(from process.ID, news []byte)
+	// OnStallReport receives what a peer sent with Node.BroadcastStallReport. It may be nil, and must not block.
+	OnStallReport func(from process.ID, r stall.Report)
 
 	// ForceNewCluster makes this member the only one of each group. The processes must implement process.Survivor.
 	// Former are the IDs of the clusters that were abandoned in this way.

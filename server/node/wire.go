@@ -19,6 +19,7 @@ const (
 	frameReply                        // to it
 	frameWALEnd                       // how far the sender's log is durable; of group 0
 	frameNote                         // of Node.Note; of group 0
+	frameStallReport                  // a stall.Report; of group 0
 )
 
 // news is the payload of frameNews.

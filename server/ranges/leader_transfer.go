@@ -18,8 +18,9 @@ const (
 	healthy health = iota
 	// partitioned means that the member has no link to the meta group's leader, so its directory falls behind.
 	partitioned
-	// diskFull means that its stores may stall while it still sends heartbeats, so no election would replace it.
-	diskFull
+	// diskImpaired means that its disk is nearly full, slow or hung. Its stores may stall while it still sends
+	// heartbeats, so no election would replace it.
+	diskImpaired
 	// unavailable means that it is shutting down, does not know its clock uncertainty, or is silent. It serves no
 	// group.
 	unavailable
@@ -27,8 +28,8 @@ const (
 
 // transferReasons explain transfers in the log. An unavailable member tries without a pause, and would flood it.
 var transferReasons = map[health]string{
-	partitioned: "this member has no link to the meta group's leader",
-	diskFull:    "this member's disk is nearly full",
+	partitioned:  "this member has no link to the meta group's leader",
+	diskImpaired: "this member's disk is nearly full or slow",
 }
 
 // ownHealth returns the health of this member.
@@ -36,8 +37,8 @@ func (n *Node) ownHealth() health {
 	switch {
 	case n.placement.retired || n.byClock() && !n.clockKnown():
 		return unavailable
-	case n.host.Full(n.Self):
-		return diskFull
+	case n.host.Full(n.Self), n.host.Slow():
+		return diskImpaired
 	case n.now-n.links.metaLeaderSeenAt > 3*n.ElectionTimeout: // An election in the meta group takes less.
 		return partitioned
 	}
@@ -53,7 +54,7 @@ func (n *Node) healthOf(node process.ID) health {
 	case m.until <= n.now || !n.reaches(node):
 		return unavailable
 	case n.host.Full(node): // A member of release 0.2 does not say so in its packets.
-		return max(m.health, diskFull)
+		return max(m.health, diskImpaired)
 	default:
 		return m.health
 	}

@@ -30,6 +30,8 @@ type Host interface {
 	Relays(node process.ID) bool
 	// Full reports whether the disk of a member, this one included, is known to be nearly full.
 	Full(node process.ID) bool
+	// Slow reports whether this member's disk hangs, or is much slower than those of the others.
+	Slow() bool
 
 	// Home returns the meta group as this member has applied it.
 	Home() MetaGroup

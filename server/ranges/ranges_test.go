@@ -256,7 +256,8 @@ func FuzzPacket(f *testing.F) {
 		f.Errorf("%+v: %v", got, err)
 	}
 	f.Add(b)
-	for _, p := range []*Packet{{health: diskFull, links: &linkReport{unheard: true, neighbors: []process.ID{2, 300}}},
+	for _, p := range []*Packet{{health: diskImpaired,
+		links: &linkReport{unheard: true, neighbors: []process.ID{2, 300}}},
 		{health: partitioned, origin: 1, target: 2}} {
 		b, _ := p.AppendBinary(nil)
 		got, err := DecodePacket(b)

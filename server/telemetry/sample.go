@@ -25,6 +25,9 @@ type Sample struct {
 
 	DiskFree, DiskReserve int64 // bytes; with less than the reserve, writes are refused
 
+	DiskPending               time.Duration // the age of the oldest write or apply in progress
+	DiskStalled, DiskDegraded bool          // see package stall
+
 	Ranges, Leaderless int // of the cluster, if it is sharded; Leaderless may include the sequencer
 
 	ClusterVersion uint64
@@ -108,6 +111,7 @@ func newSampler(self string, sample func() Sample) *sampler {
 		func(s *Sample) float64 { return float64(s.ReceivedBytes) })
 	number(count, "etcd_network_client_grpc_sent_bytes_total", "Bytes sent to clients.",
 		func(s *Sample) float64 { return float64(s.SentBytes) })
+	addStalls(add)
 	addRanges(add)
 	s.addClusterVersion(add)
 	add("althing_leases", "Number of active leases.", func(s *Sample) float64 { return float64(s.Leases) })

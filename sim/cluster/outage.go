@@ -110,3 +110,6 @@ func (m *member) freeDisk() {
 }
 
 func (m *member) Full(node process.ID) bool { return m.w.members[node-1].full }
+
+// Slow is false, because the ranges treat a slow disk like a full one.
+func (m *member) Slow() bool { return false }

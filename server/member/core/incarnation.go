@@ -69,29 +69,30 @@ type LogEnd struct {
 const SaveLogEndsEvery = time.Minute
 
 func (p *Peers) onLogEnd(id process.ID, data transport.DiskState) {
-	p.self.mu.Lock()
-	defer p.self.mu.Unlock()
-	self, end := p.self.id, LogEnd{data.Process, data.End}
-	if self.Logs[id] == end {
-		return
+	e := &p.logEnds
+	e.Lock()
+	defer e.Unlock()
+	if e.unsaved == nil {
+		e.unsaved, e.since = make(map[process.ID]LogEnd), p.o.Clock.Now()
 	}
-	if self.Logs == nil {
-		self.Logs = make(map[process.ID]LogEnd)
-	}
-	self.Logs[id] = end
-	if p.unsavedSince.IsZero() {
-		p.unsavedSince = p.o.Clock.Now()
-	}
+	e.unsaved[id] = LogEnd{data.Process, data.End}
 }
 
 // SaveLogEnds saves the reported log ends if the oldest unsaved one has at least the given age.
 func (p *Peers) SaveLogEnds(age time.Duration) error {
-	return p.self.Update(func(*Identity) bool {
-		if p.unsavedSince.IsZero() || p.o.Since(p.unsavedSince) < age {
+	return p.self.Update(func(id *Identity) bool {
+		e := &p.logEnds
+		e.Lock()
+		defer e.Unlock()
+		if e.unsaved == nil || p.o.Since(e.since) < age {
 			return false
 		}
-		p.unsavedSince = time.Time{}
-		return true
+		before := id.Logs
+		id.Logs = make(map[process.ID]LogEnd)
+		maps.Copy(id.Logs, before)
+		maps.Copy(id.Logs, e.unsaved)
+		e.unsaved = nil
+		return !maps.Equal(id.Logs, before)
 	})
 }
 
@@ -99,6 +100,11 @@ func (p *Peers) SaveLogEnds(age time.Duration) error {
 func (p *Peers) diskState(id process.ID) transport.DiskState {
 	p.self.mu.Lock()
 	defer p.self.mu.Unlock()
-	log := p.self.id.Logs[id]
+	p.logEnds.Lock()
+	defer p.logEnds.Unlock()
+	log, unsaved := p.logEnds.unsaved[id]
+	if !unsaved {
+		log = p.self.id.Logs[id]
+	}
 	return transport.DiskState{Incarnation: p.self.id.Incarnations[id], Process: log.Process, End: log.End}
 }

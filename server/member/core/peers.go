@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -74,12 +75,19 @@ type Peers struct {
 	self          *Self
 	reconfiguring atomic.Bool
 
+	// logEnds has the reports that are not saved yet. It has its own lock, because self.mu is held while the identity
+	// is written, and a connection must not wait for the disk.
+	logEnds struct {
+		sync.Mutex
+		unsaved map[process.ID]LogEnd
+		since   time.Time // of the oldest report in unsaved
+	}
+
 	// self.mu guards the rest.
-	node         *node.Node           // nil until Connect
-	saveError    string               // the last one that learn has logged
-	removed      map[process.ID]bool  // found by the last Prune
-	moves        map[process.ID]*move // peers that run at an address which the member list lacks
-	unsavedSince time.Time            // of the oldest log end that is only in memory; zero if there is none
+	node      *node.Node           // nil until Connect
+	saveError string               // the last one that learn has logged
+	removed   map[process.ID]bool  // found by the last Prune
+	moves     map[process.ID]*move // peers that run at an address which the member list lacks
 }
 
 // NewPeers returns the peer directory of a member whose node is not open yet.

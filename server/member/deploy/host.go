@@ -34,6 +34,7 @@ type Host struct {
 	Heartbeat, Election  time.Duration
 	Log                  *slog.Logger
 	Space                Space
+	Stalls               Stalls
 	// Fail stops the member because of a storage failure, and adds the remedy to the error.
 	Fail func(error)
 	// Repaired reports one completed repair of corrupted data. part is "wal", "store", "identity" or "partition", and
@@ -65,6 +66,14 @@ type Space interface {
 	State() etcd.Space
 	// Watch makes the member fail if a subdirectory is deleted or replaced. It must be called before Lifecycle.Run.
 	Watch(subdir string)
+}
+
+// Stalls is the member's monitor of hung and slow disks; see package stall.
+type Stalls interface {
+	// Degraded reports whether this member is so much slower than the others that it should not lead.
+	Degraded() bool
+	// Unfit reports whether a peer has recently said that it is stalled or degraded.
+	Unfit(process.ID) bool
 }
 
 // Leads reports whether this member leads Group.

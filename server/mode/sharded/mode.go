@@ -62,7 +62,7 @@ func (m *Mode) Init() {
 		Self: h.Self.Replica(), Dir: h.Dir.Join(deploy.RangesDir), Protocol: h.Protocol, FS: h.FS, Clock: h.Clock,
 		Roster: Roster(h.Self.Identity().Replicas), Save: m.saveRoster, Election: election, Timeout: timeout(h),
 		Uncertainty: m.settings.Uncertainty, MayShard: m.mayShard, Coming: m.settings.Shard, Log: h.Log,
-		Repairs: h.Repairs, Full: h.Space.Low, Resign: h.LeaveFullDisk,
+		Repairs: h.Repairs, Full: h.Space.Low, Slow: h.Stalls.Degraded, Resign: h.LeaveFullDisk,
 		Relays: func(id process.ID) bool { return h.Node.WireVersion(id) >= wireVersionRelays },
 	})
 }

@@ -39,8 +39,9 @@ type Options struct {
 	// Uncertainty is how far this member's clock is from the true time at most. 0: what the kernel says.
 	Uncertainty time.Duration
 
-	// Relays and Full are those of ranges.Host.
+	// Relays, Full and Slow are those of ranges.Host.
 	Relays, Full func(process.ID) bool
+	Slow         func() bool
 	// Resign has another member lead the meta group, if this one does.
 	Resign func(context.Context) error
 
@@ -225,6 +226,7 @@ func (h *host) Send(to process.ID, p *ranges.Packet) { h.node.Note(to, p, p.Larg
 func (h *host) Connected(id process.ID) bool         { return h.node.Connected(id) }
 func (h *host) Relays(id process.ID) bool            { return h.Options.Relays(id) }
 func (h *host) Full(id process.ID) bool              { return h.Options.Full(id) }
+func (h *host) Slow() bool                           { return h.Options.Slow() }
 
 func (h *host) Home() ranges.MetaGroup {
 	state := h.meta.RangeState()

@@ -1,0 +1,118 @@
+package member
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"althing/process"
+	"althing/server/member/core"
+	"althing/server/member/deploy"
+	"althing/server/node/stall"
+)
+
+// transferPause is the number of election timeouts between two transfers by a degraded leader. A transfer that fails
+// stops writes for up to two.
+const transferPause = 6
+
+// A stallMonitor runs the member's stall.Detector, exchanges reports with the peers, and gives up the leadership while
+// the member is degraded. It never waits for the disk. It implements deploy.Stalls.
+type stallMonitor struct {
+	host     *deploy.Host
+	life     *core.Lifecycle
+	detector *stall.Detector
+
+	verdict      atomic.Pointer[stall.Verdict]
+	transferring atomic.Bool
+	reports      sync.Map // process.ID to peerReport
+}
+
+type peerReport struct {
+	stall.Report
+	received time.Time
+}
+
+func newStallMonitor(h *deploy.Host, life *core.Lifecycle) *stallMonitor {
+	s := &stallMonitor{host: h, life: life, detector: stall.NewDetector(h.Election)}
+	s.verdict.Store(new(stall.Verdict))
+	return s
+}
+
+func (s *stallMonitor) Degraded() bool { return s.verdict.Load().Degraded }
+
+func (s *stallMonitor) Unfit(id process.ID) bool {
+	r, valid := s.reportOf(id)
+	return valid && !r.Fit()
+}
+
+func (s *stallMonitor) onPeerReport(from process.ID, r stall.Report) {
+	s.reports.Store(from, peerReport{r, s.host.Clock.Now()})
+}
+
+func (s *stallMonitor) reportOf(id process.ID) (r stall.Report, valid bool) {
+	stored, _ := s.reports.Load(id)
+	last, found := stored.(peerReport)
+	return last.Report, found && s.host.Since(last.received) <= s.detector.ReportLifetime()
+}
+
+// check returns an error while the member is stalled.
+func (s *stallMonitor) check() error {
+	if v := s.verdict.Load(); v.Stalled {
+		return fmt.Errorf("the disk is stalled: %v has been pending for %v", v.Part, v.Pending.Round(time.Second))
+	}
+	return nil
+}
+
+func (s *stallMonitor) run(ctx context.Context) {
+	h := s.host
+	for range h.Ticks(ctx, s.detector.Interval()) {
+		voters := h.Store.State().Group.Voters
+		var peers []stall.Report
+		for _, id := range voters {
+			if r, valid := s.reportOf(id); valid {
+				peers = append(peers, r)
+			}
+		}
+		v := s.detector.Step(h.Node.MeasureStalls(), peers, len(voters))
+		was := s.verdict.Swap(&v)
+		h.Node.BroadcastStallReport(v.Report)
+		// With Byzantine members, only the protocol's own view change replaces a leader.
+		if v.Degraded && h.Protocol.Facts.Faults == process.Crash && h.Leads() && !s.transferring.Swap(true) {
+			s.life.Go(s.transferLeadership)
+		}
+		if v.Stalled != was.Stalled || v.Degraded != was.Degraded {
+			s.life.Go(func(context.Context) { s.logChange(was, &v) }) // The log may be on the same disk.
+		}
+	}
+}
+
+func (s *stallMonitor) transferLeadership(ctx context.Context) {
+	h := s.host
+	defer s.transferring.Store(false)
+	ctx, cancel := context.WithTimeout(ctx, transferPause*h.Election)
+	defer cancel()
+	if err := h.LeaveSlowDisk(ctx); err != nil && s.life.Err() == nil {
+		h.Log.Debug("could not leave the leadership to a member with a faster disk", "error", err)
+		h.Sleep(ctx, h.Election)
+	}
+}
+
+func (s *stallMonitor) logChange(was, is *stall.Verdict) {
+	log := s.host.Log.With("directory", s.host.Dir.Path)
+	switch {
+	case is.Degraded && !was.Degraded:
+		log.Warn("the disk is much slower than those of the other members, so this member avoids leading",
+			"operation", is.Part.String(), "latency", is.Latency.String(), "majority", is.Majority.String())
+	case was.Degraded && !is.Degraded:
+		log.Info("the disk is no longer slower than those of the other members")
+	}
+	switch {
+	case is.Stalled && !was.Stalled:
+		log.Error("the disk is stalled: check the device, or replace this member", "operation", is.Part.String(),
+			"pending", is.Pending.String())
+	case was.Stalled && !is.Stalled:
+		log.Info("the disk responds again", "after", was.Pending.String())
+	}
+}
