@@ -48,6 +48,8 @@ type Config struct {
 
 	// ForceNewCluster makes a member with data the only one of its cluster, after the others are permanently lost.
 	ForceNewCluster bool
+	// DiscardDamagedLog has the tokens of the WAL losses that the operator gives up, as the member has logged them.
+	DiscardDamagedLog []string
 
 	// Listeners are closed with the member, and if it does not start.
 	Peer    net.Listener   // for the other members

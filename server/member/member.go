@@ -37,6 +37,8 @@ type run struct {
 	stalls *stallMonitor
 	front  *frontend
 
+	logRepairs *logRepairs
+
 	restarted bool // an earlier run of this process had the data directory
 	closing   atomic.Bool
 
@@ -51,7 +53,9 @@ type run struct {
 
 // start opens the parts and starts serving. If it fails, the caller releases what it has opened.
 func (m *run) start(ctx context.Context) error {
-	steps := []func(context.Context) error{m.openDir, m.openStore, m.openNode, m.openServer, m.compareData}
+	steps := []func(context.Context) error{
+		m.openDir, m.openStore, m.openNode, m.logRepairs.open, m.openServer, m.compareData,
+	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			m.condemnIfBehind(err)
@@ -73,6 +77,7 @@ func newRun(config Config) *run {
 	m.stalls = newStallMonitor(h, m.life)
 	h.Space, h.Stalls, h.OtherClientURL = m.space, m.stalls, m.advice.otherClientURL
 	h.Repairs = deploy.NewRepairs(h)
+	m.logRepairs = &logRepairs{host: h, advice: m.advice, discard: c.DiscardDamagedLog}
 	h.Fail = func(err error) { m.life.Fail(m.advice.explain(err)) }
 	h.Repaired = func(part, detail string) { h.Log.Warn("repaired corrupted data", "part", part, "detail", detail) }
 	return m
@@ -220,7 +225,7 @@ func (m *run) serve() {
 	for _, task := range []func(context.Context){
 		failOn(m.awaitFailure), m.members.run, failOn(removal.run), failOn(m.space.run), backups.run, m.stalls.run,
 		func(ctx context.Context) { watchCertificates(ctx, h, &c.ClientTLS, &c.PeerTLS) },
-		failOn(m.finishStoreRepair),
+		failOn(m.finishStoreRepair), m.logRepairs.run,
 		scrub.run, m.mode.Run, m.observer.recordHistory, m.advice.watchFounders, m.refusals.run,
 	} {
 		m.life.Go(task)

@@ -1,0 +1,53 @@
+package node
+
+import (
+	"context"
+
+	"althing/process"
+)
+
+// A Repair is the progress of a replica that started with a damaged log or state; see process.Repairer.
+type Repair struct {
+	Damage    *process.Damage // nil: the repair is complete
+	Discarded uint64          // the index from which it dropped entries instead of restoring them, or 0
+}
+
+// DamagedAtOpen returns what each group lacked when the node opened. Intact groups are left out.
+func (n *Node) DamagedAtOpen() map[uint32]process.Damage { return n.damagedAtOpen }
+
+// noteDamage runs between the start of the groups and that of the event loops.
+func (n *Node) noteDamage() {
+	n.damagedAtOpen = make(map[uint32]process.Damage)
+	for g := range n.all {
+		if r, ok := g.proc.(process.Repairer); ok && r.Damage() != nil {
+			n.damagedAtOpen[g.id] = *r.Damage()
+		}
+	}
+}
+
+// Repair returns the progress of a group that DamagedAtOpen lists. If discard is set, the replica first gives up what
+// no reachable peer can supply.
+func (g *Group) Repair(ctx context.Context, discard bool) (Repair, error) {
+	result := make(chan Repair, 1)
+	look := func() {
+		r := g.proc.(process.Repairer)
+		if discard {
+			r.Discard(&g.out)
+			g.runEffects()
+		}
+		result <- Repair{r.Damage(), r.Discarded()}
+	}
+	if !g.enqueue(func(in *inbox) { in.inspections = append(in.inspections, look) }) {
+		return Repair{}, ErrClosed
+	}
+	select {
+	case r := <-result:
+		return r, nil
+	case <-g.ctx.Done():
+		return Repair{}, ErrClosed
+	case <-g.n.failed:
+		return Repair{}, ErrClosed
+	case <-ctx.Done():
+		return Repair{}, ctx.Err()
+	}
+}
