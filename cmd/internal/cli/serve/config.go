@@ -42,6 +42,7 @@ func (s *Command) Config() (*instance.Config, error) {
 			return nil, err
 		}
 	}
+	c.DiscardDamagedLog = s.DiscardDamagedLog
 	mode := capability.Of(c.Protocol.Name, false)
 	if c.ForceNewCluster = s.ForceNewCluster; s.ForceNewCluster && !mode.Supports(capability.ForceNewCluster) {
 		return nil, terminal.Wrong("force-new-cluster", true, "%s",

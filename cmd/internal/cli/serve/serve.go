@@ -37,6 +37,7 @@ type Command struct {
 	InitialClusterToken      string   `default:"althing-cluster"`
 	Join                     []string `placeholder:"URL"`
 	ForceNewCluster          bool
+	DiscardDamagedLog        []string `placeholder:"TOKEN"`
 
 	HeartbeatInterval int `default:"100" placeholder:"MS"`
 	ElectionTimeout   int `default:"500" placeholder:"MS"`
@@ -100,6 +101,8 @@ func (Command) FlagHelp() map[string]string {
 		"join":                  "Client URLs of running members of the cluster that this new member joins.",
 		"force-new-cluster": "Continue as the only member, with the data in --data-dir, when the other members are " +
 			"permanently lost. Remove the flag afterwards.",
+		"discard-damaged-log": "Give up unreadable log entries that no reachable member has, although they may have " +
+			"been acknowledged. The member logs the token, which is valid for that one loss.",
 		"heartbeat-interval": "Milliseconds between heartbeats (default 100).",
 		"election-timeout":   "Shortest time in milliseconds that a member waits for a leader (default 500).",
 		"lease-reads": "The leader answers reads under its lease, without asking the other members. The rates of " +
