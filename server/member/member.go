@@ -149,6 +149,7 @@ func (m *run) openNode(ctx context.Context) (err error) {
 		return err
 	}
 	o.Hooks = m.observer.open(c.Journal)
+	o.Hooks.LogRepaired = func(detail string) { h.Repaired("wal", detail) }
 	if err := m.mode.ConfigureNode(&o); err != nil {
 		return err
 	}

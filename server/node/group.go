@@ -258,12 +258,12 @@ func (g *Group) runEffects() {
 	if g.dynamic {
 		g.publishStatusEarly()
 	}
+	g.saveAfterLoad()
 	for i := range g.out.Effects {
 		e := &g.out.Effects[i]
 		switch e.Kind {
 		case process.Save, process.Checkpoint:
-			g.lsn = g.n.log.Append(g.id, e.Kind == process.Checkpoint, e.Msg)
-			g.needsFlush = true
+			g.save(i)
 		case process.SendNow:
 			g.send(e.To, e.Msg)
 		case process.Send, process.SendState:
@@ -336,7 +336,9 @@ func (g *Group) send(to process.ID, m process.Msg) {
 		g.loopback = append(g.loopback, m)
 		return
 	}
-	g.n.transport.Send(to, frameMessage, g.id, m)
+	if !g.n.tooOldFor(to, m) {
+		g.n.transport.Send(to, frameMessage, g.id, m)
+	}
 }
 
 func (g *Group) deliver(h *outgoing) {

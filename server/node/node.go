@@ -170,6 +170,8 @@ type Hooks struct {
 	Undone func(group uint32, certain, possible int)
 	// UndoneUnlisted is called when applied entries were rolled back that are pruned, and so cannot be counted.
 	UndoneUnlisted func(group uint32)
+	// LogRepaired is called for each repair of the WAL that needed no peer. By default, the repair is logged.
+	LogRepaired func(detail string)
 }
 
 // Open recovers the node from its directory and starts it.

@@ -423,7 +423,12 @@ func TestStateGone(t *testing.T) {
 	}
 	o := node.Options{Self: 1, Cluster: 77, Dir: c.dirs[1], Protocol: raft.Protocol, Listener: l,
 		Groups: map[uint32]process.Machine{1: app}, Started: true}
-	if _, err := node.Open(o); err == nil || !strings.Contains(err.Error(), "the application lost") {
-		t.Fatalf("it started: %v", err)
+	n, err := node.Open(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer n.Close()
+	if d := n.DamagedAtOpen()[1]; !d.State || !d.Lost || n.Group(1).Applied() > 1 {
+		t.Fatalf("damage %+v, applied %d", d, n.Group(1).Applied())
 	}
 }

@@ -2,6 +2,7 @@ package wal
 
 import (
 	"fmt"
+	"hash/fnv"
 	"maps"
 	"math"
 	"slices"
@@ -20,6 +21,8 @@ type hole struct {
 // A Loss says that a group may have had records in unreadable batches. Open reports it each time, until the group has a
 // durable checkpoint or is dropped.
 type Loss struct {
+	// ID is derived from the log and its holes. It is not 0, and is the same for all groups.
+	ID uint64
 	// Err describes the first such batch.
 	Err *CorruptError
 	// Summary is the group's latest one that survived, with its latest announced Promise. It is nil if there is none.
@@ -146,7 +149,7 @@ func (r *scanner) losses(expected []uint32) map[uint32]*Loss {
 		if len(holes) == 0 {
 			continue
 		}
-		loss := &Loss{Err: &holes[0].CorruptError, summarized: math.MaxUint64, gap: math.MaxUint64}
+		loss := &Loss{ID: r.lossID(), Err: &holes[0].CorruptError, summarized: math.MaxUint64, gap: math.MaxUint64}
 		losses[group] = loss
 		s, ok := summaries[group]
 		if !ok {
@@ -161,6 +164,15 @@ func (r *scanner) losses(expected []uint32) map[uint32]*Loss {
 		loss.Summary, loss.Unbounded, loss.summarized = slices.Clone(s.body), s.unbounded, id.seq
 	}
 	return losses
+}
+
+func (r *scanner) lossID() uint64 {
+	h := fnv.New64a()
+	fmt.Fprint(h, r.nonce)
+	for i := range r.holes {
+		fmt.Fprint(h, " ", r.holes[i].Seq, r.holes[i].to)
+	}
+	return h.Sum64() | 1
 }
 
 // holesOf returns the holes after the last readable record that replaces all earlier ones of a group.
