@@ -1,0 +1,123 @@
+package e2e
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"path/filepath"
+	"regexp"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+const doomedValue = "the value whose record is damaged"
+
+// writeDoomed writes three keys, and then enough others that only the WAL's own record has doomedValue.
+func writeDoomed(t *testing.T, cl *clientv3.Client) {
+	t.Helper()
+	for _, kv := range [][2]string{{"before", "v"}, {"doomed", doomedValue}, {"after", "v"}, {"x", ""}, {"y", ""}} {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		_, err := cl.Put(ctx, kv[0], kv[1])
+		if cancel(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// flipDoomed kills a member, and flips a bit in every copy of doomedValue in its WAL.
+func (c *cluster) flipDoomed(i int) {
+	c.t.Helper()
+	c.members[i].kill()
+	names, _ := filepath.Glob(filepath.Join(c.dir(i), "wal", "*.log"))
+	flipped := false
+	for _, name := range names {
+		b, err := os.ReadFile(name)
+		if err == nil && bytes.Contains(b, []byte(doomedValue)) {
+			flipped = true
+			err = os.WriteFile(name, bytes.ReplaceAll(b, []byte(doomedValue), []byte("T"+doomedValue[1:])), 0o600)
+		}
+		if err != nil {
+			c.t.Fatal(err)
+		}
+	}
+	if !flipped {
+		c.t.Fatalf("the WAL of member %d does not have the value", i)
+	}
+}
+
+// override restarts a member with the flag that it has logged.
+func (c *cluster) override(i int) {
+	c.t.Helper()
+	c.members[i].kill()
+	flag := regexp.MustCompile(`--discard-damaged-log=\w+`).FindString(c.members[i].out.text())
+	c.members[i] = start(c.t, append(c.args[i], flag)...)
+	c.members[i].await("acknowledged writes may be lost")
+}
+
+// requireKeys reads the keys linearizably, through a new client.
+func (c *cluster) requireKeys(want map[string]int64) {
+	c.t.Helper()
+	cl := c.client()
+	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
+	defer cancel()
+	for key, count := range want {
+		r, err := cl.Get(ctx, key)
+		for err != nil && ctx.Err() == nil {
+			r, err = cl.Get(ctx, key)
+		}
+		if err != nil || r.Count != count {
+			c.t.Fatalf("get %s: %v, %v; want %d keys", key, r, err, count)
+		}
+	}
+}
+
+// A single member stops at an entry that it has synced, and continues without it only when it is told to.
+func TestLostEntryOfSingleMember(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	writeDoomed(t, c.client())
+	c.flipDoomed(0)
+	for _, flags := range [][]string{nil, {"--discard-damaged-log=1"}} {
+		c.members[0] = start(t, append(c.args[0], flags...)...)
+		<-c.members[0].done
+		c.members[0].await("althing restore")
+	}
+	c.override(0)
+	c.requireKeys(map[string]int64{"before": 1, "doomed": 0, "after": 0})
+}
+
+// Members 0 and 1 acknowledge a write while 2 is down.
+func TestLostEntryOfMajority(t *testing.T) {
+	t.Parallel()
+	setUp := func(t *testing.T) *cluster {
+		t.Parallel()
+		c := newCluster(t, 3)
+		c.requireKeys(map[string]int64{"before": 0})
+		c.members[2].kill()
+		c.requireKeys(map[string]int64{"before": 0})
+		writeDoomed(t, c.client())
+		c.members[0].kill()
+		c.flipDoomed(1)
+		c.start(1)
+		c.start(2)
+		c.members[1].await("a repair waits for another member")
+		return c
+	}
+	t.Run("the last copy returns", func(t *testing.T) {
+		c := setUp(t)
+		c.start(0)
+		c.members[1].await("fetched from the other members")
+		c.members[0].kill()
+		c.requireKeys(map[string]int64{"doomed": 1, "after": 1})
+	})
+	t.Run("the last copy is damaged too", func(t *testing.T) {
+		c := setUp(t)
+		c.flipDoomed(0)
+		c.start(0)
+		c.members[1].await("no member has a copy: restore the latest backup")
+		c.override(1)
+		c.requireKeys(map[string]int64{"before": 1, "doomed": 0})
+	})
+}
