@@ -48,6 +48,7 @@ type resultSlot struct {
 // Apply implements process.Machine. Each result is a *Result. Changes are written atomically with the index of their
 // last entry, so a replica resumes at the right place after a crash. Apply panics if the disk fails.
 func (s *Store) Apply(es []process.Entry, result func(i int, r any)) {
+	defer s.inspectPanic()
 	for done := 0; done < len(es); {
 		rest := es[done:]
 		if c := splitOf(&rest[0]); c != nil && !s.opts.Byzantine && s.meta.checkSplit(c) == nil {
@@ -71,6 +72,7 @@ func (s *Store) apply(es []process.Entry, first int, result func(i int, r any)) 
 	began := time.Now()
 	w := &applyBatch{s: s, b: p.engine.RawDB().NewBatch(), engine: p.engine, recent: p.recent, flushed: p.flushed,
 		changes: s.changes}
+	defer w.closeKeyReader() // After a panic, so that the failed store can be closed.
 	slots := make([]resultSlot, len(es))
 	for i := range es {
 		if !w.prefetched {
@@ -424,7 +426,15 @@ func deletesRange(r *process.Request) bool {
 // called between entries, or after an entry has made all its changes.
 func (w *applyBatch) restart() {
 	w.commit()
-	w.b, w.keyReader, w.dirtySessions = w.engine.RawDB().NewBatch(), nil, nil
+	w.b, w.dirtySessions = w.engine.RawDB().NewBatch(), nil
+}
+
+func (w *applyBatch) closeKeyReader() error {
+	r := w.keyReader
+	if w.keyReader = nil; r == nil {
+		return nil
+	}
+	return r.it.Close()
 }
 
 // flushEventLog adds the event log's records to the batch.
@@ -444,9 +454,7 @@ func (w *applyBatch) commit() {
 	}
 	must(w.b.Set(keyMeta, w.s.meta.append(nil), nil))
 	must(w.s.recordHash.save(w.b, w.s.meta.state.Index))
-	if w.keyReader != nil {
-		must(w.keyReader.it.Close())
-	}
+	must(w.closeKeyReader())
 	must(w.engine.Defer(w.b))
 	must(w.b.Close())
 	if w.s.keyCache.rotate(w.index) {

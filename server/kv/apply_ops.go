@@ -153,7 +153,9 @@ func (w *applyBatch) existing(key, end []byte) (all []existingKey) {
 	must(err)
 	for it.next() {
 		kv, size, err := it.withoutValue()
-		must(err)
+		if err != nil {
+			must(it.close(err))
+		}
 		h := keyMetaOf(&kv, 0)
 		h.size = versionSize(kv.Key, nil) + uint64(size)
 		all = append(all, existingKey{kv.Key, h})

@@ -46,7 +46,7 @@ func (s *Store) Backup() (*Backup, error) {
 	i := taken.(*storeSnapshot)
 	in, err := loadState(i.snap)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("take a backup: %w", err), i.Close())
+		return nil, errors.Join(fmt.Errorf("take a backup: %w", s.inspect(err)), i.Close())
 	}
 	return &Backup{
 		Revision: in.meta.rev, Compacted: in.meta.compacted, Alarms: in.meta.alarms, Access: in.meta.access,
@@ -66,7 +66,7 @@ func (b *Backup) Close() error { return b.snapshot.Close() }
 // the compaction revision and all later changes. This needs an external sort, which spills to a temporary file in dir.
 func (b *Backup) Changes(ctx context.Context, dir string, f func(*Change) error) (err error) {
 	s := &sorter{dir: dir, maxBytes: b.sortBytes}
-	defer func() { err = errors.Join(err, s.close()) }()
+	defer func() { err = errors.Join(b.snapshot.s.inspect(err), s.close()) }()
 	if b.Keys != nil {
 		err = b.Keys(func(kv *KeyValue) error {
 			return s.add(kv.Mod, appendDataKey(nil, kv.Key, kv.Mod, false), appendData(nil, kv))

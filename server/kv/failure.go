@@ -32,3 +32,17 @@ func unreadable(err error) error {
 	}
 	return err
 }
+
+// inspect returns the error of a read, and fails the store if that has met corruption.
+func (s *Store) inspect(err error) error { return s.disk.Fault.Inspect(err) }
+
+// inspectPanic is inspect for the panic of Apply. It must be deferred.
+func (s *Store) inspectPanic() {
+	r := recover()
+	if err, ok := r.(error); ok && pebble.IsCorruptionError(err) {
+		r = s.inspect(err)
+	}
+	if r != nil {
+		panic(r)
+	}
+}

@@ -72,7 +72,7 @@ func (w *sweeper) run() {
 				return
 			default:
 			}
-			if err := w.step(); err != nil {
+			if err := w.s.inspect(w.step()); err != nil {
 				// Garbage does no harm. The next compaction tries again.
 				w.s.opts.Log.Error("could not remove compacted versions: a later compaction retries", "error", err)
 				behind = false

@@ -26,11 +26,12 @@ func (s *Store) Scan(r *Range) (*Scan, error) {
 	if err != nil {
 		return nil, errors.Join(err, done())
 	}
-	return &Scan{r: *r, w: w, done: done, reply: RangeReply{Revision: v.rev}}, nil
+	return &Scan{s: s, r: *r, w: w, done: done, reply: RangeReply{Revision: v.rev}}, nil
 }
 
 // A Scan is a Range in progress. It sees one revision all along.
 type Scan struct {
+	s     *Store
 	r     Range
 	w     *keyIterator
 	done  func() error
@@ -96,4 +97,4 @@ func (c *Scan) Finish() (*RangeReply, error) {
 }
 
 // Close ends the scan where it is, without counting.
-func (c *Scan) Close() error { return errors.Join(c.w.close(c.err), c.done()) }
+func (c *Scan) Close() error { return c.s.inspect(errors.Join(c.w.close(c.err), c.done())) }

@@ -107,7 +107,7 @@ func (s *Store) Query(q *Query) (a *Answer, err error) {
 			v.rev = q.At
 			a, err = s.answer(v, q)
 		}
-		return a, errors.Join(err, done())
+		return a, s.inspect(errors.Join(err, done()))
 	}
 }
 

@@ -45,6 +45,7 @@ func crc(sum uint32, b []byte) uint32 { return crc32.Update(sum, castagnoli, b) 
 
 // A storeSnapshot is a consistent view of the whole store, which is valid until it is closed.
 type storeSnapshot struct {
+	s       *Store
 	e       *engine.State
 	garbage *garbageHashCache
 	snap    *pebble.Snapshot
@@ -56,7 +57,7 @@ func (s *Store) Image() (process.Image, error) {
 	if err != nil {
 		return nil, err
 	}
-	i := &storeSnapshot{e: p.engine, garbage: p.garbage, snap: p.engine.DB().NewSnapshot()}
+	i := &storeSnapshot{s: s, e: p.engine, garbage: p.garbage, snap: p.engine.DB().NewSnapshot()}
 	b, err := value(i.snap, keyMeta) // the snapshot may be newer than p
 	m, cutErr := cutMeta(b)
 	if err = errors.Join(err, cutErr); err != nil {
@@ -100,7 +101,7 @@ func (i *storeSnapshot) WriteTo(to io.Writer) (int64, error) {
 func (i *storeSnapshot) each(f func(k, v []byte) error) error {
 	var age garbageTracker
 	var size uint64
-	return each(i.snap, nil, nil, func(k, v []byte) error {
+	err := each(i.snap, nil, nil, func(k, v []byte) error {
 		switch {
 		case bytes.Equal(k, keyMeta):
 			return errors.Join(f(k, v), f(keySwept, i.meta.sweptAll(size).append(nil)))
@@ -111,6 +112,7 @@ func (i *storeSnapshot) each(f func(k, v []byte) error) error {
 		}
 		return f(k, v)
 	})
+	return i.s.inspect(err)
 }
 
 // sweptAll returns the record of a sweeper that has left nothing but versions of so many bytes.

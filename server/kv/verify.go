@@ -15,8 +15,6 @@ import (
 // the store serves. It returns an error that wraps ErrDamaged if a file does not read back as it was written, if
 // a record makes no sense, if the versions of keys are not as many bytes as were written or, with Options.Digest,
 // if there are any other records than were written. Then this replica needs the data of another one, or of a backup.
-//
-// Files that the operating system has in memory are read from there.
 func (s *Store) Verify(ctx context.Context, bytesPerSecond int64) error {
 	p, err := s.pin()
 	if err != nil {
@@ -24,6 +22,11 @@ func (s *Store) Verify(ctx context.Context, bytesPerSecond int64) error {
 	}
 	defer p.engine.Release()
 	err = p.engine.VerifyFiles(ctx, s.disk, s.dir.Check(), func(ctx context.Context, r pebble.Reader) error {
+		// A manifest that has lost its end reads as an earlier state, without an error.
+		if m, _, err := readProgress(r); err == nil && m.state.Index < p.meta.state.Index {
+			return fmt.Errorf("%w: the files end at entry %d, but entry %d was flushed", ErrDamaged, m.state.Index,
+				p.meta.state.Index)
+		}
 		return verify(ctx, r, &engine.Pace{PerSecond: bytesPerSecond}, s.opts.Digest)
 	})
 	damaged := errors.Is(err, ErrDamaged)

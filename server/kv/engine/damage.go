@@ -46,8 +46,9 @@ func asDamage(err error) error {
 // Condemn records damage that was found outside the engine.
 func (f *Fault) Condemn(cause error) { f.set(asDamage(cause)) }
 
-// A footerGuard is a file system that refuses to open a blob file with a damaged footer. Pebble 2.1.7 panics on one,
-// also in goroutines of its own that nobody can recover.
+// A footerGuard is a file system that refuses to open a blob file which is missing or has a damaged footer. Pebble
+// 2.1.7 panics when it reports such a file as corrupt, also in goroutines of its own that nobody can recover. So the
+// guard's error wraps neither pebble.ErrCorruption nor fs.ErrNotExist.
 type footerGuard struct {
 	vfs.FS
 	fault *Fault
@@ -55,13 +56,17 @@ type footerGuard struct {
 
 func (g footerGuard) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 	f, err := g.FS.Open(name, opts...)
-	if err != nil || !strings.HasSuffix(name, ".blob") {
+	switch {
+	case !strings.HasSuffix(name, ".blob"):
 		return f, err
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, g.fault.report(fmt.Errorf("%w: %s is missing", ErrDamaged, name))
+	case err != nil:
+		return nil, err
 	}
 	intact, err := hasBlobFooter(f)
 	if err == nil && !intact {
-		err = fmt.Errorf("%w: %s has an invalid footer: %w", ErrDamaged, name, pebble.ErrCorruption)
-		g.fault.set(err)
+		err = g.fault.report(fmt.Errorf("%w: %s has an invalid footer", ErrDamaged, name))
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
@@ -91,4 +96,27 @@ func hasBlobFooter(f vfs.File) (bool, error) {
 	}
 	sum := bits.RotateLeft32(crc32.Checksum(footer[4:], castagnoli), crcRotation) + crcDelta
 	return binary.LittleEndian.Uint32(footer[:]) == sum, nil
+}
+
+// requireBlobFiles returns ErrDamaged if a blob file of the state in dir is missing. Pebble checks only tables when it
+// opens, and its first merge could panic on a missing blob file before the footerGuard is asked for it.
+func requireBlobFiles(c Config, dir string) error {
+	return readOnly(c, c.FS, dir, func(db *pebble.DB) error {
+		for blob := range db.DebugCurrentVersion().BlobFiles.All() {
+			if _, err := c.FS.Stat(c.FS.PathJoin(dir, blob.Physical.FileNum.String()+".blob")); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// Inspect returns err, after recording it as the fault if err reports corruption. Pebble 2.1.7 tells its listener of a corrupt
+// block of a table, but not of one of a blob file.
+func (f *Fault) Inspect(err error) error {
+	if err != nil && pebble.IsCorruptionError(err) {
+		err = asDamage(err)
+		f.set(err)
+	}
+	return err
 }

@@ -66,6 +66,7 @@ type State struct {
 	backlog backlog
 	pace    *pace // nil: none
 
+	files        *pebble.FileCache
 	releaseFiles func() // see shareFiles
 
 	fs     vfs.FS
@@ -123,7 +124,7 @@ func Open(c Config, dir string) (*State, error) {
 		opts.FS, opts.EventListener.FlushBegin = s.pace, s.pace.beginFlush
 	}
 	opts.FS = panicGuard{footerGuard{opts.FS, c.Fault}, log}
-	opts.ErrorIfNotExists = c.Existing
+	opts.ErrorIfNotExists, opts.EventListener.BackgroundError = c.Existing, log.onBackgroundError
 	opts.TargetFileSizes[0] = 8 << 20
 	opts.Experimental.ValueSeparationPolicy = s.separation
 	opts.Experimental.SpanPolicyFunc = inline
@@ -131,7 +132,13 @@ func Open(c Config, dir string) (*State, error) {
 		opts.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
 		opts.Levels[i].BlockSize = blockBytes
 	}
-	err := c.Fault.unlessStuck(func() error { return s.openEngine(opts) })
+	var err error
+	if c.Existing {
+		err = requireBlobFiles(c, dir)
+	}
+	if err == nil {
+		err = c.Fault.unlessStuck(func() error { return s.openEngine(opts) })
+	}
 	if isDamage(err) || c.Existing && isUnopenable(err) {
 		err = asDamage(err)
 	}

@@ -190,12 +190,25 @@ func (c *logLimiter) isNew(format string) bool {
 // which would occupy a core until the store is closed.
 const damagePause = 100 * time.Millisecond
 
+// report records damage that the engine has met, and returns it.
+func (f *Fault) report(damage error) error {
+	if f.Err() != nil {
+		time.Sleep(damagePause)
+	}
+	f.set(damage)
+	return damage
+}
+
 // listen has the engine tell the fault of files that are damaged.
 func (f *Fault) listen() *pebble.EventListener {
 	return &pebble.EventListener{DataCorruption: func(i pebble.DataCorruptionInfo) {
-		if f.Err() != nil {
-			time.Sleep(damagePause)
-		}
-		f.set(fmt.Errorf("%w: %s: %w", ErrDamaged, i.Path, i.Details))
+		_ = f.report(fmt.Errorf("%w: %s: %w", ErrDamaged, i.Path, i.Details)) // The engine has its own error.
 	}}
+}
+
+// onBackgroundError logs a failed flush or merge. Retrying cannot help if a file is corrupt or the directory is gone.
+func (l logger) onBackgroundError(err error) {
+	if l.Errorf("background error: %s", err); isDamage(err) {
+		l.fault.Condemn(err)
+	}
 }

@@ -59,6 +59,7 @@ func shareFiles(blocks *pebble.Cache) (files *pebble.FileCache, release func()) 
 // openEngine opens the database with the shared file cache.
 func (s *State) openEngine(opts *pebble.Options) error {
 	opts.FileCache, s.releaseFiles = shareFiles(opts.Cache)
+	s.files = opts.FileCache
 	var err error
 	s.db, err = pebble.Open(s.dir, opts)
 	if err != nil {
@@ -69,5 +70,19 @@ func (s *State) openEngine(opts *pebble.Options) error {
 
 func (s *State) closeEngine() error {
 	defer s.releaseFiles()
-	return s.db.Close()
+	return closeDB(s.db, s.files)
+}
+
+// closeDB closes a database. If a reader was left open, which a panic on a damaged file can cause, the file cache is
+// never closed: it would panic. That costs a few descriptors, and the error reports the leak.
+func closeDB(db *pebble.DB, files *pebble.FileCache) error {
+	if files == nil {
+		return db.Close()
+	}
+	files.Ref()
+	err := db.Close()
+	if err == nil || db.Metrics().TableIters == 0 {
+		files.Unref()
+	}
+	return err
 }

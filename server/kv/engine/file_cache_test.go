@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"syscall"
@@ -55,5 +56,25 @@ func TestRangesShareOpenFiles(t *testing.T) {
 	}
 	if fileCaches.of[c.Cache] != nil {
 		t.Error("the file cache outlives its last state")
+	}
+}
+
+// A panic on a damaged file can leave an iterator open. Closing the state must report that, and not panic too.
+func TestCloseWithOpenIterator(t *testing.T) {
+	c := Config{FS: vfs.NewMem(), Comparer: pebble.DefaultComparer, Cache: pebble.NewCache(1 << 20),
+		MemTableBytes: 256 << 10, Log: slog.New(slog.DiscardHandler), Fault: NewFault()}
+	defer c.Cache.Unref()
+	s, err := Open(c, "state")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(s.db.Set([]byte("k"), nil, pebble.NoSync), s.db.Flush()); err != nil {
+		t.Fatal(err)
+	}
+	if it, err := s.db.NewIter(nil); err != nil || !it.First() {
+		t.Fatalf("the key is missing: %v", err)
+	}
+	if s.Release(); s.Wait() == nil {
+		t.Error("the open iterator is not reported")
 	}
 }

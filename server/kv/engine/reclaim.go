@@ -65,6 +65,8 @@ func (s *State) Flush(ctx context.Context) error {
 	select {
 	case <-done:
 		return nil
+	case <-s.fault.done: // A flush into a deleted directory is retried forever.
+		return s.fault.err
 	case <-ctx.Done():
 		return ctx.Err()
 	}

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 const (
@@ -25,7 +27,8 @@ func (p *DataDir) Check() string { return p.fs.PathJoin(p.dir, checkName) }
 
 // VerifyFiles flushes the state and calls f with a database of the same files, as a start after a crash would find
 // them. It opens them in dir, as links, so what the state removes meanwhile stays on the disk until f returns. Damage
-// is an error that wraps ErrDamaged, and does not stop the state.
+// is an error that wraps ErrDamaged, and does not stop the state. The files are read from the disk, and not from the
+// page cache.
 func (s *State) VerifyFiles(
 	ctx context.Context, c Config, dir string, f func(context.Context, pebble.Reader) error,
 ) error {
@@ -34,31 +37,50 @@ func (s *State) VerifyFiles(
 	if err := errors.Join(s.Flush(ctx), s.fs.RemoveAll(dir)); err != nil {
 		return err
 	}
-	err := s.Checkpoint(dir)
+	err := s.evictMetadata()
 	if err == nil {
-		err = verifyFiles(ctx, c, dir, f)
+		err = s.Checkpoint(dir)
 	}
-	if isDamage(err) && !errors.Is(err, ErrDamaged) {
-		err = fmt.Errorf("%w: %w", ErrDamaged, err)
+	if isUnopenable(err) {
+		err = asDamage(err)
+	} else if err == nil {
+		err = readOnly(c, &uncachedFS{FS: c.FS}, dir, func(db *pebble.DB) error { return f(ctx, db) })
+	}
+	if isDamage(err) {
+		err = asDamage(err)
 	}
 	return errors.Join(err, s.fs.RemoveAll(dir))
 }
 
-func verifyFiles(ctx context.Context, c Config, dir string, f func(context.Context, pebble.Reader) error) error {
+// evictMetadata drops the files from the page cache that a checkpoint copies instead of linking them.
+func (s *State) evictMetadata() error {
+	names, err := s.fs.List(s.dir)
+	for _, name := range names {
+		if strings.HasPrefix(name, "MANIFEST-") || strings.HasPrefix(name, "OPTIONS-") {
+			Evict(s.fs, s.fs.PathJoin(s.dir, name))
+		}
+	}
+	return err
+}
+
+// readOnly calls f with the state in dir, opened with caches of its own and without background work.
+func readOnly(c Config, fs vfs.FS, dir string, f func(*pebble.DB) error) error {
 	cache := pebble.NewCache(verifyCacheBytes)
 	defer cache.Unref()
 	files := pebble.NewFileCache(1, verifyOpenFiles)
 	defer files.Unref()
 	db, err := pebble.Open(dir, &pebble.Options{
 		FormatMajorVersion: engineFormat, FileCache: files,
-		FS:       footerGuard{c.FS, NewFault()},
+		FS:       footerGuard{fs, NewFault()},
 		Comparer: c.Comparer, Cache: cache, ReadOnly: true, DisableWAL: true, Logger: silentLogger{},
 		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}}, // also an error
 	})
-	if err != nil {
+	if isUnopenable(err) {
+		return asDamage(err)
+	} else if err != nil {
 		return err
 	}
-	return errors.Join(f(ctx, db), db.Close())
+	return errors.Join(f(db), closeDB(db, files))
 }
 
 // silentLogger drops what an engine says of itself that has an error to return, too.
