@@ -213,6 +213,28 @@ groups:
           summary: "{{ $labels.job }}: the data of {{ $labels.instance }} are damaged"
           description: Stop the member, and replace it. Its log has the command.
 
+      - alert: AlthingDataRepaired
+        expr: increase(althing_repairs_total{job=~".*althing.*"}[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.instance }} has repaired corrupted data ({{ $labels.part }})"
+          description: Its log has the details. Check the kernel log and the disk's SMART data.
+
+      - alert: AlthingRepairsRepeat
+        expr: althing_repairs_recent{job=~".*althing.*"} >= 3
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.instance }} needed {{ $value }} repairs within 30 days"
+          description: Replace its disk.
+
+      - alert: AlthingRepairUnfinished
+        expr: althing_repairs_unfinished{job=~".*althing.*"} > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.instance }} has not finished repairing corrupted data"
+          description: Start all members that are down. althing doctor says what the repair waits for.
+
       - alert: AlthingRangeWithoutLeader
         expr: min by (job) (althing_ranges_without_leader{job=~".*althing.*"}) > 0
         for: 1m

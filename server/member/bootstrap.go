@@ -26,6 +26,10 @@ type bootstrap struct {
 // identity returns the member's identity, which is durable. For a founder it adds the first members to o.
 func (b *bootstrap) identity(ctx context.Context, o *kv.Options) (*core.Identity, error) {
 	dir := b.host.Dir
+	b.host.Repairs.LoadHistory()
+	if err := repairIdentity(b.host); err != nil {
+		return nil, err
+	}
 	id, err := loadIdentity(dir, b.mode)
 	switch {
 	case err != nil:

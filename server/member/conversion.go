@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -139,7 +138,4 @@ func superseded(id *core.Identity, dir string) error {
 
 // HasData reports whether a directory belongs to a member of Althing or etcd, whose flags for founding a cluster then
 // have no effect.
-func HasData(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, core.IdentityFile))
-	return err == nil || backup.IsDirectory(dir)
-}
+func HasData(dir string) bool { return hasIdentity(osDir(dir)) || backup.IsDirectory(dir) }

@@ -21,7 +21,8 @@ const (
 // A scrubber periodically reads all files of the stores. Without it, corruption of cold data would be found only when
 // they are needed, for example after another member has failed.
 //
-// A member that finds corruption keeps running, because a bug in the check would otherwise stop all members.
+// A damaged store is replaced if peers can refill it. If they cannot, the member keeps running, because most of its
+// data are intact.
 type scrubber struct {
 	host    *deploy.Host
 	every   time.Duration      // 0: never
@@ -39,9 +40,12 @@ func (s *scrubber) run(ctx context.Context) {
 	// The random first delay staggers the members, and gives one that restarts often its turn.
 	for wait := rand.N(every); h.Sleep(ctx, wait); wait = every {
 		began := h.Clock.Now()
+		scrubIdentity(h)
 		total, _ := h.Server.Size()
 		switch err := s.verify(ctx, max(diskCheckPace, total/diskCheckTime)); {
 		case ctx.Err() != nil, errors.Is(err, context.Canceled): // A snapshot has replaced the store.
+		case errors.Is(err, errCondemned): // The repair reports it.
+			return
 		case errors.Is(err, kv.ErrDamaged):
 			h.Log.Error("this member serves damaged data: stop it, and replace it", "error", s.advice.explain(err))
 		case err != nil:
@@ -62,8 +66,14 @@ func (s *scrubber) verify(ctx context.Context, pace int64) error {
 	go func() {
 		var err error
 		for _, store := range append([]*kv.Store{h.Store}, s.stores()...) {
-			// A range may leave this member meanwhile, or be split.
-			if failed := store.Verify(ctx, pace); store == h.Store || errors.Is(failed, kv.ErrDamaged) {
+			failed := store.Verify(ctx, pace)
+			damaged := errors.Is(failed, kv.ErrDamaged)
+			if damaged && h.Repairs.Repairable(store) {
+				store.Condemn(failed)
+				err = errCondemned
+				break
+			}
+			if damaged || store == h.Store { // A range may leave this member meanwhile, or be split.
 				err = errors.Join(err, failed)
 			}
 		}
@@ -84,5 +94,7 @@ func (s *scrubber) verify(ctx context.Context, pace int64) error {
 		}
 	}
 }
+
+var errCondemned = errors.New("a store is damaged, and will be replaced")
 
 var errNoRoom = errors.New("the disk is nearly full, and a check keeps files that the store does not need any more")

@@ -21,18 +21,20 @@
 //
 // # The data directory
 //
-//	member.json  the identity of the member, and the addresses of its peers
-//	wal/         the write-ahead log
-//	kv/          the store
-//	ranges/      the stores of the range replicas, in a sharded cluster
-//	data/        the records of a leaderless store
-//	evidence/    equivocation evidence, if there is any
-//	tmp/         files that are being sent to clients; emptied at each start
+//	member.json   the identity of the member, and the addresses of its peers; member.json.copy has the same
+//	repairs.json  the history of repairs, if there were any
+//	wal/          the write-ahead log
+//	kv/           the store
+//	ranges/       the stores of the range replicas, in a sharded cluster
+//	data/         the records of a leaderless store
+//	evidence/     equivocation evidence, if there is any
+//	tmp/          files that are being sent to clients; emptied at each start
 //
 // A member starts in an empty directory in one of two ways. A founder is given all founders, and derives its replica ID
 // from the order of their names. A joining member asks a running one for the record with its peer URL, and waits until
 // an operator has added it. From then on the directory has the identity, and the founding settings are ignored.
 //
-// A directory that has lost its log or its store is refused. A member that returned empty under its old ID could vote
-// twice in one term, and the cluster could lose acknowledged writes. It must be removed and added again, with a new ID.
+// A directory that has lost its log or its identity is refused. A member that returned empty under its old ID could
+// vote twice in one term, and the cluster could lose acknowledged writes. It must be removed and added again, with a
+// new ID. A damaged store is replaced by a peer's snapshot, if the protocol can do that; see [deploy.Repairs].
 package member

@@ -206,6 +206,7 @@ func TestLost(t *testing.T) {
 	must(t, m.Close())
 	for _, part := range []string{logDir, storeDir, core.IdentityFile} {
 		path := filepath.Join(a.dir, part)
+		must(t, os.RemoveAll(filepath.Join(a.dir, core.IdentityCopy)))
 		must(t, os.Rename(path, path+".away"))
 		if m, err := a.start(t, founding); !errors.Is(err, core.ErrLost) {
 			t.Errorf("without %s: %v, %v", part, m, err)

@@ -69,8 +69,9 @@ const KeyFile = "signing.key"
 const restoringFile = "restoring"
 
 // ownFiles are all that a member creates in its directory.
-var ownFiles = []string{core.IdentityFile, storeDir, logDir, scratchDir, deploy.DataDir, deploy.RangesDir,
-	evidence.Dir, node.CommitFile}
+var ownFiles = append([]string{core.IdentityFile, core.IdentityCopy, core.IdentityDamaged, storeDir, logDir, scratchDir,
+	deploy.DataDir, deploy.RangesDir, deploy.RepairHistoryFile, evidence.Dir, node.CommitFile},
+	deploy.RepairFiles(storeDir)...)
 
 // Run makes the directory of one founder. If it fails, it leaves nothing behind.
 func (r *Restoration) Run() (done *Restored, err error) {
@@ -124,7 +125,7 @@ func sameFile(a, b string) bool {
 
 // removeRestored removes what a restore writes. The identity goes first, so that an interruption leaves no member.
 func removeRestored(dir core.Dir) (err error) {
-	for _, part := range []string{core.IdentityFile, storeDir, scratchDir} {
+	for _, part := range []string{core.IdentityCopy, core.IdentityFile, storeDir, scratchDir} {
 		err = errors.Join(err, dir.FS.RemoveAll(dir.Join(part)))
 	}
 	return err

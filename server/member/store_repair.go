@@ -14,11 +14,8 @@ import (
 // openMetaStore opens the store of the member's own group, or an empty one in place of a damaged one.
 func (m *run) openMetaStore(id *core.Identity, o kv.Options) error {
 	h := m.host
-	// A forced new cluster continues with this member's data alone. A member that has never run has no log that a
-	// peer could complete.
-	refillable := id.Started && (!m.config.ForceNewCluster || id.Forced) && !id.Alone
-	spec := deploy.StoreSpec{Dir: storeDir, Existing: id.Started || id.Restored,
-		Repairable: func() bool { return refillable && m.mode.RepairsStore() && m.hasOtherReplica() }}
+	h.Metrics.WatchRepairs(h.Repairs.Sample)
+	spec := deploy.StoreSpec{Dir: storeDir, Existing: id.Started || id.Restored, Repairable: m.isRefillable}
 	return h.Repairs.Open(spec, func(existing bool) (_ deploy.Failer, err error) {
 		if o.Existing = existing; existing {
 			if err := id.RequireData(h.Dir, []string{storeDir}); errors.Is(err, core.ErrLost) {
@@ -28,6 +25,14 @@ func (m *run) openMetaStore(id *core.Identity, o kv.Options) error {
 		h.Store, err = kv.Open(o)
 		return h.Store, err
 	})
+}
+
+// isRefillable reports whether peers could refill an empty store now. A forced new cluster continues with this member's
+// data alone, and a member that has never run has no log that a peer could complete.
+func (m *run) isRefillable() bool {
+	id := m.host.Self.Identity()
+	forcing := m.config.ForceNewCluster && !id.Forced || id.Alone
+	return id.Started && !forcing && m.mode.RepairsStore() && m.hasOtherReplica()
 }
 
 // hasOtherReplica reports whether another member may have the data of the store. One that was added but has never

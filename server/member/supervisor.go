@@ -55,7 +55,7 @@ func (m *Member) start(ctx context.Context) error {
 			return ctx.Err()
 		}
 		r := newRun(m.sockets.lend(m.config))
-		r.restarted = m.restarts > 0
+		r.restarted, r.host.Repaired = m.restarts > 0, r.host.Repairs.Report
 		err := r.start(ctx)
 		if err == nil {
 			m.latest.Store(r)

@@ -13,6 +13,7 @@ import (
 
 	"althing/process"
 	"althing/server/evidence"
+	"althing/server/member/deploy"
 )
 
 // WhyPath is the route at which a member reports what it is waiting for, as a Waiting in JSON.
@@ -34,6 +35,9 @@ type Waiting struct {
 
 	Time    time.Time `json:"time"`    // by its clock
 	Members []Contact `json:"members"` // all of the cluster
+
+	Repairs           []deploy.Repair `json:"repairs,omitempty"` // the recent ones
+	UnfinishedRepairs []string        `json:"unfinishedRepairs,omitempty"`
 }
 
 // A Contact says where clients reach a member.
@@ -89,7 +93,7 @@ func (d *diagnostics) waiting(ctx context.Context) *Waiting {
 	names := h.Names()
 	st, _ := h.Group.Status()
 	w := &Waiting{Member: h.Name, Protocol: h.Protocol.Name, Leader: names[st.Leader], Applied: h.Group.Applied()}
-	w.PeerURLs = h.PeerURLs
+	w.PeerURLs, w.Repairs, w.UnfinishedRepairs = h.PeerURLs, h.Repairs.Recent(), h.Repairs.Unfinished()
 	for _, r := range h.Store.Members() {
 		w.Members = append(w.Members, Contact{names[process.ID(r.Replica)], r.ClientURLs})
 	}

@@ -2,7 +2,6 @@ package core
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,8 +11,6 @@ import (
 )
 
 const (
-	// IdentityFile is the name of the identity in the data directory.
-	IdentityFile   = "member.json"
 	identityFormat = 1
 	// defaultProtocol wrote the log if the identity names no protocol.
 	defaultProtocol = "raft"
@@ -78,39 +75,6 @@ type Replicas struct {
 // NewIdentity returns the identity of a member that knows only its name and its cluster.
 func NewIdentity(name string, cluster uint64) *Identity {
 	return &Identity{Format: identityFormat, Cluster: cluster, Name: name}
-}
-
-// LoadIdentity reads the identity of a directory. It returns nil if there is none.
-func LoadIdentity(dir Dir) (*Identity, error) {
-	name := dir.Join(IdentityFile)
-	b, err := dir.FS.ReadFile(name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	id := new(Identity)
-	if err := json.Unmarshal(b, id); err != nil {
-		return nil, fmt.Errorf("read %s: %w: %w", name, ErrUnreadable, err)
-	}
-	if id.Format != identityFormat {
-		return nil, fmt.Errorf("read %s: the file has format %d, but this release reads only format "+
-			"%d", name, id.Format, identityFormat)
-	}
-	if id.Cluster == 0 || id.Replica == 0 || ReplicaOf(id.Member) != id.Replica {
-		return nil, fmt.Errorf("read %s: %w: the IDs in it are invalid", name, ErrUnreadable)
-	}
-	return id, nil
-}
-
-// Save writes the identity atomically and durably.
-func (id *Identity) Save(dir Dir) error {
-	b, err := json.MarshalIndent(id, "", "  ")
-	if err != nil {
-		return err
-	}
-	return dir.FS.WriteFile(dir.Join(IdentityFile), append(b, '\n'))
 }
 
 // RequireData returns ErrLost if one of the subdirectories is empty or missing.

@@ -29,6 +29,11 @@ const (
 	repairingSuffix = ".repairing"
 )
 
+// RepairFiles returns the names that the repair of a store may create beside it.
+func RepairFiles(store string) []string {
+	return []string{store + corruptSuffix, store + damagedSuffix, store + repairingSuffix}
+}
+
 // A Failer is an open store.
 type Failer interface {
 	// Err returns why the store has failed, or nil. An error that wraps kv.ErrDamaged calls for a repair.
@@ -44,9 +49,9 @@ type StoreSpec struct {
 }
 
 // Repairs replaces damaged stores by empty ones, which their protocols then refill from peers. It also lists the
-// repairs that are unfinished. It is safe for concurrent use.
+// repairs of all parts, finished or not. It is safe for concurrent use.
 type Repairs struct {
-	host *Host
+	history
 
 	mu         sync.Mutex
 	stores     map[string]openStore // by directory
@@ -61,8 +66,8 @@ type openStore struct {
 
 // NewRepairs returns the Repairs of a member that has opened no store yet.
 func NewRepairs(h *Host) *Repairs {
-	return &Repairs{host: h, stores: make(map[string]openStore), pending: make(map[string]string),
-		unfinished: make(map[string]string)}
+	return &Repairs{history: history{host: h}, stores: make(map[string]openStore),
+		pending: make(map[string]string), unfinished: make(map[string]string)}
 }
 
 // Open opens a store with open, which must return kv.ErrDamaged and change nothing if an existing store is missing or

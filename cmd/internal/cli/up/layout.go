@@ -61,7 +61,7 @@ func (u *Command) Layout() (*localcluster.Layout, error) {
 	}
 	for _, m := range c.Members {
 		own := filepath.Join(u.Data, m.Name, "member.json")
-		if _, err := os.Stat(own); c.Founded && errors.Is(err, fs.ErrNotExist) {
+		if c.Founded && !member.HasData(filepath.Dir(own)) {
 			return nil, fmt.Errorf("%s is missing, and without its data %s could contradict its earlier votes: "+
 				"bring the file back, or start a new cluster with another --data", own, m.Name)
 		}
