@@ -436,6 +436,9 @@ type Facts struct {
 	// StableLeader: a correct leader stays in office while the network is timely, whatever Byzantine replicas do.
 	StableLeader bool
 
+	// WaitsForAll: a commit waits for more than a majority, so one slow follower delays it, unless that is silent.
+	WaitsForAll bool
+
 	// Seals: its processes send Sealed messages to themselves.
 	Seals bool
 

@@ -25,7 +25,7 @@ var levels = map[string]int{
 	// A running member.
 	"server/capability": 1, "server/grpcserver": 2, "server/telemetry": 2, "server/evidence": 2,
 	"server/node/wal": 2, "server/node/transport": 2, "server/node": 3, "server/node/recorddb": 4,
-	"server/kv/auth": 2, "server/kv": 3, "server/gateway": 3, "server/doctor": 3,
+	"server/node/stall": 2, "server/kv/auth": 2, "server/kv": 3, "server/gateway": 3, "server/doctor": 3,
 	"server/etcd/concurrency": 2, "server/etcd/bftstream": 2, "server/etcd": 4,
 	"server/objects": 4, "server/ranges": 4, "server/dashboard": 4, "server/discovery": 1,
 	"server/member/core": 4, "server/member": 5, "server/bftproxy": 5, "server/consortium/api": 5,

@@ -33,6 +33,8 @@ func row(name, paper string, craq bool) process.Protocol {
 			Replicas: func(f int) int { return 2*f + 1 }, // f+1 hold it; 2f+1 so that a majority is master
 			Rounds:   4,                                  // of three: to the tail, and back to the head that answers
 			Messages: func(n int) int { return 2 * (n - 1) },
+
+			WaitsForAll: true,
 		},
 	}
 }

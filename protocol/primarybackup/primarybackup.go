@@ -37,6 +37,8 @@ func row(name string, m mode, rounds int, loses bool) process.Protocol {
 			Replicas: func(f int) int { return 2*f + 1 }, // a majority promotes
 			Rounds:   rounds,
 			Messages: func(n int) int { return 3 * (n - 1) }, // entries, replies, what is committed
+
+			WaitsForAll: m == synchronous,
 		},
 	}
 }

@@ -61,7 +61,7 @@ func (t *crashTrust) RenewLease(ctx context.Context, id int64) (ttl int64, err e
 	return atLeader(ctx, t,
 		func(ctx context.Context, epoch uint64) (int64, error) { return t.leases.renew(ctx, epoch, id) },
 		func(ctx context.Context, leader grpc.ClientConnInterface) (int64, error) {
-			ttl, err := renewRemotely(ctx, leader, id)
+			ttl, err := t.renewUntilLeaderChanges(ctx, leader, id)
 			if err == nil && ttl > 0 || err != nil && !errors.Is(err, rpctypes.ErrGRPCLeaseNotFound) {
 				return ttl, err
 			}
@@ -70,6 +70,26 @@ func (t *crashTrust) RenewLease(ctx context.Context, id int64) (ttl int64, err e
 			}
 			return 0, err
 		})
+}
+
+// renewUntilLeaderChanges abandons a renewal at a deposed leader. One with a hung disk keeps its connections and may
+// never answer, so the lease could expire at its successor meanwhile.
+func (t *crashTrust) renewUntilLeaderChanges(ctx context.Context, c grpc.ClientConnInterface, id int64) (int64, error) {
+	_, changed := t.Group.Status()
+	attempt, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		select {
+		case <-changed:
+			cancel()
+		case <-attempt.Done():
+		}
+	}()
+	ttl, err := renewRemotely(attempt, c, id)
+	if err != nil && attempt.Err() != nil && ctx.Err() == nil {
+		return 0, rpctypes.ErrGRPCLeaderChanged
+	}
+	return ttl, err
 }
 
 func renewRemotely(ctx context.Context, c grpc.ClientConnInterface, id int64) (ttl int64, err error) {

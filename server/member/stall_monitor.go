@@ -13,12 +13,8 @@ import (
 	"althing/server/node/stall"
 )
 
-// transferPause is the number of election timeouts between two transfers by a degraded leader. A transfer that fails
-// stops writes for up to two.
-const transferPause = 6
-
-// A stallMonitor runs the member's stall.Detector, exchanges reports with the peers, and gives up the leadership while
-// the member is degraded. It never waits for the disk. It implements deploy.Stalls.
+// A stallMonitor runs the member's stall.Detector, exchanges reports with the peers, and applies the remedy while the
+// member is degraded. It never waits for the disk. It implements deploy.Stalls.
 type stallMonitor struct {
 	host     *deploy.Host
 	life     *core.Lifecycle
@@ -78,9 +74,9 @@ func (s *stallMonitor) run(ctx context.Context) {
 		v := s.detector.Step(h.Node.MeasureStalls(), peers, len(voters))
 		was := s.verdict.Swap(&v)
 		h.Node.BroadcastStallReport(v.Report)
-		// With Byzantine members, only the protocol's own view change replaces a leader.
-		if v.Degraded && h.Protocol.Facts.Faults == process.Crash && h.Leads() && !s.transferring.Swap(true) {
-			s.life.Go(s.transferLeadership)
+		// Byzantine members could lie in their reports, so there only the protocol's view change replaces a leader.
+		if h.Protocol.Facts.Faults == process.Crash {
+			s.remedy(voters)
 		}
 		if v.Stalled != was.Stalled || v.Degraded != was.Degraded {
 			s.life.Go(func(context.Context) { s.logChange(was, &v) }) // The log may be on the same disk.
@@ -88,15 +84,27 @@ func (s *stallMonitor) run(ctx context.Context) {
 	}
 }
 
-func (s *stallMonitor) transferLeadership(ctx context.Context) {
+// remedy keeps this member from slowing the meta group. The ranges transfer their leaderships themselves.
+func (s *stallMonitor) remedy(voters []process.ID) {
 	h := s.host
-	defer s.transferring.Store(false)
-	ctx, cancel := context.WithTimeout(ctx, transferPause*h.Election)
-	defer cancel()
-	if err := h.LeaveSlowDisk(ctx); err != nil && s.life.Err() == nil {
-		h.Log.Debug("could not leave the leadership to a member with a faster disk", "error", err)
-		h.Sleep(ctx, h.Election)
+	now := stall.Situation{Leads: h.Leads(), Voters: len(voters), WaitsForAll: h.Protocol.Facts.WaitsForAll}
+	for _, id := range voters {
+		if r, valid := s.reportOf(id); valid && r.Fit() && !h.Space.Low(id) {
+			now.Fit++
+		}
 	}
+	remedy := s.detector.Remedy(now)
+	h.Group.SetSilent(remedy == stall.Silence)
+	if remedy == stall.Transfer && !s.transferring.Swap(true) {
+		s.life.Go(s.transferLeadership)
+	}
+}
+
+func (s *stallMonitor) transferLeadership(ctx context.Context) {
+	defer s.transferring.Store(false)
+	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
+	defer cancel()
+	_ = s.host.LeaveSlowDisk(ctx) // The next step tries again, or chooses silence.
 }
 
 func (s *stallMonitor) logChange(was, is *stall.Verdict) {

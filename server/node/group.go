@@ -40,6 +40,7 @@ type Group struct {
 
 	loop      *loop
 	scheduled atomic.Bool // the group is in the loop's ready list
+	silent    atomic.Bool // see SetSilent
 
 	// Owned by the event loop.
 	proc       process.Process
@@ -169,7 +170,7 @@ func (g *Group) start() {
 	}
 	g.step(process.Input{Kind: process.Start, State: &state, Decided: decided})
 	g.replays = g.proc.Status().Commit
-	if g.n.o.ForceNewCluster {
+	if g.n.o.ForceNewCluster && g.n.Group(g.id) == g { // A group that is added later has its own members.
 		g.proc.(process.Survivor).Survive(&g.out)
 		g.runEffects()
 		g.stepLoopback()
@@ -336,7 +337,7 @@ func (g *Group) send(to process.ID, m process.Msg) {
 		g.loopback = append(g.loopback, m)
 		return
 	}
-	if !g.n.tooOldFor(to, m) {
+	if !g.silent.Load() && !g.n.tooOldFor(to, m) {
 		g.n.transport.Send(to, frameMessage, g.id, m)
 	}
 }

@@ -77,6 +77,9 @@ func (n *Node) BroadcastStallReport(r stall.Report) {
 	}
 }
 
+// SetSilent makes the group drop its protocol messages to other members, or send them again; see stall.Silence.
+func (g *Group) SetSilent(silent bool) { g.silent.Store(silent) }
+
 // stallReport is the payload of frameStallReport. Later releases may append to it.
 type stallReport stall.Report
 

@@ -37,7 +37,9 @@ func (n *Node) ownHealth() health {
 	switch {
 	case n.placement.retired || n.byClock() && !n.clockKnown():
 		return unavailable
-	case n.host.Full(n.Self), n.host.Slow():
+	case n.host.Full(n.Self):
+		return diskImpaired
+	case n.host.Slow():
 		return diskImpaired
 	case n.now-n.links.metaLeaderSeenAt > 3*n.ElectionTimeout: // An election in the meta group takes less.
 		return partitioned

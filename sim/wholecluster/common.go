@@ -20,6 +20,7 @@ func addCommon(s *rig.Scenario, _ *rng.Source) {
 	ledger := workload.NewLedger(c)
 	s.Workloads = append(s.Workloads, ledger, workload.NewEtcdReplicas(c))
 	operator.AddMatrix(s, ledger)
+	s.Setup = append(s.Setup, workload.GrayFailure(c))
 	facts := s.Protocol.Facts
 	if facts.Loses && !facts.Seals { // Proof of work waives the checks itself, after a deep reorganization.
 		return // A failover may undo acknowledged writes, which all other checks would report.

@@ -6,7 +6,7 @@
 //
 //   - Stalled is absolute: one operation has been pending for seconds. Health checks fail.
 //   - Degraded is relative: the member is much slower than a majority of the voters, and should not lead. If all disks
-//     are slow, no member is degraded, so the leadership stays where it is.
+//     are slow, no member is degraded, so the leadership stays where it is. See [Detector.Remedy].
 package stall
 
 import (
@@ -66,6 +66,7 @@ type Detector struct {
 	now           time.Duration
 	parts         [parts]history
 	degradedUntil time.Duration
+	transferUntil time.Duration // see Remedy; 0 unless the member is a degraded leader
 }
 
 // A history is what a Detector remembers of one Part.

@@ -36,8 +36,8 @@ var faults = []fault{
 	{"failed sync", func(f *injection) { f.failDisk(simdisk.Sync) }, true},
 	{"power loss after a failed sync", (*injection).loseFailedSync, false},
 	{"full disk", (*injection).fillDisk, true},
-	{"slow disk", (*injection).slowDisk, false},
-	{"hung disk", func(f *injection) { f.diskFault(); f.until(f.target.Disk.Hang()) }, false},
+	{"slow disk", (*injection).slowDisk, true},
+	{"hung disk", func(f *injection) { f.diskFault(); f.until(f.target.Disk.Hang()) }, true},
 	{"clock jump", (*injection).jumpClock, true},
 	{"clock drift", (*injection).driftClock, true},
 }
