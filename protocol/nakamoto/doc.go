@@ -52,6 +52,8 @@
 //     in their blocks. (Need, State)
 //  8. A stranded replica stops mining. If the chain then stands still, nobody has a state for it, and the replica
 //     extends its own branch. The first whose branch has the most work goes on, and votes for states for the others.
+//  9. A replica whose application has lost its state starts stranded. It keeps its chain, and takes the group from
+//     Config.Known.
 //
 // # Depth and time
 //

@@ -175,7 +175,12 @@ func (r *Nakamoto) restore(m *Snapshot) {
 
 // start begins to take part.
 func (r *Nakamoto) start(s *process.State, out *process.Output) {
-	r.group = s.Group.Voters
+	if r.group = s.Group.Voters; r.lost(s) {
+		if r.cfg.Known == nil || len(r.cfg.Known.Voters) < 2 {
+			panic(process.ErrStateLost) // No other miner could send a state.
+		}
+		r.group = r.cfg.Known.Voters // The miners never change.
+	}
 	if r.life++; r.life == 1 {
 		r.base.Index = s.Index + 1 // see found
 		out.Checkpoint(r.snapshot())
@@ -198,6 +203,9 @@ func (r *Nakamoto) start(s *process.State, out *process.Output) {
 	r.moved = true
 }
 
+// lost reports whether the application of a replica that has taken part is empty.
+func (r *Nakamoto) lost(s *process.State) bool { return len(s.Group.Voters) == 0 && r.base.Index > 1 }
+
 // found commits the first entry, which does nothing, once it is durable what the group begins with. So the state at the
 // first block has an index, and can be named if later blocks are replaced.
 func (r *Nakamoto) found(out *process.Output) {
@@ -213,6 +221,15 @@ func (r *Nakamoto) found(out *process.Output) {
 func (r *Nakamoto) resume(s *process.State, out *process.Output) {
 	if r.adrift == nil && !r.has(r.settled) {
 		r.adrift = r.parting(out)
+	}
+	if r.lost(s) { // It holds no branch, so it waits for a state that the miners have voted for.
+		fork := r.settled
+		if r.adrift != nil {
+			fork = r.adrift.Fork
+		}
+		r.adrift, r.settled = &Adrift{Fork: fork}, Place{}
+		out.Save(r.adrift)
+		return
 	}
 	if a := r.adrift; a != nil {
 		if s.Index > a.Index || !r.has(a.Fork) || !r.whole() {

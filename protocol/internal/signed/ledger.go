@@ -126,8 +126,10 @@ func (l *Ledger) Start(s *process.State, first bool) {
 	l.Marks = slices.DeleteFunc(l.Marks, func(m Checkpoint) bool { return m.Summary.N > l.At.N })
 }
 
-// Ahead notes that the application has all entries up to an index from an earlier life.
-func (l *Ledger) Ahead(index uint64) { l.applied = max(l.applied, index) }
+// Ahead notes up to where the application has the entries from elsewhere, and up to where it has them durably.
+func (l *Ledger) Ahead(applied, durable uint64) {
+	l.applied, l.safe = max(l.applied, applied), max(l.safe, durable)
+}
 
 // Execute hands the batch of the next slot to the application, and answers the reads that came with
 // bundles of this replica. At a checkpoint it asks for the digest of the application's state.
@@ -194,10 +196,11 @@ func (c *Checkpoint) Describes(s *process.State) bool {
 	return s != nil && s.Index == c.Summary.Index && bytes.Equal(s.Digest, c.Content)
 }
 
-// Load takes in the application's state that came with m, if this replica is behind the checkpoint.
-// It returns true if it did: Base, Stable and Marks are to be saved, and all slots up to Low can go.
+// Load skips to the checkpoint of m, if this replica is behind it. That needs the state that came with m, unless the
+// application is ahead of the log and has the checkpoint durably. It returns true if it did: Base, Stable and Marks are
+// to be saved, and all slots up to Low can go.
 func (l *Ledger) Load(m *State, s *process.State, g Group, p *Pool, out *process.Output) bool {
-	if s == nil || m.Summary.N <= l.At.N || !m.proven(g) {
+	if s == nil && l.safe <= l.At.Index || m.Summary.N <= l.At.N || !m.proven(g) {
 		return false
 	}
 	if m.Describes(s) && s.Index >= l.applied {

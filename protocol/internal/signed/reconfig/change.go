@@ -163,7 +163,7 @@ func (r *Replica) begin(in *process.Input, out *process.Output) {
 	s := process.State{Index: l.Index, Group: process.Group{Voters: l.Voters}}
 	r.step(r.now, process.Input{Kind: process.Start, Now: in.Now, State: &s}, out)
 	led, _ := r.now.Parts()
-	led.Ahead(r.applied)
+	led.Ahead(r.applied, r.safe)
 	r.submit(&process.Input{Now: in.Now, Reqs: waiting}, out)
 }
 

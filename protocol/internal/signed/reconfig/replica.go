@@ -101,6 +101,18 @@ func (r *Replica) latest() uint64 {
 	return 0
 }
 
+// Era implements process.Successor.
+func (r *Replica) Era() process.Era {
+	e := process.Era{Number: r.latest()}
+	if r.now != nil {
+		e.Number = r.now.Era
+	}
+	if l := r.link(); l != nil {
+		e.Voters = l.Voters
+	}
+	return e
+}
+
 // link returns the latest link; nil: there is none.
 func (r *Replica) link() *Link {
 	if len(r.links) == 0 {
@@ -217,6 +229,9 @@ func (r *Replica) start(in *process.Input, out *process.Output) {
 	}
 	for i, all := 0, r.eras(); i < len(all); i++ {
 		e := all[i]
+		if i == 0 {
+			s.Rest(e.Index) // The log has no entries of the eras before.
+		}
 		if e.Era == 1 {
 			if e.Link = first(s.Group.Voters); r.founders != nil {
 				e.Link = first(r.founders)
