@@ -92,8 +92,8 @@ func (w *walk) run() {
 	}{
 		{capability.FullDisk, w.fullDisk}, {capability.Add, w.add}, {capability.Remove, w.remove},
 		{capability.Move, w.move}, {capability.RollingRestart, w.rollingRestart}, {capability.Backup, w.backUp},
-		{capability.Replace, w.replace}, {capability.ForceNewCluster, w.forceNewCluster},
-		{capability.Restore, w.restore},
+		{capability.StoreRepair, w.storeRepair}, {capability.Replace, w.replace},
+		{capability.ForceNewCluster, w.forceNewCluster}, {capability.Restore, w.restore},
 	}
 	if len(steps) != int(capability.Procedures) {
 		w.t.Fatal("a procedure has no step")
@@ -246,6 +246,18 @@ func (w *walk) backUp() {
 		}
 		w.backedUp = acknowledged{etcdAPI: w.backedUp[etcdAPI]}
 	}
+}
+
+// storeRepair deletes the store of the leader, which gets it back without an operator.
+func (w *walk) storeRepair() {
+	h := w.leader()
+	w.interrupt(h.kill)
+	w.check(os.RemoveAll(filepath.Join(h.dir, "kv")))
+	w.serve(h)
+	w.awaitReady(h)
+	h.await("was rebuilt from")
+	w.verify(w.ledger.snapshot(), h)
+	w.settled()
 }
 
 // replace loses two disks, one after the other. It follows the doctor for one, and for the other the last line

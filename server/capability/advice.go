@@ -55,6 +55,13 @@ func (m Mode) LostData(t Target) string {
 		start
 }
 
+// NoSnapshot says what to do about a member that has lost its store, and gets no snapshot from the others.
+func (m Mode) NoSnapshot(t Target) string {
+	return "Start the other members, with this release; the repair then continues by itself. If it does not, but " +
+		"the others accept writes, stop this member and " + m.LostData(t) + ". If too many have lost their data, " +
+		m.LostAll()
+}
+
 // LostQuorum says what to do when too many members are lost permanently.
 func (m Mode) LostQuorum(t Target) string {
 	switch {

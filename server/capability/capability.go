@@ -19,11 +19,12 @@ const (
 	Restore
 	ForceNewCluster
 	FullDisk
+	StoreRepair
 	Procedures // the number of procedures
 )
 
 var procedureNames = [Procedures]string{"add", "remove", "replace", "move", "rolling restart", "backup", "restore",
-	"force-new-cluster", "full disk"}
+	"force-new-cluster", "full disk", "store repair"}
 
 // String returns the name of the procedure.
 func (p Procedure) String() string { return procedureNames[p] }
@@ -38,6 +39,7 @@ const (
 	Export                 // covers the etcd API's data; the store's data need althing tx export
 	NoData                 // covers the etcd API's data, and none of the store's
 	Partial                // keeps only the store's keys that the remaining member holds
+	Vouched                // takes a snapshot only if enough members vouch for it
 )
 
 // A Mode is a deployment mode, and a row of the matrix.
@@ -50,29 +52,29 @@ type Mode struct {
 
 // Modes is the matrix. It has a row for each protocol that can be served.
 var Modes = []Mode{
-	// add, remove, replace, move, rolling restart, backup, restore, force-new-cluster, full disk
-	row("raft", Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes),
+	// add, remove, replace, move, rolling restart, backup, restore, force-new-cluster, full disk, store repair
+	row("raft", Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes),
 	sharded("ranges", "--ranges=4"),
 	sharded("ranges-clock", "--ranges=4", "--range-order=clock"),
-	row("multipaxos", Yes, Yes, Yes, Yes, Yes, Yes, Yes, No, Yes),
-	row("vr", Yes, Yes, Yes, Yes, Yes, Yes, Yes, No, Yes),
-	row("vr-diskless", Yes, Yes, Yes, Yes, Yes, Yes, Yes, No, Yes),
-	row("vsync", Yes, Yes, Yes, Yes, Yes, Yes, Yes, No, Yes),
-	row("chain", No, No, No, No, Yes, Yes, Yes, No, Yes),
-	row("chain-craq", No, No, No, No, Yes, Yes, Yes, No, Yes),
-	row("fastpaxos", No, No, No, No, Yes, Yes, Yes, No, Yes),
-	row("fastpaxos-uncoordinated", No, No, No, No, Yes, Yes, Yes, No, Yes),
-	row("primarybackup", No, No, No, No, Yes, Yes, Yes, No, Yes),
-	row("primarybackup-semisync", No, No, No, No, Yes, Yes, Yes, No, Yes),
-	row("primarybackup-async", No, No, No, No, Yes, Yes, Yes, No, Yes),
-	row("pbft", Signed, Signed, Signed, Signed, Yes, Yes, Yes, No, Yes),
-	row("hotstuff", Signed, Signed, Signed, Signed, Yes, Yes, Yes, No, Yes),
-	row("tendermint", Signed, Signed, Signed, Signed, Yes, Yes, Yes, No, Yes),
-	row("pnyx", No, No, No, Signed, Yes, Export, Export, No, Yes),
-	row("nakamoto", No, No, No, No, Yes, Yes, Yes, No, Yes),
-	row("dynamo", Yes, Yes, Yes, Yes, Yes, NoData, NoData, Partial, Yes),
-	row("multileader", Yes, Yes, Yes, Yes, Yes, NoData, NoData, Yes, Yes),
-	row("multileader-lww", Yes, Yes, Yes, Yes, Yes, NoData, NoData, Yes, Yes),
+	row("multipaxos", Yes, Yes, Yes, Yes, Yes, Yes, Yes, No, Yes, Yes),
+	row("vr", Yes, Yes, Yes, Yes, Yes, Yes, Yes, No, Yes, Yes),
+	row("vr-diskless", Yes, Yes, Yes, Yes, Yes, Yes, Yes, No, Yes, Yes),
+	row("vsync", Yes, Yes, Yes, Yes, Yes, Yes, Yes, No, Yes, Yes),
+	row("chain", No, No, No, No, Yes, Yes, Yes, No, Yes, Yes),
+	row("chain-craq", No, No, No, No, Yes, Yes, Yes, No, Yes, Yes),
+	row("fastpaxos", No, No, No, No, Yes, Yes, Yes, No, Yes, Yes),
+	row("fastpaxos-uncoordinated", No, No, No, No, Yes, Yes, Yes, No, Yes, Yes),
+	row("primarybackup", No, No, No, No, Yes, Yes, Yes, No, Yes, Yes),
+	row("primarybackup-semisync", No, No, No, No, Yes, Yes, Yes, No, Yes, Yes),
+	row("primarybackup-async", No, No, No, No, Yes, Yes, Yes, No, Yes, Yes),
+	row("pbft", Signed, Signed, Signed, Signed, Yes, Yes, Yes, No, Yes, Vouched),
+	row("hotstuff", Signed, Signed, Signed, Signed, Yes, Yes, Yes, No, Yes, Vouched),
+	row("tendermint", Signed, Signed, Signed, Signed, Yes, Yes, Yes, No, Yes, Vouched),
+	row("pnyx", No, No, No, Signed, Yes, Export, Export, No, Yes, Vouched),
+	row("nakamoto", No, No, No, No, Yes, Yes, Yes, No, Yes, Vouched),
+	row("dynamo", Yes, Yes, Yes, Yes, Yes, NoData, NoData, Partial, Yes, Yes),
+	row("multileader", Yes, Yes, Yes, Yes, Yes, NoData, NoData, Yes, Yes, Yes),
+	row("multileader-lww", Yes, Yes, Yes, Yes, Yes, NoData, NoData, Yes, Yes, Yes),
 }
 
 func row(protocol string, cells ...Support) Mode {
@@ -80,7 +82,7 @@ func row(protocol string, cells ...Support) Mode {
 }
 
 func sharded(name string, flags ...string) Mode {
-	m := row("raft", Yes, Yes, Yes, Yes, Yes, Yes, Yes, No, Yes)
+	m := row("raft", Yes, Yes, Yes, Yes, Yes, Yes, Yes, No, Yes, Yes)
 	m.Name, m.Flags = name, flags
 	return m
 }

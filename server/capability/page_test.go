@@ -50,6 +50,8 @@ var cells = []struct {
 	{capability.NoData, "no data", "covers users, bucket properties and the etcd API's keys, and **none of the " +
 		"store's data**"},
 	{capability.Partial, "partial", "keeps only the store's keys of which the remaining member has a replica"},
+	{capability.Vouched, "certified", "takes only a snapshot that [f+1 members have signed]" +
+		"(../operating/byzantine.md#repair-of-a-damaged-store), or for which most miners have voted"},
 	{capability.No, "no", "refused. Instead of a membership change, create a new cluster from a fresh backup; " +
 		"after the loss of the quorum, from the latest one"},
 }
@@ -110,6 +112,9 @@ func TestRows(t *testing.T) {
 					capability.Procedure(procedure))
 			}
 		}
+		if (m.Cells[capability.StoreRepair] == capability.Vouched) != (p.Facts.Faults == process.Byzantine) {
+			t.Errorf("%s: a snapshot must be certified exactly if the protocol is Byzantine", p.Name)
+		}
 		if (m.Cells[capability.Backup] != capability.Yes) != p.Facts.Stores {
 			t.Errorf("%s: a backup has all data exactly if they are in the log", p.Name)
 		}
@@ -122,7 +127,7 @@ func TestAdvice(t *testing.T) {
 		capability.ForceNewCluster: "--force-new-cluster"}
 	var target capability.Target
 	for _, m := range capability.Modes {
-		all := []string{m.Grow(target), m.LostData(target), m.LostQuorum(target), m.LostAll()}
+		all := []string{m.Grow(target), m.LostData(target), m.LostQuorum(target), m.LostAll(), m.NoSnapshot(target)}
 		for p := range capability.Procedures {
 			refusal := m.Refusal(p, target)
 			if m.Supports(p) == strings.Contains(refusal, "`althing restore ") {

@@ -145,6 +145,7 @@ func (m *run) openNode(ctx context.Context) (err error) {
 		Refused:   m.refusals.add,
 	}
 	o.CompactEvery, o.SegmentBytes, o.OnStallReport = c.CompactEvery, m.space.Unit(), m.stalls.onPeerReport
+	o.Refill = refillReporter(h, m.advice)
 	if err := m.peers.Configure(&o); err != nil {
 		return err
 	}

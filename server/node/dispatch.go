@@ -27,6 +27,8 @@ func (n *Node) handle(from process.ID, frames []transport.Frame) error {
 		var err error
 		if g := n.Group(f.Group); g != nil {
 			err = g.handleFrame(from, f)
+		} else if f.Group&refillChannel != 0 {
+			err = n.handleRefillFrame(from, f)
 		} else if f.Kind == frameQuestion { // for a group that this member does not have, or not yet
 			err = n.refuse(from, f.Group, f.Payload)
 		}

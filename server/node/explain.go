@@ -14,6 +14,9 @@ func (g *Group) accusations() []process.Proof {
 
 // requestExplanation has the loop ask the process, which nobody else may.
 func (g *Group) requestExplanation(ctx context.Context) (string, error) {
+	if g.refilling.Load() { // The loop is going to replace proc.
+		return "", nil
+	}
 	if _, ok := g.proc.(process.Explainer); !ok {
 		return "", nil
 	}

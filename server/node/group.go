@@ -69,6 +69,10 @@ type Group struct {
 
 	rpc peerRPC
 
+	source    refillSource
+	refill    *refill     // nil unless the group started with a log and an empty machine
+	refilling atomic.Bool // proc is a standIn
+
 	// The status as published to other goroutines.
 	published struct {
 		sync.Mutex

@@ -64,6 +64,9 @@ func (n *Node) openLog() error {
 			return errors.Join(ErrLogGone, log.Close())
 		}
 	}
+	if err := n.holdForRefills(); err != nil {
+		return errors.Join(err, log.Close())
+	}
 	return nil
 }
 

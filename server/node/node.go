@@ -102,6 +102,10 @@ type Options struct {
 	// Refused is called when another member refuses this one permanently; see transport.Config.
 	Refused func(by process.ID, why error)
 
+	// Refill, if set, lets each of Groups whose machine is empty although it has a log fetch a snapshot from its peers.
+	// It is called with the reason while no snapshot can be had, and with "" at the end.
+	Refill func(why string)
+
 	Protocol process.Protocol
 	Config   process.Config // Self is filled in
 

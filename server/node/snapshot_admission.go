@@ -31,9 +31,6 @@ var errSlowSnapshot = errors.New("the snapshot transfer timed out; the next one 
 // admit decides whether to read a snapshot from a possibly Byzantine member. The caller calls leave when the transfer
 // ends.
 func (g *Group) admit(from process.ID, m process.Msg, index uint64) (leave func(), err error) {
-	if err := g.checkSnapshotIsNeeded(index); err != nil {
-		return nil, err
-	}
 	if v, ok := g.proc.(snapshotVerifier); ok {
 		vouched := make(chan bool, 1)
 		check := func() { vouched <- v.Vouched(m, index) }

@@ -99,9 +99,15 @@ func (g *Group) loadOwnSnapshot(h *snapshotHeader, image process.Image) (n int64
 // receiveSnapshot stages a snapshot from another member and steps the process with it. The next snapshot waits until
 // the process has decided on this one.
 func (n *Node) receiveSnapshot(from process.ID, group uint32, header []byte, body io.Reader) error {
+	if group&refillChannel != 0 {
+		return n.receiveRefill(from, group, header, body)
+	}
 	g := n.Group(group)
 	if g == nil {
 		return fmt.Errorf("no group %d", group)
+	}
+	if g.refilling.Load() {
+		return errUnrequested
 	}
 	h, err := decodeSnapshotHeader(header)
 	if err != nil {
@@ -115,6 +121,11 @@ func (n *Node) receiveSnapshot(from process.ID, group uint32, header []byte, bod
 		return errors.New("the snapshot has invalid signatures")
 	}
 	if g.signer != nil {
+		if err := g.checkSnapshotIsNeeded(h.state.Index); err != nil {
+			// A machine that is ahead of the log needs no snapshot, but its process may need the checkpoint.
+			g.accept(from, m, len(h.msg))
+			return err
+		}
 		leave, err := g.admit(from, m, h.state.Index)
 		if err != nil {
 			return err

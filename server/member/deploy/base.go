@@ -114,14 +114,8 @@ func (Base) BeforeRemove(context.Context, *kv.Member) error { return nil }
 // HandOver does nothing.
 func (Base) HandOver(context.Context) {}
 
-// RepairsStore reports whether the protocol is a process.Repairer.
-func (b Base) RepairsStore() bool {
-	h := b.Host
-	timeout := process.Span{Min: h.Election, Max: 2 * h.Election}
-	p := h.Protocol.New(process.Config{Self: h.Self.Replica(), Heartbeat: h.Heartbeat, Election: timeout})
-	_, repairs := p.(process.Repairer)
-	return repairs
-}
+// RepairsStore reports true: a process.Repairer refills its store, and the node does that for any other process.
+func (Base) RepairsStore() bool { return true }
 
 // Stores returns none.
 func (Base) Stores() []*kv.Store { return nil }

@@ -172,6 +172,9 @@ func (m *Mode) knownMembers() (*tally, []string) {
 			group, addresses = append(group, process.ID(r.Replica)), append(addresses, core.HostOf(r.PeerURLs...))
 		}
 	}
+	if g := h.Group; g != nil && g.LoggedVoters() != nil && len(h.Store.Members()) == 0 { // The store is being rebuilt.
+		group = slices.Clone(g.LoggedVoters())
+	}
 	if !slices.Contains(group, self.Replica) { // A removed member belongs to the old group until the new one runs.
 		group = append(group, self.Replica)
 	}

@@ -73,7 +73,7 @@ func (m *Mode) Register(e deploy.Endpoints) {
 // ClientHandler adds UnconfirmedPath.
 func (m *Mode) ClientHandler(next http.Handler) http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("GET "+UnconfirmedPath, m.serveUnconfirmed(objects.NewUsers(m.Host.Store)))
+	mux.Handle("GET "+UnconfirmedPath, m.Host.UnlessRebuilding(m.serveUnconfirmed(objects.NewUsers(m.Host.Store))))
 	mux.Handle("/", next)
 	return mux
 }

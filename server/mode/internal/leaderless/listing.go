@@ -14,7 +14,8 @@ import (
 // it serves anyway, because it must stay available without a quorum.
 const listingGrace = 10 * time.Second
 
-// A ListingGate delays the clients of a leaderless store until the member list has this member's name.
+// A ListingGate delays the clients of a leaderless store until the member list has this member's name. It refuses them
+// while the member rebuilds the store that has the users.
 type ListingGate struct {
 	host   *deploy.Host
 	opened time.Time
@@ -35,10 +36,10 @@ func (g *ListingGate) wait(ctx context.Context) {
 
 // Handler returns api behind the gate.
 func (g *ListingGate) Handler(api http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return g.host.UnlessRebuilding(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		g.wait(r.Context())
 		api.ServeHTTP(w, r)
-	})
+	}))
 }
 
 // Listener returns l behind the gate.
@@ -51,5 +52,11 @@ type gatedListener struct {
 
 func (l *gatedListener) Accept() (net.Conn, error) {
 	l.gate.wait(context.Background())
-	return l.Listener.Accept()
+	for {
+		conn, err := l.Listener.Accept()
+		if err != nil || !l.gate.host.Rebuilding() {
+			return conn, err
+		}
+		_ = conn.Close() // The client tries again, or another member.
+	}
 }
