@@ -33,6 +33,7 @@ type Member struct {
 	Uptime  time.Duration `json:"-"`
 	metrics map[string]*dto.MetricFamily
 	others  []contact
+	repairs repairs
 }
 
 type contact struct {
@@ -48,6 +49,7 @@ type explanation struct {
 	Applied  uint64    `json:"applied"`
 	Time     time.Time `json:"time"`
 	Members  []contact `json:"members"`
+	repairs
 }
 
 const (
@@ -128,7 +130,7 @@ func (m *Member) ask(ctx context.Context, client *http.Client) error {
 	}
 	m.Name, m.Protocol, m.Leader, m.Applied, m.others = said.Member, said.Protocol, said.Leader, said.Applied,
 		said.Members
-	m.Doubt = took / 2
+	m.Doubt, m.repairs = took/2, said.repairs
 	if said.Time.IsZero() { // a member of an earlier release
 		if said.Time, err = http.ParseTime(header.Get("Date")); err != nil {
 			return fmt.Errorf("read its clock: %w", err)

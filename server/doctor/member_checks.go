@@ -28,7 +28,8 @@ func checkAlarms(c *Cluster, m *Member) (all []Finding) {
 	return all
 }
 
-func checkDamage(c *Cluster, m *Member) (all []Finding) {
+func checkDamage(c *Cluster, m *Member) []Finding {
+	all := checkRepairs(m)
 	if m.value("althing_disk_damaged") > 0 {
 		fix := "Stop it, and " + c.lostData(m) + "."
 		all = append(all, m.finds(Critical, "damage", fix, "files of the store of %s are damaged", m.Name))
