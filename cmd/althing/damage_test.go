@@ -1,20 +1,17 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
-	"althing/cmd/internal/cli/cluster"
 	"althing/internal/freeport"
 )
 
-// TestDamagedDisk: a member notices that its disk has changed data that nobody reads, and the command in its log brings
-// them back from the other members.
+// TestDamagedDisk: a member notices that its disk has changed data that nobody reads, and gets them back from the
+// other members.
 func TestDamagedDisk(t *testing.T) {
 	t.Parallel()
 	dir, first := t.TempDir(), freeport.Block(t, 9)
@@ -34,19 +31,10 @@ func TestDamagedDisk(t *testing.T) {
 	holds(t, dial(t, client(2)), "k", "v")
 	members[2].await(t, "checked the files of the store", 2) // the second time with what was put
 	damage(t, filepath.Join(dir, "c", "kv", "*", "*.sst"))
-	replace := members[2].await(t, "replace it.*althing (member replace c --endpoints=[^`]+)", 1)[0][1]
-	members[2].stop(t, syscall.SIGKILL)
-	code, out, err := command(append(strings.Fields(replace), "--output=json")...)
-	var done cluster.Replacement
-	if code != exitOK || json.Unmarshal([]byte(out), &done) != nil || len(done.Start) < 2 {
-		t.Fatalf("exit %d: %s%s", code, out, err)
-	}
-	args := append(strings.Fields(done.Start[0])[1:], done.Start[1:]...)
-	members[2] = launch(t, append(args, "--data-dir="+filepath.Join(dir, "new"), metrics(2), "--disk-check-time=1s")...)
+	members[2].await(t, "repaired corrupted data.*store", 1)
 	holds(t, dial(t, client(2)), "k", "v")
-	members[2].await(t, "checked the files of the store", 2)
-	if said := members[2].text(); strings.Contains(said, "damaged") {
-		t.Errorf("the new member said\n%s", said)
+	if _, out, err := command("doctor", "--endpoints="+client(0)); !strings.Contains(out, "c repaired corrupted data") {
+		t.Errorf("the doctor says: %s%s", out, err)
 	}
 }
 

@@ -284,7 +284,7 @@ func TestRangesOperated(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	rangesRestore(t, file, want, lease)
-	rangesMissAStore(t, c)
+	rangesMissAStore(t, c, want)
 }
 
 func rangesRestore(t *testing.T, file string, want *clientv3.GetResponse, lease clientv3.LeaseID) {
@@ -306,15 +306,16 @@ func rangesRestore(t *testing.T, file string, want *clientv3.GetResponse, lease 
 	}
 }
 
-// rangesMissAStore starts a member without the store of one replica, which could then vote twice.
-func rangesMissAStore(t *testing.T, c *cluster) {
+// rangesMissAStore starts a member without the store of one replica. It gets the data from the only other member.
+func rangesMissAStore(t *testing.T, c *cluster, want *clientv3.GetResponse) {
 	c.members[1].stop()
 	if err := os.RemoveAll(sure(filepath.Glob(filepath.Join(c.dir(1), "ranges", "3-*")))[0]); err != nil {
 		t.Fatal(err)
 	}
 	c.start(1)
-	<-c.members[1].done
-	if text := c.members[1].out.text(); !strings.Contains(text, "is empty or missing") {
-		t.Errorf("it says %s", text)
+	c.members[1].await("repaired corrupted data")
+	got := sure(c.clientAt(1, "", "").Get(minutes(t), "/", clientv3.WithPrefix()))
+	if fmt.Sprint(got.Kvs) != fmt.Sprint(want.Kvs) {
+		t.Errorf("it has %d keys, or not those that it had", got.Count)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"althing/server/kv"
 	"althing/server/member/deploy"
 )
 
@@ -16,6 +17,9 @@ const (
 
 // awaitReplay waits until the store has everything that this member had applied before it stopped.
 func awaitReplay(ctx context.Context, h *deploy.Host) error {
+	if h.Node.DamagedAtOpen()[kv.MetaGroup].State { // The log does not continue the store.
+		return h.Repairs.Outdated(storeDir)
+	}
 	from, to := h.Group.Applied(), h.Group.ReplayIndex()
 	if from >= to || h.Repairs.Pending(storeDir) { // An empty store needs a peer, which may be down.
 		return nil

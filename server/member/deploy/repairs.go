@@ -103,12 +103,17 @@ func (r *Repairs) resume(s StoreSpec, open func(existing bool) (Failer, error)) 
 		return open(s.Existing)
 	}
 	content, _ := h.FS.ReadFile(path + repairingSuffix) // The cause only informs the operator.
-	cause := strings.TrimSpace(strings.ToValidUTF8(string(content), ""))
-	h.Log.Warn("a store is damaged, and is rebuilt from the other members", "store", path, "cause", cause)
-	r.mu.Lock()
-	r.pending[s.Dir] = cause
-	r.mu.Unlock()
+	r.begin(s.Dir, strings.TrimSpace(strings.ToValidUTF8(string(content), "")))
 	return open(false)
+}
+
+// begin makes a store pending.
+func (r *Repairs) begin(dir, cause string) {
+	h := r.host
+	h.Log.Warn("a store is damaged, and is rebuilt from the other members", "store", h.Dir.Join(dir), "cause", cause)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.pending[dir] = cause
 }
 
 func exists(files core.FS, name string) (bool, error) {
@@ -186,7 +191,31 @@ func (r *Repairs) Repairable(store Failer) bool {
 	return slices.ContainsFunc(r.openStores(), func(s openStore) bool { return s.Failer == store && s.Repairable() })
 }
 
-// Pending reports whether an open store has replaced a damaged one, and Finish has not been called since.
+// Outdated begins the repair of an open store that lacks entries which its log no longer has, for example because its
+// manifest was truncated. The store is consistent, so it stays until a snapshot replaces it. If peers cannot supply
+// one, Outdated returns an error that wraps kv.ErrDamaged.
+func (r *Repairs) Outdated(dir string) error {
+	r.mu.Lock()
+	s, open := r.stores[dir]
+	_, pending := r.pending[dir]
+	r.mu.Unlock()
+	if !open || pending {
+		return nil
+	}
+	const cause = "it is older than the log"
+	h := r.host
+	path := h.Dir.Join(dir)
+	if !s.Repairable() {
+		return fmt.Errorf("%w: %s: %s", kv.ErrDamaged, path, cause)
+	}
+	if err := h.FS.WriteFile(path+repairingSuffix, []byte(cause+"\n")); err != nil {
+		return fmt.Errorf("mark %s for repair: %w", path, err)
+	}
+	r.begin(dir, cause)
+	return nil
+}
+
+// Pending reports whether an open store is outdated or has replaced a damaged one, until Finish is called.
 func (r *Repairs) Pending(dir string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -40,9 +40,18 @@ func hasOtherReplica(d *ranges.Directory, group uint32, self process.ID) bool {
 	})
 }
 
-// finishRepairs ends the repair of each range store once it is up to date.
+// finishRepairs notes the range stores that are older than their logs, and ends the repair of each store once it is up
+// to date.
 func (m *Mode) finishRepairs(ctx context.Context) {
 	h := m.Host
+	for group, x := range m.ranges.allReplicas() {
+		if !h.Node.DamagedAtOpen()[group].State {
+			continue
+		}
+		if err := h.Repairs.Outdated(storeDir(group, x.id)); err != nil {
+			h.Fail(err)
+		}
+	}
 	for range h.NowAndEvery(ctx, h.Election) {
 		var checks sync.WaitGroup
 		for group, x := range m.ranges.allReplicas() {
