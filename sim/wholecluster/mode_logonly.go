@@ -15,7 +15,7 @@ var logonlyMode = Mode{
 	Name: "logonly",
 	Rows: []string{"multipaxos", "vr", "vr-diskless", "vsync", "chain", "chain-craq", "fastpaxos",
 		"fastpaxos-uncoordinated", "primarybackup", "primarybackup-semisync", "primarybackup-async"},
-	Required: []string{"snapshot transfer", "learner promoted", "scrub found a flipped bit",
+	Required: []string{"snapshot transfer", "learner promoted", operator.SafeStop,
 		"served despite a faulty member"},
 	plan: planLogonly,
 }

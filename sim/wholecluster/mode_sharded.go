@@ -3,12 +3,14 @@ package wholecluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"althing/server/member"
 	"althing/server/mode"
 	"althing/server/ranges"
+	"althing/sim/diskfault"
 	"althing/sim/rng"
 	"althing/sim/wholecluster/operator"
 	"althing/sim/wholecluster/rig"
@@ -18,7 +20,8 @@ import (
 var shardedMode = Mode{
 	Name: "sharded", Rows: []string{"raft", "ranges", "ranges-clock", "ranges"}, plan: planSharded,
 	Required: []string{"snapshot transfer", "range split", "replica moved", "coordinator recovery", "relaying",
-		"leaving a full disk", "leaving a partitioned member", "sharded online", "sharded by a restart"},
+		"leaving a full disk", "leaving a partitioned member", "sharded online", "sharded by a restart",
+		operator.Repaired("wal"), operator.Repaired("store"), operator.Repaired("identity"), operator.AllDamaged},
 }
 
 func planSharded(s *rig.Scenario, r *rng.Source) {
@@ -30,6 +33,7 @@ func planSharded(s *rig.Scenario, r *rng.Source) {
 	})
 	// A single group needs no relay for this: its members talk only to the leader.
 	s.Relays, s.NeedsLeader = true, true
+	s.Repairs = []diskfault.Part{diskfault.Segment, diskfault.Identifiers, diskfault.Store}
 	if s.Row.Name == "raft" {
 		addCommon(s, r)
 		return
@@ -62,6 +66,8 @@ func planSharded(s *rig.Scenario, r *rng.Source) {
 	}
 	addCommon(s, r)
 	plan.shardBefore(s.Procedures)
+	s.Undisturbed = slices.Insert(s.Undisturbed, 0, rig.Procedure{Name: "stop splitting ranges", Run: plan.stopSplits})
+	plan.shardBefore(s.Undisturbed)
 	plan.shardBefore(s.Disasters)
 }
 
@@ -77,6 +83,12 @@ func (p *sharding) configure(_ *rig.Machine, _ *member.Config, s *mode.Settings)
 	if s.Ranges.Uncertainty = p.uncertainty; p.flagged.Load() {
 		s.Ranges.Shard = &p.settings
 	}
+}
+
+// stopSplits lets the replicas stay where they are, so that damage to all disks can spare one of each range. Most seeds
+// also get three replicas, since few faults are recoverable with less.
+func (p *sharding) stopSplits(ctx context.Context, r *rng.Source) error {
+	return p.Set(ctx, ranges.Settings{SplitBytes: rig.DiskBytes, SplitRate: 1e6, Copies: rng.Pick(r, []int{0, 3, 3})})
 }
 
 // shardBefore makes the first of some procedures that runs shard the cluster, since they all follow the row's cells.

@@ -78,7 +78,7 @@ func possibleEvents(s *rig.Scenario) (events []string) {
 			events = append(events, "fault: "+name)
 		}
 	}
-	for _, p := range slices.Concat(s.Procedures, s.Disasters) {
+	for _, p := range slices.Concat(s.Procedures, s.Undisturbed, s.Disasters) {
 		events = append(events, "procedure: "+p.Name)
 	}
 	return events
@@ -111,6 +111,12 @@ func play(s *rig.Scenario) error {
 	if len(s.Favored) > 0 && s.Tolerates(len(s.Machines())) > 0 {
 		nemesis.Besiege(traffic, s.Cluster)
 		if err := inTime(s, "recovery", awaitAllReady(s), probeAll(s)); err != nil {
+			return err
+		}
+	}
+	for _, p := range s.Undisturbed {
+		run := func(ctx context.Context) error { return perform(ctx, s, p, s.Random(p.Name)) }
+		if err := inTime(s, "undisturbed", run, awaitAllReady(s), probeAll(s)); err != nil {
 			return err
 		}
 	}

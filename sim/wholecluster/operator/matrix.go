@@ -61,9 +61,7 @@ func AddMatrix(s *rig.Scenario, ledger *workload.Ledger) {
 			s.Procedures = append(s.Procedures, rig.Procedure{Name: cell.String() + " refused", Run: cell.refused})
 		}
 	}
-	if s.Row.Supports(capability.Replace) {
-		s.Procedures = append(s.Procedures, rig.Procedure{Name: "replace after a bit flip", Run: x.flipBit})
-	}
+	x.addDiskDamage()
 	// The leaders of Fast Paxos and of the Byzantine protocols cannot be chosen.
 	if s.Protocol.Facts.Faults == process.Crash && !strings.HasPrefix(s.Protocol.Name, "fastpaxos") {
 		s.Procedures = append(s.Procedures, rig.Procedure{Name: "leadership transfer", Run: x.transferLeadership})

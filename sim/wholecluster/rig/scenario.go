@@ -6,6 +6,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"althing/sim/diskfault"
 	"althing/sim/rng"
 )
 
@@ -58,6 +59,10 @@ type Scenario struct {
 	Workloads []Workload
 	// Procedures are drawn at random and run one at a time. One that is listed twice is twice as likely.
 	Procedures []Procedure
+	// Undisturbed run in order after the last fault, while the workloads are still running.
+	Undisturbed []Procedure
+	// Repairs are the parts of a data directory, beside the identity, that a member must repair by itself.
+	Repairs []diskfault.Part
 	// Disasters replace the cluster. One of them runs last, after the workloads have been checked.
 	Disasters []Procedure
 }

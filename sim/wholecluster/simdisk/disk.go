@@ -1,4 +1,4 @@
-// Package simdisk is an in-memory disk that can lose power, fail, fill up, hang and flip bits.
+// Package simdisk is an in-memory disk that can lose power, fail, fill up, hang and corrupt files.
 //
 // It guarantees only what POSIX does. Data are durable once their file is synced, and names once their directory is. A
 // power loss keeps any subset of the unsynced sectors, and any prefix of each directory's unsynced changes. As on
@@ -9,7 +9,6 @@ package simdisk
 import (
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -104,25 +103,6 @@ func (d *Disk) injected(op Op) error {
 	}
 	d.observe([ops]string{"failed write", "failed sync"}[op])
 	return syscall.EIO
-}
-
-// FlipBit flips a bit in a random file whose path has a suffix, and returns that path; "" if there is no such file.
-func (d *Disk) FlipBit(suffix string) string {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	files := make(map[string]*inode)
-	d.root.walk("", func(path string, n *inode) {
-		if len(n.data) > 0 && strings.HasSuffix(path, suffix) {
-			files[path] = n
-		}
-	})
-	if len(files) == 0 {
-		return ""
-	}
-	path := rng.Pick(&d.random, slices.Sorted(maps.Keys(files)))
-	data := files[path].data
-	data[d.random.Below(len(data))] ^= 1 << d.random.Below(8)
-	return path
 }
 
 // LosePower discards some of what is not durable. Every Mount must have been fenced.

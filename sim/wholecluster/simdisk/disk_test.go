@@ -134,10 +134,6 @@ func TestFaults(t *testing.T) {
 		if must(t, m.WriteFile("/f", []byte{0})); time.Since(began) != time.Minute {
 			t.Errorf("a write to a hung disk took %v", time.Since(began))
 		}
-		d.FlipBit("f")
-		if b, _ := m.ReadFile("/f"); b[0] == 0 || b[0]&(b[0]-1) != 0 {
-			t.Errorf("one flipped bit gives %08b", b[0])
-		}
 	})
 }
 

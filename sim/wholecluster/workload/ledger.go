@@ -58,14 +58,15 @@ func clients(ctx context.Context, c *rig.Cluster, name string, n int, pause time
 // Run implements rig.Workload.
 func (l *Ledger) Run(ctx context.Context) {
 	clients(ctx, l.cluster, "ledger", 3, l.Pause, func(ctx context.Context, _ int, r *rng.Source) {
-		_ = l.put(ctx, l.cluster.Pick(r), r.Scale(1, 32<<10)) // Faults make requests fail.
+		_ = l.Put(ctx, l.cluster.Pick(r), strings.Repeat("v", r.Scale(1, 32<<10))) // Faults make requests fail.
 	})
 }
 
 // Probe implements rig.Prober.
-func (l *Ledger) Probe(ctx context.Context, m *rig.Machine) error { return l.put(ctx, m, 1) }
+func (l *Ledger) Probe(ctx context.Context, m *rig.Machine) error { return l.Put(ctx, m, "v") }
 
-func (l *Ledger) put(ctx context.Context, m *rig.Machine, size int) error {
+// Put writes a value under a new key, through a member.
+func (l *Ledger) Put(ctx context.Context, m *rig.Machine, value string) error {
 	client, err := l.cluster.Etcd(m)
 	if err != nil {
 		return err
@@ -75,11 +76,11 @@ func (l *Ledger) put(ctx context.Context, m *rig.Machine, size int) error {
 	// The letter spreads consecutive puts over the key space, and so over the ranges of a sharded cluster.
 	key := fmt.Sprintf("%s%c%d", ledgerPrefix, 'a'+l.next*7%26, l.next)
 	l.mu.Unlock()
-	r, err := client.Put(ctx, key, strings.Repeat("v", size))
+	r, err := client.Put(ctx, key, value)
 	if err != nil {
 		return err
 	}
-	w := Write{key, size, r.Header.Revision}
+	w := Write{key, len(value), r.Header.Revision}
 	if facts := l.cluster.Protocol.Facts; facts.Loses && !facts.Seals {
 		if err := l.awaitSettled(ctx, w); err != nil {
 			return err
