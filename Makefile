@@ -15,7 +15,7 @@ LIARS = hotstuff $(TOGETHER),pbft $(TOGETHER),tendermint $(TOGETHER),pbft,pbft b
 PREFIX = /usr/local
 SHARE = $(DESTDIR)$(PREFIX)/share
 
-.PHONY: help build run install uninstall dist test test-long test-upgrade matrix programs lint vuln mutants seeds soak kubernetes fuzz spec race bench bench-docs bench-protocols bench-parts bench-oracle clean etcdctl prometheus ip chromium types
+.PHONY: help build run install uninstall dist test test-long test-upgrade matrix programs lint vuln mutants seeds soak disk-faults disk-faults-etcd kubernetes fuzz spec race bench bench-docs bench-protocols bench-parts bench-oracle clean etcdctl prometheus ip chromium types
 
 help: ## what there is to make
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -133,6 +133,14 @@ soak: ## whole clusters under faults, for MINUTES of CPU in each of MODES; resum
 	$(GO) test -c -vet=off -tags=bubble -ldflags=-checklinkname=0 -o bin/soak.test ./sim/wholecluster/soak
 	bin/soak.test -test.run 'TestSoak$$' --dir '$(CURDIR)/bin/soak' --mode '$(or $(MODES),all)' --minutes '$(MINUTES)' --seed '$(SEED)' \
 		$(if $(PART),--part '$(PART)') $(if $(RETRY),--retry '$(RETRY)')
+
+ROUNDS = 100
+disk-faults: build ## ROUNDS of damage to the files of real members, from SEED on; docs/testing/disk-faults.md
+	$(TEST) -count=1 -timeout 90m -v ./internal/e2e -run 'TestDiskFaults$$' -disk-rounds $(ROUNDS) -disk-seed $(SEED)
+
+disk-faults-etcd: build ## the same storage faults on etcd and Althing, as a table; builds etcd; needs root for the hung disk
+	cd bench && $(GO) build -o ../bin/etcd ./cmd/etcd
+	$(TEST) -count=1 -timeout 30m -v ./internal/e2e -run 'TestDiskFaultsBesideEtcd$$' -etcd '$(CURDIR)/bin/etcd'
 
 kubernetes: ## the storage tests of Kubernetes against clusters of ranges; downloads them into bin/kubernetes
 	tools/kubernetes/run.sh bin/kubernetes
