@@ -83,11 +83,15 @@ func (r *Replica) savedLife() uint64 {
 	if r.boot.active() {
 		n |= bootstrapBit
 	}
+	if r.rebuild.active {
+		n |= rebuildBit
+	}
 	return n
 }
 
 func (r *Replica) restoreLife(n uint64) {
-	r.life, r.epoch = n&(bootstrapBit-1), uint8(n>>epochShift)
+	r.life, r.epoch = n&(rebuildBit-1), uint8(n>>epochShift)
+	r.rebuild = rebuild{active: n&rebuildBit != 0, all: n&rebuildBit != 0}
 	r.clock = hlc.Resume(r.epoch)
 	if r.boot = (bootstrap{}); n&bootstrapBit != 0 {
 		r.boot.awaited = []process.ID{r.cfg.Self} // start names the members, once the log has been replayed

@@ -32,6 +32,8 @@ type call struct {
 	former  []process.ID // see askFormerOwners
 	age     uint8        // in ticks
 	told    bool         // the client was answered
+
+	optional bool // the read of first ends with one complete owner, or without any
 }
 
 // A reply is what is known of one node that was asked.
@@ -43,6 +45,7 @@ type reply struct {
 	dots   []clock.Dot // a who: these versions
 
 	unestablished bool // it does not count for pr and pw yet
+	incomplete    bool // it rebuilds the place, so its answer to a read does not count yet
 }
 
 // The states of a reply.
@@ -61,8 +64,8 @@ func (r *Replica) begin(c call, slots []slot, out *process.Output) {
 			c.replies = append(c.replies, reply{slot: s})
 		}
 	}
-	if c.primary > 0 {
-		c.id, c.owners = c.id|strictBit, len(r.ring.owners(c.key.place))
+	if c.owners = len(r.ring.owners(c.key.place)); c.primary > 0 {
+		c.id |= strictBit
 	}
 	r.calls[c.id] = &c
 	for i := range c.replies {
@@ -79,7 +82,7 @@ func (r *Replica) ask(c *call, to *reply, out *process.Output) {
 	case self && c.write:
 		out.Send(to.node, &Done{ID: c.id})
 	case self && c.age == 0 && c.former == nil: // only the first step of a call has the record
-		out.Send(to.node, &Got{c.id, r.load(&c.key).Object})
+		out.Send(to.node, r.answerGet(c.id, &c.key))
 	case c.write:
 		m := &Put{ID: c.id, Key: c.key.name, Early: c.durable < c.any, Object: c.object}
 		if to.owner != to.node {
@@ -120,6 +123,7 @@ type tally struct {
 	durable int // of them, those that have it on their disks
 	missed  int // beside them, those without a value, where these do not count
 	open    int // may still answer
+	ignored int // answers from incomplete places that do not count
 }
 
 func (c *call) count() (n tally) {
@@ -134,6 +138,10 @@ func (c *call) count() (n tally) {
 		case early:
 			n.open++ // its disk is to answer
 		case done:
+			if x.incomplete && !c.allOwnersAnswered() {
+				n.ignored++
+				continue
+			}
 			if c.misses > 0 && x.digest == 0 {
 				n.missed++
 				continue
@@ -148,14 +156,21 @@ func (c *call) count() (n tally) {
 	return n
 }
 
-// onDone counts a copy of a write. A key that was exchanged belongs to a session.
+// onDone counts a copy of a write. A key that was exchanged belongs to a session. For a read, see answerGet.
 func (r *Replica) onDone(from process.ID, m *Done, out *process.Output) {
 	if m.Key != "" {
 		r.onExchanged(from, m, out)
 		return
 	}
 	c, x := r.call(m.ID, from)
-	if c == nil || !c.write {
+	if c == nil {
+		return
+	}
+	if !c.write {
+		if x.state != done {
+			x.incomplete, x.unestablished = true, true
+			r.onGot(from, &Got{m.ID, m.Object}, out)
+		}
 		return
 	}
 	state := done
@@ -192,7 +207,10 @@ func (r *Replica) conclude(c *call, out *process.Output) {
 	}
 	met := n.any >= c.any && n.primary >= c.primary && n.durable >= c.durable || n.missed > 0 && n.missed >= c.misses
 	met = met && !c.doubtful()
-	if !c.told && !c.who && met && (c.write || !c.token.behind(&c.object)) {
+	if c.optional {
+		met = n.primary > 0 || n.open == 0
+	}
+	if !c.told && !c.who && met && (c.write || c.optional || !c.token.behind(&c.object)) {
 		c.told = true
 		if !c.write && !c.first {
 			a := c.read(&c.object)
@@ -268,6 +286,8 @@ func (r *Replica) end(c *call, out *process.Output) {
 			letter = "w"
 		}
 		switch {
+		case n.ignored > 0 && (n.any < c.any || n.primary < c.primary):
+			text = errIncomplete
 		case n.any < c.any:
 			text = short(letter, n.any, c.any)
 		case n.primary < c.primary:
@@ -351,12 +371,13 @@ func (c *call) clone() *call {
 
 func (c *call) append(b []byte) []byte {
 	b = wire.AppendUints(b, uint64(c.id), uint64(c.req.Kind), c.req.Client, c.req.Seq, uint64(c.age))
-	b = append(wire.AppendBytes(wire.AppendBytes(b, c.req.Cmd), c.answer), wire.Flag(c.told, 1)|wire.Flag(c.first, 2))
+	b = append(wire.AppendBytes(wire.AppendBytes(b, c.req.Cmd), c.answer),
+		wire.Flag(c.told, 1)|wire.Flag(c.first, 2)|wire.Flag(c.optional, 4))
 	b = roster.AppendIDs(appendObject(b, &c.object), c.former)
 	for i := range c.replies {
 		x := &c.replies[i]
 		b = wire.AppendUints(b, uint64(x.node), uint64(x.owner), uint64(x.asked), uint64(x.state), x.digest)
-		b = append(appendDots(b, x.dots), wire.Flag(x.unestablished, 1))
+		b = append(appendDots(b, x.dots), wire.Flag(x.unestablished, 1)|wire.Flag(x.incomplete, 2))
 	}
 	return b
 }

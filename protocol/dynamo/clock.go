@@ -37,10 +37,14 @@ func (r *Replica) shareEpoch(to process.ID, out *process.Output) {
 	}
 }
 
-// onPing answers a probe, confirms a bootstrap, or adopts the epoch that shareEpoch sent.
+// onPing answers a probe, confirms a bootstrap, learns of a rebuild, or adopts the epoch that shareEpoch sent.
 func (r *Replica) onPing(from process.ID, m *Ping, out *process.Output) {
 	if epoch := m.Changes >> epochShift; epoch > 0 {
 		r.clock.Witness(hlc.Resume(uint8(min(epoch, hlc.MaxEpoch))).Last, r.now)
+		return
+	}
+	if m.Changes&rebuildBit != 0 {
+		r.onRebuild(from, m.Changes&^rebuildBit, out)
 		return
 	}
 	if m.Changes == bootstrapBit|r.group.Changes() && r.confirms(from) {

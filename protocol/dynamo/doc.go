@@ -88,6 +88,7 @@
 //	List     owner → owner   keys of a leaf
 //	Keys     the answer      those that differ
 //	Ring     any → any       the members
+//	Held     any → damaged   answers a Ping that announces a rebuild: the members, and the places that have writes
 //	Open     to itself       get the record of a key, to send it
 //	Resume   to itself       get it, to change it after all that was read for that
 //
@@ -124,6 +125,11 @@
 //  9. Bootstrap. A new owner counts for PR and PW only once every other member has confirmed that it has
 //     compared the places with it. Until then a request needs enough of the other owners, or all owners; in
 //     the latter case a read also asks the former owners.
+//  10. Rebuild. A node that has lost records, of its data or of its log, recomputes the hash trees from those that are
+//     left. A place whose tree differs from that of the log drops what it had seen, and keeps its readable records.
+//     After a gap in the log, the node draws a random incarnation, and distrusts all places. It tells every member,
+//     which ends its comparison with it, and then compares each affected place with all other owners. Until then its
+//     answers count for a read only if all owners have answered, and its writes without a token read first.
 //
 // # Why nothing comes back or vanishes
 //
@@ -132,7 +138,8 @@
 // have seen a write and lacks its version by accident. A fallback therefore claims nothing for a
 // place: its hints have their own pasts. An owner claims a write only in the save that stores its
 // version, or after a comparison of the whole place during which it was an owner. A node that lost
-// its disk comes back under a new ID, so no dot is used twice. Tokens come from clients, and may name dots
+// its disk comes back under a new ID, so no dot is used twice. One that lost a part of it withdraws its claims
+// before it sends anything (step 10). Tokens come from clients, and may name dots
 // that were never issued: a node that finds its own next dot in one, or in the past of a key, starts a
 // new incarnation. See also Salted.
 //

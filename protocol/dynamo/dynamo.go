@@ -80,6 +80,9 @@ type Replica struct {
 	since  uint64    // records after the last State
 	boot   bootstrap // the log says only whether there is one
 
+	rebuild rebuild // likewise
+	audit   audit   // only before the start
+
 	// What is forgotten in a crash.
 	clock   hlc.Clock
 	born    bool   // the disk has the number of this life, so questions may overtake it
@@ -163,14 +166,15 @@ func (r *Replica) recover(m process.Msg) {
 	case *Taken:
 		r.take(m)
 	case *Seen:
-		h := r.holding(m.Place)
-		h.seen.Join(&m.Seen)
+		if !r.audit.gap { // The keys that the comparison brought may have been in the gap.
+			r.holding(m.Place).seen.Join(&m.Seen)
+		}
 	case *Left:
 		*r.holding(m.Place) = holding{place: m.Place}
 	case *State:
 		r.restoreLife(m.Life)
 		r.lost, r.since = slices.Clone(m.Lost), 0
-		r.group, r.places = roster.Roster{}, nil
+		r.group, r.places, r.audit = roster.Roster{}, nil, audit{}
 		r.regroup(m.Ring.Members, m.Ring.Removed)
 		for i := range m.Places {
 			r.places = append(r.places, restored(&m.Places[i]))
@@ -181,10 +185,12 @@ func (r *Replica) recover(m process.Msg) {
 // start begins to take part. The number of the start is saved, so that no answer to a question
 // of an earlier life is taken for one of this life.
 func (r *Replica) start(s *process.State, out *process.Output) {
-	if r.regroup(s.Group.Members(), nil) {
+	changed := r.regroup(s.Group.Members(), nil)
+	if r.concludeAudit(out); changed {
 		r.since++
 		out.Save(&Ring{r.group.Members, r.group.Removed})
 	}
+	r.rebuild.began, r.rebuild.beganAll = r.rebuild.active, r.rebuild.all
 	if r.boot.active() {
 		r.boot = bootstrap{awaited: r.others()}
 	}
@@ -246,6 +252,7 @@ func (r *Replica) onTick(out *process.Output) {
 		r.tendCalls(out)
 	}
 	r.tendFills()
+	r.tendRebuild(out)
 	r.tendSession(out)
 	r.tidy(out)
 	r.arm(out)
@@ -284,6 +291,9 @@ func (r *Replica) onReceive(from process.ID, msg process.Msg, out *process.Outpu
 		r.onPong(from, m, out)
 	case *Ring:
 		r.onRing(m, out)
+	case *Held:
+		r.hear(from)
+		r.onHeld(from, m, out)
 	case *Compare:
 		r.onCompare(from, m, out)
 	case *Differ:
@@ -368,7 +378,9 @@ func (r *Replica) AppendState(b []byte) []byte {
 	b = wire.AppendBytes(roster.AppendIDs(b, r.boot.awaited), r.boot.ranks)
 	for i := range r.places {
 		b = roster.AppendIDs(roster.AppendIDs(b, r.places[i].left), r.places[i].synced)
+		b = append(b, wire.Flag(r.places[i].damaged, 1))
 	}
+	b = r.rebuild.append(b)
 	b = append(wire.AppendStrings(r.session.append(b), r.bare), wire.Flag(r.swept, 1)|wire.Flag(r.born, 2), r.ticks)
 	for _, f := range r.fills {
 		b = wire.AppendUints(b, uint64(f.place), uint64(f.by), uint64(f.ticks))

@@ -175,3 +175,13 @@ func recorded(record string) string {
 	_, name, _ := strings.Cut(record, " ")
 	return name
 }
+
+// PartitionRanges returns the range of the records of each partition.
+func PartitionRanges() []process.Range {
+	all := make([]process.Range, Partitions)
+	for i := range all {
+		name := string(hex(nil, i, 4))
+		all[i] = process.Range{From: name + ".", To: name + "/"}
+	}
+	return all
+}

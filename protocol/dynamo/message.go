@@ -1,10 +1,7 @@
 package dynamo
 
 import (
-	"errors"
 	"fmt"
-	"math"
-	"slices"
 	"time"
 
 	"althing/clock"
@@ -32,7 +29,7 @@ type Put struct {
 	Object
 }
 
-// Done confirms a Put.
+// Done confirms a Put. It also answers a Get, in place of a Got, while its sender rebuilds the place.
 type Done struct {
 	ID    Question
 	Early bool   // it is not durable yet
@@ -55,7 +52,7 @@ type Got struct {
 
 // Ping asks whether the receiver can be reached, and says how many changes of the members the
 // sender knows. Pong answers. If the highest byte is not 0, it only announces that epoch of the clock; a
-// release without epochs takes that for an ordinary Ping. See also bootstrapBit.
+// release without epochs takes that for an ordinary Ping. See also bootstrapBit and rebuildBit.
 type Ping struct{ Changes uint64 }
 
 // Pong answers a Ping.
@@ -64,6 +61,13 @@ type Pong struct{ Changes uint64 }
 // Ring has the members. It is also the record of a change.
 type Ring struct {
 	Members, Removed []process.ID // ascending; who was removed never comes back
+}
+
+// Held answers the Ping of a node that rebuilds, and is sent to no other.
+type Held struct {
+	Life   uint64 // of that node
+	Ring   Ring
+	Places []place // in which the sender has, or has seen, any write
 }
 
 // Compare begins the comparison of a place between two owners.
@@ -141,8 +145,8 @@ type Seen struct {
 // Left is the record of a place that this node has left: all its records are erased.
 type Left struct{ Place place }
 
-// Life is the record of a start, of a new epoch of the clock, or of either end of a bootstrap. The epoch is the highest
-// byte of Number, and bootstrapBit follows it.
+// Life is the record of a start, of a new epoch of the clock, of either end of a bootstrap, or of the end of a
+// rebuild. The epoch is the highest byte of Number, and bootstrapBit and rebuildBit follow it.
 type Life struct{ Number uint64 }
 
 // State stands for all records before it.
@@ -169,6 +173,7 @@ func (*Got) Kind() string     { return "Got" }
 func (*Ping) Kind() string    { return "Ping" }
 func (*Pong) Kind() string    { return "Pong" }
 func (*Ring) Kind() string    { return "Ring" }
+func (*Held) Kind() string    { return "Held" }
 func (*Compare) Kind() string { return "Compare" }
 func (*Differ) Kind() string  { return "Differ" }
 func (*List) Kind() string    { return "List" }
@@ -201,6 +206,7 @@ const (
 	tagState
 	tagLeft
 	tagResume
+	tagHeld
 )
 
 func (m *Put) AppendBinary(b []byte) ([]byte, error) {
@@ -232,6 +238,15 @@ func (m *Pong) AppendBinary(b []byte) ([]byte, error) {
 
 func (m *Ring) AppendBinary(b []byte) ([]byte, error) {
 	return roster.AppendIDs(roster.AppendIDs(append(b, tagRing), m.Members), m.Removed), nil
+}
+
+func (m *Held) AppendBinary(b []byte) ([]byte, error) {
+	b = roster.AppendIDs(roster.AppendIDs(wire.AppendUints(append(b, tagHeld), m.Life), m.Ring.Members), m.Ring.Removed)
+	b = wire.AppendUints(b, uint64(len(m.Places)))
+	for _, p := range m.Places {
+		b = wire.AppendUints(b, uint64(p))
+	}
+	return b, nil
 }
 
 func (m *Compare) AppendBinary(b []byte) ([]byte, error) {
@@ -334,146 +349,4 @@ func appendLeaves(b []byte, ls []Leaf) []byte {
 		b = wire.AppendUints(b, l.Number, l.Hash)
 	}
 	return b
-}
-
-var errMalformed = errors.New("dynamo: not a message")
-
-// Decode reads what AppendBinary wrote of any message or record here, and nothing else. The
-// message shares b.
-func Decode(b []byte) (process.Msg, error) {
-	d := &wire.Decoder{B: b}
-	m := decode(d, d.Byte())
-	if m == nil || !d.Done() {
-		return nil, errMalformed
-	}
-	return m, nil
-}
-
-func decode(d *wire.Decoder, tag byte) process.Msg {
-	switch tag {
-	case tagPut:
-		m := &Put{ID: question(d), Key: string(d.Bytes()), Owner: id(d)}
-		f := d.Flags(7)
-		m.Early, m.Back, m.Brief, m.Object = f&1 != 0, f&2 != 0, f&4 != 0, object(d)
-		return m
-	case tagDone:
-		m := &Done{ID: question(d)}
-		f := d.Flags(3)
-		m.Early, m.Brief, m.Key, m.Object = f&1 != 0, f&2 != 0, string(d.Bytes()), object(d)
-		return m
-	case tagGet:
-		return &Get{question(d), string(d.Bytes())}
-	case tagGot:
-		return &Got{question(d), object(d)}
-	case tagPing:
-		return &Ping{d.Uint()}
-	case tagPong:
-		return &Pong{d.Uint()}
-	case tagRing:
-		return &Ring{roster.IDs(d), roster.IDs(d)}
-	case tagCompare:
-		m := &Compare{ID: question(d), Place: where(d)}
-		d.Require(d.Count(1) == groups)
-		for range groups {
-			m.Groups = append(m.Groups, d.Uint())
-		}
-		return m
-	case tagDiffer:
-		return &Differ{question(d), tree(d), context(d)}
-	case tagList:
-		m := &List{ID: question(d), Place: where(d), From: string(d.Bytes()), To: string(d.Bytes())}
-		for range d.Count(2) {
-			m.Items = append(m.Items, Item{string(d.Bytes()), d.Uint()})
-		}
-		return m
-	case tagKeys:
-		return &Keys{question(d), string(d.Bytes()), d.Strings()}
-	case tagOpen:
-		return &Open{question(d), string(d.Bytes()), id(d), d.Flags(1) != 0}
-	case tagResume:
-		m := &Resume{Now: time.Duration(d.Uint())}
-		kind := d.Uint()
-		d.Require(kind <= math.MaxUint8)
-		m.Req = process.Request{Kind: process.Kind(kind), Client: d.Uint(), Seq: d.Uint()}
-		m.Key, m.Req.Cmd, m.Object = string(d.Bytes()), d.Bytes(), object(d)
-		return m
-	}
-	return decodeRecord(d, tag)
-}
-
-func decodeRecord(d *wire.Decoder, tag byte) process.Msg {
-	switch tag {
-	case tagTaken:
-		return &Taken{where(d), dots(d), leaf(d), d.Uint(), d.Int(), d.Int(), d.Strings()}
-	case tagSeen:
-		return &Seen{where(d), context(d)}
-	case tagLeft:
-		return &Left{where(d)}
-	case tagLife:
-		return &Life{d.Uint()}
-	case tagState:
-		m := &State{Life: d.Uint(), Ring: Ring{roster.IDs(d), roster.IDs(d)}}
-		for i := range d.Count(6) {
-			m.Places = append(m.Places, Place{where(d), context(d), tree(d), d.Int(), d.Int()})
-			d.Require(i == 0 || m.Places[i-1].Place < m.Places[i].Place)
-		}
-		m.Lost = d.Strings()
-		return m
-	}
-	return nil
-}
-
-func id(d *wire.Decoder) process.ID {
-	n := d.Uint()
-	d.Require(n <= math.MaxUint16)
-	return process.ID(n)
-}
-
-func where(d *wire.Decoder) place {
-	n := d.Uint()
-	d.Require(n <= math.MaxUint32)
-	return place(n)
-}
-
-func question(d *wire.Decoder) Question { return Question(d.Uint()) }
-
-func leaf(d *wire.Decoder) uint64 {
-	n := d.Uint()
-	d.Require(n < leaves)
-	return n
-}
-
-func context(d *wire.Decoder) (c crdt.Context) {
-	d.Require(c.UnmarshalBinary(d.Bytes()) == nil)
-	return c
-}
-
-func object(d *wire.Decoder) Object { return Object{Past: context(d), Versions: versions(d)} }
-
-func versions(d *wire.Decoder) []Version {
-	n := d.Count(4)
-	vs := slices.Grow([]Version(nil), n)
-	for i := range n {
-		v := Version{clock.Dot{Actor: d.Uint(), Seq: d.Uint()}, clock.Hybrid(d.Uint()), d.Bytes()}
-		d.Require(v.Dot.Seq > 0 && (i == 0 || vs[i-1].Dot.Compare(v.Dot) < 0))
-		vs = append(vs, v)
-	}
-	return vs
-}
-
-func dots(d *wire.Decoder) []clock.Dot {
-	var ds []clock.Dot
-	for range d.Count(2) {
-		ds = append(ds, clock.Dot{Actor: d.Uint(), Seq: d.Uint()})
-	}
-	return ds
-}
-
-func tree(d *wire.Decoder) []Leaf {
-	var ls []Leaf
-	for i := range d.Count(2) {
-		ls = append(ls, Leaf{leaf(d), d.Uint()})
-		d.Require(i == 0 || ls[i-1].Number < ls[i].Number)
-	}
-	return ls
 }

@@ -37,6 +37,11 @@ type holding struct {
 	left []process.ID
 	// synced has the owners that were sent all keys of the place under this ring. It is forgotten in a crash.
 	synced []process.ID
+
+	// damaged says that the audit of this start found other records than the log accounts for. dropped is what the
+	// place had seen until then; it serves only to report what could not be recovered.
+	damaged bool
+	dropped crdt.Context
 }
 
 // find returns what is remembered of a place; nil before the first write there.

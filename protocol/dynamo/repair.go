@@ -114,9 +114,15 @@ func (r *Replica) scan(out *process.Output) {
 // onCompare says which leaves may differ.
 func (r *Replica) onCompare(from process.ID, m *Compare, out *process.Output) {
 	p := m.Place
+	if slices.Contains(r.group.Removed, from) {
+		r.tell(from, 0, out) // It sends no Ping while its comparisons are answered, and would never find out.
+	}
 	r.endFill(from)
 	if !r.owns(p) || r.filler(p) != 0 {
 		return // its turn comes again
+	}
+	if r.rebuild.all {
+		r.holding(p) // A release without rebuilds sends no Held, so this is how its places become known.
 	}
 	h := r.find(p)
 	if h == nil {
@@ -271,7 +277,7 @@ type listed struct {
 
 // onList reads the same part of the place.
 func (r *Replica) onList(from process.ID, m *List, out *process.Output) {
-	if r.lists = r.lists[max(0, len(r.lists)-maxLists+1):]; r.owns(m.Place) {
+	if r.lists = r.lists[max(0, len(r.lists)-maxLists+1):]; r.owns(m.Place) && r.mayCompare(from, out) {
 		l := listed{r.id(), from, m}
 		r.lists = append(slices.Clip(r.lists), l)
 		out.Scan(process.Range{From: m.From, To: m.To, Bytes: r.cfg.BatchBytes, Tag: uint64(l.tag)})

@@ -18,6 +18,8 @@ type Report struct {
 	Down     []process.ID // members that do not answer
 	Sending  int          // places that it owns, and still has to compare with a new owner
 	Awaited  int          // members that are up, and have yet to send it the places that it has newly come to own
+	// Rebuilding says that it has lost records to disk damage, and has not fetched all from the other members yet.
+	Rebuilding bool
 	// Ahead is how far in the future a recently seen timestamp is, if that is more than MaxClockOffset.
 	Ahead time.Duration
 	Counts
@@ -34,7 +36,7 @@ type Counts struct {
 
 // Report returns a summary of the node.
 func (r *Replica) Report() Report {
-	s := Report{Requests: len(r.calls), Ahead: r.ahead(), Counts: r.counts}
+	s := Report{Requests: len(r.calls), Rebuilding: r.fetching(), Ahead: r.ahead(), Counts: r.counts}
 	for i := range r.places {
 		h := &r.places[i]
 		s.Hints += h.hints

@@ -68,7 +68,9 @@ func (r *Replica) onSubmit(q process.Request, out *process.Output) {
 		out.RefuseOne(q, process.NotLeader, slots[0].node, "this node does not store the key")
 		return
 	}
-	if c.needs.before == none {
+	// What a write replaces or changes without a token is what this node has, which must not be less than it once had.
+	x.optional = c.needs.before == none && (!c.bound || c.verb == "change") && r.incomplete(c.key.place)
+	if c.needs.before == none && !x.optional {
 		r.put(x, slots, slots[i].owner, out)
 		return
 	}
@@ -238,6 +240,9 @@ func (r *Replica) onPut(from process.ID, m *Put, out *process.Output) {
 	if m.Back && !r.owns(k.place) {
 		return // it may have erased the place since the comparison began, and would answer that the key is missing
 	}
+	if m.Back && !r.mayCompare(from, out) {
+		return
+	}
 	owner := m.Owner
 	if owners := r.ring.owners(k.place); slices.Contains(owners, r.cfg.Self) {
 		owner = r.cfg.Self
@@ -270,7 +275,7 @@ func (r *Replica) onPut(from process.ID, m *Put, out *process.Output) {
 func (r *Replica) onGet(from process.ID, m Get, out *process.Output) {
 	if k, err := parseKey(m.Key, r.partitions); err == nil {
 		m.ID = r.echo(m.ID, k.place)
-		out.Send(from, &Got{m.ID, r.load(&k).Object})
+		out.Send(from, r.answerGet(m.ID, &k))
 	}
 }
 

@@ -29,6 +29,14 @@ func TestLostWritesAreCounted(t *testing.T) {
 	}
 }
 
+// A node that has missed its removal must learn of it, although its comparisons keep its peers looking alive.
+func TestMissedRemoval(t *testing.T) {
+	r, err := sim.Run(Protocol, sim.Options{Seed: 238, Faults: sim.All, Duration: 3 * time.Second})
+	if err != nil || r.Violation != nil {
+		t.Error(r.Violation, err)
+	}
+}
+
 // TestTwoOwnersStayDown: the nodes that stand in for them may have nothing (the first seed), or a hint that no owner
 // has (the second). Neither is a sign that the copies do not converge.
 func TestTwoOwnersStayDown(t *testing.T) {
