@@ -46,7 +46,7 @@
 //	twin ID                   a second copy starts under its key: from then on the replica lies
 //	losedisk ID, corrupt ID   a disk is gone, or spoilt
 //	damage ID WHAT…           damages the disk of a stopped replica that can repair it:
-//	                          records=FIRST..LAST (from 0), summary, state
+//	                          records=FIRST..LAST (from 0), summary, state, keys=BITS
 //	flush ID, compact ID      the application is durable; the process is told
 //	pause ID, resume ID
 //	cut LINK, mend LINK, heal

@@ -14,9 +14,10 @@ import (
 	"althing/world"
 )
 
-// A damagePlan says how Corrupt treats a process.Repairer: it damages disks, and the replicas return.
+// A damagePlan says how Corrupt treats a process.Repairer or Rebuilder: it damages disks, and the replicas return.
 type damagePlan struct {
 	on       bool
+	rebuilds bool // the protocol is a process.Rebuilder
 	reckless bool // faults may destroy more than the group can repair
 	several  int  // ppm of faults that hit each of the other replicas too
 	relapse  int  // ppm of repair steps that another fault follows closely
@@ -28,7 +29,8 @@ const repairTime = 5 * time.Second
 // drawDamage plans the storage faults of a process.Repairer.
 func (s *sim) drawDamage() {
 	o, p, d := &s.opt, &s.plan, rng.New(s.opt.Seed, damageStream)
-	if !logdamage.Repairs(s.protocol) || o.meter != nil || !(o.Faults &^ o.off).Has(Corrupt) {
+	rebuilds := process.Rebuilds(s.protocol)
+	if !rebuilds && !logdamage.Repairs(s.protocol) || o.meter != nil || !(o.Faults &^ o.off).Has(Corrupt) {
 		return
 	}
 	// A seed with membership changes has no lost disks, but it can have damaged ones.
@@ -38,7 +40,7 @@ func (s *sim) drawDamage() {
 	p.faults = p.faults&^LoseDisk | Corrupt // A repair may have to wait for every peer.
 	p.every[Corrupt.Number()] = d.Span(200*time.Millisecond, 4*time.Second)
 	p.last[Corrupt.Number()] = d.Span(time.Millisecond, 500*time.Millisecond)
-	p.damage = damagePlan{on: true, reckless: d.Chance(150_000),
+	p.damage = damagePlan{on: true, rebuilds: rebuilds, reckless: d.Chance(150_000),
 		several: rng.Pick(&d, []int{0, 300_000, 1_000_000}), relapse: rng.Pick(&d, []int{0, 30_000, 150_000})}
 }
 
@@ -62,6 +64,10 @@ func (s *sim) corrupt(id process.ID, d *rng.Source) {
 
 // damage draws a fault for the disk of a stopped replica. Most seeds skip one that would be fatal.
 func (s *sim) damage(id process.ID, d *rng.Source) {
+	if s.plan.damage.rebuilds {
+		s.damageRebuilder(id, d)
+		return
+	}
 	n := s.w.Damageable(id)
 	if n == 0 || s.violation != nil {
 		return

@@ -42,6 +42,9 @@
 //	interrupted         it crashed during a repair
 //	stopped             the group was beyond repair
 //
+// A process.Rebuilder loses any records of its log and of its data instead. No replica may
+// drop a write that has survived, and all must finish their repairs and converge.
+//
 // In addition, many seeds have a mood, which causes situations that are rare by chance. It
 // uses only the Status that every protocol shows.
 //

@@ -14,7 +14,7 @@ func (s *sim) partitioned() bool { return s.store && s.choosy && s.opt.meter == 
 // rebalances reports whether this run adds and removes live members of a partitioned store. Runs that lose disks do
 // not: see loseDisk.
 func (s *sim) rebalances() bool {
-	return s.partitioned() && s.plan.faults.Has(Members) && !s.plan.faults.Has(LoseDisk|Corrupt)
+	return s.partitioned() && s.plan.faults.Has(Members) && !s.plan.losesReplicas()
 }
 
 // rebalance adds one member to g or removes one, and reports whether it did. A replacement is thus two changes with

@@ -55,7 +55,7 @@ func (s *sim) settleDown() {
 	s.silence()
 	switch {
 	case s.violation != nil:
-	case quiet && s.converged() && s.w.Unsaid() == nil:
+	case quiet && s.converged() && s.rebuilt() && s.w.Unsaid() == nil:
 		if t.over = !s.store || t.last; !t.over {
 			s.lastReads()
 		}

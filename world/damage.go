@@ -10,15 +10,17 @@ import (
 	"althing/trace"
 )
 
-// Damage is a storage fault that a process.Repairer can survive.
+// Damage is a storage fault that a process.Repairer or a process.Rebuilder can survive.
 type Damage struct {
 	// Count durable records become unreadable, starting with number First. The oldest one is number 0.
 	First, Count int
 	// Summary destroys every Summary since the replica's last new promise, so that it cannot tell where its log ended;
 	// see process.Loss.Unbounded.
 	Summary bool
-	// State replaces the application's durable state by an empty one.
+	// State replaces the application's durable state by an empty one. For a Rebuilder, that is all of its data.
 	State bool
+	// Keys removes a part of a Rebuilder's data. Each bit stands for an eighth of the keys, chosen by their hash.
+	Keys uint8
 }
 
 // String returns the form that ParseDamage reads, such as "records=3..5 summary state".
@@ -33,6 +35,9 @@ func (d Damage) String() string {
 	if d.State {
 		parts = append(parts, "state")
 	}
+	if d.Keys != 0 {
+		parts = append(parts, fmt.Sprint("keys=", d.Keys))
+	}
 	return strings.Join(parts, " ")
 }
 
@@ -43,7 +48,11 @@ func ParseDamage(s string) (d Damage, err error) {
 		low, high, _ := strings.Cut(span, "..")
 		first, errFirst := strconv.ParseUint(low, 10, 30)
 		last, errLast := strconv.ParseUint(high, 10, 30)
+		mask, keys := strings.CutPrefix(part, "keys=")
+		bits, errBits := strconv.ParseUint(mask, 10, keyClasses)
 		switch {
+		case keys && errBits == nil:
+			d.Keys = uint8(bits)
 		case part == "summary":
 			d.Summary = true
 		case part == "state":
@@ -51,7 +60,8 @@ func ParseDamage(s string) (d Damage, err error) {
 		case records && errFirst == nil && errLast == nil && first <= last:
 			d.First, d.Count = int(first), int(last-first)+1
 		default:
-			return Damage{}, fmt.Errorf("unknown damage %q: expected records=FIRST..LAST, summary or state", part)
+			return Damage{}, fmt.Errorf("unknown damage %q: expected records=FIRST..LAST, summary, state or keys=BITS",
+				part)
 		}
 	}
 	return d, nil
@@ -72,6 +82,10 @@ func (w *World) Damage(id process.ID, d Damage) error {
 		w.event(trace.Event{Kind: "damage", Node: id, Note: d.String()})
 	}
 	w.mix(uint64(id)<<8|0xf7, uint64(d.First)<<32|uint64(d.Count))
+	if !w.repairs {
+		r.disk.damageRebuilder(d)
+		return w.end(nil)
+	}
 	before := w.survivors()
 	r.disk.damage(d)
 	w.check.noteDestroyed(before, w.survivors())
@@ -83,16 +97,16 @@ func (w *World) checkDamage(id process.ID, d Damage) (*replica, error) {
 	switch {
 	case r == nil:
 		return nil, errNobody
-	case !w.repairs:
+	case !w.repairs && !process.Rebuilds(w.protocol):
 		return nil, errNoRepair
 	case r.proc != nil:
 		return nil, errUp
 	case r.lost:
 		return nil, errGone
-	case d.Count == 0 && !d.Summary && !d.State:
+	case d.Count == 0 && !d.Summary && !d.State && (d.Keys == 0 || w.repairs):
 		return nil, errNone
 	}
-	if n := r.disk.faults.Covered(); !r.lived || d.First < 0 || d.Count < 0 || d.Count > n-d.First {
+	if n := w.Damageable(id); !r.lived || d.First < 0 || d.Count < 0 || d.Count > n-d.First {
 		return nil, errUncovered
 	}
 	return r, nil
@@ -110,7 +124,13 @@ func (d *disk) damage(x Damage) {
 }
 
 // Damageable returns how many records of the replica a Damage can hit.
-func (w *World) Damageable(id process.ID) int { return w.replica(id).disk.faults.Covered() }
+func (w *World) Damageable(id process.ID) int {
+	d := &w.replica(id).disk
+	if !w.repairs && process.Rebuilds(w.protocol) {
+		return len(d.records) - d.unsynced()
+	}
+	return d.faults.Covered()
+}
 
 // Damaged returns what a running replica still has to repair, or nil.
 func (w *World) Damaged(id process.ID) *process.Damage {

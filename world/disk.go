@@ -21,6 +21,9 @@ type disk struct {
 	next    int
 	faults  logdamage.Tracker // of a Repairer
 
+	damages   uint64 // of a Rebuilder: how often it was damaged
+	unaudited bool   // no Checkpoint has become durable since
+
 	decided committed // the last that is durable
 	latest  committed // one that is not yet
 }
@@ -52,6 +55,7 @@ type record struct {
 	msg        process.Msg
 	image      *Machine
 	checkpoint bool
+	gap        bool // it stands for an unreadable record of a Rebuilder
 	decoded    bool // msg has passed through its bytes, so a later restart need not repeat that
 	records    []process.Record
 	erase      *process.Range
@@ -83,7 +87,7 @@ func (d *disk) sync(n int) {
 	for i := from; i < from+n; i++ {
 		r := &d.records[i]
 		if r.checkpoint {
-			checkpoint = i
+			checkpoint, d.unaudited = i, false
 		}
 		if r.image != nil {
 			d.kept = r.image

@@ -188,6 +188,9 @@ func (w *World) boot(r *replica, kind string) error {
 	}
 	for i := salvaged; i < len(r.disk.records); i++ {
 		rec := &r.disk.records[i]
+		if rec.gap {
+			r.skipGap()
+		}
 		if rec.msg == nil || !r.disk.faults.Readable(i) {
 			continue // An image that was loaded is in the application.
 		}
@@ -203,6 +206,7 @@ func (w *World) boot(r *replica, kind string) error {
 			return w.end(err)
 		}
 	}
+	r.audit()
 	state := r.disk.kept.state
 	state.Group = state.Group.Clone()
 	w.in = process.Input{Kind: process.Start, State: &state}

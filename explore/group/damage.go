@@ -59,7 +59,7 @@ func (g *Model) corruptions(r *replica, keep int) int {
 	after := *r
 	after.durable = slices.Clip(r.durable)
 	after.powerOff(keep)
-	return loseRecord + after.faults.Covered()
+	return loseRecord + after.damageable()
 }
 
 // corrupt damages the disk of a replica that has just crashed.
@@ -68,6 +68,10 @@ func (r *replica) corrupt(d world.Damage) {
 		return
 	}
 	r.corruptions++
+	if _, ok := r.proc.(process.Rebuilder); ok {
+		r.corruptRebuilder(d)
+		return
+	}
 	if r.faults.Damage(d.First, d.Count); d.Summary {
 		r.faults.LoseSummaries(len(r.durable))
 	}
@@ -90,11 +94,12 @@ func (x *stage) salvage() int {
 // summarize stores the Summary after a Step that saved something, or after Start. It becomes durable with the last
 // record. Without corruptions nobody reads it, and it would only multiply the states.
 func (x *stage) summarize() {
-	if x.g.bounds.Corruptions == 0 {
+	r := &x.r
+	p, ok := r.proc.(process.Repairer)
+	if !ok || x.g.bounds.Corruptions == 0 {
 		return
 	}
-	r := &x.r
-	s := logdamage.Summarize(r.proc.(process.Repairer))
+	s := logdamage.Summarize(p)
 	for i := len(r.pending) - 1; i >= 0; i-- {
 		if r.pending[i].to == 0 {
 			r.pending[i].summary = s // This Step has appended it, so no other replica shares it.

@@ -18,6 +18,7 @@ type record struct {
 	msg        process.Msg
 	state      *process.State
 	checkpoint bool
+	gap        bool             // it stands for an unreadable record of a process.Rebuilder
 	records    []process.Record // of a process.Keeper
 	erase      *process.Range
 	summary    *logdamage.Summary // becomes durable with this record
@@ -55,7 +56,7 @@ func (r *replica) keep(x record) {
 	}
 	if x.checkpoint {
 		r.faults.Drop(len(r.durable))
-		r.durable = nil
+		r.durable, r.unaudited = nil, false
 	}
 	if x.summary != nil {
 		r.faults.Note(x.summary, len(r.durable)+1)
@@ -105,12 +106,15 @@ func (x *stage) crash(arg uint32) {
 	r := &x.r
 	keep, _ := crashOf(arg, 0)
 	r.powerOff(keep)
-	_, damage := crashOf(arg, r.faults.Covered())
+	_, damage := crashOf(arg, r.damageable())
 	r.corrupt(damage)
 	r.proc, r.app, r.data = x.g.protocol.New(x.g.config(r.id)), clone(&r.kept), r.stored
 	x.o.crashed = true
 	for i := x.salvage(); i < len(r.durable); i++ {
 		d := &r.durable[i]
+		if d.gap {
+			r.proc.(process.Rebuilder).Gap(uint64(r.corruptions))
+		}
 		if d.msg == nil || !r.faults.Readable(i) || x.o.err != nil {
 			continue // a state that was loaded: it is in the application
 		}
@@ -119,6 +123,7 @@ func (x *stage) crash(arg uint32) {
 			x.step(process.Input{Kind: process.Recover, Msg: m}, nil)
 		}
 	}
+	x.audit()
 	s := clone(&r.kept)
 	x.step(process.Input{Kind: process.Start, State: &s}, nil)
 }

@@ -10,6 +10,7 @@
 // For a process.Repairer, some of the crashes may also be corruptions: the replica loses any
 // one record, all records, its log with the latest Summaries, or its application's state.
 // Nothing protects the last copy of an entry, because safety must hold without it too.
+// A process.Rebuilder loses any one record, all records, or its data.
 //
 // Each step is checked like in package world (Agreement, Order, Validity, Staleness,
 // Status, Contract, Codec, Panic). In addition, no read may return an older state than a

@@ -23,7 +23,7 @@ type Bounds struct {
 	Requests    int // commands, each to any replica
 	Reads       int // reads past the log, each to any replica
 	Crashes     int // each with a restart, which keeps any prefix of what was not durable yet
-	Corruptions int // crashes that also damage the disk of a process.Repairer; see world.Damage
+	Corruptions int // crashes that also damage the disk of a process.Repairer or Rebuilder; see world.Damage
 	Compactions int // the application becomes durable and tells its replica so
 	Duplicates  int // messages that come twice
 	Drops       int // messages lost; Ordered only
@@ -140,7 +140,7 @@ func New(p process.Protocol, b Bounds) (*Model, error) {
 	case b.Corruptions < 0 || b.Corruptions > b.Crashes:
 		return nil, fmt.Errorf("group: %d corruptions: expected 0 to %d, the number of crashes",
 			b.Corruptions, b.Crashes)
-	case b.Corruptions > 0 && !logdamage.Repairs(p):
+	case b.Corruptions > 0 && !logdamage.Repairs(p) && !process.Rebuilds(p):
 		return nil, fmt.Errorf("group: a bound on corruptions, but %s does not repair its disk", p.Name)
 	}
 	if b.Drops > 0 && !b.Ordered {

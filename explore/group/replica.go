@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"althing/internal/wire"
 	"althing/process"
 	"althing/process/logdamage"
 	"althing/process/memrecords"
@@ -33,6 +34,7 @@ type replica struct {
 
 	faults      logdamage.Tracker // of durable
 	corruptions int               // that it has had
+	unaudited   bool              // a process.Rebuilder has had one since its last durable Checkpoint
 }
 
 // An envelope is a message on its way.
@@ -439,7 +441,7 @@ func (r *replica) appendState(b []byte) []byte {
 	}
 	b = appendShelf(appendShelf(b, r.data), r.stored)
 	if b = r.faults.AppendState(b); r.corruptions > 0 {
-		b = binary.AppendUvarint(b, uint64(r.corruptions))
+		b = append(binary.AppendUvarint(b, uint64(r.corruptions)), wire.Flag(r.unaudited, 1))
 	}
 	if r.mines != nil {
 		b, _ = r.mines.AppendBinary(b) // never fails, by its contract

@@ -35,7 +35,7 @@ type exploreCommand struct {
 	Requests    int  `default:"1" placeholder:"N" help:"Number of commands; each may go to any replica (default 1)."`
 	Reads       int  `default:"0" placeholder:"N"`
 	Crashes     int  `default:"0" placeholder:"N"`
-	Corruptions int  `default:"0" placeholder:"N" help:"Number of the crashes that also damage the disk (raft only)."`
+	Corruptions int  `default:"0" placeholder:"N" help:"Number of the crashes that also damage the disk (raft, dynamo)."`
 	Compactions int  `default:"0" placeholder:"N"`
 	Duplicates  int  `default:"0" placeholder:"N" help:"Number of messages that arrive twice."`
 	Drops       int  `default:"0" placeholder:"N"`
