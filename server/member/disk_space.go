@@ -162,7 +162,7 @@ func (s *spaceMonitor) checkSubdirs() error {
 		is, err := s.host.FS.Stat(name)
 		switch {
 		case errors.Is(err, fs.ErrNotExist), err == nil && !first && !s.host.FS.SameFile(is, s.opened[subdir]):
-			if store := s.host.Store; subdir == storeDir && s.host.Repairs.Repairable(store) {
+			if store := s.host.Repairs.Opened(subdir); store != nil && s.host.Repairs.Repairable(store) {
 				store.Condemn(fmt.Errorf("%s was deleted or replaced while this member ran", name))
 				return store.Err()
 			}

@@ -65,7 +65,8 @@ func (s *scrubber) verify(ctx context.Context, pace int64) error {
 	done := make(chan error, 1)
 	go func() {
 		var err error
-		for _, store := range append([]*kv.Store{h.Store}, s.stores()...) {
+		records := h.Repairs.Opened(deploy.DataDir)
+		for _, store := range s.all(records) {
 			failed := store.Verify(ctx, pace)
 			damaged := errors.Is(failed, kv.ErrDamaged)
 			if damaged && h.Repairs.Repairable(store) {
@@ -73,7 +74,8 @@ func (s *scrubber) verify(ctx context.Context, pace int64) error {
 				err = errCondemned
 				break
 			}
-			if damaged || store == h.Store { // A range may leave this member meanwhile, or be split.
+			// Other errors of a range do not count: it may leave this member meanwhile, or be split.
+			if damaged || store == deploy.Checkable(h.Store) || store == records {
 				err = errors.Join(err, failed)
 			}
 		}
@@ -93,6 +95,18 @@ func (s *scrubber) verify(ctx context.Context, pace int64) error {
 			}
 		}
 	}
+}
+
+// all returns the stores to check. records are those of a leaderless store, or nil.
+func (s *scrubber) all(records deploy.Checkable) []deploy.Checkable {
+	all := []deploy.Checkable{s.host.Store}
+	for _, store := range s.stores() {
+		all = append(all, store)
+	}
+	if records != nil {
+		all = append(all, records)
+	}
+	return all
 }
 
 var errCondemned = errors.New("a store is damaged, and will be replaced")

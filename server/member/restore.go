@@ -71,7 +71,7 @@ const restoringFile = "restoring"
 // ownFiles are all that a member creates in its directory.
 var ownFiles = append([]string{core.IdentityFile, core.IdentityCopy, core.IdentityDamaged, storeDir, logDir, scratchDir,
 	deploy.DataDir, deploy.RangesDir, deploy.RepairHistoryFile, evidence.Dir, node.CommitFile},
-	deploy.RepairFiles(storeDir)...)
+	append(deploy.RepairFiles(storeDir), deploy.RepairFiles(deploy.DataDir)...)...)
 
 // Run makes the directory of one founder. If it fails, it leaves nothing behind.
 func (r *Restoration) Run() (done *Restored, err error) {

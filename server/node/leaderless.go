@@ -12,6 +12,7 @@ import (
 	"althing/process"
 	"althing/retry"
 	"althing/server/node/recordcache"
+	"althing/server/node/wal"
 )
 
 // LeaderlessOptions are what the node needs to run a process.Store.
@@ -24,6 +25,7 @@ type LeaderlessOptions struct {
 	// Records is the database of a process.Keeper, and CacheBytes is the size of its cache. The node closes it.
 	Records    Records
 	CacheBytes int64
+	Rebuild    RebuildOptions // for a process.Rebuilder
 }
 
 // Records is the database that holds the data of a process.Keeper. It must be safe for concurrent use.
@@ -99,6 +101,9 @@ type LeaderlessReplica struct {
 
 	replay      []Change // read from the log at the start, and not yet applied
 	replayBytes int
+	replaying   bool      // the first record has been read
+	needsAudit  bool      // see process.Rebuilder
+	loss        *wal.Loss // until it is replayed
 
 	pending atomic.Int64
 	rpc     peerRPC
@@ -141,7 +146,7 @@ func (n *Node) newLeaderless(id uint32, o LeaderlessOptions) *LeaderlessReplica 
 	o.Config.Self, o.Config.FrameBytes = n.o.Self, n.o.Config.FrameBytes
 	s := &LeaderlessReplica{id: id, n: n, o: o, proc: o.Protocol.New(o.Config), wakeup: make(chan struct{}, 1),
 		calls: make(map[uint64]*leaderlessCall), seq: rand.Uint64() >> 16, cache: recordcache.New(o.CacheBytes)}
-	s.room.L = &s.mu
+	s.room.L, s.needsAudit = &s.mu, o.Rebuild.Replaced
 	s.out.Chooser = rand.IntN
 	s.rpc.n, s.rpc.group = n, id
 	s.keeper, _ = s.proc.(process.Keeper)

@@ -147,8 +147,10 @@ func (s *LeaderlessReplica) save(e *process.Effect) {
 		s.lsn = s.n.log.Append(s.id, true, r)
 		return
 	case e.Kind == process.Checkpoint && s.marked == 0:
+		r.Change = s.checkpointStamp()
 		s.lsn = s.n.log.Mark(s.id, r)
 		s.marked, s.logged = s.lsn, 0
+		s.records.submit(ioTask{lsn: s.lsn, change: r.Change})
 		s.records.submit(ioTask{lsn: s.lsn, sync: true})
 		return
 	}
@@ -202,6 +204,9 @@ func cutLeaderlessRecord(b []byte) (c Change, msg []byte, err error) {
 // recover replays one record of the log.
 func (s *LeaderlessReplica) recover(rec []byte) error {
 	c, b, err := cutLeaderlessRecord(slices.Clone(rec))
+	if err == nil {
+		err = s.checkStamp(&c)
+	}
 	if err != nil {
 		return err
 	}
@@ -209,7 +214,7 @@ func (s *LeaderlessReplica) recover(rec []byte) error {
 		s.replay, s.replayBytes = append(s.replay, c), s.replayBytes+len(rec)
 	}
 	if s.replayBytes >= maxReplayBytes {
-		if err := s.applyReplayed(); err != nil {
+		if err := s.writeReplayed(); err != nil {
 			return err
 		}
 	}
@@ -225,8 +230,8 @@ func (s *LeaderlessReplica) recover(rec []byte) error {
 // maxReplayBytes of the log are written to the database together.
 const maxReplayBytes = 256 << 10
 
-// applyReplayed writes the changes that recover has collected.
-func (s *LeaderlessReplica) applyReplayed() error {
+// writeReplayed writes the changes that recover has collected.
+func (s *LeaderlessReplica) writeReplayed() error {
 	changes := s.replay
 	if s.replay, s.replayBytes = nil, 0; len(changes) == 0 {
 		return nil

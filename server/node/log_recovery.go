@@ -105,7 +105,7 @@ func (r *logRecovery) replay(group uint32, rec []byte) error {
 // accept returns an error unless a replica can start although records of it may be lost.
 func (r *logRecovery) accept(group uint32, loss *wal.Loss) error {
 	if s := r.n.leaderless[group]; s != nil {
-		return s.salvage(loss)
+		return s.acceptLoss(loss)
 	}
 	g, err := r.group(group)
 	if g == nil {
@@ -120,9 +120,6 @@ func (r *logRecovery) accept(group uint32, loss *wal.Loss) error {
 	r.losses[group] = loss
 	return nil
 }
-
-// salvage returns an error unless the store can start although records of it may be lost.
-func (s *LeaderlessReplica) salvage(loss *wal.Loss) error { return loss.Err }
 
 // finish recovers the groups with a loss, and returns the summaries of all that have run before.
 func (r *logRecovery) finish() (map[uint32]wal.Summary, error) {

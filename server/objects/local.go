@@ -30,6 +30,8 @@ type Local struct {
 
 	// Full, if set, returns why this node has no space for writes, or "" if it has. Deletes are always accepted.
 	Full func() string
+	// WritesLost, if set, reports whether a rebuild has left writes unrecovered that no operator has acknowledged yet.
+	WritesLost func() bool
 }
 
 // NewLocal returns the store of a node. members returns those of the cluster, and clocks reads the
@@ -291,6 +293,8 @@ type Holding struct {
 	Awaited int       `json:"awaited"` // members that are up, and have yet to send it its new parts
 	// Version counts the changes of the ring that it knows. Members of release 0.2 report 0.
 	Version uint64 `json:"version"`
+	// Rebuilding says that it fetches partitions that it has lost to disk damage.
+	Rebuilding bool `json:"rebuilding,omitempty"`
 }
 
 func (l *Local) holding() (h Holding, err error) {
@@ -300,6 +304,7 @@ func (l *Local) holding() (h Holding, err error) {
 		if r, ok := p.(*dynamo.Replica); ok {
 			s := r.Report()
 			h.Parts, h.Leaving, h.Hints, h.Sending, h.Awaited = s.Places, s.Leaving, s.Hints, s.Sending, s.Awaited
+			h.Rebuilding = s.Rebuilding
 		}
 	})
 	wall, _ := l.clock.read()

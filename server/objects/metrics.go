@@ -60,6 +60,7 @@ type metrics struct {
 	unapplied  prometheus.GaugeFunc
 	correction prometheus.GaugeFunc
 	draining   prometheus.GaugeFunc
+	lost       prometheus.GaugeFunc
 }
 
 // successes caches the series of successful requests of one kind, because a lookup by labels is slow.
@@ -77,12 +78,12 @@ type reportMetric struct {
 
 // metricSources are the functions that a scrape reads the store's state with.
 type metricSources struct {
-	report                          func() (dynamo.Report, error)
-	unapplied, correction, draining func() float64
+	report                                func() (dynamo.Report, error)
+	unapplied, correction, draining, lost func() float64
 }
 
 func (l *Local) metricSources() metricSources {
-	return metricSources{report: l.Report, draining: l.draining,
+	return metricSources{report: l.Report, draining: l.draining, lost: l.lost,
 		unapplied:  func() float64 { return float64(l.data.Unapplied()) },
 		correction: func() float64 { _, d := l.clock.now(); return d.Seconds() }}
 }
@@ -98,6 +99,9 @@ func newMetrics(from metricSources) *metrics {
 			from.correction),
 		draining: prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "althing_objects_draining",
 			Help: "1 if this member has left the ring but is not yet removed from the cluster."}, from.draining),
+		lost: prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "althing_objects_writes_lost",
+			Help: "1 if disk damage may have lost writes that no other member had, until data.lost is deleted."},
+			from.lost),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "althing_objects_requests_total",
 			Help: "Requests to the store through this member, by outcome."}, []string{"kind", "outcome"}),
 		took: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "althing_objects_request_duration_seconds",
@@ -147,6 +151,13 @@ func (l *Local) draining() float64 {
 	return 0
 }
 
+func (l *Local) lost() float64 {
+	if l.WritesLost != nil && l.WritesLost() {
+		return 1
+	}
+	return 0
+}
+
 // observe counts a request.
 func (m *metrics) observe(verb string, took time.Duration, err error) {
 	kind, as, s := "write", process.Command, &m.writes
@@ -174,6 +185,7 @@ func (m *metrics) Describe(c chan<- *prometheus.Desc) {
 	m.unapplied.Describe(c)
 	m.correction.Describe(c)
 	m.draining.Describe(c)
+	m.lost.Describe(c)
 	for i := range m.numbers {
 		c <- m.numbers[i].desc
 	}
@@ -187,6 +199,7 @@ func (m *metrics) Collect(c chan<- prometheus.Metric) {
 	m.unapplied.Collect(c)
 	m.correction.Collect(c)
 	m.draining.Collect(c)
+	m.lost.Collect(c)
 	r, err := m.report()
 	if err != nil {
 		return // the node stops

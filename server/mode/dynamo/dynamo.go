@@ -62,14 +62,6 @@ func New(h *deploy.Host, cacheBytes int64) *Mode {
 // LogProtocol returns Raft.
 func (m *Mode) LogProtocol() process.Protocol { return raft.Protocol }
 
-// RequiredDirs returns the directory of the records, if the member has created it.
-func (m *Mode) RequiredDirs(id *core.Identity) []string {
-	if id.Protocol == protocol.Protocol.Name && id.Started {
-		return []string{deploy.DataDir}
-	}
-	return nil
-}
-
 // Resume warns a restored member of what the backup lacks.
 func (m *Mode) Resume(id *core.Identity, _ map[string][]string) error {
 	if what := m.BackupOmits(); what != "" && !id.Started {
@@ -87,6 +79,7 @@ func (m *Mode) ConfigureNode(o *node.Options) error {
 	if p.Name == protocol.Protocol.Name {
 		config.Trailing, config.BatchBytes = checkpointRecords, antiEntropyBytes
 		p.New = protocol.Salted(1 + rand.N[uint16](protocol.MaxSalt)).New
+		m.storage.Spans = protocol.PartitionRanges()
 	}
 	return m.storage.Open(o, p, config)
 }
@@ -106,7 +99,7 @@ func (m *Mode) Start() {
 		return time.Duration(h.Clock.Date().UnixNano()), stopwatch()
 	})
 	m.objects.OnServed(leaderless.CountRequests(h))
-	m.objects.Full = m.diskFull
+	m.objects.Full, m.objects.WritesLost = m.diskFull, m.hasLoss
 	m.buckets = objects.NewAgreed(h.Group, h.Store, m.objects)
 	h.Metrics.Registry().MustRegister(m.objects.Collector())
 }
@@ -145,16 +138,24 @@ func (m *Mode) ClientHandler(next http.Handler) http.Handler {
 	})
 }
 
-// Run maintains the ring and watches the storage.
+// Run maintains the ring, and watches the storage and its repair.
 func (m *Mode) Run(ctx context.Context) {
 	var tasks sync.WaitGroup
 	tasks.Go(func() { m.storage.Watch(ctx) })
+	tasks.Go(func() {
+		if err := m.watchRebuild(ctx); err != nil {
+			m.Host.Fail(err)
+		}
+	})
 	m.followMembers(ctx)
 	tasks.Wait()
 }
 
 // Serve serves the Redis protocol.
 func (m *Mode) Serve(l net.Listener) error { return m.redis.Serve(m.gate.Listener(l)) }
+
+// Close closes the storage.
+func (m *Mode) Close() error { return m.storage.Close() }
 
 // Stop stops the Redis server.
 func (m *Mode) Stop() {

@@ -65,6 +65,8 @@ func pending(members []RingMember, holders, down []process.ID) string {
 			return fmt.Sprintf("member %s has not joined the ring yet; if it is down, start or remove it", m.Name)
 		case holds && !m.Reached && !slices.Contains(down, m.replica):
 			return fmt.Sprintf("member %s has not answered yet", m.Name)
+		case m.Rebuilding:
+			return fmt.Sprintf("member %s is rebuilding partitions after disk damage", m.Name)
 		case holds && m.Draining && len(holders) > 1, m.Version != 0 && version != 0 && m.Version != version:
 			return "a change of the ring has not reached all members yet"
 		}

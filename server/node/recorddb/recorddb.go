@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -32,6 +33,9 @@ type Options struct {
 	MemTableBytes int    // what is gathered before it is written to a file; 16 MiB
 	CacheBytes    int64  // for parts of files; 32 MiB
 	Log           *slog.Logger
+	// Existing says that the database has been created: Open returns engine.ErrDamaged if it is missing.
+	Existing bool
+	Salvage  Salvage // used only if the database is created
 }
 
 // A DB has the records. It implements node.Records.
@@ -41,6 +45,9 @@ type DB struct {
 	state *engine.State
 	cache *pebble.Cache
 	fault *engine.Fault
+
+	config engine.Config
+	close  func() error // releases everything once
 
 	cacheBytes int64
 	unmeasured atomic.Int64 // bytes written since measure
@@ -77,7 +84,11 @@ func Open(o Options) (*DB, error) {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	files := engine.NewWaitForSpaceFS(o.FS, o.Dir, uint64(o.MemTableBytes))
-	p, err := engine.OpenDataDir(files, o.Dir, formatVersion)
+	openDir := engine.OpenDataDir
+	if o.Existing {
+		openDir = engine.OpenExistingDataDir
+	}
+	p, err := openDir(files, o.Dir, formatVersion)
 	if err != nil {
 		return nil, fmt.Errorf("open the records: %w", err)
 	}
@@ -85,20 +96,27 @@ func Open(o Options) (*DB, error) {
 	d := &DB{files: files, dir: p, cache: cache, fault: engine.NewFault(),
 		cacheBytes: o.CacheBytes}
 	number := max(1, p.Number())
-	d.state, err = engine.Open(engine.Config{FS: files, Comparer: pebble.DefaultComparer, Cache: d.cache,
-		MemTableBytes: o.MemTableBytes, Log: o.Log, Fault: d.fault, Paced: true}, p.Path(number))
-	if err != nil {
+	d.close = sync.OnceValue(d.release)
+	d.config = engine.Config{FS: files, Comparer: pebble.DefaultComparer, Cache: d.cache, Existing: p.Number() != 0,
+		MemTableBytes: o.MemTableBytes, Log: o.Log, Fault: d.fault, Paced: true}
+	if d.state, err = engine.Open(d.config, p.Path(number)); err != nil {
 		d.cache.Unref()
 		return nil, errors.Join(err, p.Close())
 	}
 	if p.Number() == 0 {
-		if err := p.Move(number); err != nil {
+		if o.Salvage.Dir != "" { // A crash before the marker moves discards the partial copy.
+			err = d.salvage(o.Salvage)
+		}
+		if err == nil {
+			err = p.Move(number)
+		}
+		if err != nil {
 			return nil, errors.Join(err, d.Close())
 		}
 	}
 	if d.measure(); d.Quick() {
 		if err := d.loadKeyFilter(); err != nil {
-			return nil, errors.Join(err, d.Close())
+			return nil, errors.Join(d.readError(err), d.Close())
 		}
 	}
 	files.Wait() // or the engine ends when the disk is full
@@ -122,7 +140,7 @@ func (d *DB) Read(key string) ([]byte, error) {
 	// Get would not use the filters of the lowest level, and so read a block for each key that is new.
 	it, err := d.state.DB().NewIter(&pebble.IterOptions{UseL6Filters: true})
 	if err != nil {
-		return nil, fmt.Errorf("read a record: %w", err)
+		return nil, d.readError(err)
 	}
 	var value []byte
 	if it.SeekPrefixGE([]byte(key)) {
@@ -130,7 +148,7 @@ func (d *DB) Read(key string) ([]byte, error) {
 		value = append([]byte(nil), value...)
 	}
 	if err = errors.Join(err, it.Close()); err != nil {
-		return nil, fmt.Errorf("read a record: %w", err)
+		return nil, d.readError(err)
 	}
 	return value, nil
 }
@@ -139,7 +157,7 @@ func (d *DB) Read(key string) ([]byte, error) {
 func (d *DB) ReadRun(keys []string) ([]process.Record, error) {
 	it, err := d.state.DB().NewIter(&pebble.IterOptions{UpperBound: []byte(keys[len(keys)-1] + "\x00")})
 	if err != nil {
-		return nil, fmt.Errorf("read records: %w", err)
+		return nil, d.readError(err)
 	}
 	found := make([]process.Record, len(keys))
 	more := it.SeekGE([]byte(keys[0]))
@@ -153,7 +171,7 @@ func (d *DB) ReadRun(keys []string) ([]process.Record, error) {
 		}
 	}
 	if err = errors.Join(err, it.Close()); err != nil {
-		return nil, fmt.Errorf("read records: %w", err)
+		return nil, d.readError(err)
 	}
 	return found, nil
 }
@@ -194,14 +212,14 @@ func (d *DB) Scan(r process.Range) (records []process.Record, rest process.Range
 	rest.From = r.To
 	it, err := d.state.DB().NewIter(&pebble.IterOptions{LowerBound: []byte(r.From), UpperBound: []byte(r.To)})
 	if err != nil {
-		return nil, rest, fmt.Errorf("read records: %w", err)
+		return nil, rest, d.readError(err)
 	}
-	defer func() { err = errors.Join(err, it.Close()) }()
+	defer func() { err = d.readError(errors.Join(err, it.Close())) }()
 	bytes := 0
 	for ok := it.First(); ok; ok = it.Next() {
 		value, err := it.ValueAndErr()
 		if err != nil {
-			return nil, rest, fmt.Errorf("read records: %w", err)
+			return nil, rest, err
 		}
 		key := string(it.Key())
 		if bytes += len(key) + len(value); bytes > r.Bytes && len(records) > 0 {
@@ -219,10 +237,14 @@ func (d *DB) Settle(ctx context.Context) error {
 }
 
 // Sync implements node.Records.
-func (d *DB) Sync() error { return d.state.Flush(context.Background()) }
+func (d *DB) Sync() error {
+	return d.state.UnlessFailed(func() error { return d.state.Flush(context.Background()) })
+}
 
-// Close implements node.Records.
-func (d *DB) Close() error {
+// Close implements node.Records. It may be called again.
+func (d *DB) Close() error { return d.close() }
+
+func (d *DB) release() error {
 	d.files.End()
 	d.state.End()
 	d.state.Release()

@@ -28,6 +28,10 @@ type Storage struct {
 	host       *deploy.Host
 	cacheBytes int64
 	db         *recorddb.DB // nil: the records are in memory
+	damage     string       // what the node found while it opened
+
+	// Spans divide the records of a process.Rebuilder; see recorddb.Salvage.
+	Spans []process.Range
 }
 
 // NewStorage returns storage that is not open yet. A cacheBytes of 0 selects the default.
@@ -44,16 +48,30 @@ func (s *Storage) Open(o *node.Options, p process.Protocol, config process.Confi
 		store.Group = h.Store.State().Group
 	}
 	if process.Keeps(h.Protocol) {
-		db, err := recorddb.Open(recorddb.Options{Dir: h.Dir.Join(deploy.DataDir), FS: h.FS.Engine(), Log: h.Log,
-			CacheBytes: s.cacheBytes, MemTableBytes: int(min(h.Space.Unit(), max(minMemTableBytes, s.cacheBytes/4)))})
+		files := recorddb.Options{Dir: h.Dir.Join(deploy.DataDir), FS: h.FS.Engine(), Log: h.Log,
+			CacheBytes: s.cacheBytes, MemTableBytes: int(min(h.Space.Unit(), max(minMemTableBytes, s.cacheBytes/4)))}
+		var err error
+		if process.Rebuilds(p) {
+			store.Rebuild, err = s.openRepairable(files)
+		} else {
+			s.db, err = recorddb.Open(files)
+		}
 		if err != nil {
 			return err
 		}
-		s.db, store.Records = db, db
+		store.Records = s.db
 		h.Space.Watch(deploy.DataDir)
 	}
 	o.Leaderless = map[uint32]node.LeaderlessOptions{Group: store}
 	return nil
+}
+
+// Close closes the database, which a node that failed to open has left open.
+func (s *Storage) Close() error {
+	if s.db == nil {
+		return nil
+	}
+	return s.db.Close()
 }
 
 // Watch stops the member if the database fails before ctx ends.
