@@ -13,7 +13,7 @@ import (
 // Subdirectories of the data directory; see the package comment.
 const (
 	logDir     = "wal"
-	storeDir   = "kv"
+	storeDir   = deploy.StoreDir
 	scratchDir = "tmp"
 )
 

@@ -70,10 +70,16 @@ func newRefillCluster(t *testing.T, name string, wrap func(int, *node.Options)) 
 
 func (c *refillCluster) start(n int) {
 	c.t.Helper()
+	m, err := c.tryStart(n)
+	must(c.t, err)
+	c.members[n] = m
+}
+
+func (c *refillCluster) tryStart(n int) (*Member, error) {
 	settings := mode.Settings{Sealing: pow.Settings{Interval: 100 * time.Millisecond, Effort: 1 << 13, Depth: 4,
 		Share: 0.03}, Signing: bft.Signing{Key: testKey(n), Members: namedKeys(c.founders),
 		Operators: []signing.Public{signing.Of(testKey(operatorKey))}}}
-	m, err := c.seats[n].start(c.t, func(o *Config) {
+	return c.seats[n].start(c.t, func(o *Config) {
 		o.Protocol, o.Mode, o.CompactEvery, o.Trailing = c.protocol, settings.New, 8, 1
 		if c.wrap != nil {
 			o.Mode = func(h *deploy.Host) deploy.Mode {
@@ -90,8 +96,6 @@ func (c *refillCluster) start(n int) {
 			o.Founders[c.seats[i].name] = c.seats[i].peerURLs()
 		}
 	})
-	must(c.t, err)
-	c.members[n] = m
 }
 
 const honestValue = "honest"
@@ -294,6 +298,29 @@ func TestRefillWaitsWithAdvice(t *testing.T) {
 	c.awaitKeys(2)
 	if left := c.members[1].current().host.Repairs.Unfinished(); len(left) > 0 {
 		t.Errorf("unfinished: %q", left)
+	}
+}
+
+// A damaged record may have been a vote, which no peer can restore for these protocols.
+func TestDamagedLogStopsOtherProtocols(t *testing.T) {
+	for name, advice := range map[string]string{"vr": "`althing member replace n2 --endpoints=",
+		"chain": "`etcdctl snapshot save ", "pbft": "`althing proxy --operator-key="} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newRefillCluster(t, name, nil)
+			c.write(2, 3)
+			must(t, c.members[2].Close())
+			files, err := filepath.Glob(filepath.Join(c.seats[2].dir, logDir, "*"))
+			must(t, err)
+			for _, file := range files {
+				if b, err := os.ReadFile(file); err == nil && bytes.Contains(b, []byte(honestValue)) {
+					must(t, os.WriteFile(file, bytes.ReplaceAll(b, []byte(honestValue), []byte("rotten")), 0o600))
+				}
+			}
+			if _, err := c.tryStart(2); err == nil || !strings.Contains(err.Error(), advice) {
+				t.Errorf("the start gives %v, want the advice %s", err, advice)
+			}
+		})
 	}
 }
 
