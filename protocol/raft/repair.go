@@ -105,7 +105,7 @@ func (r *Raft) onRepairQuery(from process.ID, m *RepairQuery, out *process.Outpu
 	}
 	own, first := r.outline(), m.Prev+1
 	a := &RepairReply{Term: r.currentTerm, Loss: m.Loss, Prev: m.Prev, Epoch: m.Outline.EpochAt(first),
-		Committed: max(r.commitIndex, own.Base)}
+		Committed: max(r.commitIndex, own.Base), Blank: m.Blank}
 	if own.Has(m.Outline.Base, m.Outline.BaseEpoch) {
 		a.Committed = max(a.Committed, m.Outline.Base)
 	}
@@ -150,8 +150,8 @@ func (r *Raft) onRepairReply(from process.ID, m *RepairReply, out *process.Outpu
 	if end := (position{m.Term, m.End}); d.unbounded && m.End != 0 && m.Term == r.currentTerm && end.before(d.end) {
 		d.end = end
 	}
-	if !d.asking || m.Prev != last {
-		return
+	if !d.asking || m.Prev != last || m.Blank != d.blank {
+		return // It answers another question than the current one.
 	}
 	es, needed := wanted(m.Entries, &d.outline, m.Committed), !d.unbounded || r.needsState()
 	if d.unbounded { // It takes only committed entries: see advanceRepair.

@@ -40,6 +40,7 @@ type RepairReply struct {
 	Committed uint64 // the sender knows that its entries up to here are committed
 	End       uint64 // the end of the sender's log if it is the leader of Term, else 0
 	Entries   []process.Entry
+	Blank     bool // as in the query
 	Offer     bool // instead of entries, it can send an application state that includes them
 	Lacks     bool // its log does not have entry Prev+1, not even an unreadable one
 }
@@ -83,7 +84,7 @@ func (m *RepairQuery) AppendBinary(b []byte) ([]byte, error) {
 
 func (m *RepairReply) AppendBinary(b []byte) ([]byte, error) {
 	b = wire.AppendUints(append(b, tagRepairReply), m.Term, m.Loss, m.Prev, m.Epoch, m.Committed, m.End)
-	return flags(oplog.AppendEntries(b, m.Entries), m.Offer, m.Lacks), nil
+	return flags(flags(oplog.AppendEntries(b, m.Entries), m.Offer, m.Lacks), m.Blank, false), nil
 }
 
 func (m *RepairSnapshot) AppendBinary(b []byte) ([]byte, error) {
@@ -110,6 +111,7 @@ func (d *decoder) repairMessage(tag byte) process.Msg {
 			End: d.Uint()}
 		m.Entries = d.Entries(m.Prev)
 		m.Offer, m.Lacks = d.flags()
+		m.Blank = d.Flags(1) != 0
 		return m
 	case tagRepairSnapshot:
 		return &RepairSnapshot{Term: d.Uint()}

@@ -135,6 +135,111 @@ func TestUncommittedGroupOfOneIsNotAlone(t *testing.T) {
 	}
 }
 
+// A peer sends no entries to a server without a state. That answer, if it is late, does not say that the peer has none.
+func TestLateAnswerToAServerWithoutState(t *testing.T) {
+	g := newGroup(t, process.Config{}, 1, 2)
+	founded := g.servers[1].app
+	g.elect(1)
+	g.corrupt(1, process.State{}, 1)
+	g.corrupt(2, process.State{})
+	var late []delivery
+	g.drop = func(d delivery) bool {
+		if d.to == 1 {
+			late = append(late, d)
+		}
+		return d.to == 1
+	}
+	g.timeouts(1, 1)
+	g.drop = nil
+	g.deliver(delivery{2, 1, stateful{&RepairSnapshot{Term: 1}, &founded}})
+	g.deliver(late[0])
+	g.fire(1, electionTimer)
+	if d := g.servers[1].Damage(); d == nil || d.State || d.Lost {
+		t.Errorf("the damage is %+v", d)
+	}
+}
+
+// The leader still counts server 2. If that discarded its entry, server 3 could later complete a majority that has only
+// two copies. So the peers that lack it must first leave the leader's term.
+func TestDiscardFencesTheLeader(t *testing.T) {
+	g := newGroup(t, process.Config{}, 1, 2, 3, 4, 5)
+	founded := g.servers[2].app
+	g.elect(1)
+	g.drop = func(d delivery) bool { return d.to > 2 }
+	g.submit(1, command("a"))
+	g.settle()
+	g.drop = cut(1)
+	g.corrupt(2, founded, 2)
+	g.timeouts(1, 2)
+	if g.servers[2].Discarded() != 2 {
+		t.Fatalf("the damage is %+v", g.servers[2].Damage())
+	}
+	g.drop = cut(2)
+	for range 3 {
+		if g.servers[1].role == leader {
+			g.fire(1, heartbeatTimer)
+			g.settle()
+		}
+	}
+	if g.servers[1].commitIndex > 1 {
+		t.Error("the leader commits with the acknowledgement of a discarded entry")
+	}
+}
+
+// Server 1 has lost a committed entry, and server 3 never had it. Server 2 had it, and must not deny that.
+func TestPeerDoesNotDenyWhatItMayHaveHad(t *testing.T) {
+	for name, lose := range map[string]func(g *group, founded process.State, older process.Msg){
+		"compacted": func(g *group, _ process.State, _ process.Msg) {
+			g.step(2, process.Input{Kind: process.Compact, State: &g.servers[2].app})
+			g.corrupt(2, process.State{})
+		},
+		"unbounded": func(g *group, founded process.State, older process.Msg) {
+			g.salvage(2, founded, process.Loss{ID: 7, Summary: older, Unbounded: true})
+		},
+	} {
+		g, founded := written(t)
+		older := g.servers[2].Summary()
+		g.drop = cut(3)
+		g.submit(1, command("b"), command("c"))
+		g.settle()
+		g.drop = nil
+		lose(g, founded, older)
+		g.corrupt(1, founded, 7)
+		if g.timeouts(3, 1); g.servers[1].Discarded() != 0 {
+			t.Errorf("%s: a committed entry is discarded", name)
+		}
+	}
+}
+
+// A lost record has replaced entry 2 of server 1, which can still read the old one.
+func TestUnboundedLogDistrustsItsEntries(t *testing.T) {
+	g := newGroup(t, process.Config{}, 1, 2, 3)
+	founded := g.servers[1].app
+	g.elect(1)
+	g.drop = cut(1)
+	g.submit(1, command("stale"))
+	g.settle()
+	g.elect(2)
+	g.deliver(delivery{2, 1, &Heartbeat{Term: 2}})
+	older, records := g.servers[1].Summary(), slices.Clone(g.servers[1].records)
+	g.drop = nil
+	g.heartbeats(2)
+	g.salvage(1, founded, process.Loss{ID: 7, Summary: older, Records: records, Unbounded: true})
+	g.heartbeats(2)
+	if c := g.servers[1].commits; len(c) != 2 || c[1].Epoch != 2 {
+		t.Errorf("server 1 commits %v", c)
+	}
+}
+
+func TestDamagedServerKeepsItsVoteAndDoesNotCampaign(t *testing.T) {
+	g, founded := written(t)
+	g.corrupt(2, founded, 3)
+	g.deliver(delivery{1, 2, &TimeoutNow{Term: 1}})
+	if s := g.servers[2]; s.role != follower || s.Promise() != [2]uint64{1, 1} {
+		t.Errorf("server 2 is %v, and its term and vote are %v", s.role, s.Promise())
+	}
+}
+
 // Server 2 loses an entry that it has acknowledged. It must not elect server 3, which never had it.
 func TestDamagedServerWaitsForTheLastCopy(t *testing.T) {
 	g, founded := written(t)
