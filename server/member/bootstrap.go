@@ -26,7 +26,6 @@ type bootstrap struct {
 // identity returns the member's identity, which is durable. For a founder it adds the first members to o.
 func (b *bootstrap) identity(ctx context.Context, o *kv.Options) (*core.Identity, error) {
 	dir := b.host.Dir
-	b.host.Repairs.LoadHistory()
 	if err := repairIdentity(b.host); err != nil {
 		return nil, err
 	}

@@ -79,7 +79,7 @@ func newRun(config Config) *run {
 	h.Repairs = deploy.NewRepairs(h)
 	m.logRepairs = &logRepairs{host: h, advice: m.advice, discard: c.DiscardDamagedLog}
 	h.Fail = func(err error) { m.life.Fail(m.advice.explain(err)) }
-	h.Repaired = func(part, detail string) { h.Log.Warn("repaired corrupted data", "part", part, "detail", detail) }
+	h.Repaired = h.Repairs.Report
 	return m
 }
 
@@ -93,6 +93,7 @@ func (m *run) openDir(context.Context) (err error) {
 	if m.lock, err = c.FS.Lock(c.Dir); err != nil {
 		return err
 	}
+	m.host.Repairs.LoadHistory()
 	return m.space.open()
 }
 
@@ -115,6 +116,7 @@ func (m *run) openStore(ctx context.Context) error {
 	m.members = &membership{host: h, mode: m.mode, peers: m.peers, observer: m.observer}
 	m.refusals = &refusals{host: h, mode: m.mode, advice: m.advice, observer: m.observer, life: m.life}
 	h.Metrics = telemetry.NewMetrics(c.Version, core.Hex(id.Member), m.observer.sample)
+	h.Metrics.WatchRepairs(h.Repairs.Sample)
 	m.mode.Init()
 	o.Cluster, o.Negotiate, o.Metrics = id.Cluster, true, h.Metrics.Store
 	if err := m.openMetaStore(id, o); err != nil {

@@ -14,7 +14,6 @@ import (
 // openMetaStore opens the store of the member's own group, or an empty one in place of a damaged one.
 func (m *run) openMetaStore(id *core.Identity, o kv.Options) error {
 	h := m.host
-	h.Metrics.WatchRepairs(h.Repairs.Sample)
 	spec := deploy.StoreSpec{Dir: storeDir, Existing: id.Started || id.Restored, Repairable: m.isRefillable}
 	return h.Repairs.Open(spec, func(existing bool) (_ deploy.Failer, err error) {
 		if o.Existing = existing; existing {

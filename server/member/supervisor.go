@@ -55,7 +55,7 @@ func (m *Member) start(ctx context.Context) error {
 			return ctx.Err()
 		}
 		r := newRun(m.sockets.lend(m.config))
-		r.restarted, r.host.Repaired = m.restarts > 0, r.host.Repairs.Report
+		r.restarted = m.restarts > 0
 		err := r.start(ctx)
 		if err == nil {
 			m.latest.Store(r)
@@ -126,6 +126,10 @@ func (m *Member) Close() error {
 		m.sockets.final.Store(true)
 		if r := m.current(); !r.closing.Load() {
 			err = r.close()
+		}
+		if err != nil && m.life.Err() != nil { // It follows from the failure, and would bury its remedy.
+			m.current().host.Log.Warn("could not close cleanly after the failure", "error", oneLine{err})
+			err = nil
 		}
 		return errors.Join(err, m.sockets.close())
 	})

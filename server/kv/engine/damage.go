@@ -111,8 +111,8 @@ func requireBlobFiles(c Config, dir string) error {
 	})
 }
 
-// Inspect returns err, after recording it as the fault if err reports corruption. Pebble 2.1.7 tells its listener of a corrupt
-// block of a table, but not of one of a blob file.
+// Inspect returns err, after recording it as the fault if it is corruption. Pebble 2.1.7 tells its listener of a
+// corrupt block of a table, but not of one of a blob file.
 func (f *Fault) Inspect(err error) error {
 	if err != nil && pebble.IsCorruptionError(err) {
 		err = asDamage(err)
