@@ -273,10 +273,10 @@ func TestDeletedDirectory(t *testing.T) {
 	ends(t, c.members[0], c.dir(0), "deleted", "althing restore")
 }
 
-// TestDamagedFiles: a flipped bit in a file of the store, or of the log, ends the member with a
-// line that names the directory and the way out.
+// TestDamagedFiles: a flipped bit in a file of the store ends a single member with a line that names the directory and
+// the way out. For the WAL, see TestLostEntryOfSingleMember and TestDamagedLogAfterShutdown.
 func TestDamagedFiles(t *testing.T) {
-	for _, kind := range []string{"kv/*/*.sst", "kv/*/MANIFEST-*", "wal/*.log"} {
+	for _, kind := range []string{"kv/*/*.sst", "kv/*/MANIFEST-*"} {
 		t.Run(kind, func(t *testing.T) {
 			c := newCluster(t, 1, "--snapshot-count=50")
 			cl := c.client()

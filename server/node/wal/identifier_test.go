@@ -110,6 +110,19 @@ func TestLostSegment(t *testing.T) {
 	}
 }
 
+func TestPromiseSurvivesLostSegment(t *testing.T) {
+	d := newRAM()
+	l, _ := salvage(t, d, "1")
+	saveEach(t, l, 20)
+	l.AppendAll(1, []Record{{Body: text("vote")}}, Summary{text("voted"), [2]uint64{2, 3}})
+	new(book).sync(t, l)
+	files := d.content()
+	delete(files, firstSegment)
+	if _, r := salvage(t, ramOf(files), "2"); string(r.losses[1].Summary) != "voted" {
+		t.Fatalf("%+v", r.losses[1])
+	}
+}
+
 func TestLostSegmentOfClosedLog(t *testing.T) {
 	d := newRAM()
 	l, _ := salvage(t, d, "1")

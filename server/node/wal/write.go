@@ -204,7 +204,7 @@ func (l *Log) releaseSegments(h *header, frame []byte) error {
 	if err != nil {
 		return fmt.Errorf("read batch %d back: %w", h.seq, err)
 	}
-	if moved {
+	if moved || l.floor < l.condemned {
 		l.floor = l.needed()
 	}
 	if n := len(l.segs); n > crowdedSegments && l.segs[n-1].first == h.seq {
