@@ -46,6 +46,10 @@ func (s *sim) drawDamage() {
 
 // corrupt stops a replica and perhaps all others, and damages their disks.
 func (s *sim) corrupt(id process.ID, d *rng.Source) {
+	ahead := s.ahead()
+	if ahead != 0 {
+		id = ahead
+	}
 	victims := []process.ID{id}
 	for i := range s.nodes {
 		if o := process.ID(i + 1); o != id && d.Chance(s.plan.damage.several) {
@@ -55,6 +59,9 @@ func (s *sim) corrupt(id process.ID, d *rng.Source) {
 	for _, id := range victims {
 		s.crash(id, schedule.Crash, Corrupt)
 	}
+	if ahead != 0 && d.Chance(700_000) {
+		s.tryDamage(id, world.Damage{First: s.w.Damageable(id) - 1, Count: 1})
+	}
 	for _, id := range victims {
 		for range 1 + d.Below(3) {
 			s.damage(id, d)
@@ -62,7 +69,25 @@ func (s *sim) corrupt(id process.ID, d *rng.Source) {
 	}
 }
 
-// damage draws a fault for the disk of a stopped replica. Most seeds skip one that would be fatal.
+// ahead returns a running replica whose log is longer than that of every other one, or 0. Its last entry is
+// uncommitted, which is rare by chance.
+func (s *sim) ahead() (id process.ID) {
+	if s.plan.damage.rebuilds {
+		return 0 // It has no replicated log.
+	}
+	longest := uint64(len(s.w.Chosen()))
+	for i := range s.nodes {
+		switch last := s.w.Status(process.ID(i + 1)).Last; {
+		case last > longest:
+			id, longest = process.ID(i+1), last
+		case last == longest:
+			id = 0
+		}
+	}
+	return id
+}
+
+// damage draws a fault for the disk of a stopped replica.
 func (s *sim) damage(id process.ID, d *rng.Source) {
 	if s.plan.damage.rebuilds {
 		s.damageRebuilder(id, d)
@@ -90,6 +115,11 @@ func (s *sim) damage(id process.ID, d *rng.Source) {
 	default:
 		x.State = true
 	}
+	s.tryDamage(id, x)
+}
+
+// tryDamage damages a disk. Most seeds skip a fault that would be fatal.
+func (s *sim) tryDamage(id process.ID, x world.Damage) {
 	survives := s.w.Survives(id, x) && (!x.Summary || s.bounded(id))
 	if (survives || s.plan.damage.reckless) && s.do(&schedule.Action{Kind: schedule.Damage, Node: id, Damage: x}) {
 		s.counts["damage"]++
