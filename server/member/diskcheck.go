@@ -41,6 +41,7 @@ func (s *scrubber) run(ctx context.Context) {
 	for wait := rand.N(every); h.Sleep(ctx, wait); wait = every {
 		began := h.Clock.Now()
 		scrubIdentity(h)
+		scrubLog(ctx, h)
 		total, _ := h.Server.Size()
 		switch err := s.verify(ctx, max(diskCheckPace, total/diskCheckTime)); {
 		case ctx.Err() != nil, errors.Is(err, context.Canceled): // A snapshot has replaced the store.

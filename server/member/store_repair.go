@@ -31,7 +31,7 @@ func (m *run) openMetaStore(id *core.Identity, o kv.Options) error {
 func (m *run) isRefillable() bool {
 	id := m.host.Self.Identity()
 	forcing := m.config.ForceNewCluster && !id.Forced || id.Alone
-	return id.Started && !forcing && m.mode.RepairsStore() && m.hasOtherReplica()
+	return id.Started && !forcing && m.hasOtherReplica()
 }
 
 // hasOtherReplica reports whether another member may have the data of the store. One that was added but has never

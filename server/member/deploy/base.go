@@ -114,9 +114,6 @@ func (Base) BeforeRemove(context.Context, *kv.Member) error { return nil }
 // HandOver does nothing.
 func (Base) HandOver(context.Context) {}
 
-// RepairsStore reports true: a process.Repairer refills its store, and the node does that for any other process.
-func (Base) RepairsStore() bool { return true }
-
 // Stores returns none.
 func (Base) Stores() []*kv.Store { return nil }
 

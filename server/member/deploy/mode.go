@@ -91,9 +91,6 @@ type Operations interface {
 	BeforeRemove(context.Context, *kv.Member) error
 	// HandOver transfers the leadership of the mode's own groups before a shutdown.
 	HandOver(context.Context)
-	// RepairsStore reports whether the log protocol can start with an empty store beside its log, and refill it from
-	// its peers. Otherwise a damaged store stops the member.
-	RepairsStore() bool
 	// Stores returns the mode's further stores, for the disk check. Any of them may be closed meanwhile.
 	Stores() []*kv.Store
 	// Sample adds the mode's metrics to a scrape.
