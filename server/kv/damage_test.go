@@ -6,10 +6,14 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
@@ -179,14 +183,18 @@ func TestScrubDamagedStore(t *testing.T) {
 	})
 }
 
-// Apply panics on a damaged table. It must close its iterators, or the store could not be closed for its repair.
-func TestApplyToDamagedStore(t *testing.T) {
-	var puts []Command
+func incompressiblePuts() (puts []Command) {
 	for i := range 500 {
 		value := make([]byte, 1000)
-		_, _ = rand.NewChaCha8([32]byte{byte(i), byte(i >> 8)}).Read(value) // It must not compress.
+		_, _ = rand.NewChaCha8([32]byte{byte(i), byte(i >> 8)}).Read(value)
 		puts = append(puts, &Put{Key: fmt.Append(nil, "k", i), Value: value})
 	}
+	return puts
+}
+
+// Apply panics on a damaged table. It must close its iterators, or the store could not be closed for its repair.
+func TestApplyToDamagedStore(t *testing.T) {
+	puts := incompressiblePuts()
 	for _, commands := range [][]Command{puts, {&DeleteRange{Key: []byte("k"), End: []byte("l")}}} {
 		fs := vfs.NewMem()
 		r := openWith(t, Options{FS: fs})
@@ -264,5 +272,41 @@ func TestDamagedValue(t *testing.T) {
 		if err := read(r); !errors.Is(err, ErrDamaged) || !errors.Is(r.Close(), ErrDamaged) {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+// Pebble has read the footer of an open table, so it meets a truncation as a plain EOF.
+func TestTruncatedOpenTable(t *testing.T) {
+	for name, use := range map[string]func(*rig){
+		"read": func(r *rig) { _, _ = r.Range(&Range{Key: []byte("k"), End: []byte("l")}) },
+		"merge": func(r *rig) {
+			db := r.pub.Load().engine.DB()
+			_ = errors.Join(db.Set([]byte{0}, nil, pebble.NoSync), db.Set([]byte{0xfe}, nil, pebble.NoSync),
+				db.Compact(t.Context(), []byte{0}, []byte{0xff}, false))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Chdir(t.TempDir()) // A file in memory cannot be truncated while it is open.
+			r := openWith(t, Options{FS: vfs.Default})
+			defer r.Close()
+			r.ok(incompressiblePuts()...)
+			_, err := r.Sync()
+			check(t, err)
+			check(t, r.pub.Load().engine.DB().Compact(t.Context(), []byte{0}, []byte{0xff}, false))
+			_, err = r.pub.Load().engine.DB().SSTables(pebble.WithProperties()) // It opens them.
+			check(t, err)
+			tables, _ := filepath.Glob(filepath.Join(r.dir.Path(1), "*.sst"))
+			for _, table := range tables {
+				check(t, os.Truncate(table, 4096))
+			}
+			use(r)
+			select {
+			case <-r.disk.Fault.Done():
+			case <-time.After(time.Minute):
+			}
+			if !errors.Is(r.Err(), ErrDamaged) {
+				t.Errorf("the store has failed with %v", r.Err())
+			}
+		})
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"io/fs"
 	"math/bits"
 	"strings"
@@ -48,7 +49,7 @@ func (f *Fault) Condemn(cause error) { f.set(asDamage(cause)) }
 
 // A footerGuard is a file system that refuses to open a blob file which is missing or has a damaged footer. Pebble
 // 2.1.7 panics when it reports such a file as corrupt, also in goroutines of its own that nobody can recover. So the
-// guard's error wraps neither pebble.ErrCorruption nor fs.ErrNotExist.
+// guard's error wraps neither pebble.ErrCorruption nor fs.ErrNotExist. It also detects the truncation of open files.
 type footerGuard struct {
 	vfs.FS
 	fault *Fault
@@ -57,6 +58,8 @@ type footerGuard struct {
 func (g footerGuard) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 	f, err := g.FS.Open(name, opts...)
 	switch {
+	case err == nil && strings.HasSuffix(name, ".sst"):
+		return immutableFile{f, name, g.fault}, nil
 	case !strings.HasSuffix(name, ".blob"):
 		return f, err
 	case errors.Is(err, fs.ErrNotExist):
@@ -71,10 +74,26 @@ func (g footerGuard) Open(name string, opts ...vfs.OpenOption) (vfs.File, error)
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return f, nil
+	return immutableFile{f, name, g.fault}, nil
 }
 
 func (g footerGuard) Unwrap() vfs.FS { return g.FS }
+
+// An immutableFile is an open table or blob file. Pebble reads only within its known size, and would take the EOF of a
+// truncated one for a transient error.
+type immutableFile struct {
+	vfs.File
+	name  string
+	fault *Fault
+}
+
+func (f immutableFile) ReadAt(b []byte, offset int64) (int, error) {
+	n, err := f.File.ReadAt(b, offset)
+	if n < len(b) && errors.Is(err, io.EOF) {
+		err = f.fault.report(fmt.Errorf("%w: %s is truncated", ErrDamaged, f.name))
+	}
+	return n, err
+}
 
 // The footer of a blob file in engineFormat starts with the CRC-32C of its other bytes, masked as in LevelDB.
 const (
