@@ -85,6 +85,7 @@ type Peers struct {
 
 	// self.mu guards the rest.
 	node      *node.Node           // nil until Connect
+	unsaved   AddressTable         // the newest table that learn could not save
 	saveError string               // the last one that learn has logged
 	removed   map[process.ID]bool  // found by the last Prune
 	moves     map[process.ID]*move // peers that run at an address which the member list lacks
@@ -149,17 +150,21 @@ func (p *Peers) learn(t AddressTable) {
 	defer p.self.mu.Unlock()
 	id := p.self.id
 	old := id.AddressTable
+	if t.PeersAt < p.unsaved.PeersAt {
+		t = p.unsaved
+	}
 	if t.PeersAt < old.PeersAt || t.Peers[id.Replica] == "" {
 		return
 	}
 	if maps.Equal(t.Peers, old.Peers) {
+		p.unsaved = AddressTable{}
 		p.setAddresses(t.Peers) // The alternative addresses may have changed.
 		return
 	}
 	id.AddressTable = t
 	err := id.Save(p.self.dir)
-	if err != nil {
-		id.AddressTable = old
+	if p.unsaved = (AddressTable{}); err != nil {
+		id.AddressTable, p.unsaved = old, t
 	}
 	if text := fmt.Sprint(err); err != nil && text != p.saveError {
 		p.o.Log.Error("could not save the new addresses of the members in the data directory; retrying every second",

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"testing"
 	"time"
 
@@ -106,5 +107,20 @@ func TestLogEndsAreSavedWhenOld(t *testing.T) {
 		if err := s.SaveLogEnds(SaveLogEndsEvery); err != nil || s.saved(t).Logs[2].End != step.want {
 			t.Errorf("at %v: %v, saved %v, want end %d", s.clock.now, err, s.saved(t).Logs, step.want)
 		}
+	}
+}
+
+// A peer announces its new address only once, and the log cannot bring it before that peer is reachable.
+func TestNewAddressOutlastsFullDisk(t *testing.T) {
+	s := simulate(t)
+	moved := AddressTable{Peers: maps.Clone(s.self.Identity().Peers), PeersAt: 10}
+	moved.Peers[2] = "10.0.0.9:2380"
+	s.disk.err = errors.New("the disk is full")
+	s.learn(moved)
+	s.Refresh(9)
+	s.disk.err = nil
+	s.Refresh(9)
+	if got := s.saved(t).Peers[2]; got != moved.Peers[2] {
+		t.Errorf("member 2 is at %s", got)
 	}
 }
