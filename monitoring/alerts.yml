@@ -213,6 +213,22 @@ groups:
           summary: "{{ $labels.job }}: the data of {{ $labels.instance }} are damaged"
           description: Stop the member, and replace it. Its log has the command.
 
+      - alert: AlthingDiskStalled
+        expr: althing_disk_stalled{job=~".*althing.*"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: the disk of {{ $labels.instance }} does not respond"
+          description: The member counts as failed until it does. Check the device, or replace the member.
+
+      - alert: AlthingDiskDegraded
+        expr: althing_disk_degraded{job=~".*althing.*"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: the disk of {{ $labels.instance }} is much slower than the others"
+          description: The member avoids leading. Check the device and what else uses it.
+
       - alert: AlthingDataRepaired
         expr: increase(althing_repairs_total{job=~".*althing.*"}[1h]) > 0
         labels: {severity: warning}

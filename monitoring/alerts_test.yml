@@ -67,6 +67,8 @@ tests:
       - {series: 'althing_backups_total{job="althing-2", instance="a", result="success"}', values: '3x120'}
       - {series: 'althing_certificate_renewal_timestamp_seconds{job="althing-2", instance="a"}', values: '60x120'}
       - {series: 'althing_repairs_total{job="althing-2", instance="a", part="store"}', values: '0x90 3x30'}
+      - {series: 'althing_disk_stalled{job="althing-2", instance="a"}', values: '1x120'}
+      - {series: 'althing_disk_degraded{job="althing-2", instance="a"}', values: '1x120'}
       - {series: 'althing_repairs_recent{job="althing-2", instance="a"}', values: '0x90 3x30'}
       - {series: 'althing_repairs_unfinished{job="althing-2", instance="a"}', values: '1x120'}
       - {series: 'althing_ranges_without_leader{job="althing-2", instance="a"}', values: '0x100 1x20'}
@@ -101,6 +103,8 @@ tests:
           - {labels: '{job="althing-2", alertname="AlthingDiskNearlyFull"}', value: 1}
           - {labels: '{job="althing-2", alertname="AlthingWritesUndone"}', value: 1}
           - {labels: '{job="althing-2", alertname="AlthingMemberLied"}', value: 1}
+          - {labels: '{job="althing-2", alertname="AlthingDiskStalled"}', value: 1}
+          - {labels: '{job="althing-2", alertname="AlthingDiskDegraded"}', value: 1}
           - {labels: '{job="althing-2", alertname="AlthingDataRepaired"}', value: 1}
           - {labels: '{job="althing-2", alertname="AlthingRepairsRepeat"}', value: 1}
           - {labels: '{job="althing-2", alertname="AlthingRepairUnfinished"}', value: 1}

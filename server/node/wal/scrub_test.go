@@ -47,7 +47,7 @@ func TestScrubCondemnsSegments(t *testing.T) {
 				}
 				_, got, err := open(Dir(path), small)
 				if err != nil || !same(got, map[uint32][][]byte{1: {[]byte("all")}}) {
-					t.Fatalf("replayed %q, %v", got, err)
+					t.Fatalf("replayed %v, %v", got, err)
 				}
 			})
 		}
