@@ -68,6 +68,10 @@ func (m Mode) LostQuorum(t Target) string {
 	case m.Cells[ForceNewCluster] == Partial:
 		return "restart one remaining member with --force-new-cluster, which keeps only the keys that it has a " +
 			"replica of"
+	case m.Cells[ForceNewCluster] == Ranged:
+		return "restart one remaining member with --force-new-cluster. If it lacks a replica of some ranges, it " +
+			"changes nothing, and prints their keys and the flag that continues without them. To keep those keys, " +
+			"try another member, or " + m.LostAll()
 	case m.Supports(ForceNewCluster):
 		return "restart one remaining member with --force-new-cluster"
 	case m.Cells[Backup] == Export:

@@ -40,6 +40,7 @@ const (
 	NoData                 // covers the etcd API's data, and none of the store's
 	Partial                // keeps only the store's keys that the remaining member holds
 	Vouched                // takes a snapshot only if enough members vouch for it
+	Ranged                 // keeps the ranges that the remaining member holds, and gives up others only with consent
 )
 
 // A Mode is a deployment mode, and a row of the matrix.
@@ -82,7 +83,7 @@ func row(protocol string, cells ...Support) Mode {
 }
 
 func sharded(name string, flags ...string) Mode {
-	m := row("raft", Yes, Yes, Yes, Yes, Yes, Yes, Yes, No, Yes, Yes)
+	m := row("raft", Yes, Yes, Yes, Yes, Yes, Yes, Yes, Ranged, Yes, Yes)
 	m.Name, m.Flags = name, flags
 	return m
 }

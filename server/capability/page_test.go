@@ -50,6 +50,8 @@ var cells = []struct {
 	{capability.NoData, "no data", "covers users, bucket properties and the etcd API's keys, and **none of the " +
 		"store's data**"},
 	{capability.Partial, "partial", "keeps only the store's keys of which the remaining member has a replica"},
+	{capability.Ranged, "own ranges", "keeps the ranges of which the remaining member has a replica; if others are " +
+		"missing, it [names them and needs a further flag](../operating/sharding.md#recover-from-quorum-loss)"},
 	{capability.Vouched, "certified", "takes only a snapshot that [f+1 members have signed]" +
 		"(../operating/byzantine.md#repair-of-a-damaged-store), or for which most miners have voted"},
 	{capability.No, "no", "refused. Instead of a membership change, create a new cluster from a fresh backup; " +

@@ -218,7 +218,7 @@ func TestHabits(t *testing.T) {
 		{"pbft", []string{"", "", "", "down"}, "--operator-key", "new cluster"},
 		{"vr", []string{"", "down", "down"}, "althing restore", "--force-new-cluster"},
 		{"raft", []string{"", "down", "down"}, "--force-new-cluster", "member replace"},
-		{"raft", []string{"althing_ranges 4\n", "down", "down"}, "althing restore", "--force-new-cluster"},
+		{"raft", []string{"althing_ranges 4\n", "down", "down"}, "lacks a replica of some", "member replace"},
 		{"dynamo", []string{"", "", "etcd_server_has_leader 0\n"}, "only replicas", "accepts no writes"},
 		{"dynamo", []string{"", "", ""}, "none of the store's data", "--backup-dir"},
 	} {

@@ -57,7 +57,7 @@ func (s *Store) split(e *process.Entry, c *Split) error {
 		if s.opts.Child == nil {
 			return errors.New("this program does not serve ranges")
 		}
-		build := func(dir string) error { return s.makeChild(from, child, c.Epoch, dir) }
+		build := func(dir string) error { return s.makeChild(from, child, c.Epoch, s.meta.rev, dir) }
 		if err := s.opts.Child(child, build); err != nil {
 			return fmt.Errorf("make range %d: %w", child.Group, err)
 		}
@@ -106,7 +106,7 @@ func (s *Store) initMetaGroup(b *pebble.Batch, c *Split) error {
 }
 
 // makeChild makes the store of a new group in a directory, unless that has one.
-func (s *Store) makeChild(from *engine.State, c Child, epoch uint64, dir string) (err error) {
+func (s *Store) makeChild(from *engine.State, c Child, epoch uint64, revision int64, dir string) (err error) {
 	p, err := engine.OpenDataDir(s.opts.FS, dir, shardedVersion, formatVersion)
 	if err != nil {
 		return err
@@ -116,14 +116,16 @@ func (s *Store) makeChild(from *engine.State, c Child, epoch uint64, dir string)
 		return nil
 	}
 	// As in a store that is founded, the state counts as the first entry.
-	m := meta{state: process.State{Index: 1, Epoch: 1}, rev: s.meta.rev, compacted: s.meta.compacted,
+	m := meta{state: process.State{Index: 1, Epoch: 1}, rev: revision, compacted: s.meta.compacted,
 		written: s.meta.written, access: auth.New(), desc: s.meta.newDescriptor(c.Group, c.Span, epoch, c.Voters)}
 	m.setGroup(process.Group{Voters: c.Voters})
 	e, err := s.fork(from, p.Path(1), m, func(b *pebble.Batch) error {
 		// Sessions stay with the parent, because a sender retries at the same group until that reports the outcome of
 		// its write.
 		drop := []byte{tableMember, tableRole, tableSession, tableSigner, tableAttestation, tableUser}
-		if c.Span.Empty() {
+		if s.meta.desc != nil && s.meta.desc.Group == MetaGroup {
+			drop = append(drop, tableLease, tableRange)
+		} else if c.Span.Empty() {
 			drop = append(drop, tableLease)
 		}
 		return dropTables(b, drop...)

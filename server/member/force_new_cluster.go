@@ -13,25 +13,40 @@ import (
 var errNoData = errors.New("--force-new-cluster needs the data of a member that has already run")
 
 // forceNewCluster makes this member the only one of its cluster, if Config.ForceNewCluster is set and was not at the
-// previous start. It runs between the opening of the store and that of the node.
+// previous start, or if a start that did so was interrupted. It runs between the opening of the store and that of the
+// node.
 func (b *bootstrap) forceNewCluster() error {
 	h, can := b.host, b.advice.capabilities()
-	forced := h.Self.Identity().Forced
+	id := h.Self.Identity()
 	switch {
+	case id.Alone:
+		return b.mode.ContinueAlone(b.recordFlag)
 	case !b.config.ForceNewCluster:
-		return h.Self.Update(func(id *core.Identity) bool {
-			id.Forced = false
-			return forced
-		})
-	case !process.Survives(b.mode.LogProtocol()), !can.Supports(capability.ForceNewCluster) && !forced:
+		return b.recordFlag()
+	case !process.Survives(b.mode.LogProtocol()), !can.Supports(capability.ForceNewCluster) && !id.Forced:
 		return errors.New("--force-new-cluster: " + can.Refusal(capability.ForceNewCluster, capability.Target{}))
 	case h.Store.State().Index == 0:
 		return fmt.Errorf("%w: %s has none yet", errNoData, h.Dir.Path)
-	case forced:
+	case id.Forced:
 		h.Log.Warn("--force-new-cluster took effect at an earlier start and is now ignored: remove the flag. " +
 			"To make this member the only one again, first start it once without the flag")
 		return nil
 	}
+	return b.mode.ContinueAlone(b.leaveCluster)
+}
+
+// recordFlag records whether this start has Config.ForceNewCluster.
+func (b *bootstrap) recordFlag() error {
+	return b.host.Self.Update(func(id *core.Identity) bool {
+		was := id.Forced
+		id.Forced = b.config.ForceNewCluster
+		return id.Forced != was
+	})
+}
+
+// leaveCluster gives the member a new cluster ID. From then on, it cannot return to the old cluster.
+func (b *bootstrap) leaveCluster() error {
+	h := b.host
 	return h.Self.Update(func(id *core.Identity) bool {
 		former := id.Cluster
 		id.Former, id.Cluster = append(id.Former, former), rand.Uint64()|1

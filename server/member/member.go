@@ -122,7 +122,7 @@ func (m *run) openStore(ctx context.Context) error {
 	if err := m.openMetaStore(id, o); err != nil {
 		return err
 	}
-	if id.Started {
+	if err = linkLog(c.Dir, c.LogDir); err == nil && id.Started {
 		err = boot.forceNewCluster()
 	}
 	m.members.refresh()
@@ -133,9 +133,6 @@ func (m *run) openStore(ctx context.Context) error {
 // openNode opens the write-ahead log and the peer transport, and replays the log.
 func (m *run) openNode(ctx context.Context) (err error) {
 	c, h := &m.config, m.host
-	if err := linkLog(c.Dir, c.LogDir); err != nil {
-		return err
-	}
 	o := node.Options{
 		Protocol: m.mode.LogProtocol(), WireVersion: WireVersion, Listener: c.Peer, Log: h.Log,
 		Config: process.Config{

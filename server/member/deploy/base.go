@@ -55,6 +55,9 @@ func (Base) Introduce(ctx context.Context, list func(context.Context) (*Introduc
 	return list(ctx)
 }
 
+// ContinueAlone has nothing to prepare.
+func (Base) ContinueAlone(leave func() error) error { return leave() }
+
 // ConfigureStore does nothing.
 func (Base) ConfigureStore(*kv.Options) {}
 

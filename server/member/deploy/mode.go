@@ -53,6 +53,9 @@ type Lifecycle interface {
 	ConfigureStore(*kv.Options)
 	// Init runs when Host.Self and Host.Metrics are set, before the store opens.
 	Init()
+	// ContinueAlone prepares the mode's data for a forced new cluster. Host.Store is set. It calls leave before its
+	// first change, and refuses by returning an error earlier. After leave, it runs at every start until the node opens.
+	ContinueAlone(leave func() error) error
 	// ConfigureNode adjusts the options of the node, and opens what they refer to. Host.Store is set.
 	ConfigureNode(*node.Options) error
 	// Start runs when Host.Node and Host.Group are set, before the node has the addresses of its peers.

@@ -165,6 +165,15 @@ func (r *Repairs) mark(dir string, cause error) error {
 	return nil
 }
 
+// Marked returns an error that wraps kv.ErrDamaged if a store was found to be damaged, and is not set aside yet.
+func (r *Repairs) Marked(dir string) error {
+	marked, err := exists(r.host.FS, r.host.Dir.Join(dir)+corruptSuffix)
+	if marked {
+		return fmt.Errorf("%w: %s is marked for repair", kv.ErrDamaged, r.host.Dir.Join(dir))
+	}
+	return err
+}
+
 func (r *Repairs) openStores() []openStore {
 	r.mu.Lock()
 	defer r.mu.Unlock()

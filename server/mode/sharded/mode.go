@@ -31,6 +31,8 @@ type Settings struct {
 	Shard *ranges.Settings
 	// Uncertainty is that of this member's clock; see Options.
 	Uncertainty time.Duration
+	// DiscardMissing lets a forced new cluster continue without some keys; see MissingError.
+	DiscardMissing string
 }
 
 // Mode is the deployment mode of a Raft cluster, whether it is sharded yet or not.

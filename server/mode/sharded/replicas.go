@@ -32,6 +32,12 @@ func (r Roster) clone() Roster {
 // replicaDir returns the name of the directory of a replica's store.
 func replicaDir(group uint32, id process.ID) string { return fmt.Sprintf("%d-%d", group, id) }
 
+// parseReplicaDir is the inverse of replicaDir.
+func parseReplicaDir(name string) (group uint32, id process.ID, ok bool) {
+	_, err := fmt.Sscanf(name, "%d-%d", &group, &id)
+	return group, id, err == nil && name == replicaDir(group, id)
+}
+
 // replicaSet has the replicas of a member.
 type replicaSet struct {
 	// files is held while a store is made or opened, and while Roster changes.
@@ -39,6 +45,7 @@ type replicaSet struct {
 	replicas  atomic.Pointer[map[uint32]*replica]
 	reconcile chan struct{}     // buffers one wake-up
 	swept     *ranges.Directory // for which stale stores were last removed
+	salvaging bool              // the logs are applied for a forced new cluster, before the node opens
 }
 
 type replica struct {
@@ -72,6 +79,9 @@ func (r *Ranges) path(group uint32, id process.ID) string {
 
 // Child is kv.Options.Child, for the meta store too.
 func (r *Ranges) Child(c kv.Child, build func(dir string) error) error {
+	if r.salvaging {
+		return r.salvageChild(c, build)
+	}
 	r.files.Lock()
 	defer r.files.Unlock()
 	id := ranges.ChildOn(c, r.Self, r.replica(c.Group) != nil, r.Roster.Gone)
@@ -265,10 +275,9 @@ func (r *Ranges) removeStaleStores(d *ranges.Directory) error {
 		return nil
 	}
 	for _, e := range entries {
-		var group uint32
-		var id process.ID
 		name, _, _ := strings.Cut(e.Name(), ".") // A repair leaves files with a suffix.
-		if _, bad := fmt.Sscanf(name, "%d-%d", &group, &id); bad != nil || name != replicaDir(group, id) {
+		group, id, ok := parseReplicaDir(name)
+		if !ok {
 			continue // This is not a replica's store.
 		}
 		if of := d.Group(group); of != nil && of.Retired(id) && r.Roster.Running[group] != id {

@@ -15,6 +15,8 @@ type rangeFlags struct {
 	RangeCopies      int           `default:"3" placeholder:"N"`
 	RangeOrder       string        `enum:"sequencer,clock" default:"sequencer"`
 	ClockUncertainty time.Duration `placeholder:"TIME"`
+
+	DiscardMissingRanges string `placeholder:"TOKEN"`
 }
 
 // FlagHelp implements terminal.FlagHelper.
@@ -28,6 +30,8 @@ func (rangeFlags) FlagHelp() map[string]string {
 			"distant members with synchronized clocks.",
 		"clock-uncertainty": "With --range-order=clock: the largest error of this member's clock (default: the " +
 			"kernel's estimate).",
+		"discard-missing-ranges": "With --force-new-cluster: continue without the keys of which this member has no " +
+			"replica. The member prints them with the token, which is valid for that one loss.",
 	}
 }
 
@@ -52,6 +56,7 @@ func (s *Command) configureSharding(cfg *instance.Config) error {
 	case byClock && s.Ranges == 0:
 		return terminal.Wrong("range-order", s.RangeOrder, "needs --ranges")
 	}
+	cfg.Mode.Ranges.DiscardMissing = s.DiscardMissingRanges
 	if cfg.Mode.Ranges.Uncertainty = s.ClockUncertainty; s.Ranges > 0 {
 		settings := ranges.DefaultSettings(s.Ranges)
 		settings.Copies, settings.Clock, cfg.Mode.Ranges.Shard = s.RangeCopies, byClock, &settings
