@@ -2,8 +2,10 @@ package e2e
 
 import (
 	"context"
+	"encoding/json"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +17,7 @@ import (
 
 	"althing/protocol"
 	"althing/server/capability"
+	"althing/server/mode/sharded/admin"
 )
 
 var matrixModes = flag.String("matrix", "", "modes for TestMatrix: main, all, or names separated by commas")
@@ -341,6 +344,7 @@ func (w *walk) forceNewCluster() {
 	w.ledger.stop()
 	last, all := w.other(), w.ledger.snapshot()
 	w.verify(all, last)
+	missing := w.rangesNotOn(last)
 	w.ask(last, func(ctx context.Context, c *clientv3.Client) error {
 		r, err := c.Put(ctx, "last", "write")
 		if err == nil {
@@ -369,6 +373,11 @@ func (w *walk) forceNewCluster() {
 	}
 	last.kill()
 	w.serve(last, "--force-new-cluster")
+	if len(missing) > 0 {
+		w.serve(last, "--force-new-cluster", discardFlag(w.t, w.awaitExit(last)))
+		all[etcdAPI] = maps.Clone(all[etcdAPI])
+		maps.DeleteFunc(all[etcdAPI], func(key, _ string) bool { return inRanges(missing, key) })
+	}
 	w.awaitReady(last)
 	if w.mode.Cells[capability.ForceNewCluster] == capability.Partial {
 		all = acknowledged{etcdAPI: all[etcdAPI]}
@@ -379,6 +388,16 @@ func (w *walk) forceNewCluster() {
 	w.verify(all, w.hostsNow()...)
 	w.ledger.stop()
 	w.shutDown()
+}
+
+// rangesNotOn returns the ranges of which a member has no replica, once none is moving.
+func (w *walk) rangesNotOn(h *host) []admin.Range {
+	if w.mode.Cells[capability.ForceNewCluster] != capability.Ranged {
+		return nil
+	}
+	var l admin.Listing
+	w.check(json.Unmarshal([]byte(w.must("althing ranges --wait -o json --endpoints="+h.clientURL(), nil)), &l))
+	return rangesNotOn(&l, h.name)
 }
 
 // restore creates a cluster from the backup, unless the loss of the quorum has led to that already.

@@ -124,8 +124,7 @@ func (p *sharding) shardOnline(ctx context.Context, r *rng.Source) error {
 	return p.Layout.Rebalanced(ctx)
 }
 
-// awaitAllSharded waits until every member serves the ranges. One that lags would still act as in a single group, and
-// accept --force-new-cluster.
+// awaitAllSharded waits until every member serves the ranges. One that lags would still act as in a single group.
 func (p *sharding) awaitAllSharded(ctx context.Context) error {
 	for _, m := range p.Machines() {
 		if err := p.Retry(ctx, func(ctx context.Context) error { return p.Layout.Probe(ctx, m) }); err != nil {

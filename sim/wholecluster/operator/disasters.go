@@ -2,13 +2,19 @@ package operator
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"althing/server/capability"
+	"althing/server/kv"
 	"althing/server/member"
+	"althing/server/mode/sharded"
 	"althing/sim/rng"
 	"althing/sim/wholecluster/rig"
 	"althing/sim/wholecluster/simdisk"
+	"althing/sim/wholecluster/workload"
 )
 
 // write puts a key of the ledger at some member, and returns its revision. The ledger's clients must have stopped.
@@ -115,10 +121,13 @@ func (x *matrix) forceNewCluster(ctx context.Context, r *rng.Source) error {
 	// The flag stays, as in a service file: later starts must ignore it.
 	release := survivor.Down(rig.Kill)
 	survivor.ForceNewCluster = true
-	release()
-	if err := x.AwaitReady(ctx, survivor); err != nil {
+	missing, err := x.startAlone(ctx, survivor, release)
+	if err != nil {
 		return err
 	}
+	writes = slices.DeleteFunc(writes, func(w workload.Write) bool {
+		return slices.ContainsFunc(missing, func(s kv.Span) bool { return s.Contains([]byte(w.Key)) })
+	})
 	if err := x.requireRevisionAbove(ctx, r, last); err != nil {
 		return err
 	}
@@ -132,4 +141,33 @@ func (x *matrix) forceNewCluster(ctx context.Context, r *rng.Source) error {
 		}
 	}
 	return nil
+}
+
+// startAlone starts the survivor with release, and waits until it is ready. If it lacks ranges, startAlone adds the
+// flag that it prints, and returns their keys.
+func (x *matrix) startAlone(ctx context.Context, m *rig.Machine, release func()) (missing []kv.Span, err error) {
+	if x.Row.Cells[capability.ForceNewCluster] != capability.Ranged {
+		release()
+		return nil, x.AwaitReady(ctx, m)
+	}
+	endExcuse := m.Excuse()
+	release()
+	refusal := new(sharded.MissingError)
+	for m.Member() == nil && !errors.As(m.Exit(), &refusal) {
+		if !rig.Sleep(ctx, 100*time.Millisecond) {
+			return nil, errors.Join(fmt.Errorf("%s neither starts nor names the missing keys", m), m.Exit())
+		}
+	}
+	if refusal.Resumed {
+		return nil, fmt.Errorf("%s left its cluster before it refused: %w", m, refusal)
+	}
+	if refusal.Token == "" {
+		x.Reach("forced with all ranges")
+	} else {
+		x.Logf("continue without %v", refusal.Spans)
+		x.Reach("forced without some ranges")
+		x.discardMissing.Store(refusal.Token)
+	}
+	endExcuse()
+	return refusal.Spans, x.AwaitReady(ctx, m)
 }

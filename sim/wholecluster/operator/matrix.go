@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -27,6 +28,8 @@ type matrix struct {
 	ledger *workload.Ledger
 	named  int      // how many new members it has named
 	flags  sync.Map // a func(*member.Config) for each *rig.Machine that runs with additional flags
+
+	discardMissing atomic.Value // the string of --discard-missing-ranges
 }
 
 type run = func(context.Context, *rng.Source) error
@@ -35,7 +38,8 @@ type run = func(context.Context, *rng.Source) error
 // "full disk" is a fault of package nemesis.
 func AddMatrix(s *rig.Scenario, ledger *workload.Ledger) {
 	x := &matrix{Scenario: s, ledger: ledger}
-	s.Configure = append(s.Configure, func(m *rig.Machine, c *member.Config, _ *mode.Settings) {
+	s.Configure = append(s.Configure, func(m *rig.Machine, c *member.Config, settings *mode.Settings) {
+		settings.Ranges.DiscardMissing, _ = x.discardMissing.Load().(string)
 		if set, ok := x.flags.Load(m); ok {
 			set.(func(*member.Config))(c)
 		}
