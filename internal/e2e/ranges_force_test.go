@@ -94,7 +94,8 @@ func requireContinues(t *testing.T, c *cluster, ledger *putLedger, last int64, l
 	if _, err := client.Get(ctx, "a", clientv3.WithRev(last)); errors.Is(err, rpctypes.ErrCompacted) != lossy {
 		t.Errorf("a read of the old cluster's last revision: %v", err)
 	}
-	put := sure(client.Txn(ctx).Then(clientv3.OpPut("a", ""), clientv3.OpPut("m", ""), clientv3.OpPut("z", "")).Commit())
+	everywhere := []clientv3.Op{clientv3.OpPut("a", ""), clientv3.OpPut("m", ""), clientv3.OpPut("z", "")}
+	put := sure(client.Txn(ctx).Then(everywhere...).Commit())
 	if put.Header.Revision <= last {
 		t.Errorf("revision %d follows %d", put.Header.Revision, last)
 	}

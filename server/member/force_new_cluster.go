@@ -18,16 +18,16 @@ var errNoData = errors.New("--force-new-cluster needs the data of a member that 
 func (b *bootstrap) forceNewCluster() error {
 	h, can := b.host, b.advice.capabilities()
 	id := h.Self.Identity()
-	switch {
+	switch forced := id.Forced; {
 	case id.Alone:
 		return b.mode.ContinueAlone(b.recordFlag)
 	case !b.config.ForceNewCluster:
 		return b.recordFlag()
-	case !process.Survives(b.mode.LogProtocol()), !can.Supports(capability.ForceNewCluster) && !id.Forced:
+	case !process.Survives(b.mode.LogProtocol()), !can.Supports(capability.ForceNewCluster) && !forced:
 		return errors.New("--force-new-cluster: " + can.Refusal(capability.ForceNewCluster, capability.Target{}))
 	case h.Store.State().Index == 0:
 		return fmt.Errorf("%w: %s has none yet", errNoData, h.Dir.Path)
-	case id.Forced:
+	case forced:
 		h.Log.Warn("--force-new-cluster took effect at an earlier start and is now ignored: remove the flag. " +
 			"To make this member the only one again, first start it once without the flag")
 		return nil

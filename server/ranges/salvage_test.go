@@ -67,7 +67,8 @@ func TestSalvage(t *testing.T) {
 			t.Errorf("%s: %s with spans %v, expected %s", c.name, text, spans, c.want)
 		}
 		for _, r := range next.Groups {
-			if !slices.Equal(r.Replicas, []process.ID{2}) || r.Moving || r.Placed || r.SplitTo != 0 || r.Leaving != nil {
+			changing := r.Moving || r.SplitTo != 0 || r.Leaving != nil
+			if !slices.Equal(r.Replicas, []process.ID{2}) || r.Placed || changing {
 				t.Errorf("%s: %+v is not at rest on the survivor", c.name, r)
 			}
 		}

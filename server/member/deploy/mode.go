@@ -54,7 +54,7 @@ type Lifecycle interface {
 	// Init runs when Host.Self and Host.Metrics are set, before the store opens.
 	Init()
 	// ContinueAlone prepares the mode's data for a forced new cluster. Host.Store is set. It calls leave before its
-	// first change, and refuses by returning an error earlier. After leave, it runs at every start until the node opens.
+	// first change, and refuses with an error before that. After leave, it runs at every start until the node opens.
 	ContinueAlone(leave func() error) error
 	// ConfigureNode adjusts the options of the node, and opens what they refer to. Host.Store is set.
 	ConfigureNode(*node.Options) error

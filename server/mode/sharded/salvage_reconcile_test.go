@@ -60,7 +60,8 @@ func TestReconcileFinishesTransactions(t *testing.T) {
 	prepare(stores[1], committed, "x")
 	prepare(stores[0], undecided, "b")
 	prepare(stores[1], undecided, "y")
-	must(t, executeStep(stores[1], 0, &kv.Finish{ID: committed, Decision: kv.Decision{Revision: 7, Chosen: []int{0}}}).Err)
+	commit := &kv.Finish{ID: committed, Decision: kv.Decision{Revision: 7, Chosen: []int{0}}}
+	must(t, executeStep(stores[1], 0, commit).Err)
 
 	revision, err := reconcileStores(meta, stores, true, plus100)
 	must(t, err)
