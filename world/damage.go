@@ -143,10 +143,11 @@ func (w *World) Damaged(id process.ID) *process.Damage {
 // summarize stores the Summary of a Repairer after a Step. It becomes durable with the last record.
 func (w *World) summarize(r *replica, saved bool) {
 	d := &r.disk
-	if !w.repairs || !saved && w.in.Kind != process.Start {
+	repairer, repairs := r.proc.(process.Repairer) // A wrapper of the process may hide the interface.
+	if !w.repairs || !repairs || !saved && w.in.Kind != process.Start {
 		return // A Start also covers the records of a Step that a crash has cut short.
 	}
-	if m := logdamage.Summarize(r.proc.(process.Repairer)); d.unsynced() > 0 {
+	if m := logdamage.Summarize(repairer); d.unsynced() > 0 {
 		d.records[len(d.records)-1].summary = m
 	} else {
 		d.faults.Note(m, len(d.records))

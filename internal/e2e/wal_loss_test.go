@@ -121,3 +121,26 @@ func TestLostEntryOfMajority(t *testing.T) {
 		c.requireKeys(map[string]int64{"before": 1, "doomed": 0})
 	})
 }
+
+// A forced new cluster would end its log at the first gap, and so needs the same override.
+func TestForceNewClusterWithLostEntry(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	writeDoomed(t, c.client())
+	first := c.clientAt(0, "", "")
+	eventually(t, func(ctx context.Context) string {
+		if r, err := first.Get(ctx, "y"); err != nil || r.Count != 1 {
+			return "member 0 lacks the last write"
+		}
+		return ""
+	})
+	c.members[1].kill()
+	c.members[2].kill()
+	c.flipDoomed(0)
+	c.args[0] = append(c.args[0], "--force-new-cluster")
+	c.start(0)
+	c.members[0].await("--discard-damaged-log=")
+	<-c.members[0].done
+	c.override(0)
+	c.requireKeys(map[string]int64{"before": 1, "doomed": 0, "after": 0})
+}

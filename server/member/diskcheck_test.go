@@ -23,8 +23,8 @@ func TestDiskCheckEndsWithSpace(t *testing.T) {
 	}
 	store.Apply(es, func(int, any) {})
 	var low atomic.Bool
-	s := &scrubber{host: &deploy.Host{Env: core.Env{}.WithDefaults(), Store: store}, stores: deploy.Base{}.Stores,
-		lowDisk: low.Load}
+	h := &deploy.Host{Env: core.Env{}.WithDefaults(), Store: store, Repairs: new(deploy.Repairs)}
+	s := &scrubber{host: h, stores: deploy.Base{}.Stores, lowDisk: low.Load}
 	must(t, s.verify(t.Context(), 0))
 	low.Store(true)
 	if err := s.verify(t.Context(), 1); !errors.Is(err, errNoRoom) { // which would take weeks

@@ -148,7 +148,7 @@ func (m *run) openNode(ctx context.Context) (err error) {
 	if err := m.peers.Configure(&o); err != nil {
 		return err
 	}
-	o.Hooks = m.observer.open(c.Journal)
+	o.Hooks, o.AcceptLoss = m.observer.open(c.Journal), m.logRepairs.acceptLoss
 	o.Hooks.LogRepaired = func(detail string) { h.Repaired("wal", detail) }
 	if err := m.mode.ConfigureNode(&o); err != nil {
 		return err

@@ -44,6 +44,22 @@ func (l *logRepairs) open(ctx context.Context) error {
 	return nil
 }
 
+// acceptLoss lets a forced new cluster cut off a damaged log only with the override for that loss.
+func (l *logRepairs) acceptLoss(group uint32, d process.Damage) error {
+	what := fmt.Sprintf("%s is unreadable from entry %d on", logName(group), d.Index)
+	if d.Unbounded {
+		what = "the end of " + logName(group) + " is lost"
+	}
+	if !slices.Contains(l.discard, lossToken(d.ID)) {
+		return fmt.Errorf("--force-new-cluster: %s: use another member, or restore a backup. To continue without the "+
+			"writes from there on, which may have been acknowledged, add --discard-damaged-log=%s", what,
+			lossToken(d.ID))
+	}
+	l.host.Log.Warn("a damaged log is cut off, as --discard-damaged-log allows; acknowledged writes may be lost",
+		"detail", what)
+	return nil
+}
+
 // run checks the repairs until all are complete.
 func (l *logRepairs) run(ctx context.Context) {
 	for range l.host.NowAndEvery(ctx, l.host.Election) {

@@ -91,10 +91,28 @@ func openCommitIndexFile(dir wal.FS, groups []uint32) (*commitIndexFile, error) 
 
 // record sets the commit index of a group. It reaches the file with the next write.
 func (m *commitIndexFile) record(group uint32, index uint64) {
-	s := m.slots[group]
-	if index <= s.index {
-		return
+	if index > m.slots[group].index {
+		m.set(group, index)
 	}
+}
+
+// lower durably reduces the commit index of a group to at most index.
+func (m *commitIndexFile) lower(group uint32, index uint64) error {
+	if index >= m.slots[group].index {
+		return nil
+	}
+	m.set(group, index)
+	if err := m.write(); err != nil {
+		return err
+	}
+	if err := m.file.Sync(); err != nil {
+		return fmt.Errorf("record the commit index: %w", err)
+	}
+	return nil
+}
+
+func (m *commitIndexFile) set(group uint32, index uint64) {
+	s := m.slots[group]
 	s.index = index
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 
 	"althing/process"
 )
@@ -14,6 +15,28 @@ type Repair struct {
 
 // DamagedAtOpen returns what each group lacked when the node opened. Intact groups are left out.
 func (n *Node) DamagedAtOpen() map[uint32]process.Damage { return n.damagedAtOpen }
+
+// prepareRepair runs after the Start of a group, whose log may be damaged. survives says that it is about to continue
+// alone.
+func (g *Group) prepareRepair(survives bool) error {
+	r, ok := g.proc.(process.Repairer)
+	if !ok || r.Damage() == nil {
+		return nil
+	}
+	if d := r.Damage(); survives && !d.State {
+		if g.n.o.AcceptLoss == nil {
+			return fmt.Errorf("group %d cannot continue alone, because its log is damaged", g.id)
+		}
+		if err := g.n.o.AcceptLoss(g.id, *d); err != nil {
+			return err
+		}
+	}
+	if g.dynamic {
+		return nil
+	}
+	// An override here or at a peer may replace the unreadable entries, which the recorded index would then commit.
+	return g.n.commitFile.lower(g.id, g.proc.Status().Commit)
+}
 
 // noteDamage runs between the start of the groups and that of the event loops.
 func (n *Node) noteDamage() {

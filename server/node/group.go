@@ -174,7 +174,12 @@ func (g *Group) start() {
 	}
 	g.step(process.Input{Kind: process.Start, State: &state, Decided: decided})
 	g.replays = g.proc.Status().Commit
-	if g.n.o.ForceNewCluster && g.n.Group(g.id) == g { // A group that is added later has its own members.
+	survives := g.n.o.ForceNewCluster && g.n.Group(g.id) == g // A group that is added later has its own members.
+	if err := g.prepareRepair(survives); err != nil {
+		g.n.fail(err)
+		return
+	}
+	if survives {
 		g.proc.(process.Survivor).Survive(&g.out)
 		g.runEffects()
 		g.stepLoopback()

@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -9,6 +10,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"testing"
+	"time"
 
 	"althing/process"
 	"althing/protocol/vr"
@@ -156,5 +158,49 @@ func TestScrubLog(t *testing.T) {
 	c.open(1, c.founder)
 	if got := c.same(); got != want || len(repaired) > 0 {
 		t.Fatalf("got %q, want %q; %d further repairs", got, want, len(repaired))
+	}
+}
+
+// After a discard, the recorded commit index belongs to entries that no longer exist. It must not commit new ones.
+func TestDiscardForgetsTheCommitIndex(t *testing.T) {
+	c := newCluster(t, 3, withRepair)
+	c.fill()
+	c.closeAll()
+	for _, id := range c.founder.Voters {
+		c.flip(id, 5)
+	}
+	c.openAll()
+	for done := false; !done; time.Sleep(10 * time.Millisecond) {
+		done = true
+		for _, id := range c.founder.Voters {
+			r, err := c.group(id).Repair(t.Context(), true)
+			if err != nil {
+				t.Fatal(err)
+			}
+			done = done && r.Damage == nil
+		}
+	}
+	c.do(1, "<after>")
+	c.same()
+	leader := c.leader()
+	for _, id := range c.founder.Voters {
+		if id != leader {
+			c.close(id)
+		}
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+	defer cancel()
+	if _, err := c.group(leader).Do(ctx, process.Command, []byte("<uncommitted>")); err == nil {
+		t.Fatal("a write was acknowledged without a quorum")
+	}
+	c.close(leader)
+	c.open(leader, c.founder)
+	for range 2 { // The second call follows a complete turn of the loop, which publishes the status.
+		if _, err := c.group(leader).Repair(t.Context(), false); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if s, _ := c.group(leader).Status(); s.Commit >= s.Last {
+		t.Errorf("it has committed an entry without a quorum: %+v", s)
 	}
 }

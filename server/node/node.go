@@ -99,6 +99,9 @@ type Options struct {
 	// Former are the IDs of the clusters that were abandoned in this way.
 	ForceNewCluster bool
 	Former          []uint64
+	// AcceptLoss is asked before ForceNewCluster cuts a damaged log off at its first gap. An error stops the node. If
+	// it is nil, the node stops too.
+	AcceptLoss func(group uint32, d process.Damage) error
 	// Refused is called when another member refuses this one permanently; see transport.Config.
 	Refused func(by process.ID, why error)
 
