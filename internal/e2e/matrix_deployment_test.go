@@ -239,7 +239,8 @@ func (d *deployment) localFlags(h *host) []string {
 	case "dynamo":
 		args = append(args, "--listen-redis-urls=rediss://"+h.address(redisPort))
 	case "nakamoto":
-		args = append(args, "--block-time=1s", "--confirmations=3", "--seal-cpu=0.02")
+		// The first difficulty fits five miners with the default --seal-cpu. With less, reads time out in a new chain.
+		args = append(args, "--block-time=1s", "--confirmations=3")
 	case "ranges-clock":
 		args = append(args, "--clock-uncertainty=1ms") // All members share this machine's clock.
 	}
