@@ -215,7 +215,8 @@ func refound(t *testing.T, file string) {
 // A chain with TLS and users shows writes before they are confirmed, to those who may read their keys.
 func TestSecuredChain(t *testing.T) {
 	t.Parallel()
-	s := startSecured(t, 1, "--protocol=nakamoto", "--block-time=1s", "--risk=10%", "--seal-cpu=0.5")
+	s := startSecured(t, 1, "--protocol=nakamoto", "--block-time=1s", "--risk=10%", "--seal-cpu=0.5",
+		"--initial-hash-rate=100000") // A busy processor without SHA instructions reaches that.
 	s.addUsers(t)
 	ask := func(user string) (int, string) {
 		return get(t, s.http, "GET", s.urls[0]+"/unconfirmed", "",

@@ -239,8 +239,8 @@ func (d *deployment) localFlags(h *host) []string {
 	case "dynamo":
 		args = append(args, "--listen-redis-urls=rediss://"+h.address(redisPort))
 	case "nakamoto":
-		// The first difficulty fits five miners with the default --seal-cpu. With less, reads time out in a new chain.
-		args = append(args, "--block-time=1s", "--confirmations=3")
+		// The first difficulty must fit the miners, also without SHA instructions, or reads time out in a new chain.
+		args = append(args, "--block-time=1s", "--confirmations=3", "--seal-cpu=0.05", "--initial-hash-rate=200000")
 	case "ranges-clock":
 		args = append(args, "--clock-uncertainty=1ms") // All members share this machine's clock.
 	}

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 
 	"althing/cmd/internal/instance"
@@ -15,6 +16,8 @@ type powFlags struct {
 	BlockTime     time.Duration `default:"2s" placeholder:"TIME"`
 	Confirmations int           `default:"6" placeholder:"N"`
 	SealCPU       float64       `name:"seal-cpu" default:"0.1" placeholder:"PART"`
+	// The default is about the rate of half a processor with SHA instructions. It equals defaultHashRate.
+	InitialHashRate uint32 `default:"1048576" placeholder:"N"`
 	RiskFlags
 }
 
@@ -24,6 +27,8 @@ func (powFlags) FlagHelp() map[string]string {
 		"block-time": "Time between two blocks, with nakamoto. It never changes, and all members need the same.",
 		"confirmations": "Blocks that confirm a write before it is acknowledged, with nakamoto; althing calc " +
 			"confirmations prints how sure each number is.",
+		"initial-hash-rate": "With nakamoto: the hashes per second of all members, for the first difficulty. It " +
+			"never changes, and all members need the same.",
 		"seal-cpu": "With nakamoto: the share of one processor that the member spends on mining.",
 	}
 }
@@ -75,20 +80,19 @@ const (
 	maxBlockTime = 24 * time.Hour
 	// maxConfirmations would make a write wait for a month at Bitcoin's block time.
 	maxConfirmations = 4096
-	// hashesPerSecond estimates the hash rate of half a processor. An error only affects the first blocks, until the
-	// difficulty adjusts.
-	hashesPerSecond = 1 << 20
+	// defaultHashRate is that of every chain whose variant names none.
+	defaultHashRate = 1 << 20
 )
 
-// configureMining sets the proof-of-work parameters. The block time becomes part of the protocol's variant, because
-// members that differ in it would refuse each other's blocks.
+// configureMining sets the proof-of-work parameters. The block time and the hash rate become part of the protocol's
+// variant, because members that differ in them would refuse each other's blocks.
 func (s *Command) configureMining(cfg *instance.Config) error {
 	c := &cfg.Member
 	if err := s.RiskFlags.Choose(&s.Confirmations, s.origin.Set["confirmations"], c.Protocol.Facts.Seals); err != nil {
 		return err
 	}
 	if !c.Protocol.Facts.Seals {
-		for _, flag := range []string{"block-time", "confirmations", "seal-cpu"} {
+		for _, flag := range []string{"block-time", "confirmations", "seal-cpu", "initial-hash-rate"} {
 			if s.origin.Set[flag] {
 				return terminal.Wrong(flag, "", "only nakamoto mines blocks, and the protocol is %s", c.Protocol.Name)
 			}
@@ -101,10 +105,16 @@ func (s *Command) configureMining(cfg *instance.Config) error {
 	if err := CheckBlocks(s.BlockTime, s.Confirmations); err != nil {
 		return err
 	}
-	cfg.Mode.Sealing = pow.Settings{Interval: s.BlockTime, Effort: uint64(s.BlockTime.Seconds() * hashesPerSecond),
-		Depth: s.Confirmations, Share: s.SealCPU}
+	if s.InitialHashRate == 0 {
+		return terminal.Wrong("initial-hash-rate", s.InitialHashRate, "expected more than 0")
+	}
+	effort := uint64(s.BlockTime.Seconds() * float64(s.InitialHashRate))
+	cfg.Mode.Sealing = pow.Settings{Interval: s.BlockTime, Effort: effort, Depth: s.Confirmations, Share: s.SealCPU}
 	c.Election = max(c.Election, time.Duration(s.Confirmations)*s.BlockTime) // Timeouts derive from it.
 	c.Protocol.Variant = "--block-time=" + s.BlockTime.String()
+	if s.InitialHashRate != defaultHashRate {
+		c.Protocol.Variant += fmt.Sprint(" --initial-hash-rate=", s.InitialHashRate)
+	}
 	return nil
 }
 
