@@ -53,6 +53,7 @@ type site struct {
 	advised map[string]bool
 
 	operatorKey string // public
+	currentOnly bool   // no member runs an earlier release
 }
 
 func newSite(t *testing.T, mode capability.Mode) *site {
@@ -240,7 +241,11 @@ func (d *deployment) localFlags(h *host) []string {
 		args = append(args, "--listen-redis-urls=rediss://"+h.address(redisPort))
 	case "nakamoto":
 		// The first difficulty must fit the miners, also without SHA instructions, or reads time out in a new chain.
-		args = append(args, "--block-time=1s", "--confirmations=3", "--seal-cpu=0.05", "--initial-hash-rate=200000")
+		mining := []string{"--seal-cpu=0.2"}
+		if d.currentOnly {
+			mining = []string{"--seal-cpu=0.05", "--initial-hash-rate=200000"}
+		}
+		args = slices.Concat(args, []string{"--block-time=1s", "--confirmations=3"}, mining)
 	case "ranges-clock":
 		args = append(args, "--clock-uncertainty=1ms") // All members share this machine's clock.
 	}

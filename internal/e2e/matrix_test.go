@@ -73,7 +73,7 @@ type walk struct {
 func newWalk(t *testing.T, mode capability.Mode) *walk {
 	p, _ := protocol.Find(mode.Protocol)
 	w := &walk{deployment: newSite(t, mode).plan(matrixMembers), lossy: p.Facts.Loses && !p.Facts.Seals}
-	w.backup = filepath.Join(w.dir, "backup.db")
+	w.backup, w.currentOnly = filepath.Join(w.dir, "backup.db"), true
 	if os.Geteuid() == 0 {
 		w.smallDisk = w.members[0]
 		smallDisk(t, w.smallDisk.dir, "256m")
