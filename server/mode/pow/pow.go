@@ -43,7 +43,7 @@ func New(h *deploy.Host, keys bft.Signing, s Settings) *Mode {
 	return &Mode{Mode: bft.New(h, keys), settings: s}
 }
 
-// VariantError takes a variant for a block time.
+// VariantError takes a variant for a block time and an initial hash rate.
 func (m *Mode) VariantError(created string) error {
 	return fmt.Errorf("%s was created with %s, and not with %s: members that differ refuse each other's blocks: "+
 		"start with the same one", m.Host.Dir.Path, created, m.Host.Protocol.Variant)

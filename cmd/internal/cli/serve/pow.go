@@ -27,8 +27,9 @@ func (powFlags) FlagHelp() map[string]string {
 		"block-time": "Time between two blocks, with nakamoto. It never changes, and all members need the same.",
 		"confirmations": "Blocks that confirm a write before it is acknowledged, with nakamoto; althing calc " +
 			"confirmations prints how sure each number is.",
-		"initial-hash-rate": "With nakamoto: the hashes per second of all members, for the first difficulty. It " +
-			"never changes, and all members need the same.",
+		"initial-hash-rate": "With nakamoto: the hashes per second of all members, for the first difficulty " +
+			"(default 1048576). Too low a value lets early forks undo acknowledged writes. It never changes, and all " +
+			"members need the same.",
 		"seal-cpu": "With nakamoto: the share of one processor that the member spends on mining.",
 	}
 }
@@ -80,7 +81,7 @@ const (
 	maxBlockTime = 24 * time.Hour
 	// maxConfirmations would make a write wait for a month at Bitcoin's block time.
 	maxConfirmations = 4096
-	// defaultHashRate is that of every chain whose variant names none.
+	// defaultHashRate is left out of the variant, so that chains of 0.2 keep theirs. It must not change.
 	defaultHashRate = 1 << 20
 )
 
