@@ -42,7 +42,7 @@ func (r *Replica) Audit(records iter.Seq[process.Record]) {
 		}
 		if !h.matches(actual) {
 			r.rebuild.lostHints += max(0, h.hints-actual.hints)
-			actual.damaged, actual.dropped = true, h.seen
+			actual.damaged, actual.dropped = true, h.dropped.Union(&h.seen)
 			*h = *actual
 		}
 	}

@@ -97,10 +97,16 @@ func decodeRecord(d *wire.Decoder, tag byte) process.Msg {
 	case tagState:
 		m := &State{Life: d.Uint(), Ring: Ring{roster.IDs(d), roster.IDs(d)}}
 		for i := range d.Count(6) {
-			m.Places = append(m.Places, Place{where(d), context(d), tree(d), d.Int(), d.Int()})
+			m.Places = append(m.Places, Place{Place: where(d), Seen: context(d), Tree: tree(d), Hints: d.Int(),
+				Empty: d.Int()})
 			d.Require(i == 0 || m.Places[i-1].Place < m.Places[i].Place)
 		}
 		m.Lost = d.Strings()
+		if m.Life&rebuildBit != 0 {
+			for i := range m.Places {
+				m.Places[i].Dropped = context(d)
+			}
+		}
 		return m
 	}
 	return nil

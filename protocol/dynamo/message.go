@@ -164,6 +164,8 @@ type Place struct {
 	Tree  []Leaf // those that are not 0
 	Hints int64
 	Empty int64
+	// Dropped is encoded only in the State of a rebuild, after all other fields.
+	Dropped crdt.Context
 }
 
 func (*Put) Kind() string     { return "Put" }
@@ -311,7 +313,13 @@ func (m *State) AppendBinary(b []byte) ([]byte, error) {
 		b = appendContext(wire.AppendUints(b, uint64(p.Place)), &p.Seen)
 		b = wire.AppendUints(appendLeaves(b, p.Tree), zigzag(p.Hints), zigzag(p.Empty))
 	}
-	return wire.AppendStrings(b, m.Lost), nil
+	b = wire.AppendStrings(b, m.Lost)
+	if m.Life&rebuildBit != 0 {
+		for i := range m.Places {
+			b = appendContext(b, &m.Places[i].Dropped)
+		}
+	}
+	return b, nil
 }
 
 func zigzag(n int64) uint64 { return uint64(n)<<1 ^ uint64(n>>63) }

@@ -39,7 +39,7 @@ type holding struct {
 	synced []process.ID
 
 	// damaged says that the audit of this start found other records than the log accounts for. dropped is what the
-	// place had seen until then; it serves only to report what could not be recovered.
+	// place had seen before the audits of this rebuild; it serves only to report what could not be recovered.
 	damaged bool
 	dropped crdt.Context
 }
@@ -236,7 +236,7 @@ func (h *holding) saved() Place {
 
 // restored returns the holding that saved described.
 func restored(p *Place) holding {
-	h := holding{place: p.Place, seen: p.Seen.Clone(), hints: p.Hints, empty: p.Empty}
+	h := holding{place: p.Place, seen: p.Seen.Clone(), hints: p.Hints, empty: p.Empty, dropped: p.Dropped.Clone()}
 	for _, l := range p.Tree {
 		h.mix(int(l.Number), l.Hash)
 	}
@@ -254,7 +254,11 @@ func (h *holding) clone() holding {
 func (r *Replica) state() *State {
 	s := &State{Life: r.savedLife(), Ring: Ring(r.group.Clone()), Lost: slices.Clone(r.lost)}
 	for i := range r.places {
-		s.Places = append(s.Places, r.places[i].saved())
+		p := r.places[i].saved()
+		if r.rebuild.active {
+			p.Dropped = r.places[i].dropped.Clone()
+		}
+		s.Places = append(s.Places, p)
 	}
 	return s
 }

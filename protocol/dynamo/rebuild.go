@@ -9,8 +9,8 @@ import (
 )
 
 // A rebuild is the state of a node that may have lost writes which it acknowledged. The node first tells every member,
-// which answers with Held, and then compares each affected place with all its other owners. The log says only whether
-// there is a rebuild, so after a crash it begins again, with all places.
+// which answers with Held, and then compares each affected place with all its other owners. The log does not record its
+// progress, so after a crash it begins again, with all places.
 type rebuild struct {
 	active   bool
 	all      bool         // every place is affected, also those that this node does not remember; else the damaged ones
@@ -84,7 +84,8 @@ func (r *Replica) tendRebuild(out *process.Output) {
 	}
 	if !r.fetching() && len(r.unnotified()) == 0 {
 		r.rebuild.active, r.rebuild.all = false, false
-		r.saveLife(out)
+		r.since = 0
+		out.Checkpoint(r.state()) // It replaces the States of the rebuild, which release 0.2 cannot read.
 		return
 	}
 	for _, id := range r.unnotified() {
@@ -166,7 +167,7 @@ func (b *rebuild) append(to []byte) []byte {
 	return append(roster.AppendIDs(to, b.notified), wire.Flag(b.all, 1))
 }
 
-// A Rebuild is the progress of a node's recovery from disk damage. Its lists of partitions ascend, and they and
+// A Rebuild is the progress of a node's recovery from disk damage. Its lists of partitions ascend. Damaged and
 // LostHints cover only the damage that was found at this start.
 type Rebuild struct {
 	Began   bool         // this start began or continued a rebuild

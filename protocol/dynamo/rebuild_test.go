@@ -217,6 +217,28 @@ func TestRebuildWithOneCopy(t *testing.T) {
 	c.want(2, "get "+kept, `"v"`)
 }
 
+// The rebuild outlasts a restart and a second audit, and still reports the write that had no other copy.
+func TestLossIsReportedAfterARestart(t *testing.T) {
+	c := newCluster(t, 3)
+	c.split(1)
+	c.want(1, "put,w=1 k v", "")
+	c.damage(1, world.Damage{State: true})
+	c.do(c.w.Crash(1, 0))
+	c.do(c.w.Restart(1))
+	c.still()
+	c.damage(1, world.Damage{State: true})
+	c.rebuilt()
+	k, _ := parseKey("k", Partitions)
+	if got := c.rebuildOf(1).Unrecovered; !slices.Equal(got, []int{k.place.partition()}) {
+		t.Errorf("the unrecovered partitions are %v", got)
+	}
+	c.do(c.w.Crash(1, 0))
+	c.do(c.w.Restart(1))
+	if got := c.rebuildOf(1).Unrecovered; got != nil {
+		t.Errorf("the partitions %v are reported again", got)
+	}
+}
+
 // A fallback that loses its log still hands off the hints that are in its data.
 func TestHintsSurviveAGap(t *testing.T) {
 	c := newCluster(t, 4)

@@ -89,13 +89,18 @@ func (c *rebuildCluster) awaitRepair() (detail string) {
 			return fmt.Errorf("unfinished: %q", c.members[0].current().host.Repairs.Unfinished())
 		}
 	})
+	c.awaitCheckpoint()
+	return detail
+}
+
+func (c *rebuildCluster) awaitCheckpoint() {
+	c.t.Helper()
 	eventually(c.t, "release the WAL", func(context.Context) error {
 		if c.members[0].current().host.Node.Leaderless(2).Checkpointing() {
 			return errors.New("a checkpoint is pending")
 		}
 		return nil
 	})
-	return detail
 }
 
 // requireKeys expects each key of the bucket "cart" at all three members.
@@ -237,5 +242,35 @@ func TestPartitionRebuildAfterLogDamage(t *testing.T) {
 	c.requireKeys()
 	if got := c.seats[0].riak(t, "GET", "/buckets/cart/keys/late?who=true", ""); strings.Count(got, "{") != 3 {
 		t.Errorf("the replicas of the lost write: %s", got)
+	}
+}
+
+// The database that replaces a damaged one takes writes, so a second fault must not discard it.
+func TestSecondDamageDuringRebuild(t *testing.T) {
+	c := newRebuildCluster(t, "cart")
+	data := filepath.Join(c.seats[0].dir, deploy.DataDir)
+	garble := changeFile("OPTIONS-*", func([]byte) []byte { return []byte("damaged") })
+	restartAfter := func(damage func(string) error) {
+		must(t, c.members[0].Close())
+		must(t, damage(data))
+		c.restart(nil)
+		c.awaitCheckpoint()
+	}
+	must(t, c.members[2].Close()) // The rebuild waits for it.
+	restartAfter(changeFile("*.sst", flipEarlyBit))
+	var own []int // The keys whose only owner is running.
+	for i := range rebuildKeys {
+		path := fmt.Sprint("/buckets/single/keys/", i)
+		if strings.HasPrefix(c.seats[0].riak(t, "PUT", path+"?pw=1", rebuildValue(i)), "204") {
+			own = append(own, i)
+		}
+	}
+	if len(own) < rebuildKeys/3 {
+		t.Fatalf("only %d writes were acknowledged", len(own))
+	}
+	restartAfter(garble) // Its checkpoint removes the writes from the WAL.
+	restartAfter(garble)
+	for _, i := range own {
+		c.seats[0].awaitRiak(t, "GET", fmt.Sprint("/buckets/single/keys/", i), "", "200 "+rebuildValue(i))
 	}
 }

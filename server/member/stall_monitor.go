@@ -3,6 +3,8 @@ package member
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -65,18 +67,23 @@ func (s *stallMonitor) run(ctx context.Context) {
 	h := s.host
 	for range h.Ticks(ctx, s.detector.Interval()) {
 		voters := h.Store.State().Group.Voters
-		var peers []stall.Report
+		peers := make(stall.Reports)
 		for _, id := range voters {
 			if r, valid := s.reportOf(id); valid {
-				peers = append(peers, r)
+				peers[id] = r
 			}
 		}
-		v := s.detector.Step(h.Node.MeasureStalls(), peers, len(voters))
+		v := s.detector.Step(h.Node.MeasureStalls(), slices.Collect(maps.Values(peers)), len(voters))
+		v.Repairing = len(h.Repairs.Unfinished()) > 0
 		was := s.verdict.Swap(&v)
-		h.Node.BroadcastStallReport(v.Report)
+		h.Node.BroadcastStallReport(func(to process.ID) stall.Report {
+			r := v.Report
+			r.NeedsRecipient = peers.Needs(to, len(voters))
+			return r
+		})
 		// Byzantine members could lie in their reports, so there only the protocol's view change replaces a leader.
 		if h.Protocol.Facts.Faults == process.Crash {
-			s.remedy(voters)
+			s.remedy(peers, len(voters))
 		}
 		if v.Stalled != was.Stalled || v.Degraded != was.Degraded {
 			s.life.Go(func(context.Context) { s.logChange(was, &v) }) // The log may be on the same disk.
@@ -85,15 +92,10 @@ func (s *stallMonitor) run(ctx context.Context) {
 }
 
 // remedy keeps this member from slowing the meta group. The ranges transfer their leaderships themselves.
-func (s *stallMonitor) remedy(voters []process.ID) {
+func (s *stallMonitor) remedy(peers stall.Reports, voters int) {
 	h := s.host
-	now := stall.Situation{Leads: h.Leads(), Voters: len(voters), WaitsForAll: h.Protocol.Facts.WaitsForAll}
-	for _, id := range voters {
-		if r, valid := s.reportOf(id); valid && r.Fit() && !h.Space.Low(id) {
-			now.Fit++
-		}
-	}
-	remedy := s.detector.Remedy(now)
+	remedy := s.detector.Remedy(stall.Situation{Leads: h.Leads(), Voters: voters, Fit: peers.Successors(h.Space.Low),
+		WaitsForAll: h.Protocol.Facts.WaitsForAll})
 	h.Group.SetSilent(remedy == stall.Silence)
 	if remedy == stall.Transfer && !s.transferring.Swap(true) {
 		s.life.Go(s.transferLeadership)

@@ -108,6 +108,8 @@ type Options struct {
 	// Refill, if set, lets each of Groups whose machine is empty although it has a log fetch a snapshot from its peers.
 	// It is called with the reason while no snapshot can be had, and with "" at the end.
 	Refill func(why string)
+	// LastFounder is the highest replica ID of the first era, or 0 if that is unknown.
+	LastFounder process.ID
 
 	Protocol process.Protocol
 	Config   process.Config // Self is filled in

@@ -134,8 +134,8 @@ func (r *refill) run() {
 	}
 }
 
-// trusted returns the peers whose offers count, and how many of them must agree. The key of a removed member is still
-// known, so the voters in the log come first.
+// trusted returns the peers whose offers count, and how many of them must agree. The fault bound holds only within one
+// era, so these are the voters of the log's era: the member also knows the keys of removed and of added members.
 func (r *refill) trusted() (peers []process.ID, witnesses int) {
 	o := &r.g.n.o
 	if r.g.signer == nil {
@@ -144,11 +144,18 @@ func (r *refill) trusted() (peers []process.ID, witnesses int) {
 		}
 		return peers, 1
 	}
-	if peers = r.era.Voters; peers == nil && o.Config.Known != nil {
-		peers = o.Config.Known.Voters
-	}
-	peers = slices.DeleteFunc(slices.Clone(peers), func(id process.ID) bool { return id == o.Self })
+	peers = slices.DeleteFunc(eraVoters(r.era, o), func(id process.ID) bool { return id == o.Self })
 	return peers, quorum.MostFaults(len(peers)+1, quorum.Byzantine) + 1
+}
+
+// eraVoters returns a new list of the voters of an era. The log does not name those of the first.
+func eraVoters(era process.Era, o *Options) []process.ID {
+	if era.Voters != nil || o.Config.Known == nil {
+		return slices.Clone(era.Voters)
+	}
+	return slices.DeleteFunc(slices.Clone(o.Config.Known.Voters), func(id process.ID) bool {
+		return o.LastFounder != 0 && id > o.LastFounder
+	})
 }
 
 // attempt tries once to start the process.

@@ -68,11 +68,11 @@ func (n *Node) MeasureStalls() (s stall.Sample) {
 	return s
 }
 
-// BroadcastStallReport sends a report to Options.OnStallReport of all connected members.
-func (n *Node) BroadcastStallReport(r stall.Report) {
+// BroadcastStallReport sends each connected member its report, for Options.OnStallReport.
+func (n *Node) BroadcastStallReport(report func(to process.ID) stall.Report) {
 	for _, p := range n.transport.Peers() {
 		if p.Connected {
-			n.transport.Send(p.ID, frameStallReport, 0, stallReport(r))
+			n.transport.Send(p.ID, frameStallReport, 0, stallReport(report(p.ID)))
 		}
 	}
 }
@@ -86,11 +86,14 @@ type stallReport stall.Report
 const (
 	flagStalled byte = 1 << iota
 	flagDegraded
+	flagRepairing
+	flagNeedsRecipient
 )
 
 func (r stallReport) AppendBinary(b []byte) ([]byte, error) {
 	b = binary.AppendUvarint(b, uint64(r.Latency))
-	return append(b, wire.Flag(r.Stalled, flagStalled)|wire.Flag(r.Degraded, flagDegraded)), nil
+	return append(b, wire.Flag(r.Stalled, flagStalled)|wire.Flag(r.Degraded, flagDegraded)|
+		wire.Flag(r.Repairing, flagRepairing)|wire.Flag(r.NeedsRecipient, flagNeedsRecipient)), nil
 }
 
 func (n *Node) handleStallReport(from process.ID, payload []byte) error {
@@ -100,6 +103,7 @@ func (n *Node) handleStallReport(from process.ID, payload []byte) error {
 		return errFrame
 	}
 	n.o.OnStallReport(from, stall.Report{Latency: latency, Stalled: flags&flagStalled != 0,
-		Degraded: flags&flagDegraded != 0})
+		Degraded: flags&flagDegraded != 0, Repairing: flags&flagRepairing != 0,
+		NeedsRecipient: flags&flagNeedsRecipient != 0})
 	return nil
 }

@@ -44,6 +44,9 @@ type Identity struct {
 	Logs map[process.ID]LogEnd `json:"logs,omitempty"`
 	// Keys are the public keys of all members, if they sign their messages.
 	Keys map[process.ID]signing.Public `json:"keys,omitempty"`
+	// Founders is the number of founding members, whose replica IDs count from 1. Only a founder that signs has it,
+	// and not if release 0.2 or earlier created the directory.
+	Founders int `json:"founders,omitempty"`
 	// Replicas are the member's replicas of further consensus groups.
 	Replicas Replicas `json:"replicas,omitzero"`
 	// Restored means that a restore wrote the store before the first start.

@@ -108,6 +108,7 @@ func (p *Peers) Configure(o *node.Options) (err error) {
 	}
 	o.News, o.OnNews = p.gossip, p.onGossip
 	o.Config.Known = &process.Group{Voters: slices.Sorted(maps.Keys(id.Keys))}
+	o.LastFounder = process.ID(id.Founders)
 	o.Stopwatch, o.WallClock, o.OpenDir = p.o.Stopwatch(), p.o.Clock.Date, p.o.FS.LogDir
 	o.Dial, o.Disk, o.Sealer = p.o.Dial, p.o.Disk, p.o.Sealer
 	o.TLS, err = p.o.TLS.Server()

@@ -46,6 +46,9 @@ type StoreSpec struct {
 	Existing bool   // it has been created, so it is damaged if it is missing
 	// Repairable reports whether peers can refill an empty store. If not, a damaged one is left as it is.
 	Repairable func() bool
+	// Salvaged means that a replacement begins with the readable part of the damaged store, and then takes writes that
+	// may have no other copy. So if it is damaged in turn, it becomes the store to salvage.
+	Salvaged bool
 }
 
 // Repairs replaces damaged stores by empty ones, which their protocols then refill from peers. It also lists the
@@ -93,7 +96,7 @@ func (r *Repairs) resume(s StoreSpec, open func(existing bool) (Failer, error)) 
 	h := r.host
 	path := h.Dir.Join(s.Dir)
 	if s.Repairable() {
-		if err := setAside(h.FS, path); err != nil {
+		if err := setAside(h.FS, path, s.Salvaged); err != nil {
 			return nil, fmt.Errorf("set the damaged store %s aside: %w", path, err)
 		}
 	}
@@ -125,20 +128,11 @@ func exists(files core.FS, name string) (bool, error) {
 }
 
 // setAside takes steps 2 and 3, if the store is marked.
-func setAside(files core.FS, path string) error {
+func setAside(files core.FS, path string, salvaged bool) error {
 	if marked, err := exists(files, path+corruptSuffix); !marked {
 		return err
 	}
-	kept, err := exists(files, path+damagedSuffix)
-	switch {
-	case err != nil:
-	case kept: // The replacement is damaged too. All that it has came from a peer or from the log.
-		err = files.RemoveAll(path)
-	default:
-		if err = files.Engine().Rename(path, path+damagedSuffix); errors.Is(err, fs.ErrNotExist) {
-			err = nil
-		}
-	}
+	err := moveDamaged(files, path, salvaged)
 	if err == nil {
 		err = files.SyncDir(filepath.Dir(path))
 	}
@@ -149,6 +143,24 @@ func setAside(files core.FS, path string) error {
 		return err
 	}
 	return files.SyncDir(filepath.Dir(path))
+}
+
+// moveDamaged takes step 2. If the store is itself a replacement, only one of the two damaged stores is kept.
+func moveDamaged(files core.FS, path string, salvaged bool) error {
+	if present, err := exists(files, path); !present {
+		return err
+	}
+	kept, err := exists(files, path+damagedSuffix)
+	if err != nil {
+		return err
+	}
+	if kept && !salvaged { // All that the replacement has came from a peer or from the log.
+		return files.RemoveAll(path)
+	}
+	if err := files.RemoveAll(path + damagedSuffix); err != nil {
+		return err
+	}
+	return files.Engine().Rename(path, path+damagedSuffix)
 }
 
 // mark takes step 1.

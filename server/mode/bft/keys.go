@@ -33,7 +33,7 @@ func (s *Signing) founderKeys(id *core.Identity, founders map[string][]string) e
 		return errors.New("this member starts for the first time: add --initial-cluster and --member-keys, with all " +
 			"founding members")
 	}
-	id.Keys = make(map[process.ID]signing.Public)
+	id.Keys, id.Founders = make(map[process.ID]signing.Public), len(founders)
 	var missing []string
 	for i, name := range slices.Sorted(maps.Keys(founders)) { // in the order of their replica IDs; see core.Found
 		k, ok := s.Members[name]

@@ -1,5 +1,29 @@
 package stall
 
+import "althing/process"
+
+// Reports are the valid reports of a member's fellow voters.
+type Reports map[process.ID]Report
+
+// Needs reports whether the member hears from no majority of the voters, itself included, without a peer.
+func (r Reports) Needs(peer process.ID, voters int) bool {
+	heard := 1 + len(r)
+	if _, ok := r[peer]; ok {
+		heard--
+	}
+	return heard <= voters/2
+}
+
+// Successors counts the peers that could go on without this member.
+func (r Reports) Successors(lowOnSpace func(process.ID) bool) (n int) {
+	for id, report := range r {
+		if report.Fit() && !report.NeedsRecipient && !lowOnSpace(id) {
+			n++
+		}
+	}
+	return n
+}
+
 // A Remedy keeps a degraded member from slowing its group.
 type Remedy int
 
@@ -17,7 +41,7 @@ const (
 type Situation struct {
 	Leads       bool
 	Voters      int
-	Fit         int  // other voters that have reported that they could lead
+	Fit         int  // see Reports.Successors
 	WaitsForAll bool // see process.Facts
 }
 

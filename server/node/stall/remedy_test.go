@@ -3,7 +3,30 @@ package stall
 import (
 	"testing"
 	"time"
+
+	"althing/process"
 )
+
+// A slow member must not fall silent in favour of peers that cannot form a quorum.
+func TestSuccessors(t *testing.T) {
+	const slow, voters = 1, 3
+	reportOf := func(hears Reports) Report { return Report{NeedsRecipient: hears.Needs(slow, voters)} }
+	connected := reportOf(Reports{slow: {}, 3: {}})
+	for name, c := range map[string]struct {
+		peers Reports
+		want  int
+	}{
+		"healthy":                          {Reports{2: connected, 3: connected}, 2},
+		"they do not hear the slow one":    {Reports{2: reportOf(Reports{3: {}}), 3: reportOf(Reports{2: {}})}, 2},
+		"they hear only the slow one":      {Reports{2: reportOf(Reports{slow: {}}), 3: reportOf(Reports{slow: {}})}, 0},
+		"one waits for a snapshot":         {Reports{2: connected, 3: {Repairing: true}}, 1},
+		"one is degraded, one has no room": {Reports{2: {Degraded: true}, 4: connected}, 0},
+	} {
+		if got := c.peers.Successors(func(id process.ID) bool { return id == 4 }); got != c.want {
+			t.Errorf("%s: %d successors, want %d", name, got, c.want)
+		}
+	}
+}
 
 func TestRemedy(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -18,7 +18,7 @@ import (
 func (s *Storage) openRepairable(o recorddb.Options) (node.RebuildOptions, error) {
 	h, id := s.host, s.host.Self.Identity()
 	members := startedMembers(id)
-	spec := deploy.StoreSpec{Dir: deploy.DataDir, Existing: id.Started,
+	spec := deploy.StoreSpec{Dir: deploy.DataDir, Existing: id.Started, Salvaged: true,
 		Repairable: func() bool { return len(startedMembers(h.Self.Identity())) > 1 }}
 	err := h.Repairs.Open(spec, func(existing bool) (_ deploy.Failer, err error) {
 		if o.Existing = existing; existing {
