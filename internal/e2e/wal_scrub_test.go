@@ -26,7 +26,7 @@ func TestScrubRepairsLog(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []string{"--protocol=raft", "--ranges=2", "--protocol=multipaxos"} {
 		t.Run(mode, func(t *testing.T) {
-			c := newCluster(t, 1, mode, "--disk-check-time=200ms")
+			c := newCluster(t, 1, mode, "--disk-check-time=1s")
 			writeDoomed(t, c.client())
 			names, _ := filepath.Glob(filepath.Join(c.dir(0), "wal", "*.log"))
 			b, err := os.ReadFile(names[0])

@@ -23,8 +23,8 @@ func (r *Raft) onRepair(in *process.Input, m message, out *process.Output) bool 
 			r.onRepairReply(in.From, m, out)
 		}
 	case *RepairSnapshot:
-		if r.damage != nil && r.install(in.State, out) {
-			r.continueSearch(out)
+		if r.damage != nil {
+			r.onRepairSnapshot(in.From, in.State, out)
 		}
 	default:
 		return false
@@ -88,9 +88,28 @@ func (r *Raft) askState(from process.ID, out *process.Output) {
 		return
 	}
 	d.source, d.sourceAt = from, r.now
+	out.Send(from, r.stateQuery())
+}
+
+func (r *Raft) stateQuery() *RepairQuery {
 	q := r.query()
 	q.WantState = true
-	out.Send(from, q)
+	return q
+}
+
+// onRepairSnapshot installs a peer's application state. A new server has none until it commits its group, which may
+// need this server. If it leads, it would be asked for ever, so then the other peers are asked.
+func (r *Raft) onRepairSnapshot(from process.ID, s *process.State, out *process.Output) {
+	switch {
+	case r.install(s, out):
+		r.continueSearch(out)
+	case from == r.damage.source && s != nil && len(s.Group.Voters) == 0:
+		for _, id := range r.repairPeers() {
+			if id != from {
+				out.Send(id, r.stateQuery())
+			}
+		}
+	}
 }
 
 // onRepairQuery answers with what this server can read, also if it is damaged itself.

@@ -15,9 +15,20 @@ var (
 	repairFirst = flag.Uint64("repair-first", 1, "first seed of TestRepairSimulation")
 )
 
+func repairOptions(seed uint64) sim.Options {
+	return sim.Options{Seed: seed, Faults: sim.All &^ sim.LoseDisk, Duration: 5 * time.Second}
+}
+
+// In this seed the leader is a new server without an application state, and only a learner has one.
+func TestRepairBesideALeaderWithoutState(t *testing.T) {
+	if r, err := sim.Run(Protocol, repairOptions(577)); err != nil || r.Violation != nil || r.Repairs["state"] == 0 {
+		t.Error(err, r.Violation, r.Repairs)
+	}
+}
+
 // TestRepairSimulation damages the disks of up to all servers, among other faults, and must reach each kind of repair.
 func TestRepairSimulation(t *testing.T) {
-	o := sim.Options{Seed: *repairFirst, Faults: sim.All &^ sim.LoseDisk, Duration: 5 * time.Second}
+	o := repairOptions(*repairFirst)
 	reached := make(map[string]int)
 	sim.Swarm(Protocol, cmp.Or(*repairSeeds, testsuite.Size(60, 200)), o, func(r sim.Result) bool {
 		if r.Violation != nil {

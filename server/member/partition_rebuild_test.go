@@ -147,14 +147,13 @@ func TestPartitionRebuild(t *testing.T) {
 	}{
 		{"a flipped bit", changeFile("*.sst", flipEarlyBit)},
 		{"a deleted table", changeFile("*.sst", func([]byte) []byte { return nil })},
-		{"a truncated manifest", changeFile("MANIFEST-*", func(b []byte) []byte { return b[:len(b)-10] })},
+		{"a truncated manifest", changeFile("MANIFEST-*", func(b []byte) []byte { return b[:len(b)/2] })},
 		{"a deleted directory", os.RemoveAll},
 	} {
 		if detail := c.damage(x.damage, nil); !strings.Contains(detail, "were rebuilt") {
 			t.Errorf("%s: %s", x.name, detail)
 		}
 		c.requireKeys()
-		// The fetched records are in the WAL. Another repair moves them to the files.
 		garble := changeFile("OPTIONS-*", func([]byte) []byte { return []byte("damaged") })
 		if detail := c.damage(garble, nil); !strings.Contains(detail, "own files") {
 			t.Errorf("only the options were damaged, but: %s", detail)
