@@ -122,15 +122,24 @@ func TestLostEntryOfMajority(t *testing.T) {
 	})
 }
 
-// A forced new cluster would end its log at the first gap, and so needs the same override.
+// A forced new cluster would end its log at the first gap, and so needs the same override. Until then, the member can
+// return to its cluster.
 func TestForceNewClusterWithLostEntry(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3)
+	for _, mode := range []string{"--protocol=raft", "--ranges=2"} {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+			forceNewClusterWithLostEntry(t, newCluster(t, 3, mode))
+		})
+	}
+}
+
+func forceNewClusterWithLostEntry(t *testing.T, c *cluster) {
 	writeDoomed(t, c.client())
 	first := c.clientAt(0, "", "")
 	eventually(t, func(ctx context.Context) string {
-		if r, err := first.Get(ctx, "y"); err != nil || r.Count != 1 {
-			return "member 0 lacks the last write"
+		if r, err := first.Get(ctx, "", clientv3.WithPrefix()); err != nil || r.Count != 5 {
+			return "member 0 lacks the last writes"
 		}
 		return ""
 	})
@@ -139,8 +148,12 @@ func TestForceNewClusterWithLostEntry(t *testing.T) {
 	c.flipDoomed(0)
 	c.args[0] = append(c.args[0], "--force-new-cluster")
 	c.start(0)
-	c.members[0].await("--discard-damaged-log=")
+	c.members[0].await("Nothing was changed")
 	<-c.members[0].done
+	b, err := os.ReadFile(filepath.Join(c.dir(0), "member.json"))
+	if err != nil || bytes.Contains(b, []byte("former")) {
+		t.Fatalf("the member has left its cluster: %s, %v", b, err)
+	}
 	c.override(0)
 	c.requireKeys(map[string]int64{"before": 1, "doomed": 0, "after": 0})
 }

@@ -15,7 +15,10 @@ import (
 )
 
 // An advisor words the remedies in errors and warnings. It works at every step of the start.
-type advisor struct{ host *deploy.Host }
+type advisor struct {
+	host   *deploy.Host
+	forced bool // Config.ForceNewCluster is set, so the cluster probably has no quorum
+}
 
 // capabilities returns the cluster's row of the capability matrix.
 func (a *advisor) capabilities() capability.Mode {
@@ -32,6 +35,9 @@ func (a *advisor) target() capability.Target {
 func (a *advisor) recovery() string {
 	if a.isOnly() {
 		return "there is no other member, so " + a.capabilities().LostAll()
+	}
+	if a.forced {
+		return "use --force-new-cluster on another remaining member, or " + a.capabilities().LostAll()
 	}
 	if a.host.Self == nil { // Its identity is unreadable.
 		return a.capabilities().LostData(a.target()) + "; if there is no other member, " + a.capabilities().LostAll()

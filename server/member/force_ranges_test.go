@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -93,5 +94,24 @@ func TestForceRangesResumes(t *testing.T) {
 	puts(t, client, "z")
 	if has("ranges.new") || has("ranges.old") {
 		t.Error("the recovery has left a directory behind")
+	}
+}
+
+// A bad block that opening the store does not read is found before the member leaves its cluster.
+func TestForceRangesFindsLatentDamage(t *testing.T) {
+	s, settings := newSeat(t, "a"), ranges.DefaultSettings(2)
+	m := s.startSharded(t, sharded.Settings{Shard: &settings})
+	client := s.dial(t, nil)
+	for i := range rebuildKeys {
+		eventually(t, "put", func(ctx context.Context) error {
+			_, err := client.Put(ctx, fmt.Sprint("z", i), rebuildValue(i))
+			return err
+		})
+	}
+	must(t, m.Close())
+	must(t, changeFile("*.sst", flipEarlyBit)(filepath.Join(s.dir, "ranges", "4-1")))
+	_, err := s.start(t, func(c *Config) { c.ForceNewCluster = true })
+	if refusal := new(sharded.MissingError); !errors.As(err, &refusal) || refusal.Resumed {
+		t.Fatalf("the start: %v", err)
 	}
 }

@@ -44,20 +44,31 @@ func (l *logRepairs) open(ctx context.Context) error {
 	return nil
 }
 
-// acceptLoss lets a forced new cluster cut off a damaged log only with the override for that loss.
-func (l *logRepairs) acceptLoss(group uint32, d process.Damage) error {
+// checkLoss lets a forced new cluster cut off a damaged log only with the override for that loss.
+func (l *logRepairs) checkLoss(group uint32, d process.Damage) error {
+	if slices.Contains(l.discard, lossToken(d.ID)) {
+		return nil
+	}
 	what := fmt.Sprintf("%s is unreadable from entry %d on", logName(group), d.Index)
 	if d.Unbounded {
 		what = "the end of " + logName(group) + " is lost"
 	}
-	if !slices.Contains(l.discard, lossToken(d.ID)) {
-		return fmt.Errorf("--force-new-cluster: %s: use another member, or restore a backup. To continue without the "+
-			"writes from there on, which may have been acknowledged, add --discard-damaged-log=%s", what,
-			lossToken(d.ID))
+	if !l.host.Self.Identity().Alone {
+		what += ". Nothing was changed"
 	}
-	l.host.Log.Warn("a damaged log is cut off, as --discard-damaged-log allows; acknowledged writes may be lost",
-		"detail", what)
-	return nil
+	return fmt.Errorf("--force-new-cluster: %s. Try another remaining member, or restore the latest backup. To "+
+		"continue without the writes from there on, which may have been acknowledged, add --discard-damaged-log=%s",
+		what, lossToken(d.ID))
+}
+
+// acceptLoss is checkLoss for a caller that cuts the log off at once.
+func (l *logRepairs) acceptLoss(group uint32, d process.Damage) error {
+	err := l.checkLoss(group, d)
+	if err == nil {
+		l.host.Log.Warn("a damaged log is cut off, as --discard-damaged-log allows; acknowledged writes may be lost",
+			"group", group, "entry", d.Index)
+	}
+	return err
 }
 
 // run checks the repairs until all are complete.
@@ -132,6 +143,7 @@ func (l *logRepairs) describe(group uint32, d *process.Damage) string {
 		what += ": " + l.advice.recovery()
 	case d.Lost:
 		what += ", and no member has a copy: " + l.advice.capabilities().LostAll()
+		override += ", and a majority of the members likewise, each with the token in its own message"
 	case len(d.Absent) > 0:
 		what += ", and only " + l.names(d.Absent) + " may have a copy: start that member"
 		override = "if it is permanently lost, " + override + " and never start the lost member with its old data"

@@ -20,10 +20,14 @@ func (n *Node) DamagedAtOpen() map[uint32]process.Damage { return n.damagedAtOpe
 // alone.
 func (g *Group) prepareRepair(survives bool) error {
 	r, ok := g.proc.(process.Repairer)
-	if !ok || r.Damage() == nil {
+	if !ok {
 		return nil
 	}
-	if d := r.Damage(); survives && !d.State {
+	d := r.Damage()
+	if d != nil {
+		g.recalled = 0 // An earlier start may have lowered the recorded index.
+	}
+	if d != nil && survives && !d.State {
 		if g.n.o.AcceptLoss == nil {
 			return fmt.Errorf("group %d cannot continue alone, because its log is damaged", g.id)
 		}
@@ -34,7 +38,8 @@ func (g *Group) prepareRepair(survives bool) error {
 	if g.dynamic {
 		return nil
 	}
-	// An override here or at a peer may replace the unreadable entries, which the recorded index would then commit.
+	// An override here or at a peer may replace the entries that the log has lost, which the recorded index would then
+	// commit. The index of an intact log does not change.
 	return g.n.commitFile.lower(g.id, g.proc.Status().Commit)
 }
 

@@ -23,8 +23,8 @@ type Unapplied struct {
 	Entries []process.Entry
 	// StateLost says that the log does not continue the machine's state. There are no entries then.
 	StateLost bool
-	// Discarded is the first index that is given up because the log is damaged there, or 0.
-	Discarded uint64
+	// Damage is what the log lacks, or nil. Entries end before it.
+	Damage *process.Damage
 }
 
 // aloneRounds bounds the timeouts after which a group of one must have committed its log.
@@ -72,13 +72,13 @@ func runAlone(p process.Process, self process.ID, state process.State) (u Unappl
 	}
 	out := process.Output{Chooser: rand.IntN}
 	p.Step(process.Input{Kind: process.Start, State: &state}, &out)
-	repairer, repairs := p.(process.Repairer)
-	if repairs && repairer.Damage() != nil && repairer.Damage().State {
+	if r, ok := p.(process.Repairer); ok {
+		u.Damage = r.Damage()
+	}
+	if u.Damage != nil && u.Damage.State {
 		return Unapplied{StateLost: true}, nil
 	}
-	if p.(process.Survivor).Survive(&out); repairs {
-		u.Discarded = repairer.Discarded()
-	}
+	p.(process.Survivor).Survive(&out)
 	var timer process.Timer
 	for range aloneRounds {
 		for i := 0; i < len(out.Effects); i++ { // A step appends further effects.

@@ -18,7 +18,7 @@ import (
 
 // A forced new cluster replaces the stores of all ranges before the node opens:
 //
-//  1. The stores and the WAL are read. If keys are missing and the operator has not accepted that, nothing changes.
+//  1. The stores and the WAL are read. If data are missing and the operator has not accepted that, nothing changes.
 //  2. The identity records that the member continues alone. Until the node has opened, every start repeats all steps.
 //  3. Each store applies the rest of its log. Transactions and leases on which the stores disagree are ended.
 //  4. The new stores are made in another directory, as hard links, and the meta group's store gets their directory.
@@ -78,6 +78,9 @@ func (m *Mode) ContinueAlone(leave func() error) (err error) {
 	s := &salvage{host: h, ranges: r, stores: make(map[string]*kv.Store)}
 	defer func() { err = errors.Join(err, s.close()) }()
 	if err := s.read(); err != nil {
+		return err
+	}
+	if err := s.checkLosses(); err != nil {
 		return err
 	}
 	if !h.Store.Sharded() && !slices.ContainsFunc(s.logs[kv.MetaGroup].Entries, kv.IsSplit) {

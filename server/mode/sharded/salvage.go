@@ -1,6 +1,7 @@
 package sharded
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -63,6 +64,18 @@ func (s *salvage) read() (err error) {
 	return err
 }
 
+// checkLosses returns an error if a log is damaged, and the operator has not accepted that.
+func (s *salvage) checkLosses() error {
+	for _, group := range slices.Sorted(maps.Keys(s.logs)) {
+		if d := s.logs[group].Damage; d != nil {
+			if err := s.host.CheckLoss(group, *d); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 func (s *salvage) skip(name string, why error) {
 	s.host.Log.Warn("a replica is not usable for --force-new-cluster", "store", filepath.Join(s.ranges.Dir, name),
 		"reason", why)
@@ -103,8 +116,17 @@ func (s *salvage) open(group uint32, id process.ID) (*kv.Store, error) {
 	if err := s.host.Repairs.Marked(storeDir(group, id)); err != nil {
 		return nil, err
 	}
-	return kv.Open(kv.Options{Dir: s.ranges.path(group, id), Existing: true, Meta: s.host.Store,
+	store, err := kv.Open(kv.Options{Dir: s.ranges.path(group, id), Existing: true, Meta: s.host.Store,
 		Child: s.ranges.salvageChild})
+	if err != nil {
+		return nil, err
+	}
+	// Damage that is met only after the member has left its cluster would fail every later start.
+	if err := store.Verify(context.Background(), 0); err != nil {
+		_ = store.Close() // It may report the same damage.
+		return nil, err
+	}
+	return store, nil
 }
 
 // salvageChild is kv.Options.Child during a salvage. It keeps every child, also one that was meant for other members,
@@ -137,9 +159,9 @@ func (s *salvage) applyLogs() error {
 		if group != kv.MetaGroup {
 			store = s.stores[replicaDir(group, s.ranges.Roster.Running[group])]
 		}
-		if log.Discarded != 0 {
-			s.host.Log.Warn("a damaged log is cut off; acknowledged writes may be lost", "group", group,
-				"entry", log.Discarded)
+		if log.Damage != nil {
+			s.host.Log.Warn("a damaged log is cut off, as --discard-damaged-log allows; acknowledged writes may be "+
+				"lost", "group", group, "entry", log.Damage.Index)
 		}
 		for batch := range slices.Chunk(log.Entries, salvageBatch) {
 			store.Apply(batch, func(int, any) {})
