@@ -2,6 +2,7 @@ package kv
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -272,6 +273,37 @@ func TestDamagedValue(t *testing.T) {
 		if err := read(r); !errors.Is(err, ErrDamaged) || !errors.Is(r.Close(), ErrDamaged) {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+// Pebble rewrites a blob file that holds garbage in a goroutine of its own, which must not panic on a corrupt block.
+func TestDamagedValueInARewrite(t *testing.T) {
+	r, fs, paths := flushedStore(t)
+	for _, path := range paths {
+		if strings.HasSuffix(path, ".blob") {
+			flip(t, fs, path)
+		}
+	}
+	db := r.pub.Load().engine.DB()
+	it, err := db.NewIter(&pebble.IterOptions{LowerBound: []byte{tableData}, UpperBound: []byte{tableData + 1}})
+	check(t, err)
+	for i, ok := 0, it.First(); ok; i, ok = i+1, it.Next() {
+		if i%10 < 2 { // The first large value of each file becomes garbage.
+			check(t, db.Delete(it.Key(), pebble.NoSync))
+		}
+	}
+	check(t, it.Close())
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	go func() {
+		select {
+		case <-r.disk.Fault.Done():
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	if err := r.Reclaim(ctx); !errors.Is(r.Close(), ErrDamaged) {
+		t.Errorf("the store has not failed; Reclaim: %v", err)
 	}
 }
 

@@ -107,7 +107,8 @@ func (l *logRepairs) check(ctx context.Context, group uint32) *process.Damage {
 			"acknowledged writes may be lost", logName(group), r.Discarded))
 	default:
 		h.Repaired("wal", fmt.Sprintf("%s had unreadable entries; those from %d on were discarded, because the other "+
-			"members' logs show that they were never committed", logName(group), r.Discarded))
+			"members' logs lack them: they were never committed, unless an operator has discarded them there",
+			logName(group), r.Discarded))
 	}
 	return nil
 }

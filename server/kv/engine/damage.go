@@ -49,7 +49,8 @@ func (f *Fault) Condemn(cause error) { f.set(asDamage(cause)) }
 
 // A footerGuard is a file system that refuses to open a blob file which is missing or has a damaged footer. Pebble
 // 2.1.7 panics when it reports such a file as corrupt, also in goroutines of its own that nobody can recover. So the
-// guard's error wraps neither pebble.ErrCorruption nor fs.ErrNotExist. It also detects the truncation of open files.
+// guard's error wraps neither pebble.ErrCorruption nor fs.ErrNotExist. It also detects the truncation of open files,
+// and the corrupt blocks of blob files.
 type footerGuard struct {
 	vfs.FS
 	fault *Fault
@@ -67,14 +68,14 @@ func (g footerGuard) Open(name string, opts ...vfs.OpenOption) (vfs.File, error)
 	case err != nil:
 		return nil, err
 	}
-	intact, err := hasBlobFooter(f)
+	footerAt, intact, err := checkBlobFooter(f)
 	if err == nil && !intact {
 		err = g.fault.report(fmt.Errorf("%w: %s has an invalid footer", ErrDamaged, name))
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return immutableFile{f, name, g.fault}, nil
+	return blobFile{immutableFile{f, name, g.fault}, footerAt}, nil
 }
 
 func (g footerGuard) Unwrap() vfs.FS { return g.FS }
@@ -95,26 +96,50 @@ func (f immutableFile) ReadAt(b []byte, offset int64) (int, error) {
 	return n, err
 }
 
-// The footer of a blob file in engineFormat starts with the CRC-32C of its other bytes, masked as in LevelDB.
+// A blobFile checks each block before Pebble does, because Pebble 2.1.7 panics on a corrupt one while it rewrites the
+// file. Pebble reads either the footer or exactly one block, which ends in its checksum.
+type blobFile struct {
+	immutableFile
+	footerAt int64
+}
+
+func (f blobFile) ReadAt(b []byte, offset int64) (int, error) {
+	n, err := f.immutableFile.ReadAt(b, offset)
+	if err != nil || offset >= f.footerAt {
+		return n, err
+	}
+	if end := len(b) - checksumBytes; end < 0 || binary.LittleEndian.Uint32(b[end:]) != checksum(b[:end]) {
+		return 0, f.fault.report(fmt.Errorf("%w: %s has a corrupt block at offset %d", ErrDamaged, f.name, offset))
+	}
+	return n, nil
+}
+
+// The footer of a blob file in engineFormat starts with the checksum of its other bytes.
 const (
 	blobFooterBytes = 38
+	checksumBytes   = 4
 	crcRotation     = -15
 	crcDelta        = 0xa282ead8
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-func hasBlobFooter(f vfs.File) (bool, error) {
+// checksum returns Pebble's CRC-32C, which is masked as in LevelDB.
+func checksum(b []byte) uint32 {
+	return bits.RotateLeft32(crc32.Checksum(b, castagnoli), crcRotation) + crcDelta
+}
+
+func checkBlobFooter(f vfs.File) (offset int64, intact bool, err error) {
 	info, err := f.Stat()
 	if err != nil || info.Size() < blobFooterBytes {
-		return false, err
+		return 0, false, err
 	}
 	var footer [blobFooterBytes]byte
-	if n, err := f.ReadAt(footer[:], info.Size()-blobFooterBytes); n < len(footer) {
-		return false, err
+	offset = info.Size() - blobFooterBytes
+	if n, err := f.ReadAt(footer[:], offset); n < len(footer) {
+		return 0, false, err
 	}
-	sum := bits.RotateLeft32(crc32.Checksum(footer[4:], castagnoli), crcRotation) + crcDelta
-	return binary.LittleEndian.Uint32(footer[:]) == sum, nil
+	return offset, binary.LittleEndian.Uint32(footer[:]) == checksum(footer[checksumBytes:]), nil
 }
 
 // requireBlobFiles returns ErrDamaged if a blob file of the state in dir is missing. Pebble checks only tables when it

@@ -1,14 +1,17 @@
 package engine
 
 import (
+	"bytes"
 	"errors"
+	"runtime/debug"
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 // A panicGuard is a file system that reports as fatal the I/O errors on which Pebble 2.1.7 panics, in goroutines of its
-// own that nobody can recover: a failed sync of a directory, and a failed last write, sync or close of a blob file.
+// own that nobody can recover: a failed sync of a directory, a failed last write, sync or close of a blob file, and a
+// failed read of a blob file that is being rewritten.
 type panicGuard struct {
 	vfs.FS
 	log logger
@@ -20,6 +23,14 @@ func (g panicGuard) Create(name string, category vfs.DiskWriteCategory) (vfs.Fil
 		return f, err
 	}
 	return &guardedBlob{File: f, log: g.log}, nil
+}
+
+func (g panicGuard) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
+	f, err := g.FS.Open(name, opts...)
+	if err != nil || !strings.HasSuffix(name, ".blob") {
+		return f, err
+	}
+	return guardedReader{f, g.log}, nil
 }
 
 func (g panicGuard) OpenDir(name string) (vfs.File, error) {
@@ -42,6 +53,21 @@ func (d guardedDir) Sync() error {
 		d.log.Fatalf("sync a directory: %v", err)
 	}
 	return nil
+}
+
+type guardedReader struct {
+	vfs.File
+	log logger
+}
+
+// ReadAt does not return an error to a rewrite. Rewrites share open files with all other readers, so only the call
+// stack tells them apart.
+func (f guardedReader) ReadAt(b []byte, offset int64) (int, error) {
+	n, err := f.File.ReadAt(b, offset)
+	if err != nil && bytes.Contains(debug.Stack(), []byte("blobFileRewriter")) {
+		f.log.Fatalf("rewrite a blob file: %v", err)
+	}
+	return n, err
 }
 
 type guardedBlob struct {
