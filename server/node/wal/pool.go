@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -49,6 +50,24 @@ type pool struct {
 
 // zeros is what files are filled with, so much at a time.
 var zeros [1 << 20]byte
+
+// folioBytes is the size of the writes that fill a file of the operating system. Linux caches a file in folios as large
+// as the writes that created it, and each later write and sync visits all blocks of its folio.
+const folioBytes = 16 << 10
+
+// fill is f.WriteAt for a part of a new segment.
+func fill(f File, b []byte, at int64) (written int, err error) {
+	if _, cached := f.(file); !cached {
+		return f.WriteAt(b, at)
+	}
+	for piece := range slices.Chunk(b, folioBytes) {
+		n, err := f.WriteAt(piece, at+int64(written))
+		if written += n; err != nil {
+			return written, err
+		}
+	}
+	return written, nil
+}
 
 // take returns a file of at least size bytes for small batches or for large ones.
 func (p *pool) take(size int64, large bool) (string, error) {
@@ -152,7 +171,7 @@ func (p *pool) create(size int64, holes bool) (name string, err error) {
 	}
 	for at < size {
 		began := time.Now()
-		n, err := f.WriteAt(zeros[:min(size-at, int64(len(zeros)))], at)
+		n, err := fill(f, zeros[:min(size-at, int64(len(zeros)))], at)
 		if at += int64(n); err == nil && at < size {
 			err = p.pause(f, at, began)
 		}
