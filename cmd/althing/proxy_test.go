@@ -109,7 +109,7 @@ func largeThrough(ctx context.Context, t *testing.T, c *clientv3.Client) {
 		t.Fatal(err)
 	}
 	if r, err := c.Get(ctx, "large"); err != nil || len(r.Kvs) != 1 || string(r.Kvs[0].Value) != large {
-		t.Errorf("a large value came back as %d pairs: %v", len(r.Kvs), err)
+		t.Errorf("a large value did not come back: %v", err)
 	}
 	if _, err := c.Put(ctx, "large", large+large[:768<<10]); !errors.Is(err, rpctypes.ErrRequestTooLarge) {
 		t.Errorf("a value that is too large: %v", err)

@@ -118,7 +118,9 @@ func (p *program) await(want string) {
 	for !strings.Contains(p.out.text(), want) {
 		select {
 		case <-p.done:
-			p.t.Fatalf("it ended before it printed %q:\n%s", want, p.out.text())
+			if !strings.Contains(p.out.text(), want) { // It may be in the last line.
+				p.t.Fatalf("it ended before it printed %q:\n%s", want, p.out.text())
+			}
 		case <-time.After(20 * time.Millisecond):
 		}
 		if time.Now().After(deadline) {
