@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"althing/server/doctor"
 	"althing/server/kv"
 	"althing/server/member/core"
+	"althing/server/member/deploy"
 	"althing/server/mode"
 	"althing/server/mode/sharded"
 	"althing/server/ranges"
@@ -33,12 +35,32 @@ type fragile struct {
 }
 
 func newFragile(t *testing.T, n int, change func(*Config)) *fragile {
+	c := startFragile(t, n, change)
+	c.write()
+	return c
+}
+
+func startFragile(t *testing.T, n int, change func(*Config)) *fragile {
 	c := &fragile{t: t, members: make([]*Member, n), change: change}
 	for i := range n {
 		c.seats, c.logs = append(c.seats, newSeat(t, string(rune('a'+i)))), append(c.logs, new(lines))
 	}
 	for i := range n {
 		must(t, c.start(i))
+	}
+	return c
+}
+
+// newFragileRanges shards the cluster while it is empty. All keys are then in one of two ranges, which never split.
+func newFragileRanges(t *testing.T) *fragile {
+	c := startFragile(t, 3, withRanges)
+	for _, m := range c.members {
+		eventually(t, "sharding", func(context.Context) error {
+			if !m.current().host.Store.Sharded() {
+				return errors.New("the store is not sharded")
+			}
+			return nil
+		})
 	}
 	c.write()
 	return c
@@ -115,12 +137,18 @@ func (c *fragile) await(i int, path, want string) {
 		if err := answer.Write(&got); err != nil || !strings.Contains(got.String(), want) {
 			c.logs[i].mu.Lock()
 			defer c.logs[i].mu.Unlock()
-			log := c.logs[i].text.String()
-			return errors.Join(err, fmt.Errorf("got %.300s\nafter\n%s", got.String(), log[max(0, len(log)-3000):]))
+			log := routine.ReplaceAllString(c.logs[i].text.String(), "")
+			return errors.Join(err, fmt.Errorf("got %.300s\n%s\nafter\n%s", got.String(),
+				repairCounts.FindAllString(got.String(), -1), log[max(0, len(log)-6000):]))
 		}
 		return nil
 	})
 }
+
+var (
+	routine      = regexp.MustCompile(`.*checked the files of the store.*\n`)
+	repairCounts = regexp.MustCompile(`althing_repairs_total\{.*`)
+)
 
 // awaitRepairs waits until a member has repaired its store n times, and has no repair left.
 func (c *fragile) awaitRepairs(i, n int) {
@@ -168,12 +196,22 @@ func overwrite(name string) error {
 	return errors.Join(err, f.Close())
 }
 
-// rollBack replaces a member's store by a copy from before its last writes. It leaves the member stopped.
+// rollBack replaces a member's store by a copy that its log does not continue. It leaves the member stopped.
 func (c *fragile) rollBack(i int, subdir string) {
 	store, old := filepath.Join(c.seats[i].dir, subdir), filepath.Join(c.t.TempDir(), "old")
 	c.stop(i)
 	must(c.t, errors.Join(os.CopyFS(old, os.DirFS(store)), c.start(i)))
+	group := uint32(kv.MetaGroup)
+	_, _ = fmt.Sscanf(subdir, deploy.RangesDir+"/%d-", &group) // Any other store is the meta group's.
 	c.write()
+	g := c.members[i].current().host.Node.Group(group)
+	copied := g.Applied()
+	eventually(c.t, "a checkpoint", func(context.Context) error { // It runs in the background.
+		if c.write(); g.Checkpointed() <= copied {
+			return fmt.Errorf("the last one is at %d, not after %d", g.Checkpointed(), copied)
+		}
+		return nil
+	})
 	c.stop(i)
 	must(c.t, errors.Join(os.RemoveAll(store), os.Rename(old, store)))
 }
@@ -264,15 +302,18 @@ func requireRefusals(t *testing.T, s *seat) {
 // With two of three stores lost, there is no leader until the third member has repaired one.
 func TestTwoOfThreeStoresLost(t *testing.T) {
 	t.Parallel()
-	for name, change := range map[string]func(*Config){"one group": nil, "ranges": withRanges} {
+	for name, create := range map[string]func(*testing.T) *fragile{
+		"one group": func(t *testing.T) *fragile { return newFragile(t, 3, nil) },
+		"ranges":    newFragileRanges,
+	} {
 		t.Run(name, func(t *testing.T) {
-			c := newFragile(t, 3, change)
+			c := create(t)
 			stores := 1
 			for i := range 3 {
 				c.stop(i)
 			}
 			for i := 1; i < 3; i++ {
-				if c.damage(i, storeDir, os.RemoveAll); change != nil {
+				if c.damage(i, storeDir, os.RemoveAll); c.change != nil {
 					stores = 1
 					c.damage(i, "ranges/*", func(name string) error { stores++; return os.RemoveAll(name) })
 				}
@@ -287,9 +328,27 @@ func TestTwoOfThreeStoresLost(t *testing.T) {
 	}
 }
 
+// Without any store, the members blame the stores, and advise the only remedy.
+func TestAllStoresLost(t *testing.T) {
+	t.Parallel()
+	c := newFragile(t, 3, nil)
+	for i := range 3 {
+		c.stop(i)
+		c.damage(i, storeDir, os.RemoveAll)
+	}
+	must(t, errors.Join(c.start(0), c.start(1), c.start(2)))
+	c.logs[0].await(t, "every copy of a store is damaged")
+	c.logs[0].await(t, "althing restore")
+	c.logs[0].await(t, "there is no leader")
+	c.stop(0)
+	if log := c.logs[0].text.String(); strings.Contains(log, "--force-new-cluster") {
+		t.Errorf("it advises a flag that it would refuse:\n%s", log)
+	}
+}
+
 func TestRangeStoreRepair(t *testing.T) {
 	t.Parallel()
-	c := newFragile(t, 3, withRanges)
+	c := newFragileRanges(t)
 	var store string // of the range that has the keys
 	c.stop(2)
 	c.damage(2, "ranges/*/*/*.blob", func(name string) (err error) {

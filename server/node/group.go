@@ -22,6 +22,7 @@ type Group struct {
 	ctx        context.Context             // ends when the group is removed, or the node closes
 	cancel     context.CancelFunc
 	applied    atomic.Uint64
+	checkpoint atomic.Uint64 // see Checkpointed
 	pending    atomic.Int64
 
 	replays      uint64       // see Replays
@@ -223,6 +224,7 @@ func (g *Group) processInbox() (on bool) {
 	g.fireTimers()
 	if in.compact != nil {
 		g.step(process.Input{Kind: process.Compact, State: in.compact})
+		g.checkpoint.Store(in.compact.Index)
 	}
 	for _, s := range in.certified {
 		g.step(process.Input{Kind: process.Certified, State: s})

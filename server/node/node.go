@@ -275,6 +275,10 @@ func (g *Group) Explain(ctx context.Context) (string, error) { return g.requestE
 // Applied returns the index of the last entry that the machine holds.
 func (g *Group) Applied() uint64 { return g.applied.Load() }
 
+// Checkpointed returns the index up to which the machine's last checkpoint has let the log be truncated. It is 0 before
+// the first one since the start.
+func (g *Group) Checkpointed() uint64 { return g.checkpoint.Load() }
+
 // RecoveredIndex returns the index of the last entry that this member had applied before it restarted. Once Applied
 // reaches it, reads no longer go back in time. It is 0 if the index is unknown, and then only Barrier gives that
 // guarantee.
