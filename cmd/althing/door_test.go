@@ -272,3 +272,29 @@ func TestAutoTLS(t *testing.T) {
 	put(t, c, "k", "v")
 	holds(t, c, "k", "v")
 }
+
+func TestAutoTLSReplacesDamagedFiles(t *testing.T) {
+	t.Parallel()
+	client, peer, dir := "https://"+freeport.Addr(t), "https://"+freeport.Addr(t), t.TempDir()
+	for _, damaged := range []string{"", "peer/cert.pem", "client/key.pem"} {
+		if damaged != "" {
+			if err := os.Truncate(filepath.Join(dir, "fixtures", damaged), 100); err != nil {
+				t.Fatal(err)
+			}
+		}
+		p := launchAs(t, "etcd", "--data-dir="+dir, "--auto-tls", "--peer-auto-tls", "--listen-client-urls="+client,
+			"--advertise-client-urls="+client, "--listen-peer-urls="+peer, "--initial-advertise-peer-urls="+peer,
+			"--initial-cluster=default="+peer)
+		config := &tls.Config{InsecureSkipVerify: true} //nolint:gosec // as etcdctl --insecure-skip-tls-verify
+		c, err := clientv3.New(clientv3.Config{Endpoints: []string{client}, TLS: config, Logger: zap.NewNop()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if damaged != "" {
+			p.await(t, "a self-signed certificate is damaged, and is replaced", 1)
+		}
+		put(t, c, "k", damaged)
+		c.Close()
+		p.stop(t, os.Interrupt)
+	}
+}

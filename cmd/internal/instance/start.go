@@ -6,14 +6,8 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net/url"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
-
-	"go.etcd.io/etcd/client/pkg/v3/transport"
-	"go.uber.org/zap"
 
 	"althing/cmd/internal/flagutil"
 	"althing/internal/version"
@@ -70,7 +64,7 @@ func (c *Config) Start(ctx context.Context, outlets ...telemetry.Outlet) (_ *Mem
 	for _, text := range c.Warnings {
 		m.Log.Warn(text)
 	}
-	if err = c.selfSign(&mc); err != nil {
+	if err = c.selfSign(&mc, m.Log); err != nil {
 		return nil, err
 	}
 	if err = c.listen(&mc, m.Log); err != nil {
@@ -94,29 +88,6 @@ func (l *LogFile) open() (*telemetry.File, error) {
 		return nil, fmt.Errorf("--%s=%s: %w", l.Flag, l.Name, err)
 	}
 	return f, nil
-}
-
-// selfSign makes the certificates of --auto-tls and --peer-auto-tls, unless the directory has them.
-func (c *Config) selfSign(mc *member.Config) error {
-	for _, side := range []struct {
-		name string
-		urls []*url.URL
-		tls  *member.TLS
-	}{{"client", slices.Concat(c.ClientURLs, c.HTTPURLs), &mc.ClientTLS}, {"peer", c.PeerURLs, &mc.PeerTLS}} {
-		if !side.tls.SelfSigned {
-			continue
-		}
-		var hosts []string
-		for _, u := range side.urls {
-			hosts = append(hosts, u.Host)
-		}
-		info, err := transport.SelfCert(zap.NewNop(), filepath.Join(mc.Dir, "fixtures", side.name), hosts, c.CertYears)
-		if err != nil {
-			return fmt.Errorf("make a certificate for %s: %w", strings.Join(hosts, ", "), err)
-		}
-		side.tls.Cert, side.tls.Key = info.CertFile, info.KeyFile
-	}
-	return nil
 }
 
 // closeTimeout limits how long a member may take to close. With a full or lost disk it might
