@@ -47,16 +47,15 @@ func asDamage(err error) error {
 // Condemn records damage that was found outside the engine.
 func (f *Fault) Condemn(cause error) { f.set(asDamage(cause)) }
 
-// A footerGuard is a file system that refuses to open a blob file which is missing or has a damaged footer. Pebble
-// 2.1.7 panics when it reports such a file as corrupt, also in goroutines of its own that nobody can recover. So the
-// guard's error wraps neither pebble.ErrCorruption nor fs.ErrNotExist. It also detects the truncation of open files,
-// and the corrupt blocks of blob files.
-type footerGuard struct {
+// A corruptionGuard is a file system that detects truncated tables, and blob files that are missing, truncated or
+// corrupt. Pebble 2.1.7 panics when it reports such a blob file, also in goroutines of its own that nobody can recover.
+// So the guard's errors wrap neither pebble.ErrCorruption nor fs.ErrNotExist.
+type corruptionGuard struct {
 	vfs.FS
 	fault *Fault
 }
 
-func (g footerGuard) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
+func (g corruptionGuard) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 	f, err := g.FS.Open(name, opts...)
 	switch {
 	case err == nil && strings.HasSuffix(name, ".sst"):
@@ -78,7 +77,7 @@ func (g footerGuard) Open(name string, opts ...vfs.OpenOption) (vfs.File, error)
 	return blobFile{immutableFile{f, name, g.fault}, footerAt}, nil
 }
 
-func (g footerGuard) Unwrap() vfs.FS { return g.FS }
+func (g corruptionGuard) Unwrap() vfs.FS { return g.FS }
 
 // An immutableFile is an open table or blob file. Pebble reads only within its known size, and would take the EOF of a
 // truncated one for a transient error.
@@ -143,7 +142,7 @@ func checkBlobFooter(f vfs.File) (offset int64, intact bool, err error) {
 }
 
 // requireBlobFiles returns ErrDamaged if a blob file of the state in dir is missing. Pebble checks only tables when it
-// opens, and its first merge could panic on a missing blob file before the footerGuard is asked for it.
+// opens, and its first merge could panic on a missing blob file before the corruptionGuard is asked for it.
 func requireBlobFiles(c Config, dir string) error {
 	return readOnly(c, c.FS, dir, func(db *pebble.DB) error {
 		for blob := range db.DebugCurrentVersion().BlobFiles.All() {

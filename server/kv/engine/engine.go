@@ -123,7 +123,7 @@ func Open(c Config, dir string) (*State, error) {
 		s.pace = &pace{FS: c.FS, bufferBytes: int64(c.MemTableBytes), sleep: time.Sleep}
 		opts.FS, opts.EventListener.FlushBegin = s.pace, s.pace.beginFlush
 	}
-	opts.FS = panicGuard{footerGuard{opts.FS, c.Fault}, log}
+	opts.FS = panicGuard{corruptionGuard{opts.FS, c.Fault}, log}
 	opts.ErrorIfNotExists, opts.EventListener.BackgroundError = c.Existing, log.onBackgroundError
 	opts.TargetFileSizes[0] = 8 << 20
 	opts.Experimental.ValueSeparationPolicy = s.separation

@@ -30,7 +30,7 @@ func ReadDamaged(c Config, dir string, f func(pebble.Reader)) (err error) {
 	files := pebble.NewFileCache(1, verifyOpenFiles)
 	defer files.Unref()
 	db, err := pebble.Open(c.FS.PathJoin(dir, slices.Max(names)), &pebble.Options{
-		FormatMajorVersion: engineFormat, FileCache: files, FS: footerGuard{withoutOptions{c.FS}, NewFault()},
+		FormatMajorVersion: engineFormat, FileCache: files, FS: corruptionGuard{withoutOptions{c.FS}, NewFault()},
 		Comparer: c.Comparer, Cache: cache, ReadOnly: true, DisableWAL: true, Logger: silentLogger{},
 		DisableConsistencyCheck: true,
 		EventListener:           &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}},

@@ -71,7 +71,7 @@ func readOnly(c Config, fs vfs.FS, dir string, f func(*pebble.DB) error) error {
 	defer files.Unref()
 	db, err := pebble.Open(dir, &pebble.Options{
 		FormatMajorVersion: engineFormat, FileCache: files,
-		FS:       footerGuard{fs, NewFault()},
+		FS:       corruptionGuard{fs, NewFault()},
 		Comparer: c.Comparer, Cache: cache, ReadOnly: true, DisableWAL: true, Logger: silentLogger{},
 		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}}, // also an error
 	})
