@@ -1,5 +1,7 @@
 package process
 
+import "errors"
+
 // A Repairer is a Process that recovers from storage faults with the help of its peers (protocol-aware recovery).
 //
 // The host keeps the latest Summary apart from the saved records, so that one fault does not destroy both. A Repairer
@@ -35,6 +37,10 @@ type Repairer interface {
 // RepairQuery is the Kind of the message with which a damaged replica turns to its peers. It is the first of every
 // exchange, so a host keeps repair away from a peer of an earlier release by dropping it.
 const RepairQuery = "RepairQuery"
+
+// ErrDiverged is the value with which a process panics when a leader contradicts an entry that it has committed. Without
+// a bug, that happens only after other replicas have discarded the entry; see Repairer.Discard.
+var ErrDiverged = errors.New("the leader's log contradicts an entry that this replica has committed")
 
 // A Loss is what a host could read of a damaged log.
 type Loss struct {

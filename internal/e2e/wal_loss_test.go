@@ -112,6 +112,14 @@ func TestLostEntryOfMajority(t *testing.T) {
 		c.members[0].kill()
 		c.requireKeys(map[string]int64{"doomed": 1, "after": 1})
 	})
+	t.Run("the last copy returns after the override", func(t *testing.T) {
+		c := setUp(t)
+		c.override(1)
+		c.requireKeys(map[string]int64{"before": 1, "doomed": 0})
+		c.start(0)
+		c.members[0].await("has writes that they gave up: keep a copy of it, and replace the member")
+		<-c.members[0].done
+	})
 	t.Run("the last copy is damaged too", func(t *testing.T) {
 		c := setUp(t)
 		c.flipDoomed(0)

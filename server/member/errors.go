@@ -31,6 +31,10 @@ func (a *advisor) explain(err error) error {
 		errors.Is(err, etcd.ErrDiffers), errors.Is(err, core.ErrUnreadable), errors.Is(err, node.ErrLogGone),
 		errors.Is(err, process.ErrStateLost):
 		return fmt.Errorf("the data in %s are damaged: %w: %s", h.Dir.Path, oneLine{err}, a.recovery())
+	case errors.Is(err, process.ErrDiverged):
+		return fmt.Errorf("%w. If the other members ran with --discard-damaged-log, %s has writes that they gave "+
+			"up: keep a copy of it, and %s. If they did not, this is a bug: please report it", oneLine{err},
+			h.Dir.Path, a.recovery())
 	case errors.Is(err, kv.ErrNewer):
 		return fmt.Errorf("the log has entries of a newer release: upgrade this member to the release of the other "+
 			"members; no data are lost: %w", err)

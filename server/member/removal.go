@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -105,8 +106,11 @@ func (d *removalDetector) warnNoQuorum() {
 			missing = append(missing, p.Addr)
 		}
 	}
-	advice := d.advice.capabilities().LostQuorum(capability.Target{Endpoint: h.ClientURLs[0]})
+	advice := "If too many are lost for good, " +
+		d.advice.capabilities().LostQuorum(capability.Target{Endpoint: h.ClientURLs[0]})
+	if repairs := h.Repairs.Unfinished(); len(repairs) > 0 { // It could not continue alone.
+		advice = "This member has not finished a repair: " + strings.Join(repairs, "; ")
+	}
 	h.Log.Warn("there is no leader, so the cluster accepts no writes: a quorum of the voters must run and reach "+
-		"each other. If too many are lost for good, "+advice,
-		"connected", connected, "not connected", missing)
+		"each other. "+advice, "connected", connected, "not connected", missing)
 }

@@ -120,6 +120,8 @@ func (l *logRepairs) reportWaiting(group uint32, d *process.Damage) {
 	h.Repairs.SetUnfinished(repairKey(group), text)
 	if text == r.seen && text != r.logged {
 		switch r.logged = text; {
+		case d.Lost && d.State:
+			h.Log.Error("every copy of a store is damaged, and the cluster cannot continue", "detail", text)
 		case d.Lost:
 			h.Log.Error("every copy of a log entry is damaged, and the cluster cannot continue", "detail", text)
 		case len(d.Absent) > 0:
