@@ -15,7 +15,7 @@ LIARS = hotstuff $(TOGETHER),pbft $(TOGETHER),tendermint $(TOGETHER),pbft,pbft b
 PREFIX = /usr/local
 SHARE = $(DESTDIR)$(PREFIX)/share
 
-.PHONY: help build run install uninstall dist test test-long test-upgrade matrix programs lint vuln mutants seeds soak disk-faults disk-faults-etcd kubernetes fuzz spec race bench bench-docs bench-protocols bench-parts bench-oracle clean etcdctl prometheus ip chromium types
+.PHONY: help build run install uninstall dist test compile-tests test-long test-upgrade matrix programs lint vuln mutants seeds soak disk-faults disk-faults-etcd kubernetes fuzz spec race bench bench-docs bench-protocols bench-parts bench-oracle clean etcdctl prometheus ip chromium types
 
 help: ## what there is to make
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -53,6 +53,10 @@ TEST = TEST_BINARY=$(CURDIR)/bin/althing $(GO) test -vet=off -p 4
 test: etcdctl ip prometheus chromium lint build ## lint and all tests, with short campaigns
 	$(TEST) -short -timeout 20m ./...
 	cd tools && $(TEST) -short -count=1 ./...
+
+compile-tests: # into the build cache
+	$(GO) list -test -export ./... >/dev/null
+	cd tools && $(GO) list -test -export ./... >/dev/null
 
 test-long: etcdctl ip prometheus chromium build matrix ## all tests with full campaigns, upgrades, packages and the matrix
 	$(TEST) -timeout 60m ./...
