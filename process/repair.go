@@ -38,8 +38,8 @@ type Repairer interface {
 // exchange, so a host keeps repair away from a peer of an earlier release by dropping it.
 const RepairQuery = "RepairQuery"
 
-// ErrDiverged is the value with which a process panics when a leader contradicts an entry that it has committed. Without
-// a bug, that happens only after other replicas have discarded the entry; see Repairer.Discard.
+// ErrDiverged is the value with which a process panics when a leader contradicts an entry that it has committed.
+// Without a bug, that happens only after other replicas have discarded the entry; see Repairer.Discard.
 var ErrDiverged = errors.New("the leader's log contradicts an entry that this replica has committed")
 
 // A Loss is what a host could read of a damaged log.

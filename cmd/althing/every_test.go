@@ -31,7 +31,8 @@ func TestEveryProtocolServes(t *testing.T) {
 			client := fmt.Sprintf("--client=127.0.0.1:%d", freeport.Block(t, 50))
 			args := []string{"up", "--processes", "--data", dir, "--protocol", p.Name, client}
 			if p.Facts.Seals {
-				args = append(args, "--block-time=1s", "--confirmations=3")
+				// A busy processor without SHA instructions reaches this rate.
+				args = append(args, "--block-time=1s", "--confirmations=3", "--initial-hash-rate=300000")
 			}
 			up := launch(t, args...)
 			up.await(t, `Ready after`, 1)

@@ -43,9 +43,10 @@ type Layout struct {
 	// Protocol is "" for raft.
 	Protocol string           `json:"protocol,omitempty"`
 	Quorums  flagutil.Quorums `json:"quorums,omitempty"`
-	// BlockTime and Confirmations are the flags of serve, for proof of work.
-	BlockTime     time.Duration `json:"blockTime,omitempty"` // in nanoseconds
-	Confirmations int           `json:"confirmations,omitempty"`
+	// BlockTime, Confirmations and InitialHashRate are the flags of serve, for proof of work.
+	BlockTime       time.Duration `json:"blockTime,omitempty"` // in nanoseconds
+	Confirmations   int           `json:"confirmations,omitempty"`
+	InitialHashRate uint32        `json:"initialHashRate,omitempty"`
 	// Keys are the public keys of the members as NAME=KEY, for Byzantine protocols.
 	Keys []string `json:"keys,omitempty"`
 	// Operator is the public key that belongs to OperatorKeyFile.

@@ -46,6 +46,10 @@ func (u *Command) Layout() (*localcluster.Layout, error) {
 		return nil, terminal.Wrong("block-time", u.BlockTime, "%s holds a cluster with another block time: leave out "+
 			"this flag, or use another --data", u.Data)
 	}
+	if u.InitialHashRate != 0 && u.InitialHashRate != c.InitialHashRate {
+		return nil, terminal.Wrong("initial-hash-rate", u.InitialHashRate, "%s holds a cluster that began with "+
+			"another value: leave out this flag, or use another --data", u.Data)
+	}
 	if err := u.Choose(&u.Confirmations, u.Confirmations != 0, c.BlockTime != 0); err != nil {
 		return nil, err
 	}
@@ -106,7 +110,7 @@ func (u *Command) newLayout() (*localcluster.Layout, error) {
 	if err := u.checkBlocks(&p); err != nil {
 		return nil, err
 	}
-	c.BlockTime, c.Confirmations = u.BlockTime, u.Confirmations
+	c.BlockTime, c.Confirmations, c.InitialHashRate = u.BlockTime, u.Confirmations, u.InitialHashRate
 	count := 3 // ports of a member
 	if process.Keeps(p) {
 		count++
@@ -131,6 +135,10 @@ func (u *Command) checkBlocks(p *process.Protocol) error {
 		return err
 	}
 	if !p.Facts.Seals {
+		if u.InitialHashRate != 0 {
+			return terminal.Wrong("initial-hash-rate", u.InitialHashRate,
+				"only nakamoto mines blocks, and the protocol is %s", p.Name)
+		}
 		if u.BlockTime != 0 || u.Confirmations != 0 {
 			return terminal.Wrong("block-time", u.BlockTime, "only nakamoto mines blocks, and the protocol is %s",
 				p.Name)

@@ -40,8 +40,9 @@ type Command struct {
 
 	InitialData string `placeholder:"FILE"`
 
-	BlockTime     time.Duration `placeholder:"TIME"`
-	Confirmations int           `placeholder:"N"`
+	BlockTime       time.Duration `placeholder:"TIME"`
+	Confirmations   int           `placeholder:"N"`
+	InitialHashRate uint32        `placeholder:"N"`
 	serve.RiskFlags
 
 	LogLevel string `enum:"debug,info,warn,error" default:"info"`
@@ -66,7 +67,9 @@ func (Command) FlagHelp() map[string]string {
 		"initial-data":  "With --protocol=pnyx: the initial data of a new cluster, from althing tx export.",
 		"block-time":    "Time between two blocks of a new cluster with nakamoto (default 2s).",
 		"confirmations": "Blocks that confirm a write before it is acknowledged, with nakamoto (default 6).",
-		"log-level":     "Lowest level to log: debug, info, warn or error.",
+		"initial-hash-rate": "With nakamoto: the hashes per second of a new cluster, for the first difficulty " +
+			"(default 1048576). Too low a value lets early forks undo acknowledged writes.",
+		"log-level": "Lowest level to log: debug, info, warn or error.",
 	}
 }
 
@@ -176,6 +179,9 @@ func (u *Command) ServeFlags(c *localcluster.Layout, i int) []string {
 	if c.BlockTime != 0 {
 		flags = append(flags, "--block-time="+c.BlockTime.String(), fmt.Sprintf("--confirmations=%d", c.Confirmations),
 			fmt.Sprintf("--seal-cpu=%.4f", clusterCPU/float64(len(c.Members))))
+	}
+	if c.InitialHashRate != 0 {
+		flags = append(flags, fmt.Sprint("--initial-hash-rate=", c.InitialHashRate))
 	}
 	if c.Keys != nil {
 		flags = append(flags, "--member-keys="+strings.Join(c.Keys, ","))
