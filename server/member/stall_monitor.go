@@ -74,7 +74,7 @@ func (s *stallMonitor) run(ctx context.Context) {
 			}
 		}
 		v := s.detector.Step(h.Node.MeasureStalls(), slices.Collect(maps.Values(peers)), len(voters))
-		v.Refilling = h.Group.Refilling()
+		v.Abstains = h.Group.Abstains()
 		was := s.verdict.Swap(&v)
 		h.Node.BroadcastStallReport(func(to process.ID) stall.Report {
 			r := v.Report

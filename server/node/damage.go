@@ -16,6 +16,10 @@ type Repair struct {
 // DamagedAtOpen returns what each group lacked when the node opened. Intact groups are left out.
 func (n *Node) DamagedAtOpen() map[uint32]process.Damage { return n.damagedAtOpen }
 
+// Abstains reports whether the replica casts no vote until a peer has repaired it: it waits for a snapshot before its
+// process starts, or has lost the end of its log. The latter is as of the last call of Repair.
+func (g *Group) Abstains() bool { return g.refilling.Load() || g.unbounded.Load() }
+
 // prepareRepair runs after the Start of a group, whose log may be damaged. survives says that it is about to continue
 // alone.
 func (g *Group) prepareRepair(survives bool) error {
@@ -26,6 +30,7 @@ func (g *Group) prepareRepair(survives bool) error {
 	d := r.Damage()
 	if d != nil {
 		g.recalled = 0 // An earlier start may have lowered the recorded index.
+		g.unbounded.Store(d.Unbounded)
 	}
 	if d != nil && survives && !d.State {
 		if g.n.o.AcceptLoss == nil {
@@ -63,7 +68,9 @@ func (g *Group) Repair(ctx context.Context, discard bool) (Repair, error) {
 			r.Discard(&g.out)
 			g.runEffects()
 		}
-		result <- Repair{r.Damage(), r.Discarded()}
+		d := r.Damage()
+		g.unbounded.Store(d != nil && d.Unbounded)
+		result <- Repair{d, r.Discarded()}
 	}
 	if !g.enqueue(func(in *inbox) { in.inspections = append(in.inspections, look) }) {
 		return Repair{}, ErrClosed

@@ -73,6 +73,7 @@ type Group struct {
 	source    refillSource
 	refill    *refill     // nil unless the group started with a log and an empty machine
 	refilling atomic.Bool // proc is a standIn
+	unbounded atomic.Bool // the process had an unbounded loss when it was last asked
 
 	// The status as published to other goroutines.
 	published struct {

@@ -110,6 +110,9 @@ func TestSegmentsLostInPowerCut(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.open(3, c.founder)
+	if !c.group(3).Abstains() {
+		t.Error("it counts as a voter, and so as a successor of a slow leader")
+	}
 	if end := c.nodes[3].LogStats().Durable; end < 1<<32 {
 		t.Errorf("the log ends at %d, which its peers may take for an older copy", end)
 	}
@@ -117,6 +120,9 @@ func TestSegmentsLostInPowerCut(t *testing.T) {
 	c.open(3, c.founder)
 	if got := c.same(); got != want {
 		t.Fatalf("got %q, want %q", got, want)
+	}
+	if r, err := c.group(3).Repair(t.Context(), false); err != nil || c.group(3).Abstains() {
+		t.Errorf("it abstains after its repair: %+v, %v", r, err)
 	}
 	if after, _ := c.group(3).Status(); after.Epoch < before.Epoch {
 		t.Errorf("the term went from %d to %d", before.Epoch, after.Epoch)

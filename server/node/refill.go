@@ -106,9 +106,6 @@ func (n *Node) startRefills() {
 	}
 }
 
-// Refilling reports whether the group waits for a snapshot before its process starts.
-func (g *Group) Refilling() bool { return g.refilling.Load() }
-
 // LoggedVoters returns the voters that the log names, if the member started with an empty machine. It returns nil if
 // the log names none.
 func (g *Group) LoggedVoters() []process.ID {

@@ -86,14 +86,14 @@ type stallReport stall.Report
 const (
 	flagStalled byte = 1 << iota
 	flagDegraded
-	flagRefilling
+	flagAbstains
 	flagNeedsRecipient
 )
 
 func (r stallReport) AppendBinary(b []byte) ([]byte, error) {
 	b = binary.AppendUvarint(b, uint64(r.Latency))
 	return append(b, wire.Flag(r.Stalled, flagStalled)|wire.Flag(r.Degraded, flagDegraded)|
-		wire.Flag(r.Refilling, flagRefilling)|wire.Flag(r.NeedsRecipient, flagNeedsRecipient)), nil
+		wire.Flag(r.Abstains, flagAbstains)|wire.Flag(r.NeedsRecipient, flagNeedsRecipient)), nil
 }
 
 func (n *Node) handleStallReport(from process.ID, payload []byte) error {
@@ -103,7 +103,7 @@ func (n *Node) handleStallReport(from process.ID, payload []byte) error {
 		return errFrame
 	}
 	n.o.OnStallReport(from, stall.Report{Latency: latency, Stalled: flags&flagStalled != 0,
-		Degraded: flags&flagDegraded != 0, Refilling: flags&flagRefilling != 0,
+		Degraded: flags&flagDegraded != 0, Abstains: flags&flagAbstains != 0,
 		NeedsRecipient: flags&flagNeedsRecipient != 0})
 	return nil
 }

@@ -46,14 +46,14 @@ type Report struct {
 	Latency  time.Duration // of its slowest part, recent or pending
 	Stalled  bool
 	Degraded bool
-	// Refilling means that the member takes no part in the protocol until it has a snapshot.
-	Refilling bool
+	// Abstains means that the member casts no vote until a peer has repaired it.
+	Abstains bool
 	// NeedsRecipient means that the member hears from no majority of the voters without the recipient of the report.
 	NeedsRecipient bool
 }
 
 // Fit reports whether the member may take over a leadership.
-func (r Report) Fit() bool { return !r.Stalled && !r.Degraded && !r.Refilling }
+func (r Report) Fit() bool { return !r.Stalled && !r.Degraded && !r.Abstains }
 
 // A Verdict is a Report with its reasons.
 type Verdict struct {

@@ -19,7 +19,7 @@ func TestSuccessors(t *testing.T) {
 		"healthy":                   {Reports{2: connected, 3: connected}, 2},
 		"they do not hear the slow": {Reports{2: reportOf(Reports{3: {}}), 3: reportOf(Reports{2: {}})}, 2},
 		"they hear only the slow":   {Reports{2: reportOf(Reports{slow: {}}), 3: reportOf(Reports{slow: {}})}, 0},
-		"one waits for a snapshot":  {Reports{2: connected, 3: {Refilling: true}}, 1},
+		"one waits for a snapshot":  {Reports{2: connected, 3: {Abstains: true}}, 1},
 		"degraded, or without room": {Reports{2: {Degraded: true}, 4: connected}, 0},
 	} {
 		if got := c.peers.Successors(func(id process.ID) bool { return id == 4 }); got != c.want {
