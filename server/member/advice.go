@@ -16,8 +16,18 @@ import (
 
 // An advisor words the remedies in errors and warnings. It works at every step of the start.
 type advisor struct {
-	host   *deploy.Host
-	forced bool // Config.ForceNewCluster is set, so the cluster probably has no quorum
+	host      *deploy.Host
+	forceFlag bool // Config.ForceNewCluster
+}
+
+// isForcing reports whether this start forces a new cluster, so that the old one probably has no quorum. The flag is
+// ignored once it has taken effect.
+func (a *advisor) isForcing() bool {
+	if a.host.Self == nil {
+		return a.forceFlag
+	}
+	id := a.host.Self.Identity()
+	return a.forceFlag && !id.Forced || id.Alone
 }
 
 // capabilities returns the cluster's row of the capability matrix.
@@ -36,7 +46,7 @@ func (a *advisor) recovery() string {
 	if a.isOnly() {
 		return "there is no other member, so " + a.capabilities().LostAll()
 	}
-	if a.forced {
+	if a.isForcing() {
 		return "use --force-new-cluster on another remaining member, or " + a.capabilities().LostAll()
 	}
 	if a.host.Self == nil { // Its identity is unreadable.

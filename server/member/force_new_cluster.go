@@ -1,6 +1,7 @@
 package member
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -15,7 +16,7 @@ var errNoData = errors.New("--force-new-cluster needs the data of a member that 
 // forceNewCluster makes this member the only one of its cluster, if Config.ForceNewCluster is set and was not at the
 // previous start, or if a start that did so was interrupted. It runs between the opening of the store and that of the
 // node.
-func (b *bootstrap) forceNewCluster() error {
+func (b *bootstrap) forceNewCluster(ctx context.Context) error {
 	h, can := b.host, b.advice.capabilities()
 	id := h.Self.Identity()
 	switch forced := id.Forced; {
@@ -32,7 +33,20 @@ func (b *bootstrap) forceNewCluster() error {
 			"To make this member the only one again, first start it once without the flag")
 		return nil
 	}
+	if err := b.verifyStore(ctx); err != nil {
+		return fmt.Errorf("--force-new-cluster: %w. Nothing was changed", err)
+	}
 	return b.mode.ContinueAlone(b.leaveCluster)
+}
+
+// verifyStore looks for damage while the member can still return to its cluster. Afterwards no peer could repair it.
+func (b *bootstrap) verifyStore(ctx context.Context) error {
+	h := b.host
+	if err := h.Repairs.Marked(storeDir); err != nil {
+		return err
+	}
+	h.Log.Info("checking the files of the store")
+	return h.Store.Verify(ctx, 0)
 }
 
 // recordFlag records whether this start has Config.ForceNewCluster.

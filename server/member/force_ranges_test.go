@@ -13,7 +13,11 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"althing/process"
+	"althing/protocol/raft"
+	"althing/server/kv"
 	"althing/server/member/core"
+	"althing/server/member/deploy"
 	"althing/server/mode"
 	"althing/server/mode/sharded"
 	"althing/server/ranges"
@@ -98,20 +102,76 @@ func TestForceRangesResumes(t *testing.T) {
 }
 
 // A bad block that opening the store does not read is found before the member leaves its cluster.
-func TestForceRangesFindsLatentDamage(t *testing.T) {
-	s, settings := newSeat(t, "a"), ranges.DefaultSettings(2)
-	m := s.startSharded(t, sharded.Settings{Shard: &settings})
-	client := s.dial(t, nil)
-	for i := range rebuildKeys {
-		eventually(t, "put", func(ctx context.Context) error {
-			_, err := client.Put(ctx, fmt.Sprint("z", i), rebuildValue(i))
-			return err
+func TestForceFindsLatentDamage(t *testing.T) {
+	t.Parallel()
+	settings := ranges.DefaultSettings(2)
+	for store, start := range map[string]func(*testing.T, *seat) *Member{
+		"ranges/4-1": func(t *testing.T, s *seat) *Member {
+			return s.startSharded(t, sharded.Settings{Shard: &settings})
+		},
+		storeDir: func(t *testing.T, s *seat) *Member {
+			m, err := s.start(t, func(c *Config) { c.Founders = map[string][]string{s.name: s.peerURLs()} })
+			must(t, err)
+			return m
+		},
+	} {
+		t.Run(store, func(t *testing.T) {
+			s := newSeat(t, "a")
+			m, client := start(t, s), s.dial(t, nil)
+			for i := range rebuildKeys {
+				eventually(t, "put", func(ctx context.Context) error {
+					_, err := client.Put(ctx, fmt.Sprint("z", i), rebuildValue(i))
+					return err
+				})
+			}
+			must(t, m.Close())
+			must(t, changeFile("*.sst", flipEarlyBit)(filepath.Join(s.dir, store)))
+			_, err := s.start(t, func(c *Config) { c.ForceNewCluster = true })
+			if missing := new(sharded.MissingError); !errors.As(err, &missing) && !errors.Is(err, kv.ErrDamaged) ||
+				!strings.Contains(err.Error(), "Nothing was changed") {
+				t.Errorf("the start: %v", err)
+			}
+			if b, err := os.ReadFile(filepath.Join(s.dir, core.IdentityFile)); err != nil ||
+				bytes.Contains(b, []byte("former")) {
+				t.Errorf("the member has left its cluster: %s, %v", b, err)
+			}
 		})
 	}
-	must(t, m.Close())
-	must(t, changeFile("*.sst", flipEarlyBit)(filepath.Join(s.dir, "ranges", "4-1")))
-	_, err := s.start(t, func(c *Config) { c.ForceNewCluster = true })
-	if refusal := new(sharded.MissingError); !errors.As(err, &refusal) || refusal.Resumed {
-		t.Fatalf("the start: %v", err)
+}
+
+// A refusal names every log that its tokens would cut off.
+func TestForceListsAllLosses(t *testing.T) {
+	l := &logRepairs{host: &deploy.Host{Self: core.NewSelf(core.Dir{}, new(core.Identity))}}
+	losses := map[uint32]process.Damage{kv.MetaGroup: {ID: 7, Index: 90}, 4: {ID: 7, Index: 3}, 5: {ID: 8, Index: 6}}
+	want := "the log is unreadable from entry 90 on; the log of range 4 is unreadable from entry 3 on; the log"
+	if err := l.checkLosses(losses); err == nil || !strings.Contains(err.Error(), want) ||
+		!strings.HasSuffix(err.Error(), "add --discard-damaged-log=7 --discard-damaged-log=8") {
+		t.Errorf("without tokens: %v", err)
+	}
+	if l.discard = []string{"7"}; l.checkLosses(losses) == nil {
+		t.Error("one token covers another loss")
+	}
+	l.discard = []string{"7", "8"}
+	must(t, l.checkLosses(losses))
+}
+
+// A flag that was left in place must not make the member advise forcing a healthy cluster.
+func TestAdviceUnderForceNewCluster(t *testing.T) {
+	for _, c := range []struct {
+		flag, forced, alone bool
+		want                string
+	}{
+		{false, false, false, "member replace"},
+		{true, false, false, "--force-new-cluster on another"},
+		{false, true, true, "--force-new-cluster on another"},
+		{true, true, false, "member replace"},
+	} {
+		id := new(core.Identity)
+		id.Forced, id.Alone = c.forced, c.alone
+		h := &deploy.Host{Protocol: raft.Protocol, ClientURLs: []string{"unix:client"},
+			Self: core.NewSelf(core.Dir{}, id)}
+		if got := (&advisor{host: h, forceFlag: c.flag}).recovery(); !strings.Contains(got, c.want) {
+			t.Errorf("%+v: %s", c, got)
+		}
 	}
 }

@@ -72,14 +72,14 @@ func newRun(config Config) *run {
 	h := &deploy.Host{Env: c.Env, Name: c.Name, Dir: core.Dir{FS: c.FS, Path: c.Dir}, Protocol: c.Protocol,
 		PeerURLs: c.PeerURLs, ClientURLs: c.ClientURLs, PeerTLS: &c.PeerTLS, Heartbeat: c.Heartbeat,
 		Election: c.Election, Log: c.Journal.Log()}
-	m.host, m.advice, m.front = h, &advisor{host: h, forced: c.ForceNewCluster}, &frontend{config: c, host: h}
+	m.host, m.advice, m.front = h, &advisor{host: h, forceFlag: c.ForceNewCluster}, &frontend{config: c, host: h}
 	m.space = newSpaceMonitor(h, m.advice, m.life)
 	m.stalls = newStallMonitor(h, m.life)
 	h.Space, h.Stalls, h.OtherClientURL = m.space, m.stalls, m.advice.otherClientURL
 	h.Repairs = deploy.NewRepairs(h)
 	m.logRepairs = &logRepairs{host: h, advice: m.advice, discard: c.DiscardDamagedLog}
 	h.Fail = func(err error) { m.life.Fail(m.advice.explain(err)) }
-	h.Repaired, h.CheckLoss = h.Repairs.Report, m.logRepairs.checkLoss
+	h.Repaired, h.CheckLosses = h.Repairs.Report, m.logRepairs.checkLosses
 	return m
 }
 
@@ -123,7 +123,7 @@ func (m *run) openStore(ctx context.Context) error {
 		return err
 	}
 	if err = linkLog(c.Dir, c.LogDir); err == nil && id.Started {
-		err = boot.forceNewCluster()
+		err = boot.forceNewCluster(ctx)
 	}
 	m.members.refresh()
 	m.peers.WarnIfMoved()

@@ -29,9 +29,7 @@ func (m *run) openMetaStore(id *core.Identity, o kv.Options) error {
 // isRefillable reports whether peers could refill an empty store now. A forced new cluster continues with this member's
 // data alone, and a member that has never run has no log that a peer could complete.
 func (m *run) isRefillable() bool {
-	id := m.host.Self.Identity()
-	forcing := m.config.ForceNewCluster && !id.Forced || id.Alone
-	return id.Started && !forcing && m.hasOtherReplica()
+	return m.host.Self.Identity().Started && !m.advice.isForcing() && m.hasOtherReplica()
 }
 
 // hasOtherReplica reports whether another member may have the data of the store. One that was added but has never

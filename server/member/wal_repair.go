@@ -44,26 +44,37 @@ func (l *logRepairs) open(ctx context.Context) error {
 	return nil
 }
 
-// checkLoss lets a forced new cluster cut off a damaged log only with the override for that loss.
-func (l *logRepairs) checkLoss(group uint32, d process.Damage) error {
-	if slices.Contains(l.discard, lossToken(d.ID)) {
+// checkLosses lets a forced new cluster cut off damaged logs only with the overrides for those losses. One token can
+// cover several groups, so the error names them all.
+func (l *logRepairs) checkLosses(losses map[uint32]process.Damage) error {
+	var logs, flags []string
+	for _, group := range slices.Sorted(maps.Keys(losses)) {
+		d := losses[group]
+		if d.Unbounded {
+			logs = append(logs, "the end of "+logName(group)+" is lost")
+		} else {
+			logs = append(logs, fmt.Sprintf("%s is unreadable from entry %d on", logName(group), d.Index))
+		}
+		flag := "--discard-damaged-log=" + lossToken(d.ID)
+		if !slices.Contains(l.discard, lossToken(d.ID)) && !slices.Contains(flags, flag) {
+			flags = append(flags, flag)
+		}
+	}
+	if len(flags) == 0 {
 		return nil
 	}
-	what := fmt.Sprintf("%s is unreadable from entry %d on", logName(group), d.Index)
-	if d.Unbounded {
-		what = "the end of " + logName(group) + " is lost"
-	}
+	what := strings.Join(logs, "; ")
 	if !l.host.Self.Identity().Alone {
 		what += ". Nothing was changed"
 	}
 	return fmt.Errorf("--force-new-cluster: %s. Try another remaining member, or restore the latest backup. To "+
-		"continue without the writes from there on, which may have been acknowledged, add --discard-damaged-log=%s",
-		what, lossToken(d.ID))
+		"continue without the writes from there on, which may have been acknowledged, add %s", what,
+		strings.Join(flags, " "))
 }
 
-// acceptLoss is checkLoss for a caller that cuts the log off at once.
+// acceptLoss is checkLosses for a caller that cuts one log off at once.
 func (l *logRepairs) acceptLoss(group uint32, d process.Damage) error {
-	err := l.checkLoss(group, d)
+	err := l.checkLosses(map[uint32]process.Damage{group: d})
 	if err == nil {
 		l.host.Log.Warn("a damaged log is cut off, as --discard-damaged-log allows; acknowledged writes may be lost",
 			"group", group, "entry", d.Index)

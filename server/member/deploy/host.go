@@ -40,8 +40,8 @@ type Host struct {
 	// Repaired reports one completed repair of corrupted data. part is "wal", "store", "identity" or "partition", and
 	// detail says what was damaged and where the good copy came from.
 	Repaired func(part, detail string)
-	// CheckLoss returns an error unless the operator lets a forced new cluster cut off the damaged log of a group.
-	CheckLoss func(group uint32, d process.Damage) error
+	// CheckLosses returns an error unless the operator lets a forced new cluster cut off the damaged logs of groups.
+	CheckLosses func(map[uint32]process.Damage) error
 	// Repairs replaces damaged stores, and lists unfinished repairs.
 	Repairs *Repairs
 	// OtherClientURL returns a client URL of another member, for advice to operators; "" if none is known.

@@ -66,14 +66,13 @@ func (s *salvage) read() (err error) {
 
 // checkLosses returns an error if a log is damaged, and the operator has not accepted that.
 func (s *salvage) checkLosses() error {
-	for _, group := range slices.Sorted(maps.Keys(s.logs)) {
-		if d := s.logs[group].Damage; d != nil {
-			if err := s.host.CheckLoss(group, *d); err != nil {
-				return err
-			}
+	losses := make(map[uint32]process.Damage)
+	for group, log := range s.logs {
+		if log.Damage != nil {
+			losses[group] = *log.Damage
 		}
 	}
-	return nil
+	return s.host.CheckLosses(losses)
 }
 
 func (s *salvage) skip(name string, why error) {
