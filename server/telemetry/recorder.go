@@ -220,9 +220,9 @@ func (r *Recorder) Progress(id uint32, of []process.Progress) {
 	for _, p := range of {
 		here[p.ID] = true
 		match := p.Match
-		if match == 0 && p.Heard == 0 {
-			// A leader knows nothing of a follower that has not answered it yet, except that it lacks this
-			// leader's own entries.
+		if match == 0 && (p.Heard == 0 || !p.Learner) {
+			// A leader knows nothing of a follower that has acknowledged nothing yet, except that it lacks this
+			// leader's own entries. One with a hung disk still answers heartbeats. A learner is probably empty.
 			match = g.since
 		}
 		entries, age := g.applied.behind(match, now)

@@ -363,7 +363,9 @@ func TestLagOfUnheardFollower(t *testing.T) {
 	b.Status(0, statusIn("candidate", 2, 0), statusIn("leader", 2, 1))
 	b.Applied(0, 3, 5003, time.Millisecond)
 	b.now += 2 * time.Second
-	b.Progress(0, []process.Progress{{ID: 2, Heard: time.Hour}, {ID: 3}})
+	b.Progress(0, []process.Progress{{ID: 2, Heard: time.Hour, Learner: true}, {ID: 3}})
 	b.expect(t, `replication_lag_entries{follower_id="n3"} 3`, `replication_lag_seconds{follower_id="n3"} 2`,
 		`replication_lag_entries{follower_id="n2"} 5003`)
+	b.Progress(0, []process.Progress{{ID: 3, Heard: time.Hour}}) // Its disk hangs.
+	b.expect(t, `replication_lag_seconds{follower_id="n3"} 2`)
 }
