@@ -35,6 +35,7 @@ var (
 // of rpctypes.
 var translations = []struct{ ours, theirs error }{
 	{kv.ErrCompacted, rpctypes.ErrGRPCCompacted},
+	{kv.ErrDamaged, errDamaged},
 	{kv.ErrFutureRev, rpctypes.ErrGRPCFutureRev},
 	{kv.ErrEmptyKey, rpctypes.ErrGRPCEmptyKey},
 	{kv.ErrKeyNotFound, rpctypes.ErrGRPCKeyNotFound},

@@ -31,6 +31,7 @@ func TestClientError(t *testing.T) {
 	}{
 		{live, nil, nil},
 		{live, kv.ErrCompacted, rpctypes.ErrGRPCCompacted},
+		{live, kv.ErrDamaged, errDamaged},
 		{live, kv.ErrFutureRev, rpctypes.ErrGRPCFutureRev},
 		{live, kv.ErrEmptyKey, rpctypes.ErrGRPCEmptyKey},
 		{live, kv.ErrKeyNotFound, rpctypes.ErrGRPCKeyNotFound},

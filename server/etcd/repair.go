@@ -16,6 +16,9 @@ const RepairPrefix = "unfinished repair: "
 var errRebuilding = status.Error(codes.Unavailable, "etcdserver: this member is rebuilding its damaged store: "+
 	"ask another member")
 
+// errDamaged is for the request that finds the damage. It has the same code, and leaves the paths to the log.
+var errDamaged = status.Error(codes.Unavailable, "etcdserver: a file of the store is damaged: ask another member")
+
 func (r *replica) rebuilding() bool { return r.Rebuilding != nil && r.Rebuilding() }
 
 // checkRebuilt returns an error if a method needs the store, and that is being rebuilt.
