@@ -19,7 +19,7 @@ type repairs struct {
 func checkRepairs(m *Member) (all []Finding) {
 	for _, text := range m.repairs.Unfinished {
 		all = append(all, m.finds(Critical, "repair-unfinished",
-			"Start all members that are down. If the repair still does not finish, the log of "+m.Name+" says why.",
+			"If members are down, start them. If the repair does not finish, the log of "+m.Name+" says why.",
 			"%s has not finished a repair: %s", m.Name, text))
 	}
 	for _, r := range m.repairs.Completed {
@@ -29,7 +29,8 @@ func checkRepairs(m *Member) (all []Finding) {
 	}
 	if n := len(m.repairs.Completed); n >= telemetry.RepeatedRepairs {
 		all = append(all, m.finds(Warning, "repairs-repeated",
-			"Replace the disk: stop the member, move its data directory to a new disk, and start it again.",
+			"Replace the disk: stop the member, move its data directory to a new disk, delete repairs.json in it, and "+
+				"start the member again.",
 			"%s needed %d repairs within %.0f days", m.Name, n, telemetry.RepairWindow.Hours()/24))
 	}
 	return all

@@ -322,6 +322,9 @@ func TestTwoOfThreeStoresLost(t *testing.T) {
 			for i := 1; i < 3; i++ {
 				c.requireKeys(i, clientv3.WithSerializable())
 				c.awaitRepairs(i, stores)
+				if got := fmt.Sprint(c.findings(i)); got != "[repaired]" {
+					t.Errorf("after one incident, the doctor finds %s", got)
+				}
 			}
 			c.write()
 		})

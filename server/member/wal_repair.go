@@ -157,6 +157,11 @@ func (l *logRepairs) describe(group uint32, d *process.Damage) string {
 		what += ": " + l.advice.recovery()
 	case d.Lost:
 		what += ", and no member has a copy: " + l.advice.capabilities().LostAll()
+		if d.State && group != kv.MetaGroup {
+			what += ". The other ranges still accept writes, which a restore would drop. To keep them and give up " +
+				"this range instead, stop all members, and restart one with --force-new-cluster, which first lists " +
+				"the keys that it lacks"
+		}
 		override += ", and a majority of the members likewise, each with the token in its own message"
 	case len(d.Absent) > 0:
 		what += ", and only " + l.names(d.Absent) + " may have a copy: start that member"

@@ -17,6 +17,9 @@ const (
 	RepairHistoryFile = "repairs.json"
 	// maxRecentRepairs bounds the file, and the findings of the doctor.
 	maxRecentRepairs = 20
+	// incidentTime is how long further repairs of a part count as the same incident, if the member has not restarted.
+	// One fault can damage many ranges.
+	incidentTime = time.Minute
 )
 
 // A Repair is one completed repair. It has no details, because these may quote keys, and anyone may ask for it.
@@ -35,9 +38,11 @@ type repairHistory struct {
 type history struct {
 	host *Host
 
-	saving sync.Mutex // orders the writes; readers do not wait for the disk
-	mu     sync.Mutex
-	past   repairHistory
+	saving    sync.Mutex           // orders the writes; readers do not wait for the disk
+	incidents map[string]time.Time // when the latest of each part began in this run; guarded by saving
+
+	mu   sync.Mutex
+	past repairHistory
 }
 
 // LoadHistory reads the repairs of earlier runs. The member has locked its directory.
@@ -80,7 +85,10 @@ func (r *history) Report(part, detail string) {
 
 // add returns the history with another repair. The maps and slices of a history are never modified.
 func (r *history) add(x Repair) repairHistory {
-	recent := append(r.Recent(), x)
+	recent := r.Recent()
+	if x.Time.Sub(r.incidents[x.Part]) >= incidentTime {
+		recent, r.incidents[x.Part] = append(recent, x), x.Time
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	total := make(map[string]uint64)
@@ -90,7 +98,7 @@ func (r *history) add(x Repair) repairHistory {
 	return r.past
 }
 
-// Recent returns the latest repairs within telemetry.RepairWindow, oldest first.
+// Recent returns the first repair of each of the latest incidents within telemetry.RepairWindow, oldest first.
 func (r *history) Recent() []Repair {
 	since := r.host.Clock.Date().Add(-telemetry.RepairWindow)
 	r.mu.Lock()

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"althing/server/kv"
 	"althing/server/member/core"
@@ -69,8 +70,8 @@ type openStore struct {
 
 // NewRepairs returns the Repairs of a member that has opened no store yet.
 func NewRepairs(h *Host) *Repairs {
-	return &Repairs{history: history{host: h}, stores: make(map[string]openStore),
-		pending: make(map[string]string), unfinished: make(map[string]string)}
+	return &Repairs{history: history{host: h, incidents: make(map[string]time.Time)},
+		stores: make(map[string]openStore), pending: make(map[string]string), unfinished: make(map[string]string)}
 }
 
 // Open opens a store with open, which must return kv.ErrDamaged and change nothing if an existing store is missing or
