@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -233,6 +234,36 @@ func TestFlushIntoDeletedDirectory(t *testing.T) {
 	r.ok(&Put{Key: []byte("k")})
 	if err := r.Verify(t.Context(), 0); !errors.Is(err, ErrDamaged) {
 		t.Errorf("the scrub: %v", err)
+	}
+	if err := r.Close(); !errors.Is(err, ErrDamaged) {
+		t.Errorf("the store: %v", err)
+	}
+}
+
+// A countingFS counts the attempts to create a file.
+type countingFS struct {
+	vfs.FS
+	creates atomic.Int64
+}
+
+func (f *countingFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	f.creates.Add(1)
+	return f.FS.Create(name, category)
+}
+
+// Until the member closes a failed store, its retries must not occupy a core.
+func TestFailedFlushDoesNotSpin(t *testing.T) {
+	fs := &countingFS{FS: vfs.NewMem()}
+	r := openWith(t, Options{FS: fs})
+	check(t, fs.RemoveAll("store"))
+	r.ok(&Put{Key: []byte("k")})
+	if _, err := r.Sync(); !errors.Is(err, ErrDamaged) {
+		t.Errorf("the flush: %v", err)
+	}
+	before, began := fs.creates.Load(), time.Now()
+	time.Sleep(100 * time.Millisecond)
+	if n, took := fs.creates.Load()-before, time.Since(began); n > took.Milliseconds()/5 {
+		t.Errorf("%d retries in %v", n, took)
 	}
 	if err := r.Close(); !errors.Is(err, ErrDamaged) {
 		t.Errorf("the store: %v", err)

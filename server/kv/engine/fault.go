@@ -186,15 +186,8 @@ func (c *logLimiter) isNew(format string) bool {
 	return true
 }
 
-// damagePause delays each report of damage after the first. Pebble retries a failed merge of level 0 without a pause,
-// which would occupy a core until the store is closed.
-const damagePause = 100 * time.Millisecond
-
 // report records damage that the engine has met, and returns it.
 func (f *Fault) report(damage error) error {
-	if f.Err() != nil {
-		time.Sleep(damagePause)
-	}
 	f.set(damage)
 	return damage
 }
@@ -206,9 +199,14 @@ func (f *Fault) listen() *pebble.EventListener {
 	}}
 }
 
+// retryPause follows each background error. Pebble retries flushes, merges and the collection of statistics without a
+// pause, which would occupy a core until the store is closed. It is short, because the engine's lock may be held.
+const retryPause = 10 * time.Millisecond
+
 // onBackgroundError logs a failed flush or merge. Retrying cannot help if a file is corrupt or the directory is gone.
 func (l logger) onBackgroundError(err error) {
 	if l.Errorf("background error: %s", err); isDamage(err) {
 		l.fault.Condemn(err)
 	}
+	time.Sleep(retryPause)
 }

@@ -71,12 +71,12 @@ func TestFailedSyncOfTheMarker(t *testing.T) {
 
 func TestRetriesOfADamagedFilePause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, began := NewFault(), time.Now()
-		for range 3 {
-			f.listen().DataCorruption(pebble.DataCorruptionInfo{Path: "1.sst", Details: errors.New("checksum")})
+		l, began := logger{slog.New(slog.DiscardHandler), NewFault(), new(logLimiter)}, time.Now()
+		for _, err := range []error{errClosing, pebble.ErrCorruption, fs.ErrNotExist} {
+			l.onBackgroundError(err)
 		}
-		if took := time.Since(began); !errors.Is(f.Err(), ErrDamaged) || took != 2*damagePause {
-			t.Errorf("three reports took %v of virtual time, and the fault is %v", took, f.Err())
+		if took := time.Since(began); !errors.Is(l.fault.Err(), ErrDamaged) || took != 3*retryPause {
+			t.Errorf("three errors took %v of virtual time, and the fault is %v", took, l.fault.Err())
 		}
 	})
 }

@@ -29,8 +29,6 @@ const (
 	// the engine begins it anew. One that runs out of room fails immediately, which gives back
 	// what it has written.
 	mergePause = 5 * time.Second
-	// closingPause delays the refusal of a merge after End. The engine retries at once, until it is closed.
-	closingPause = 10 * time.Millisecond
 	// tailBytes is the most that the engine writes when it finishes a file. It panics if that
 	// fails, so such writes of a merge wait for room like any other.
 	tailBytes = 4096
@@ -78,9 +76,6 @@ func (p *WaitForSpaceFS) begin(category vfs.DiskWriteCategory, f func() error) e
 	for Full(err) && p.waits.Load() && time.Since(began) < mergePause {
 		p.pause()
 		err = p.try(category, f)
-	}
-	if errors.Is(err, errClosing) {
-		time.Sleep(closingPause)
 	}
 	return err
 }

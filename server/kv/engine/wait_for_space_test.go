@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -40,16 +39,5 @@ func TestEndStopsMerges(t *testing.T) {
 	}
 	if got := contentOf(t, openState(t, files.FS).DB()); len(got) != keys {
 		t.Errorf("%d of %d keys are left", len(got), keys)
-	}
-}
-
-// The engine retries a refused merge at once, which must not occupy a core while the store closes.
-func TestRefusedMergesDoNotSpin(t *testing.T) {
-	files := NewWaitForSpaceFS(vfs.NewMem(), "", 0)
-	files.End()
-	began := time.Now()
-	if _, err := files.Create("table", "pebble-compaction"); !errors.Is(err, errClosing) ||
-		time.Since(began) < closingPause {
-		t.Errorf("%v after %v", err, time.Since(began))
 	}
 }
