@@ -22,8 +22,10 @@ type Run struct{ Epoch, Last uint64 }
 func (l *Log) Outline() Outline {
 	o := Outline{Base: l.base, BaseEpoch: l.baseEpoch, Groups: slices.Clip(l.groups)}
 	for es := l.entries; len(es) > 0; {
-		epoch := es[0].Epoch
-		n := sort.Search(len(es), func(i int) bool { return es[i].Epoch > epoch })
+		epoch, n := es[0].Epoch, len(es)
+		if es[n-1].Epoch > epoch { // Usually there is one epoch, and the search would only miss the cache.
+			n = sort.Search(n, func(i int) bool { return es[i].Epoch > epoch })
+		}
 		o.Runs = append(o.Runs, Run{epoch, es[n-1].Index})
 		es = es[n:]
 	}
