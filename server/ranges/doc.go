@@ -56,6 +56,10 @@
 //  4. A leader that finds a transaction prepared for too long asks the primary to record an abort, and follows whatever
 //     decision the primary has. Every range records the decision, so a late prepare is refused.
 //
+// New prepares queue behind the requests that wait for a lock, so that these do not starve. A repeated prepare of a
+// transaction that has its locks skips the queue. A prepare that has waited for Config.Timeout is refused, which bounds
+// how long the transactions of a failed gateway block a key.
+//
 // Decisions are deleted once all ranges are compacted beyond them. A prepare that started before that is refused for
 // its age.
 //

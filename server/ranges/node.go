@@ -295,6 +295,7 @@ type job struct {
 	request
 	from   process.ID
 	waited bool             // for a lock
+	until  time.Duration    // of a prepare: by then its gateway has given up
 	then   func(*kv.Result) // of the leader's own job, which has no sender
 }
 

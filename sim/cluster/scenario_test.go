@@ -177,12 +177,8 @@ func TestFollowerThatIsBehindAnswersNothingOld(t *testing.T) {
 func TestGatewayDies(t *testing.T) {
 	for want, decided := range map[string]bool{"both": true, "": false} {
 		w, keys := sixMembers(t), [][]byte{[]byte("k"), []byte("z")}
-		prepared := func(at process.ID, group uint32) bool {
-			return len(w.members[at-1].replicas[group].store.RangeState().Prepared) > 0
-		}
-		w.begin(2, &kv.Txn{Then: []kv.Op{&kv.Put{Key: keys[0], Value: []byte("both")},
-			&kv.Put{Key: keys[1], Value: []byte("both")}}})
-		ripe := func() bool { return prepared(4, lastRange) && prepared(3, middleRange) != decided }
+		w.begin(2, putBoth("both"))
+		ripe := func() bool { return w.hasPrepared(4, lastRange) && w.hasPrepared(3, middleRange) != decided }
 		if !w.until(w.electionTimeout(), ripe) {
 			t.Fatal("the transaction is not prepared")
 		}
