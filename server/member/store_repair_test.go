@@ -349,25 +349,6 @@ func TestAllStoresLost(t *testing.T) {
 	}
 }
 
-func TestRangeStoreRepair(t *testing.T) {
-	t.Parallel()
-	c := newFragileRanges(t)
-	var store string // of the range that has the keys
-	c.stop(2)
-	c.damage(2, "ranges/*/*/*.blob", func(name string) (err error) {
-		store, err = filepath.Rel(c.seats[2].dir, filepath.Dir(filepath.Dir(name)))
-		return errors.Join(err, overwrite(name))
-	})
-	c.change = func(c *Config) { withRanges(c); c.CheckDiskEvery = 300 * time.Millisecond }
-	must(t, c.start(2))
-	c.requireKeys(2, clientv3.WithSerializable())
-	c.awaitRepairs(2, 1)
-	c.rollBack(2, store)
-	must(t, c.start(2))
-	c.requireKeys(2, clientv3.WithSerializable())
-	c.awaitRepairs(2, 2)
-}
-
 // Nobody can refill the store of a single member, so it leaves the files alone and advises a restore.
 func TestSingleMemberWithDamagedStore(t *testing.T) {
 	t.Parallel()

@@ -158,7 +158,7 @@ func (l *logRepairs) describe(group uint32, d *process.Damage) string {
 	case d.Lost:
 		what += ", and no member has a copy: " + l.advice.capabilities().LostAll()
 		if d.State && group != kv.MetaGroup {
-			what += ". The other ranges still accept writes, which a restore would drop. To keep them and give up " +
+			what += ". A restore also drops the later writes to the other ranges. To keep those and give up " +
 				"this range instead, stop all members, and restart one with --force-new-cluster, which first lists " +
 				"the keys that it lacks"
 		}

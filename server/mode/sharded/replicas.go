@@ -200,6 +200,7 @@ func (r *Ranges) reconcileReplicas(d *ranges.Directory) error {
 	if r.swept == d {
 		return nil
 	}
+	r.persistSharing(r.swept, d)
 	r.swept = d
 	return r.removeStaleStores(d)
 }
