@@ -108,8 +108,11 @@ func (d *removalDetector) warnNoQuorum() {
 	}
 	advice := "If too many are lost for good, " +
 		d.advice.capabilities().LostQuorum(capability.Target{Endpoint: h.ClientURLs[0]})
-	if repairs := h.Repairs.Unfinished(); len(repairs) > 0 { // It could not continue alone.
-		advice = "This member has not finished a repair: " + strings.Join(repairs, "; ")
+	if repairs := h.Repairs.Unfinished(); len(repairs) > 0 {
+		unfinished := "This member has not finished a repair: " + strings.Join(repairs, "; ")
+		if advice += ". " + unfinished; h.Rebuilding() { // It could not continue alone.
+			advice = unfinished
+		}
 	}
 	h.Log.Warn("there is no leader, so the cluster accepts no writes: a quorum of the voters must run and reach "+
 		"each other. "+advice, "connected", connected, "not connected", missing)
