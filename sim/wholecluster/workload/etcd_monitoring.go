@@ -15,6 +15,7 @@ import (
 
 	"althing/server/dashboard"
 	"althing/server/doctor"
+	"althing/server/etcd"
 	"althing/server/member"
 	"althing/sim/rng"
 	"althing/sim/wholecluster/rig"
@@ -105,8 +106,11 @@ func (w *Monitoring) status(ctx context.Context, m *rig.Machine) error {
 	if err != nil {
 		return err
 	}
+	// A member that finds its store damaged restarts within its process, and says so while it has an empty store.
+	restarted := running != m.Member() ||
+		slices.ContainsFunc(status.Errors, func(e string) bool { return strings.HasPrefix(e, etcd.RepairPrefix) })
 	if status.Header.MemberId != read.Header.MemberId || status.DbSizeInUse > status.DbSizeQuota ||
-		status.Header.Revision < read.Header.Revision && running == m.Member() {
+		status.Header.Revision < read.Header.Revision && !restarted {
 		return wrongAnswer("the status is %v after a read with %v", status, read.Header)
 	}
 	alarms, err := client.AlarmList(ctx)
