@@ -210,7 +210,11 @@ func (d *DB) Apply(changes []node.Change) error {
 func (d *DB) Scan(r process.Range) (records []process.Record, rest process.Range, err error) {
 	rest = r
 	rest.From = r.To
-	it, err := d.state.DB().NewIter(&pebble.IterOptions{LowerBound: []byte(r.From), UpperBound: []byte(r.To)})
+	bounds := &pebble.IterOptions{UpperBound: []byte(r.To)}
+	if r.From != "" { // Pebble does not seek to an empty key.
+		bounds.LowerBound = []byte(r.From)
+	}
+	it, err := d.state.DB().NewIter(bounds)
 	if err != nil {
 		return nil, rest, d.readError(err)
 	}
