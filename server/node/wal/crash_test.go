@@ -385,17 +385,25 @@ func TestReplayErrorEndsOpen(t *testing.T) {
 func TestOrder(t *testing.T) {
 	d := newRAM()
 	var k book
-	l := k.reopen(t, d, Options{SegmentBytes: MinSegmentBytes, Spares: 1}, 0)
-	l.pool.wait()
+	var l *Log
+	step := func(do func()) {
+		d.spares.Lock()
+		do()
+		d.spares.Unlock()
+		l.pool.wait()
+	}
+	step(func() { l = k.reopen(t, d, Options{SegmentBytes: MinSegmentBytes, Spares: 1}, 0) })
 	// The third begins a segment. The fourth says that the first may go.
 	for _, n := range []int{100, 3500, 3500, 100} {
-		k.append(l, checkpoint, 1, make([]byte, n))
-		k.sync(t, l)
-		l.pool.wait()
+		step(func() {
+			k.append(l, checkpoint, 1, make([]byte, n))
+			k.sync(t, l)
+		})
 	}
 	must(t, l.Close())
 	d.trace = append(d.trace, "- open again")
-	must(t, k.reopen(t, d, Options{SegmentBytes: MinSegmentBytes, Spares: 1}, 4).Close())
+	step(func() { l = k.reopen(t, d, Options{SegmentBytes: MinSegmentBytes, Spares: 1}, 4) })
+	must(t, l.Close())
 	got := strings.NewReplacer("00000000", "").Replace(strings.Join(d.trace, "\n")) + "\n"
 	const golden = "testdata/order.txt"
 	if os.Getenv("UPDATE") != "" {

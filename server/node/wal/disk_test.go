@@ -27,6 +27,8 @@ type ram struct {
 	off     bool
 	ops     int
 	trace   []string
+	// spares is held to keep the pool from making a file ahead, which it does beside other calls.
+	spares sync.Mutex
 	// fault, if any, decides over each call: an error, and for a write how many
 	// bytes of it are done. It may turn the power off.
 	fault func(d *ram, op, name string, size int) (int, error)
@@ -158,6 +160,10 @@ func (d *ram) change(f func(map[string]*inode)) {
 }
 
 func (d *ram) Create(name string) (File, error) {
+	if n, ok := cutName(name, tempExt); ok && n > 1 { // The first file is needed at once.
+		d.spares.Lock()
+		defer d.spares.Unlock()
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if _, err := d.do("create", name, 0); err != nil {
