@@ -16,7 +16,7 @@ type powFlags struct {
 	BlockTime     time.Duration `default:"2s" placeholder:"TIME"`
 	Confirmations int           `default:"6" placeholder:"N"`
 	SealCPU       float64       `name:"seal-cpu" default:"0.1" placeholder:"PART"`
-	// The default is about the rate of half a processor with SHA instructions. It equals defaultHashRate.
+	// The default is about the rate of half a processor with SHA instructions. It equals DefaultHashRate.
 	InitialHashRate uint32 `default:"1048576" placeholder:"N"`
 	RiskFlags
 }
@@ -81,8 +81,8 @@ const (
 	maxBlockTime = 24 * time.Hour
 	// maxConfirmations would make a write wait for a month at Bitcoin's block time.
 	maxConfirmations = 4096
-	// defaultHashRate is left out of the variant, so that chains of 0.2 keep theirs. It must not change.
-	defaultHashRate = 1 << 20
+	// DefaultHashRate is left out of the variant, so that chains of 0.2 keep theirs. It must not change.
+	DefaultHashRate = 1 << 20
 )
 
 // configureMining sets the proof-of-work parameters. The block time and the hash rate become part of the protocol's
@@ -113,7 +113,7 @@ func (s *Command) configureMining(cfg *instance.Config) error {
 	cfg.Mode.Sealing = pow.Settings{Interval: s.BlockTime, Effort: effort, Depth: s.Confirmations, Share: s.SealCPU}
 	c.Election = max(c.Election, time.Duration(s.Confirmations)*s.BlockTime) // Timeouts derive from it.
 	c.Protocol.Variant = "--block-time=" + s.BlockTime.String()
-	if s.InitialHashRate != defaultHashRate {
+	if s.InitialHashRate != DefaultHashRate {
 		c.Protocol.Variant += fmt.Sprint(" --initial-hash-rate=", s.InitialHashRate)
 	}
 	return nil

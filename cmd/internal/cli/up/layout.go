@@ -2,6 +2,7 @@ package up
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -46,7 +47,7 @@ func (u *Command) Layout() (*localcluster.Layout, error) {
 		return nil, terminal.Wrong("block-time", u.BlockTime, "%s holds a cluster with another block time: leave out "+
 			"this flag, or use another --data", u.Data)
 	}
-	if u.InitialHashRate != 0 && u.InitialHashRate != c.InitialHashRate {
+	if u.InitialHashRate != 0 && u.InitialHashRate != cmp.Or(c.InitialHashRate, serve.DefaultHashRate) {
 		return nil, terminal.Wrong("initial-hash-rate", u.InitialHashRate, "%s holds a cluster that began with "+
 			"another value: leave out this flag, or use another --data", u.Data)
 	}
