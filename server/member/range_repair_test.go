@@ -39,8 +39,8 @@ func TestRangeStoreRepair(t *testing.T) {
 	c.awaitRepairs(2, 2)
 }
 
-// At a start, the directory in the meta store decides whether a damaged range has another replica. So it must be on
-// disk before a range stops being this member's alone.
+// At a start, the directory in the meta store decides whether a damaged range has another replica. So it is flushed
+// when a range stops being this member's alone, without waiting for a checkpoint.
 func TestRangeStoreRepairAfterMoreCopies(t *testing.T) {
 	t.Parallel()
 	c := newFragile(t, 3, func(c *Config) {

@@ -131,7 +131,7 @@ func (l *leader) accept(j job) {
 		l.measure(&j)
 		l.reads = append(l.reads, j)
 	case j.kind == askPrepare:
-		if j.until = l.n.now + l.n.Timeout; l.holdsPrepares() && l.isPrepared(&j) {
+		if j.until = l.n.now + l.n.Timeout; l.isPrepared(&j) {
 			l.queue = append(l.queue, j) // Its vote was lost, and the others may be waiting for its locks.
 		} else {
 			l.held = append(l.held, j)
@@ -142,15 +142,15 @@ func (l *leader) accept(j job) {
 	}
 }
 
-// holdsPrepares reports whether a new prepare would overtake a job that waits for a lock, or a split.
-func (l *leader) holdsPrepares() bool { return l.waiting > 0 || l.splitting }
-
 // isPrepared reports whether a prepare repeats one that has its locks.
 func (l *leader) isPrepared(j *job) bool {
+	rep, running := l.n.host.Replica(l.group)
+	if !running || len(rep.Prepared) == 0 {
+		return false
+	}
 	c, _ := kv.Decode(j.command) // The store refuses a malformed one.
 	p, ok := c.(*kv.Prepare)
-	rep, running := l.n.host.Replica(l.group)
-	return ok && running && slices.ContainsFunc(rep.Prepared, func(t *kv.Prepared) bool { return t.ID == p.ID })
+	return ok && slices.ContainsFunc(rep.Prepared, func(t *kv.Prepared) bool { return t.ID == p.ID })
 }
 
 // queueOwnStep queues a step that the leader itself originates.
@@ -167,7 +167,7 @@ func (l *leader) begin(startWrites bool) {
 		l.sequence()
 	}
 	// A prepare that is held waits for transactions that are prepared here, and these wait for later ranges only.
-	if len(l.held) > 0 && !l.holdsPrepares() {
+	if len(l.held) > 0 && l.waiting == 0 && !l.splitting {
 		l.queue, l.held = append(l.queue, l.held...), nil
 	}
 	l.beginBatch(startWrites)

@@ -45,23 +45,21 @@ func (l *leader) measure(j *job) {
 
 func (l *leader) maintain(r *Range, rep Replica) {
 	l.resolveAbandoned(rep)
-	l.held, l.parked = l.refuseExpired(l.held), l.refuseExpired(l.parked)
+	l.refuseExpired()
 	if l.splitting = r.SplitTo != 0 && rep.Epoch == r.Epoch; !l.following {
 		l.follow(r, rep)
 	}
 	l.updateReport(r, rep)
 }
 
-// refuseExpired removes the prepares that no gateway waits for any more. Each would otherwise take its locks in turn,
-// and keep them until resolveAbandoned ends it.
-func (l *leader) refuseExpired(jobs []job) []job {
-	return slices.DeleteFunc(jobs, func(j job) bool {
+// refuseExpired removes the parked prepares that no gateway waits for any more. Each would otherwise take its locks in
+// turn, and keep them until resolveAbandoned ends it.
+func (l *leader) refuseExpired() {
+	l.parked = slices.DeleteFunc(l.parked, func(j job) bool {
 		if j.kind != askPrepare || l.n.now < j.until {
 			return false
 		}
-		if j.waited {
-			l.waiting--
-		}
+		l.waiting--
 		l.n.refuse(&j)
 		return true
 	})

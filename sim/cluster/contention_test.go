@@ -21,13 +21,20 @@ func (w *world) hasPrepared(at process.ID, group uint32) bool {
 // hold it until they are found abandoned.
 func TestAbandonedPreparesFormNoConvoy(t *testing.T) {
 	w := sixMembers(t)
+	w.noRelay, w.cut[[2]process.ID{3, 2}] = true, true // The gateway hears no vote, so no transaction ends.
 	for range 30 {
 		w.begin(2, putBoth("abandoned"))
 	}
 	if !w.until(w.electionTimeout(), func() bool { return w.hasPrepared(3, middleRange) }) {
 		t.Fatal("no transaction is prepared")
 	}
+	w.pass(w.electionTimeout() / 10)
+	for range 30 { // These queue behind the first, which wait for the lock by now.
+		w.begin(2, putBoth("abandoned"))
+	}
+	w.pass(w.electionTimeout() / 10)
 	w.members[1].crash()
+	clear(w.cut)
 	w.members[1].start()
 	w.pass(w.members[0].node.Timeout + 3*w.electionTimeout())
 	r := w.begin(1, putBoth("new"))

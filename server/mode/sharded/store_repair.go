@@ -40,12 +40,13 @@ func hasOtherReplica(d *ranges.Directory, group uint32, self process.ID) bool {
 	})
 }
 
-// persistSharing flushes the meta store if a range has gained a replica on another member since the previous
-// directory. After a crash, openStore sees the directory as it was flushed, because the logs are replayed later.
+// persistSharing flushes the meta store if a range is new, or if hasOtherReplica has changed since the previous
+// directory. After a crash, openStore sees the directory as it was flushed, because the logs are replayed later. A
+// crash before the flush ends leaves the earlier answer, and neither answer loses data.
 func (r *Ranges) persistSharing(previous, d *ranges.Directory) {
 	for group := range r.allReplicas() {
-		wasShared := previous != nil && previous.Group(group) != nil && hasOtherReplica(previous, group, r.Self)
-		if !wasShared && hasOtherReplica(d, group, r.Self) {
+		if previous == nil || previous.Group(group) == nil ||
+			hasOtherReplica(previous, group, r.Self) != hasOtherReplica(d, group, r.Self) {
 			// On a full disk, the flush waits for replicas to be removed. A store that fails reports that itself.
 			r.work.Go(func() { _ = r.meta.AwaitDurable(r.life, 0) })
 			return
