@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -43,8 +44,8 @@ func damagedPut(i int) *Put {
 }
 
 // flushedStore returns a store with several tables and blob files, and the paths of all its files.
-func flushedStore(t *testing.T) (r *rig, fs vfs.FS, paths []string) {
-	fs = vfs.NewMem()
+func flushedStore(t *testing.T) (r *rig, fs *countingFS, paths []string) {
+	fs = &countingFS{FS: vfs.NewMem()}
 	r = openWith(t, Options{FS: fs})
 	for i := range damagedKeys {
 		if r.ok(damagedPut(i)); i%10 == 9 {
@@ -251,6 +252,21 @@ func (f *countingFS) Create(name string, category vfs.DiskWriteCategory) (vfs.Fi
 	return f.FS.Create(name, category)
 }
 
+// requirePauses waits for some retries, and fails if they came without pauses. A busy machine only makes them slower.
+func (f *countingFS) requirePauses(t *testing.T) {
+	t.Helper()
+	const retries = 20
+	began := time.Now()
+	for before := f.creates.Load(); f.creates.Load() < before+retries; runtime.Gosched() {
+		if time.Since(began) > time.Minute {
+			t.Fatal("the engine does not retry")
+		}
+	}
+	if took := time.Since(began); took < retries*5*time.Millisecond {
+		t.Errorf("%d retries in %v", retries, took)
+	}
+}
+
 // Until the member closes a failed store, its retries must not occupy a core.
 func TestFailedFlushDoesNotSpin(t *testing.T) {
 	fs := &countingFS{FS: vfs.NewMem()}
@@ -260,11 +276,24 @@ func TestFailedFlushDoesNotSpin(t *testing.T) {
 	if _, err := r.Sync(); !errors.Is(err, ErrDamaged) {
 		t.Errorf("the flush: %v", err)
 	}
-	before, began := fs.creates.Load(), time.Now()
-	time.Sleep(100 * time.Millisecond)
-	if n, took := fs.creates.Load()-before, time.Since(began); n > took.Milliseconds()/5 {
-		t.Errorf("%d retries in %v", n, took)
+	fs.requirePauses(t)
+	if err := r.Close(); !errors.Is(err, ErrDamaged) {
+		t.Errorf("the store: %v", err)
 	}
+}
+
+// Pebble retries the rewrite of a blob file at once, and does not report its failure as a background error.
+func TestFailedRewriteDoesNotSpin(t *testing.T) {
+	r, fs, paths := flushedStore(t)
+	for _, path := range paths {
+		if strings.HasSuffix(path, ".blob") {
+			damageFile(t, fs, path, func(b []byte) []byte { b[len(b)-1] ^= 1; return b })
+		}
+	}
+	if err := reclaimDamaged(t, r, 3); r.disk.Fault.Err() == nil {
+		t.Fatalf("the store has not failed; Reclaim: %v", err)
+	}
+	fs.requirePauses(t)
 	if err := r.Close(); !errors.Is(err, ErrDamaged) {
 		t.Errorf("the store: %v", err)
 	}
@@ -315,11 +344,19 @@ func TestDamagedValueInARewrite(t *testing.T) {
 			flip(t, fs, path)
 		}
 	}
+	if err := reclaimDamaged(t, r, 1); !errors.Is(r.Close(), ErrDamaged) {
+		t.Errorf("the store has not failed; Reclaim: %v", err)
+	}
+}
+
+// reclaimDamaged deletes the first few of the five values in each blob file of a flushedStore, and has the engine
+// rewrite the files until it fails.
+func reclaimDamaged(t *testing.T, r *rig, garbage int) error {
 	db := r.pub.Load().engine.DB()
 	it, err := db.NewIter(&pebble.IterOptions{LowerBound: []byte{tableData}, UpperBound: []byte{tableData + 1}})
 	check(t, err)
 	for i, ok := 0, it.First(); ok; i, ok = i+1, it.Next() {
-		if i%10 < 2 { // The first large value of each file becomes garbage.
+		if i%10 < 2*garbage { // Every other value is large.
 			check(t, db.Delete(it.Key(), pebble.NoSync))
 		}
 	}
@@ -333,9 +370,7 @@ func TestDamagedValueInARewrite(t *testing.T) {
 		case <-ctx.Done():
 		}
 	}()
-	if err := r.Reclaim(ctx); !errors.Is(r.Close(), ErrDamaged) {
-		t.Errorf("the store has not failed; Reclaim: %v", err)
-	}
+	return r.Reclaim(ctx)
 }
 
 // Pebble has read the footer of an open table, so it meets a truncation as a plain EOF.

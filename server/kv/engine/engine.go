@@ -125,6 +125,7 @@ func Open(c Config, dir string) (*State, error) {
 	}
 	opts.FS = panicGuard{corruptionGuard{opts.FS, c.Fault}, log}
 	opts.ErrorIfNotExists, opts.EventListener.BackgroundError = c.Existing, log.onBackgroundError
+	opts.EventListener.BlobFileRewriteEnd = log.onRewriteEnd
 	opts.TargetFileSizes[0] = 8 << 20
 	opts.Experimental.ValueSeparationPolicy = s.separation
 	opts.Experimental.SpanPolicyFunc = inline

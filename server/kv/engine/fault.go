@@ -210,3 +210,10 @@ func (l logger) onBackgroundError(err error) {
 	}
 	time.Sleep(retryPause)
 }
+
+// onRewriteEnd handles a failed rewrite of a blob file, which Pebble 2.1.7 retries without a background error.
+func (l logger) onRewriteEnd(i pebble.BlobFileRewriteInfo) {
+	if i.Err != nil && !errors.Is(i.Err, pebble.ErrCancelledCompaction) {
+		l.onBackgroundError(i.Err)
+	}
+}
