@@ -134,10 +134,14 @@ func TestLostEntryOfMajority(t *testing.T) {
 // return to its cluster.
 func TestForceNewClusterWithLostEntry(t *testing.T) {
 	t.Parallel()
-	for _, mode := range []string{"--protocol=raft", "--ranges=2"} {
+	for _, mode := range []string{"--protocol=raft", "--ranges=1"} {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
-			forceNewClusterWithLostEntry(t, newCluster(t, 3, mode))
+			c := newCluster(t, 3, mode)
+			if mode == "--ranges=1" { // A later split would flush the store, which then has no need of the entry.
+				c.ranges("--wait")
+			}
+			forceNewClusterWithLostEntry(t, c)
 		})
 	}
 }
