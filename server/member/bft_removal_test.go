@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"althing/process"
+	"althing/server/member/core"
 	"althing/server/member/deploy"
 	"althing/server/node"
 	"althing/server/node/transport"
@@ -45,7 +46,7 @@ func staysUp(t *testing.T, m *Member) {
 	select {
 	case <-m.Failed():
 		t.Fatalf("the member exits: %v", m.Err())
-	case <-time.After(3 * deploy.PollInterval):
+	case <-time.After(3 * core.PollInterval):
 	}
 }
 

@@ -35,7 +35,7 @@ func (c clusterClient) askClients(ctx context.Context, urls []string) (r *deploy
 		return nil, retry.Permanent(err)
 	}
 	client, err := clientv3.New(clientv3.Config{Endpoints: urls, TLS: config, Logger: zap.NewNop(),
-		DialTimeout: deploy.AskTimeout, Context: ctx, DialOptions: []grpc.DialOption{etcd.DialWith(c.host.Dial)}})
+		DialTimeout: core.AskTimeout, Context: ctx, DialOptions: []grpc.DialOption{etcd.DialWith(c.host.Dial)}})
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +75,7 @@ func (c clusterClient) askPeers(ctx context.Context, urls []string) (*deploy.Int
 	}
 	var failed error
 	for i, u := range urls {
-		one, cancel := context.WithTimeout(ctx, deploy.AskTimeout/time.Duration(len(urls)-i))
+		one, cancel := context.WithTimeout(ctx, core.AskTimeout/time.Duration(len(urls)-i))
 		r, err := c.host.Ask(one, core.HostOf(u), config)
 		cancel()
 		switch {

@@ -29,8 +29,6 @@ const (
 	// reserveUnits are kept free: two log segments, three write buffers of the store, and three more for merging the
 	// store's files, without which no compaction frees space.
 	reserveUnits = 8
-	// transferTimeout is how long a leader with a full disk may look for a successor before writes are refused.
-	transferTimeout = 5 * time.Second
 	// gossipInterval is how often the peers are told of a disk that is or was nearly full, since messages may be lost.
 	gossipInterval = 2 * time.Second
 )
@@ -145,7 +143,7 @@ func (s *spaceMonitor) run(ctx context.Context) error {
 
 func (s *spaceMonitor) transferLeadership(ctx context.Context) {
 	defer s.transferring.Store(false)
-	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
+	ctx, cancel := context.WithTimeout(ctx, core.TransferTimeout)
 	defer cancel()
 	_ = s.host.LeaveFullDisk(ctx) // The next check tries again.
 }
@@ -225,7 +223,7 @@ func (s *spaceMonitor) publish() {
 		}
 		state.Refuses = state.Refuses || low > 0 && 2*(len(voters)-low) <= len(voters)
 	}
-	if h.Leads() && s.low.Load() && h.Since(s.changed) > transferTimeout {
+	if h.Leads() && s.low.Load() && h.Since(s.changed) > core.TransferTimeout {
 		state.Refuses = true
 	}
 	for _, record := range h.Store.Members() {

@@ -5,11 +5,10 @@
 //
 // [Member] only wires, starts and closes these parts. They share a [deploy.Host].
 //
-//	core.Self, core.Peers  the identity and the peer directory (package core)
+//	package core           the identity, the peer directory, and the monitors of stalls, repairs and refusals
 //	bootstrap              founds a cluster, joins one, or resumes
 //	membership             passes changes of the member list on
 //	removalDetector        notices a removal that the log does not show
-//	refusals               decides whether a peer's refusal stops the member
 //	spaceMonitor           tracks free disk space
 //	backupScheduler        writes periodic backups
 //	scrubber               checks the store's files for corruption

@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 
 	"althing/process"
 	"althing/server/capability"
-	"althing/server/member/core"
 )
 
 var errNoData = errors.New("--force-new-cluster needs the data of a member that has already run")
@@ -49,24 +47,6 @@ func (b *bootstrap) verifyStore(ctx context.Context) error {
 	return h.Store.Verify(ctx, 0)
 }
 
-// recordFlag records whether this start has Config.ForceNewCluster.
-func (b *bootstrap) recordFlag() error {
-	return b.host.Self.Update(func(id *core.Identity) bool {
-		was := id.Forced
-		id.Forced = b.config.ForceNewCluster
-		return id.Forced != was
-	})
-}
+func (b *bootstrap) recordFlag() error { return b.host.Self.SetForced(b.config.ForceNewCluster) }
 
-// leaveCluster gives the member a new cluster ID. From then on, it cannot return to the old cluster.
-func (b *bootstrap) leaveCluster() error {
-	h := b.host
-	return h.Self.Update(func(id *core.Identity) bool {
-		former := id.Cluster
-		id.Former, id.Cluster = append(id.Former, former), rand.Uint64()|1
-		id.Incarnations, id.Logs, id.Alone, id.Forced = nil, nil, true, true
-		h.Log.Warn("this member continues as the only one of its cluster, with all data in its log",
-			"cluster", core.Hex(id.Cluster), "before", core.Hex(former))
-		return true
-	})
-}
+func (b *bootstrap) leaveCluster() error { return b.host.Self.LeaveCluster(b.host.Log) }

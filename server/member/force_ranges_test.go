@@ -141,18 +141,18 @@ func TestForceFindsLatentDamage(t *testing.T) {
 
 // A refusal names every log that its tokens would cut off.
 func TestForceListsAllLosses(t *testing.T) {
-	l := &logRepairs{host: &deploy.Host{Self: core.NewSelf(core.Dir{}, new(core.Identity))}}
+	l := newLogRepairs(&deploy.Host{Self: core.NewSelf(core.Dir{}, new(core.Identity))}, nil, nil)
 	losses := map[uint32]process.Damage{kv.MetaGroup: {ID: 7, Index: 90}, 4: {ID: 7, Index: 3}, 5: {ID: 8, Index: 6}}
 	want := "the log is unreadable from entry 90 on; the log of range 4 is unreadable from entry 3 on; the log"
-	if err := l.checkLosses(losses); err == nil || !strings.Contains(err.Error(), want) ||
+	if err := l.CheckLosses(losses); err == nil || !strings.Contains(err.Error(), want) ||
 		!strings.HasSuffix(err.Error(), "add --discard-damaged-log=7 --discard-damaged-log=8") {
 		t.Errorf("without tokens: %v", err)
 	}
-	if l.discard = []string{"7"}; l.checkLosses(losses) == nil {
+	if l.Discard = []string{"7"}; l.CheckLosses(losses) == nil {
 		t.Error("one token covers another loss")
 	}
-	l.discard = []string{"7", "8"}
-	must(t, l.checkLosses(losses))
+	l.Discard = []string{"7", "8"}
+	must(t, l.CheckLosses(losses))
 }
 
 // A flag that was left in place must not make the member advise forcing a healthy cluster.

@@ -31,7 +31,7 @@ func repairIdentity(h *deploy.Host) error {
 // scrubIdentity reads the files of the identity from the disk, and rewrites them if necessary.
 func scrubIdentity(h *deploy.Host) {
 	for _, name := range []string{core.IdentityFile, core.IdentityCopy} {
-		engine.Evict(h.FS.Engine(), h.Dir.Join(name))
+		engine.Evict(deploy.EngineFS(h.FS), h.Dir.Join(name))
 	}
 	if repair, err := h.Self.Scrub(); err != nil {
 		h.Log.Warn("could not repair the identity", "error", err)

@@ -60,7 +60,7 @@ func (b *bootstrap) join(ctx context.Context) (*core.Identity, error) {
 // tryJoin retries until it gets a member list that the mode trusts, and looks for this member in it.
 func (b *bootstrap) tryJoin(ctx context.Context, ask askFunc, urls []string) (id *core.Identity, err error) {
 	err = retry.Do(ctx, retry.Consensus, rand.Float64, func(ctx context.Context) (err error) {
-		bounded, cancel := context.WithTimeout(ctx, deploy.AskTimeout)
+		bounded, cancel := context.WithTimeout(ctx, core.AskTimeout)
 		defer cancel()
 		attempt := deploy.JoinAttempt{PeerURLs: b.config.Others, Identify: b.findSelf}
 		attempt.Answer, attempt.Err = ask(bounded, urls)

@@ -9,6 +9,7 @@ import (
 
 	"althing/server/kv/engine"
 	"althing/server/member/core"
+	"althing/server/member/deploy"
 )
 
 // ownLog is the subdirectory of Config.LogDir that has the write-ahead log. The rest may be etcd's, and stays usable.
@@ -52,10 +53,10 @@ func linkLog(dataDir, walDir string) error {
 
 // diskSpace returns the free bytes and the size of the smaller disk, if the log has one of its own.
 func diskSpace(dir core.Dir) (free, total int64, err error) {
-	if free, total, err = engine.Space(dir.FS.Engine(), dir.Path); err != nil {
+	if free, total, err = engine.Space(deploy.EngineFS(dir.FS), dir.Path); err != nil {
 		return 0, 0, err
 	}
-	logFree, logTotal, err := engine.Space(dir.FS.Engine(), dir.Join(logDir))
+	logFree, logTotal, err := engine.Space(deploy.EngineFS(dir.FS), dir.Join(logDir))
 	if errors.Is(err, fs.ErrNotExist) {
 		return free, total, nil // A new member has no log yet.
 	}

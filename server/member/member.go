@@ -3,6 +3,7 @@ package member
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"sync/atomic"
 
@@ -34,10 +35,10 @@ type run struct {
 	life   *core.Lifecycle
 	advice *advisor
 	space  *spaceMonitor
-	stalls *stallMonitor
+	stalls *core.StallMonitor
 	front  *frontend
 
-	logRepairs *logRepairs
+	logRepairs *core.LogRepairs
 
 	restarted bool // an earlier run of this process had the data directory
 	closing   atomic.Bool
@@ -48,13 +49,13 @@ type run struct {
 	peers    *core.Peers
 	members  *membership
 	observer *observer
-	refusals *refusals
+	refusals *core.Refusals
 }
 
 // start opens the parts and starts serving. If it fails, the caller releases what it has opened.
 func (m *run) start(ctx context.Context) error {
 	steps := []func(context.Context) error{
-		m.openDir, m.openStore, m.openNode, m.logRepairs.open, m.openServer, m.compareData,
+		m.openDir, m.openStore, m.openNode, m.openLogRepairs, m.openServer, m.compareData,
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
@@ -74,12 +75,14 @@ func newRun(config Config) *run {
 		Election: c.Election, Log: c.Journal.Log()}
 	m.host, m.advice, m.front = h, &advisor{host: h, forceFlag: c.ForceNewCluster}, &frontend{config: c, host: h}
 	m.space = newSpaceMonitor(h, m.advice, m.life)
-	m.stalls = newStallMonitor(h, m.life)
+	m.stalls = core.NewStallMonitor(core.StallOptions{Env: c.Env, Life: m.life, Log: h.Log.With("directory", c.Dir),
+		Election: c.Election, Facts: c.Protocol.Facts, LowDisk: m.space.Low, Resign: h.LeaveSlowDisk,
+		Voters: func() []process.ID { return h.Store.State().Group.Voters }})
 	h.Space, h.Stalls, h.OtherClientURL = m.space, m.stalls, m.advice.otherClientURL
 	h.Repairs = deploy.NewRepairs(h)
-	m.logRepairs = &logRepairs{host: h, advice: m.advice, discard: c.DiscardDamagedLog}
+	m.logRepairs = newLogRepairs(h, m.advice, c.DiscardDamagedLog)
 	h.Fail = func(err error) { m.life.Fail(m.advice.explain(err)) }
-	h.Repaired, h.CheckLosses = h.Repairs.Report, m.logRepairs.checkLosses
+	h.Repaired, h.CheckLosses = h.Repairs.Report, m.logRepairs.CheckLosses
 	return m
 }
 
@@ -100,7 +103,7 @@ func (m *run) openDir(context.Context) (err error) {
 // openStore establishes the member's identity, and opens its store.
 func (m *run) openStore(ctx context.Context) error {
 	c, h := &m.config, m.host
-	o := kv.Options{Dir: h.Dir.Join(storeDir), FS: c.FS.Engine(), Now: c.Stopwatch(), Log: h.Log,
+	o := kv.Options{Dir: h.Dir.Join(storeDir), FS: deploy.EngineFS(c.FS), Now: c.Stopwatch(), Log: h.Log,
 		MemTableBytes: int(m.space.Unit())}
 	m.mode.ConfigureStore(&o)
 	boot := &bootstrap{config: c, host: h, mode: m.mode, advice: m.advice, restarted: m.restarted}
@@ -114,7 +117,12 @@ func (m *run) openStore(ctx context.Context) error {
 		URLs: c.PeerURLs, TLS: h.PeerTLS, Log: h.Log, LowDisk: m.space.low.Load, OnLowDisk: m.space.onPeerReport})
 	m.observer = &observer{host: h, mode: m.mode, peers: m.peers, space: m.space, stalls: m.stalls, front: m.front}
 	m.members = &membership{host: h, mode: m.mode, peers: m.peers, observer: m.observer}
-	m.refusals = &refusals{host: h, mode: m.mode, advice: m.advice, observer: m.observer, life: m.life}
+	m.refusals = &core.Refusals{Peers: m.peers, Byzantine: c.Protocol.Facts.Faults == process.Byzantine,
+		Witnesses: m.mode.Witnesses, Believe: func(by process.ID, why error) {
+			if err := m.advice.refusal(by, why, m.observer.sawLeader.Load()); err != nil {
+				m.life.Fail(err)
+			}
+		}}
 	h.Metrics = telemetry.NewMetrics(c.Version, core.Hex(id.Member), m.observer.sample)
 	h.Metrics.WatchRepairs(h.Repairs.Sample)
 	m.mode.Init()
@@ -141,20 +149,20 @@ func (m *run) openNode(ctx context.Context) (err error) {
 		},
 		Groups:    map[uint32]process.Machine{kv.MetaGroup: &machine{h.Store, m.members, m.mode}},
 		Introduce: m.members.introduce,
-		Refused:   m.refusals.add,
+		Refused:   m.refusals.Add,
 	}
-	o.CompactEvery, o.SegmentBytes, o.OnStallReport = c.CompactEvery, m.space.Unit(), m.stalls.onPeerReport
+	o.CompactEvery, o.SegmentBytes, o.OnStallReport = c.CompactEvery, m.space.Unit(), m.stalls.OnPeerReport
 	o.Refill = refillReporter(h, m.advice)
 	if err := m.peers.Configure(&o); err != nil {
 		return err
 	}
-	o.Hooks, o.AcceptLoss = m.observer.open(c.Journal), m.logRepairs.acceptLoss
+	o.Hooks, o.AcceptLoss = m.observer.open(c.Journal), m.logRepairs.AcceptLoss
 	o.Hooks.LogRepaired = func(detail string) { h.Repaired("wal", detail) }
 	if err := m.mode.ConfigureNode(&o); err != nil {
 		return err
 	}
-	m.refusals.firstContact.Store(len(o.First) > 0)
-	defer m.refusals.firstContact.Store(false)
+	m.refusals.FirstContact.Store(len(o.First) > 0)
+	defer m.refusals.FirstContact.Store(false)
 	if h.Node, err = node.Open(o); errors.Is(err, transport.ErrLost) {
 		return m.life.Err() // It has the remedy.
 	} else if err != nil {
@@ -166,7 +174,21 @@ func (m *run) openNode(ctx context.Context) (err error) {
 	if err := h.Self.MarkStarted(); err != nil {
 		return err
 	}
-	return awaitReplay(ctx, h)
+	switch {
+	case h.Node.DamagedAtOpen()[kv.MetaGroup].State: // The log does not continue the store.
+		return h.Repairs.Outdated(storeDir)
+	case h.Repairs.Pending(storeDir): // An empty store needs a peer, which may be down.
+		return nil
+	}
+	return h.Replica().AwaitReplay(ctx, h.Clock, h.Log)
+}
+
+// openLogRepairs fails if the only member of a cluster has lost a part of its log.
+func (m *run) openLogRepairs(ctx context.Context) error {
+	if err := m.logRepairs.Open(ctx, m.host.Node); err != nil {
+		return fmt.Errorf("the data in %s are damaged: %w", m.config.Dir, err)
+	}
+	return nil
 }
 
 // openServer creates the etcd server, and the gRPC and HTTP servers in front of it.
@@ -183,7 +205,7 @@ func (m *run) openServer(context.Context) error {
 		Admits: facts.Shrinks, Log: h.Log, Observe: m.front.onCall, Metrics: h.Metrics,
 		Limits: c.Limits, Compaction: c.Compaction, CompareEvery: c.CompareEvery, RollsBack: facts.Loses || facts.Seals,
 		WireVersions: h.WireVersions, BeforeRemoval: m.mode.BeforeRemove, Mode: m.advice.capabilities,
-		Stopwatch: c.Stopwatch(), Date: c.Clock.Date, Dial: c.Dial, CheckDisk: m.stalls.check,
+		Stopwatch: c.Stopwatch(), Date: c.Clock.Date, Dial: c.Dial, CheckDisk: m.stalls.Check,
 		Tokens: c.Tokens, PasswordCost: c.PasswordCost, NamedByCertificate: c.ClientTLS.ClientAuth,
 		Rebuilding: func() bool { return h.Repairs.Pending(storeDir) }, Unrepaired: h.Repairs.Unfinished,
 	}
@@ -224,10 +246,12 @@ func (m *run) serve() {
 		}
 	}
 	for _, task := range []func(context.Context){
-		failOn(m.awaitFailure), m.members.run, failOn(removal.run), failOn(m.space.run), backups.run, m.stalls.run,
+		failOn(m.awaitFailure), m.members.run, failOn(removal.run), failOn(m.space.run), backups.run,
+		func(ctx context.Context) { m.stalls.Run(ctx, h.Replica()) },
 		func(ctx context.Context) { watchCertificates(ctx, h, &c.ClientTLS, &c.PeerTLS) },
-		failOn(m.finishStoreRepair), m.logRepairs.run,
-		scrub.run, m.mode.Run, m.observer.recordHistory, m.advice.watchFounders, m.refusals.run,
+		failOn(m.finishStoreRepair),
+		func(ctx context.Context) { m.logRepairs.Run(ctx, h.Env, c.Election) },
+		scrub.run, m.mode.Run, m.observer.recordHistory, m.advice.watchFounders, m.refusals.Run,
 	} {
 		m.life.Go(task)
 	}

@@ -84,7 +84,7 @@ func (m *membership) refresh() {
 
 // run does the periodic upkeep of the peer directory, which includes retrying the saves that failed.
 func (m *membership) run(ctx context.Context) {
-	for range m.host.NowAndEvery(ctx, deploy.PollInterval) {
+	for range m.host.NowAndEvery(ctx, core.PollInterval) {
 		m.observer.pollMembers()
 		m.refresh()
 		m.peers.Prune()

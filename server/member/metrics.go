@@ -21,7 +21,7 @@ type observer struct {
 	mode   deploy.Operations
 	peers  *core.Peers
 	space  *spaceMonitor
-	stalls *stallMonitor
+	stalls *core.StallMonitor
 	front  *frontend
 
 	recorder  *telemetry.Recorder   // nil before open
@@ -90,7 +90,7 @@ func (o *observer) sample() (s telemetry.Sample) {
 	}
 	s.SlowWatchers, s.PendingEvents = h.Server.Behind()
 	s.DiskFree, s.DiskReserve = o.space.usage()
-	disk := o.stalls.verdict.Load()
+	disk := o.stalls.Verdict()
 	s.DiskPending, s.DiskStalled, s.DiskDegraded = disk.Pending, disk.Stalled, disk.Degraded
 	s.ReceivedBytes, s.SentBytes = o.front.grpc.Traffic()
 	o.mode.Sample(&s)

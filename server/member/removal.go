@@ -11,6 +11,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"althing/server/capability"
+	"althing/server/member/core"
 	"althing/server/member/deploy"
 )
 
@@ -30,7 +31,7 @@ type removalDetector struct {
 	cluster  clusterClient
 	advice   *advisor
 	mode     deploy.Operations
-	refusals *refusals
+	refusals *core.Refusals
 }
 
 // run returns ErrRemoved, or nil when ctx ends.
@@ -38,8 +39,8 @@ func (d *removalDetector) run(ctx context.Context) error {
 	h := d.host
 	since, warned := h.Clock.Now(), false // since the last leader, or the last question
 	var checked time.Time                 // when the claim of a refusing peer was last checked
-	for range h.Ticks(ctx, deploy.PollInterval) {
-		if d.refusals.claimRemoval() && (checked.IsZero() || h.Since(checked) >= confirmPause) {
+	for range h.Ticks(ctx, core.PollInterval) {
+		if d.refusals.ClaimRemoval() && (checked.IsZero() || h.Since(checked) >= confirmPause) {
 			if checked = h.Clock.Now(); d.mode.ConfirmRemoval(ctx) {
 				return fmt.Errorf("%w: %s", ErrRemoved, readdAdvice)
 			}
@@ -77,7 +78,7 @@ func (d *removalDetector) askOthers(ctx context.Context) (removed bool, err erro
 	if len(peers) == 0 {
 		return false, errors.New("there are no other members to ask")
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*deploy.AskTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 2*core.AskTimeout)
 	defer cancel()
 	r, err := d.cluster.askPeers(ctx, peers)
 	if err != nil && len(clients) > 0 { // Members of earlier releases answer only at their client URLs.

@@ -93,7 +93,7 @@ func (r *Restoration) Run() (done *Restored, err error) {
 			err = errors.Join(err, removeRestored(dir))
 		}
 		if err != nil && fresh {
-			err = errors.Join(err, dir.FS.Engine().Remove(r.Dir))
+			err = errors.Join(err, deploy.EngineFS(dir.FS).Remove(r.Dir))
 		}
 	}()
 	if o.Scratch, err = emptyScratch(dir); err != nil {
@@ -228,7 +228,7 @@ func (r *Restoration) build(f *backup.File, inPlace bool, scratch string) (_ *Re
 			"revisions that its clients have seen may be used again: before you start any member, run this command "+
 			"again on all of them with --min-revision=%d", floor))
 	}
-	w, err := kv.Build(kv.Options{Dir: r.dir().Join(storeDir), FS: r.dir().FS.Engine()}, revision, compacted)
+	w, err := kv.Build(kv.Options{Dir: r.dir().Join(storeDir), FS: deploy.EngineFS(r.dir().FS)}, revision, compacted)
 	if err != nil {
 		return nil, err
 	}

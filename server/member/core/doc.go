@@ -5,6 +5,7 @@
 //   - [Peers] is the peer directory. It tracks the addresses and incarnations of the other members, and configures the
 //     peer transport of a node, with TLS.
 //   - [Lifecycle] runs background tasks and records the first failure.
+//   - [StallMonitor], [LogRepairs] and [Refusals] react to a slow disk, a damaged log and peers that refuse the member.
 //   - [Env] has the clock, dialer, file system and sealer, which a simulation replaces.
 //
 // # Member IDs

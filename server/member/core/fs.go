@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"golang.org/x/sys/unix"
 
 	"althing/server/node/wal"
@@ -28,6 +27,8 @@ type FS interface {
 	// SameFile reports whether two results of Stat describe the same file.
 	SameFile(a, b fs.FileInfo) bool
 	Mkdir(name string) error
+	MkdirAll(name string, perm fs.FileMode) error
+	Rename(from, to string) error
 	RemoveAll(name string) error
 	// SyncDir makes the entries of a directory durable.
 	SyncDir(name string) error
@@ -36,8 +37,6 @@ type FS interface {
 
 	// LogDir returns a directory in the form that the write-ahead log uses.
 	LogDir(name string) wal.FS
-	// Engine returns the file system in the form that the storage engine uses.
-	Engine() vfs.FS
 	// Scratch returns the operating system's path for a directory of temporary files. Backups are built there with a
 	// library that maps its files into memory.
 	Scratch(name string) string
@@ -58,12 +57,12 @@ func (d Dir) Create() error {
 	path := filepath.Clean(d.Path)
 	parent := Dir{d.FS, filepath.Dir(path)}
 	if _, err := d.FS.Stat(path); !errors.Is(err, fs.ErrNotExist) || parent.Path == path {
-		return d.FS.Engine().MkdirAll(path, 0o700) // It fails unless the path is a directory.
+		return d.FS.MkdirAll(path, 0o700) // It fails unless the path is a directory.
 	}
 	if err := parent.Create(); err != nil {
 		return err
 	}
-	if err := d.FS.Engine().MkdirAll(path, 0o700); err != nil {
+	if err := d.FS.MkdirAll(path, 0o700); err != nil {
 		return err
 	}
 	// A parent that may be written but not read cannot be synced.
@@ -97,8 +96,11 @@ func (OS) RemoveAll(name string) error { return os.RemoveAll(name) }
 // LogDir implements FS.
 func (OS) LogDir(name string) wal.FS { return wal.Dir(name) }
 
-// Engine implements FS.
-func (OS) Engine() vfs.FS { return vfs.Default }
+// MkdirAll implements FS.
+func (OS) MkdirAll(name string, perm fs.FileMode) error { return os.MkdirAll(name, perm) }
+
+// Rename implements FS.
+func (OS) Rename(from, to string) error { return os.Rename(from, to) }
 
 // Scratch implements FS.
 func (OS) Scratch(name string) string { return name }

@@ -57,17 +57,6 @@ type Identity struct {
 	Started bool `json:"started"`
 }
 
-// A Lineage records forced new clusters. Each gets a new cluster ID. The other members still have an old one, so their
-// connections are refused, with the reason.
-type Lineage struct {
-	Former []uint64 `json:"former,omitempty"`
-	// Alone means that the log does not yet record that this member continues alone.
-	Alone bool `json:"alone,omitempty"`
-	// Forced means that the last start forced a new cluster. A flag that is left in a service file must not remove the
-	// members that have joined since.
-	Forced bool `json:"forced,omitempty"`
-}
-
 // Replicas lists a member's replica IDs by consensus group. It keeps a replica from starting a second time without its
 // data, which would let it vote twice.
 type Replicas struct {
@@ -112,14 +101,4 @@ func (id *Identity) channel() uint64 {
 		c ^= digest("variant", id.Variant)
 	}
 	return c
-}
-
-// formerChannels returns the channels of the clusters in the lineage.
-func (id *Identity) formerChannels() (all []uint64) {
-	for _, cluster := range id.Former {
-		before := *id
-		before.Cluster = cluster
-		all = append(all, before.channel())
-	}
-	return all
 }

@@ -19,9 +19,6 @@ const (
 	RangesDir = "ranges" // for the stores of further consensus groups
 )
 
-// PollInterval is the period of the background checks of a member and its mode.
-const PollInterval = time.Second
-
 // A Host is what the parts of a member and its mode share. Only the member sets its fields.
 type Host struct {
 	// These fields are set from the beginning; see member.Config.
@@ -34,7 +31,7 @@ type Host struct {
 	Heartbeat, Election  time.Duration
 	Log                  *slog.Logger
 	Space                Space
-	Stalls               Stalls
+	Stalls               *core.StallMonitor
 	// Fail stops the member because of a storage failure, and adds the remedy to the error.
 	Fail func(error)
 	// Repaired reports one completed repair of corrupted data. part is "wal", "store", "identity" or "partition", and
@@ -70,19 +67,13 @@ type Space interface {
 	Watch(subdir string)
 }
 
-// Stalls is the member's monitor of hung and slow disks; see package stall.
-type Stalls interface {
-	// Degraded reports whether this member is so much slower than the others that it should not lead.
-	Degraded() bool
-	// Unfit reports whether a peer has recently said that it is stalled or degraded.
-	Unfit(process.ID) bool
+// Replica returns the member's replica of Group.
+func (h *Host) Replica() core.Replica {
+	return core.Replica{ID: h.Self.Replica(), Node: h.Node, Group: h.Group}
 }
 
 // Leads reports whether this member leads Group.
-func (h *Host) Leads() bool {
-	st, _ := h.Group.Status()
-	return st.Leader == h.Self.Replica()
-}
+func (h *Host) Leads() bool { return h.Replica().Leads() }
 
 // NameOf returns the name of a member for messages. One that has never started is called by its ID, unless it is a
 // founder.

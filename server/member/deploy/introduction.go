@@ -4,16 +4,12 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"althing/server/member/core"
 	"althing/server/node/transport"
 )
-
-// AskTimeout bounds one request for the member list.
-const AskTimeout = 5 * time.Second
 
 // An Introduction describes a cluster to a member that joins it, or that checks whether it still belongs to it. Its
 // JSON form is a wire format, which later releases may only extend.

@@ -138,7 +138,7 @@ func setAside(files core.FS, path string, salvaged bool) error {
 		err = files.SyncDir(filepath.Dir(path))
 	}
 	if err == nil {
-		err = files.Engine().Rename(path+corruptSuffix, path+repairingSuffix)
+		err = files.Rename(path+corruptSuffix, path+repairingSuffix)
 	}
 	if err != nil {
 		return err
@@ -161,7 +161,7 @@ func moveDamaged(files core.FS, path string, salvaged bool) error {
 	if err := files.RemoveAll(path + damagedSuffix); err != nil {
 		return err
 	}
-	return files.Engine().Rename(path, path+damagedSuffix)
+	return files.Rename(path, path+damagedSuffix)
 }
 
 // mark takes step 1.
@@ -311,7 +311,7 @@ func Refilled(ctx context.Context, store *kv.Store, g *node.Group) bool {
 	if store.State().Index == 0 {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, AskTimeout)
+	ctx, cancel := context.WithTimeout(ctx, core.AskTimeout)
 	defer cancel()
 	_, err := g.Barrier(ctx)
 	return err == nil

@@ -48,7 +48,7 @@ func Signers(h *deploy.Host) (all []evidence.Member) {
 // run saves and logs each new proof, and retries the writes that failed.
 func (w *evidenceWriter) run(ctx context.Context) {
 	h := w.host
-	for range h.NowAndEvery(ctx, deploy.PollInterval) {
+	for range h.NowAndEvery(ctx, core.PollInterval) {
 		for _, s := range w.sources {
 			w.saveNew(s)
 		}

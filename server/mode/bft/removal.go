@@ -28,6 +28,6 @@ func (m *Mode) ConfirmRemoval(ctx context.Context) bool {
 func (t *tally) removal(cluster uint64, id process.ID) func(*roster, signing.Public) bool {
 	return func(r *roster, signer signing.Public) bool {
 		listed := slices.ContainsFunc(r.Members, func(m *pb.Member) bool { return core.ReplicaOf(m.ID) == id })
-		return r.Cluster == cluster && id <= r.LastReplica && !listed && t.count("removed", signer) >= t.need
+		return r.Cluster == cluster && id <= r.LastReplica && !listed && t.Count("removed", signer) >= t.need
 	}
 }

@@ -14,7 +14,6 @@ import (
 	"althing/process"
 	"althing/quorum"
 	"althing/server/member/core"
-	"althing/server/member/deploy"
 )
 
 // A roster is the member list of a Byzantine fault-tolerant cluster, with the public keys. A member that lacks keys,
@@ -40,8 +39,6 @@ type signedRoster struct {
 const (
 	// rosterContext keeps the signature of a roster from being valid for anything else.
 	rosterContext = "althing roster\x00"
-	// maxPolled bounds the addresses that are asked for a roster, since an unverified member list may supply them.
-	maxPolled = 256
 	// refreshPause is the shortest time between two polls, which a Byzantine member can cause at will.
 	refreshPause = 2 * time.Second
 )
@@ -63,15 +60,14 @@ func (s *signedRoster) open() *roster {
 
 // A tally counts the signatures that trusted members have given to each roster.
 type tally struct {
-	trusted []signing.Public
-	need    int
-	grows   bool                        // a roster of a larger group needs the signatures of f+1 of that group
-	signers map[string][]signing.Public // by statement
+	signing.Tally
+	need  int
+	grows bool // a roster of a larger group needs the signatures of f+1 of that group
 }
 
 // joinTally returns the tally of a joiner, whose operator has named the keys of the others.
 func joinTally(others []signing.Public) *tally {
-	return &tally{trusted: others, need: witnesses(len(others) + 1), grows: true}
+	return &tally{Tally: signing.Tally{Trusted: others}, need: witnesses(len(others) + 1), grows: true}
 }
 
 // witnesses returns f+1: among so many members of a group of n, one is honest.
@@ -84,22 +80,8 @@ func (t *tally) add(r *roster, signer signing.Public) bool {
 	if err != nil {
 		return false
 	}
-	n := t.count(string(b), signer)
+	n := t.Count(string(b), signer)
 	return n >= t.need && (!t.grows || n >= witnesses(len(r.Members)))
-}
-
-// count adds a signer of a statement, and returns the number of its signers; 0 if this one is not trusted.
-func (t *tally) count(statement string, signer signing.Public) int {
-	if !slices.Contains(t.trusted, signer) {
-		return 0
-	}
-	if t.signers == nil {
-		t.signers = make(map[string][]signing.Public)
-	}
-	if !slices.Contains(t.signers[statement], signer) {
-		t.signers[statement] = append(t.signers[statement], signer)
-	}
-	return len(t.signers[statement])
 }
 
 // poll asks all addresses at once, and those that the answers name. It passes each roster with a valid signature to
@@ -110,50 +92,35 @@ func (m *Mode) poll(ctx context.Context, addresses []string, accept func(*roster
 	if err != nil {
 		return nil // Opening the node reports the error.
 	}
-	ctx, cancel := context.WithTimeout(ctx, deploy.AskTimeout)
-	defer cancel()
-	answers, asked := make(chan *signedRoster, maxPolled), make(map[string]bool)
-	asked[core.HostOf(h.PeerURLs...)] = true
-	pending := 0
-	ask := func(address string) {
-		if address == "" || asked[address] || len(asked) == maxPolled {
-			return
+	ask := func(ctx context.Context, address string) (s *signedRoster) {
+		if answer, err := h.Ask(ctx, address, config); err != nil || json.Unmarshal(answer.Signed, &s) != nil {
+			return nil
 		}
-		asked[address] = true
-		pending++
-		go func() {
-			var s *signedRoster
-			if answer, err := h.Ask(ctx, address, config); err != nil || json.Unmarshal(answer.Signed, &s) != nil {
-				s = nil
-			}
-			answers <- s
-		}()
+		return s
 	}
-	for _, address := range addresses {
-		ask(address)
-	}
-	for ; pending > 0; pending-- {
-		s := <-answers
+	var accepted *roster
+	core.Poll(ctx, core.HostOf(h.PeerURLs...), addresses, ask, func(s *signedRoster) (more []string, done bool) {
 		r := s.open()
 		if r == nil {
-			continue
+			return nil, false
 		}
 		if accept(r, s.Signer) {
-			return r
+			accepted = r
 		}
 		for _, member := range r.Members {
-			ask(core.HostOf(member.PeerURLs...))
+			more = append(more, core.HostOf(member.PeerURLs...))
 		}
-	}
-	return nil
+		return more, accepted != nil
+	})
+	return accepted
 }
 
 // watchKeys polls the other members for their keys whenever a signature did not verify. A member that has missed a
 // change needs the new members' keys to verify the state that contains them.
 func (m *Mode) watchKeys(ctx context.Context) {
 	var seen uint64
-	for pause := deploy.PollInterval; m.Host.Sleep(ctx, pause); {
-		pause = deploy.PollInterval
+	for pause := core.PollInterval; m.Host.Sleep(ctx, pause); {
+		pause = core.PollInterval
 		if failures := m.keyring.Failures(); failures != seen {
 			seen, pause = failures, refreshPause
 			m.refreshKeys(ctx)
@@ -181,7 +148,7 @@ func (m *Mode) knownMembers() (*tally, []string) {
 	t := &tally{need: witnesses(len(group))}
 	for _, id := range group {
 		if k, ok := known[id]; ok && id != self.Replica {
-			t.trusted = append(t.trusted, k)
+			t.Trusted = append(t.Trusted, k)
 		}
 	}
 	return t, addresses

@@ -125,7 +125,7 @@ func TestRemovalNeedsDistinctTrustedSigners(t *testing.T) {
 		{"a roster from before its addition", &roster{Cluster: 1, LastReplica: 3}, 2, false},
 		{"another cluster", &roster{Cluster: 2, LastReplica: 4}, 2, false},
 	} {
-		removed := (&tally{trusted: []signing.Public{key(1), key(2), key(3)}, need: 2}).removal(1, 4)
+		removed := joinTally([]signing.Public{key(1), key(2), key(3)}).removal(1, 4)
 		if first, second := removed(without, key(1)), removed(c.second, key(c.signer)); first || second != c.want {
 			t.Errorf("%s: got %t and %t, want false and %t", c.name, first, second, c.want)
 		}

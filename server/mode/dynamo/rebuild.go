@@ -135,7 +135,7 @@ func (m *Mode) keepDamaged() error {
 	if err := h.FS.RemoveAll(to); err != nil {
 		return err
 	}
-	if err := h.FS.Engine().Rename(from, to); err != nil {
+	if err := h.FS.Rename(from, to); err != nil {
 		return err
 	}
 	return h.FS.SyncDir(filepath.Dir(to))

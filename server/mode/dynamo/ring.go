@@ -15,7 +15,6 @@ import (
 	protocol "althing/protocol/dynamo"
 	"althing/server/kv"
 	"althing/server/member/core"
-	"althing/server/member/deploy"
 	"althing/server/node/transport"
 )
 
@@ -30,7 +29,7 @@ const yieldTimeout = 10 * time.Second
 func (m *Mode) followMembers(ctx context.Context) {
 	h := m.Host
 	polls, stopwatch := 0, h.Stopwatch()
-	for range h.Ticks(ctx, deploy.PollInterval) {
+	for range h.Ticks(ctx, core.PollInterval) {
 		if polls%clockCheckPolls == 0 || m.objects.ClockInDoubt() {
 			m.objects.CompareClocks(ctx, h.MemberID)
 		}

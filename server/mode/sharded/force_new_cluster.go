@@ -219,7 +219,7 @@ func (r *Ranges) finishSwap() error {
 }
 
 func (r *Ranges) rename(from, to string) error {
-	if err := r.FS.Engine().Rename(from, to); err != nil {
+	if err := r.FS.Rename(from, to); err != nil {
 		return err
 	}
 	return r.FS.SyncDir(filepath.Dir(to))

@@ -59,7 +59,7 @@ func (c *Cluster) NewMachine(name string) *Machine {
 		log: c.File(name + ".log")}
 	m.Disk = simdisk.New(*c.Random("disk " + name), DiskBytes, c.DiskLatency, func(e string) { c.Reach("disk: " + e) })
 	fs := m.Disk.Mount().MemberFS("")
-	if err := fs.Engine().MkdirAll(DataDir, 0o700); err != nil {
+	if err := fs.MkdirAll(DataDir, 0o700); err != nil {
 		panic(err) // The disk is new.
 	}
 	for _, dir := range []string{"/", "/simulated"} {

@@ -48,7 +48,7 @@ func (s *Storage) Open(o *node.Options, p process.Protocol, config process.Confi
 		store.Group = h.Store.State().Group
 	}
 	if process.Keeps(h.Protocol) {
-		files := recorddb.Options{Dir: h.Dir.Join(deploy.DataDir), FS: h.FS.Engine(), Log: h.Log,
+		files := recorddb.Options{Dir: h.Dir.Join(deploy.DataDir), FS: deploy.EngineFS(h.FS), Log: h.Log,
 			CacheBytes: s.cacheBytes, MemTableBytes: int(min(h.Space.Unit(), max(minMemTableBytes, s.cacheBytes/4)))}
 		var err error
 		if process.Rebuilds(p) {
