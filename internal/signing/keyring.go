@@ -73,6 +73,15 @@ func (r *Keyring) Learn(id process.ID, p Public) error {
 	return nil
 }
 
+// Valid reports whether a keyring would accept a public key.
+func Valid(k ed25519.PublicKey) bool {
+	if len(k) != ed25519.PublicKeySize {
+		return false
+	}
+	_, err := newMemberKey(Public(k))
+	return err == nil
+}
+
 // rules are those of ZIP 215: batch and single verification agree on every signature. Under the standard library's
 // rules, a signer can craft one on which they differ.
 var rules = &fast.Options{Verify: fast.VerifyOptionsZIP_215}

@@ -17,10 +17,6 @@ import (
 	"althing/server/telemetry"
 )
 
-// WireVersion is the version of the messages between members. It grows with each release whose messages an earlier
-// release would not understand: release 0.1 has version 0, and 0.2 has version 5.
-const WireVersion = 7
-
 // maxDrift is how much faster one clock may run than another while the leader serves reads under a lease. It is a
 // hundred times the drift of synchronized clocks.
 const maxDrift = 0.05
@@ -142,7 +138,7 @@ func (m *run) openStore(ctx context.Context) error {
 func (m *run) openNode(ctx context.Context) (err error) {
 	c, h := &m.config, m.host
 	o := node.Options{
-		Protocol: m.mode.LogProtocol(), WireVersion: WireVersion, Listener: c.Peer, Log: h.Log,
+		Protocol: m.mode.LogProtocol(), WireVersion: core.WireVersion, Listener: c.Peer, Log: h.Log,
 		Config: process.Config{
 			Heartbeat: c.Heartbeat, Election: process.Span{Min: c.Election, Max: 2 * c.Election},
 			Lease: c.LeaseReads, Drift: maxDrift, Acks: c.Acks, Trailing: c.Trailing,

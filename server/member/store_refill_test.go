@@ -22,6 +22,7 @@ import (
 	"althing/process"
 	"althing/protocol"
 	"althing/server/kv"
+	"althing/server/member/core"
 	"althing/server/member/deploy"
 	"althing/server/mode"
 	"althing/server/mode/bft"
@@ -274,7 +275,7 @@ func TestStoreOlderThanTheLogIsRefilled(t *testing.T) {
 
 func TestRefillWaitsWithAdvice(t *testing.T) {
 	t.Parallel()
-	version := uint8(WireVersion)
+	version := uint8(core.WireVersion)
 	c := newRefillCluster(t, "multipaxos", func(n int, o *node.Options) {
 		if n == 3 {
 			o.WireVersion = version

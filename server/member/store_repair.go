@@ -29,19 +29,8 @@ func (m *run) openMetaStore(id *core.Identity, o kv.Options) error {
 // isRefillable reports whether peers could refill an empty store now. A forced new cluster continues with this member's
 // data alone, and a member that has never run has no log that a peer could complete.
 func (m *run) isRefillable() bool {
-	return m.host.Self.Identity().Started && !m.advice.isForcing() && m.hasOtherReplica()
-}
-
-// hasOtherReplica reports whether another member may have the data of the store. One that was added but has never
-// connected has none.
-func (m *run) hasOtherReplica() bool {
 	id := m.host.Self.Identity()
-	for peer := range id.Peers {
-		if peer != id.Replica && id.Incarnations[peer] != 0 {
-			return true
-		}
-	}
-	return false
+	return id.Started && !m.advice.isForcing() && id.HasOtherReplica()
 }
 
 // condemnIfBehind fails the store if an error says that it lacks entries which the log no longer has.

@@ -90,6 +90,16 @@ func (id *Identity) ProtocolName() string { return cmp.Or(id.Protocol, defaultPr
 // JustRestored reports whether the member was restored from a backup and has not completed a start since.
 func (id *Identity) JustRestored() bool { return id.Restored && !id.Started }
 
+// HasOtherReplica reports whether another member may have the data. One that has never connected has none.
+func (id *Identity) HasOtherReplica() bool {
+	for peer := range id.Peers {
+		if peer != id.Replica && id.Incarnations[peer] != 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // channel identifies the cluster to the peer transport. Members with another protocol or other quorums get another
 // value, so they never talk to this one.
 func (id *Identity) channel() uint64 {

@@ -6,7 +6,7 @@ import (
 
 	"althing/process"
 	"althing/server/kv"
-	"althing/server/member"
+	"althing/server/member/core"
 	"althing/server/node/transport"
 	"althing/server/objects"
 )
@@ -50,7 +50,7 @@ func TestRingChangeNeedsUpgradedMembers(t *testing.T) {
 		refused bool
 	}{
 		"release 0.2":   {transport.Peer{ID: 2, Connected: true, WireVersion: 5}, true},
-		"upgraded":      {transport.Peer{ID: 2, Connected: true, WireVersion: member.WireVersion}, false},
+		"upgraded":      {transport.Peer{ID: 2, Connected: true, WireVersion: core.WireVersion}, false},
 		"lost with 0.2": {transport.Peer{ID: 2, WireVersion: 5}, false},
 		"never seen":    {transport.Peer{ID: 2, WireVersion: -1}, false},
 		"removed":       {transport.Peer{ID: 3, Connected: true, WireVersion: 5}, false},

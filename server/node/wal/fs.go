@@ -51,8 +51,8 @@ func Boot(fs FS) string {
 	return ""
 }
 
-// evict makes the next reads of f go to the disk, if f has a method Evict for that.
-func evict(f File) error {
+// Evict makes the next reads of f go to the disk, if f has a method Evict for that.
+func Evict(f File) error {
 	if e, ok := f.(interface{ Evict() error }); ok {
 		return e.Evict()
 	}

@@ -53,7 +53,7 @@ func unreadable(err error) bool {
 
 // verify reads the batches that s is known to have.
 func (r *batchReader) verify(ctx context.Context, f File, s *segment, pace int64) error {
-	if err := evict(f); err != nil {
+	if err := Evict(f); err != nil {
 		return err
 	}
 	paid := int64(0)
@@ -106,13 +106,13 @@ func (l *Log) scrubIdentifiers() error {
 	var slots [2]*identifier
 	var synced *identifier
 	err := withFile(l.fs, l.last().name, func(f File) (err error) {
-		if err = evict(f); err == nil {
+		if err = Evict(f); err == nil {
 			slots, err = readSlots(f, l.last())
 		}
 		return err
 	})
 	if err == nil {
-		err = withFile(l.fs, syncedFile, evict)
+		err = withFile(l.fs, syncedFile, Evict)
 	}
 	if err == nil {
 		synced, _, err = readIdentifierFile(l.fs, syncedFile)
