@@ -84,11 +84,53 @@ func Permanent(err error) error {
 	return permanent{err}
 }
 
-// Do calls op until it succeeds, returns a Permanent error, has used all attempts, or ctx
-// ends. It returns nil or the last error of op, joined with that of ctx if that ended it.
-// rand returns random numbers in [0, 1) for the jitter. If op may have had an effect
-// although it failed, it needs an identity that makes a repetition harmless.
+// A Class says whether an operation may be repeated after an error.
+type Class uint8
+
+const (
+	// Transient means that the attempt had no effect, and that another may succeed.
+	Transient Class = iota
+	// Ambiguous means that the attempt may have had an effect, but that a repetition is harmless.
+	Ambiguous
+	// Final means that a repetition is useless or unsafe.
+	Final
+)
+
+// Classified is an error that knows its Class, like those of package althing. All others are Transient.
+type Classified interface {
+	error
+	RetryClass() Class
+}
+
+func classOf(err error) Class {
+	if c, ok := errors.AsType[Classified](err); ok {
+		return c.RetryClass()
+	}
+	return Transient
+}
+
+// Do calls op until it succeeds, returns a Permanent or Final error, has used all attempts, or ctx ends. It returns nil
+// or the last error of op, joined with that of ctx if that ended it. An earlier Ambiguous error is joined too, because
+// that attempt may still have had an effect.
+//
+// rand returns random numbers in [0, 1) for the jitter. If op may have had an effect although it failed, and its errors
+// are not Classified, it needs an identity that makes a repetition harmless.
 func Do(ctx context.Context, p Policy, rand func() float64, op func(context.Context) error) error {
+	var ambiguous error
+	err := repeat(ctx, p, rand, func(ctx context.Context) error {
+		err := op(ctx)
+		if classOf(err) == Ambiguous {
+			ambiguous = err
+		}
+		return err
+	})
+	if err != nil && ambiguous != nil && classOf(err) != Ambiguous {
+		return errors.Join(err, fmt.Errorf("an earlier attempt: %w", ambiguous))
+	}
+	return err
+}
+
+func repeat(ctx context.Context, p Policy, rand func() float64, op func(context.Context) error) error {
 	for n := 1; ; n++ {
 		err := op(ctx)
 		var final permanent
@@ -97,6 +139,8 @@ func Do(ctx context.Context, p Policy, rand func() float64, op func(context.Cont
 			return nil
 		case errors.As(err, &final):
 			return final.error
+		case classOf(err) == Final:
+			return err
 		case p.Attempts > 0 && n >= p.Attempts:
 			return fmt.Errorf("given up after %d tries: %w", n, err)
 		}

@@ -129,3 +129,32 @@ func TestHorizon(t *testing.T) {
 		}
 	}
 }
+
+type classified Class
+
+func (c classified) Error() string     { return "class " + string(rune('0'+c)) }
+func (c classified) RetryClass() Class { return Class(c) }
+
+func TestClasses(t *testing.T) {
+	for _, c := range []struct {
+		errors    []Class
+		attempts  int
+		ambiguous bool
+	}{
+		{[]Class{Final, Transient, Transient}, 1, false},
+		{[]Class{Transient, Transient, Transient}, 3, false},
+		{[]Class{Transient, Transient, Ambiguous}, 3, true},
+		{[]Class{Ambiguous, Transient, Transient}, 3, true},
+		{[]Class{Ambiguous, Final, Transient}, 2, true},
+	} {
+		attempts := 0
+		err := Do(t.Context(), Policy{Attempts: 3}, func() float64 { return 0 }, func(context.Context) error {
+			attempts++
+			return errors.Join(classified(c.errors[attempts-1]))
+		})
+		if attempts != c.attempts || classOf(err) != c.errors[attempts-1] ||
+			errors.Is(err, classified(Ambiguous)) != c.ambiguous {
+			t.Errorf("%v: %d attempts, %v", c.errors, attempts, err)
+		}
+	}
+}
