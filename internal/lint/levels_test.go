@@ -32,6 +32,8 @@ var levels = map[string]int{
 	"server/consortium/client": 6,
 	// Deployment modes. A new one needs no entry.
 	"server/mode/internal": 6, "server/mode/bft": 6, "server/mode": 7,
+	// The library for a user's state machine. "." is the root package.
+	"server/rsm": 3, ".": 5, "althingprom": 6, "althingtest": 6,
 	// Whole-cluster simulation. Its subpackages are the layers below it.
 	"sim/wholecluster/bubble": 1, "sim/wholecluster/simnet": 2, "sim/wholecluster/simdisk": 5,
 	"sim/wholecluster/rig": 8, "sim/wholecluster/*": 9, "sim/wholecluster/operator": 10, "sim/wholecluster": 11,
@@ -58,7 +60,7 @@ var notHosts = []string{"sim/oraclesim", "sim/wholecluster"}
 // tiers orders the top-level directories, from the bottom. One that is not listed is a library in the tier of "".
 var tiers = [][]string{
 	{"process", "retry"}, {"internal"}, {""}, {"trace", "history"}, {"world"}, {"oracle"}, {"protocol"}, {"server"},
-	{"sim", "explore", "script"}, {"plan"}, {"cmd", "examples"},
+	{"sim", "explore", "script"}, {"plan"}, {".", "althingprom", "althingtest"}, {"cmd", "examples"},
 }
 
 // upward is the one package that imports a higher top-level directory. It is public, so it cannot move.
@@ -68,4 +70,5 @@ const upward = "trace/replay"
 var independent = map[string][]string{
 	"server/member":      {"althing/protocol", "althing/server/mode"},
 	"server/member/core": {"althing/server/kv", "google.golang.org/grpc", "go.etcd.io"},
+	".":                  {"google.golang.org", "github.com/cockroachdb", "github.com/prometheus", "go.etcd.io"},
 }

@@ -95,6 +95,8 @@ func (s *source) imports() (packages, others []string) {
 		path := strings.Trim(i.Path.Value, `"`)
 		if dir, ok := strings.CutPrefix(path, "althing/"); ok {
 			packages = append(packages, dir)
+		} else if path == "althing" {
+			packages = append(packages, ".")
 		} else {
 			others = append(others, path)
 		}
@@ -107,8 +109,7 @@ func level(dir string) (int, bool) {
 	if f, ok := levels[dir]; ok {
 		return f, true
 	}
-	for dir != "." {
-		dir = filepath.Dir(dir)
+	for dir = filepath.Dir(dir); dir != "."; dir = filepath.Dir(dir) {
 		if f, ok := levels[dir+"/*"]; ok {
 			return f, true
 		}
@@ -151,6 +152,8 @@ func TestRulesBite(t *testing.T) {
 		{"tiers", "clock/planted.go", `import _ "althing/trace"`},
 		{"independence", "server/etcd/planted.go", `import _ "althing/protocol/raft"`},
 		{"independence", "server/node/planted.go", `import _ "google.golang.org/grpc/codes"`},
+		{"independence", "server/rsm/planted.go", `import _ "github.com/cockroachdb/pebble/v2/vfs"`},
+		{"tiers", "server/rsm/planted.go", `import _ "althing"`},
 		{"hosts", "server/node/planted.go", `import _ "althing/protocol/raft"`},
 		{"hosts", "server/node/transport/planted.go", `import _ "althing/protocol/raft"`},
 		{"hosts", "cmd/internal/maelstrom/planted.go", `import _ "althing/protocol"`},

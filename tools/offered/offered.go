@@ -24,6 +24,7 @@ import (
 
 // patterns are the offered packages, for the go command in the module's directory.
 var patterns = []string{
+	".", "./althingprom", "./althingtest",
 	"./clock", "./clock/itc", "./confirm", "./crdt", "./explore", "./history/...", "./lease", "./oplog/lanes",
 	"./partition", "./process", "./process/processtest", "./protocol/...", "./quorum/...", "./region",
 	"./replication", "./retry", "./sim", "./timing", "./trace", "./trace/replay", "./world",

@@ -1,0 +1,214 @@
+package althing
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"althing/process"
+	"althing/server/node"
+	"althing/server/rsm"
+)
+
+// A requester passes requests to the node, bounds their time and translates their errors.
+type requester struct {
+	*host
+	health *health
+	calls  sync.Pool // of *call; a request then allocates no channel, timer or context
+}
+
+// busyPause is the wait before a request that the node has refused for its load is submitted again.
+const busyPause = 5 * time.Millisecond
+
+// A call is one request. It is also the context that the node polls.
+type call struct {
+	context.Context // without an end
+	abandoned       atomic.Bool
+
+	caller  context.Context
+	timer   *time.Timer
+	timeout <-chan time.Time // of timer; nil if the caller has a deadline
+
+	outcome chan outcome // holds one
+	onDone  func(any, error)
+	onRead  func(error)
+}
+
+type outcome struct {
+	output []byte
+	err    error
+}
+
+func newCall() *call {
+	c := &call{Context: context.Background(), timer: time.NewTimer(time.Hour), outcome: make(chan outcome, 1)}
+	c.onRead = func(err error) { c.outcome <- outcome{err: err} }
+	c.onDone = func(result any, err error) {
+		if r, ok := result.(*rsm.Result); ok {
+			c.outcome <- outcome{slices.Clone(r.Output), r.Err}
+		} else {
+			c.outcome <- outcome{err: err}
+		}
+	}
+	return c
+}
+
+func (c *call) Err() error {
+	if c.abandoned.Load() {
+		return context.Canceled
+	}
+	return nil
+}
+
+func (q *requester) begin(ctx context.Context) *call {
+	c, _ := q.calls.Get().(*call)
+	if c == nil {
+		c = newCall()
+	}
+	c.caller, c.timeout = ctx, nil
+	if _, bounded := ctx.Deadline(); !bounded {
+		c.timer.Reset(q.config.Timeout)
+		c.timeout = c.timer.C
+	}
+	return c
+}
+
+func (q *requester) end(c *call) {
+	c.timer.Stop()
+	if c.caller = nil; !c.abandoned.Load() { // Otherwise the node still has it.
+		q.calls.Put(c)
+	}
+}
+
+// await waits for an event. It returns the reason if the call's time ends first.
+func await[T any](c *call, event <-chan T, stopped <-chan struct{}) (v T, err error) {
+	select {
+	case v = <-event:
+	case <-c.timeout:
+		err = context.DeadlineExceeded
+	case <-c.caller.Done():
+		err = c.caller.Err()
+	case <-stopped:
+		err = ErrClosed
+	}
+	return v, err
+}
+
+// awaitReady waits until a request has somewhere to go.
+func (q *requester) awaitReady(c *call) *Error {
+	err := errors.Join(q.life.Err(), c.caller.Err())
+	for err == nil && !q.health.ready.Load() {
+		if changed := q.health.readyChange.next(); !q.health.ready.Load() {
+			_, err = await(c, changed, q.life.Failed())
+		}
+	}
+	if err != nil {
+		return q.health.explain(err, ErrTimeout)
+	}
+	return nil
+}
+
+// barrier waits until the machine has every command that was acknowledged before the call.
+func (q *requester) barrier(ctx context.Context) *Error {
+	c := q.begin(ctx)
+	defer q.end(c)
+	if err := q.awaitReady(c); err != nil {
+		return err
+	}
+	q.Group.ReadIndex(c.onRead)
+	o, err := await(c, c.outcome, nil)
+	if err != nil {
+		c.abandoned.Store(true)
+		return q.health.explain(err, ErrTimeout)
+	}
+	if o.err != nil {
+		return q.stopped()
+	}
+	return nil
+}
+
+// submit submits a request and waits for its result. An idempotent one is repeated if its result was lost.
+func (q *requester) submit(ctx context.Context, kind process.Kind, cmd []byte, idempotent bool) ([]byte, *Error) {
+	c, maybeApplied := q.begin(ctx), false
+	defer q.end(c)
+	fail := func(e *Error) ([]byte, *Error) {
+		e.MaybeApplied, e.idempotent = e.MaybeApplied || maybeApplied, idempotent
+		return nil, e
+	}
+	for {
+		if err := q.awaitReady(c); err != nil {
+			return fail(err)
+		}
+		q.Group.Submit(c, kind, cmd, c.onDone)
+		o, err := await(c, c.outcome, nil) // The node answers when it stops.
+		switch {
+		case err != nil:
+			c.abandoned.Store(true)
+			maybeApplied = true
+			return fail(q.health.explain(err, ErrTimeout))
+		case o.err == nil:
+			return o.output, nil
+		case o.err == node.ErrLost && idempotent:
+			maybeApplied = true
+		case o.err != node.ErrBusy:
+			return fail(q.translate(o.err))
+		}
+		if _, err := await(c, time.After(busyPause), nil); err != nil {
+			return fail(q.health.explain(err, ErrOverloaded))
+		}
+	}
+}
+
+// translate returns the error for an outcome from the node or the store.
+func (q *requester) translate(err error) *Error {
+	switch err {
+	case rsm.ErrTermEnded:
+		return &Error{Code: ErrInvalidTerm, Cause: err}
+	case rsm.ErrKeyReused:
+		return &Error{Code: ErrDuplicateRequest, Cause: err}
+	case rsm.ErrKeysFull:
+		return &Error{Code: ErrOverloaded, Cause: err}
+	case node.ErrLost:
+		return &Error{Code: ErrPartitionHealing, MaybeApplied: true,
+			Cause: errors.New("this member has caught up by a snapshot, which has no results")}
+	case node.ErrClosed:
+		e := q.stopped()
+		e.MaybeApplied = true
+		return e
+	}
+	return permanent(err)
+}
+
+// stopped returns the error for a node that has stopped, once the replica knows why.
+func (q *requester) stopped() *Error {
+	<-q.life.Failed()
+	return permanent(q.life.Err())
+}
+
+// measure starts to time a request for Config.Metrics.
+func (q *requester) measure(op string) measurement {
+	if q.config.Metrics == nil {
+		return measurement{}
+	}
+	return measurement{q.config.Metrics, op, time.Now()}
+}
+
+type measurement struct {
+	metrics Metrics
+	op      string
+	began   time.Time
+}
+
+// end reports the request, and returns e as an error that is nil if e is.
+func (m measurement) end(e *Error) (err error) {
+	var code Code
+	if e != nil {
+		code, err = e.Code, e
+	}
+	if m.metrics != nil {
+		m.metrics.Request(m.op, time.Since(m.began), code)
+	}
+	return err
+}
