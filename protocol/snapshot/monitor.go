@@ -1,11 +1,13 @@
 package snapshot
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 
 	"althing/clock"
+	"althing/internal/wire"
 	"althing/process"
 )
 
@@ -148,4 +150,44 @@ func (m *monitor) Clone() process.Monitor {
 		c.parts[p] = maps.Clone(parts)
 	}
 	return c
+}
+
+// AppendState appends all that m remembers in one canonical form.
+func (m *monitor) AppendState(b []byte) []byte {
+	b = wire.AppendUints(b, uint64(len(m.group)), uint64(len(m.of)), uint64(len(m.left)), uint64(len(m.parts)))
+	for _, id := range m.group {
+		b = wire.AppendUints(b, uint64(id))
+	}
+	for _, id := range slices.Sorted(maps.Keys(m.of)) {
+		l := m.of[id]
+		b = appendStamp(b, l.now, uint64(id), uint64(len(l.stamps)))
+		for _, p := range slices.SortedFunc(maps.Keys(l.stamps), comparePictures) {
+			b = appendStamp(b, l.stamps[p], uint64(p.Initiator), p.N)
+		}
+	}
+	for _, p := range slices.SortedFunc(maps.Keys(m.left), comparePackets) {
+		b = appendStamp(b, m.left[p], uint64(p.from), uint64(p.to), p.seq)
+	}
+	for _, p := range slices.SortedFunc(maps.Keys(m.parts), comparePictures) {
+		parts := m.parts[p]
+		b = wire.AppendUints(b, uint64(p.Initiator), p.N, uint64(len(parts)))
+		for _, id := range slices.Sorted(maps.Keys(parts)) {
+			b = appendStamp(b, parts[id].stamp, uint64(id), parts[id].money)
+		}
+	}
+	return b
+}
+
+// appendStamp appends the numbers that a vector clock belongs to, and then the clock.
+func appendStamp(b []byte, v clock.Vector, numbers ...uint64) []byte {
+	b, _ = v.AppendBinary(wire.AppendUints(b, numbers...)) // It never fails.
+	return b
+}
+
+func comparePictures(a, b Picture) int {
+	return cmp.Or(cmp.Compare(a.Initiator, b.Initiator), cmp.Compare(a.N, b.N))
+}
+
+func comparePackets(a, b packet) int {
+	return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(a.to, b.to), cmp.Compare(a.seq, b.seq))
 }
