@@ -14,8 +14,8 @@
 //
 // Each step is checked like in package world (Agreement, Order, Validity, Staleness,
 // Status, Contract, Codec, Panic). In addition, no read may return an older state than a
-// client has already seen (Linearizability), and the protocol's own Monitor is asked if
-// its memory can be saved (Historian).
+// client has already seen (Linearizability), and the protocol's own Monitor is asked, which
+// must be a Historian. Model.Unchecked lists what a search leaves out.
 //
 // # Reductions that lose nothing
 //

@@ -99,6 +99,7 @@ type shared struct {
 	slots     int // replicas, with the twin
 	most      [counted]int
 	monitored bool
+	narrowed  bool // a replica made a random choice at its first start
 	replicas  pool[replica]
 	envelopes pool[envelope]
 	pasts     pool[past]
@@ -124,7 +125,7 @@ type state struct {
 	net      []uint32 // ascending; if Ordered, by link, and within a link as sent
 }
 
-// New returns a Model of p within b.
+// New returns a Model of p within b. If p has a Monitor, it must be a Historian.
 func New(p process.Protocol, b Bounds) (*Model, error) {
 	s := &shared{protocol: p, bounds: b, most: [counted]int{b.Elections, b.Beats, b.Requests, b.Reads, b.Crashes,
 		b.Compactions, b.Duplicates, b.Drops, b.Seals}}
@@ -152,10 +153,12 @@ func New(p process.Protocol, b Bounds) (*Model, error) {
 		return nil, fmt.Errorf("group: replica %d lies: expected one of %d, or 0, and with its twin at most %d",
 			b.Liar, b.Replicas, MaxReplicas)
 	}
-	first := past{}
-	if p.Monitor != nil {
-		first.monitor, s.monitored = p.Monitor().(Historian)
+	monitor, err := historian(&p)
+	if err != nil {
+		return nil, err
 	}
+	first := past{monitor: monitor}
+	s.monitored = monitor != nil
 	if m, ok := first.monitor.(interface{ Lies(process.ID) }); ok && b.Liar > 0 {
 		m.Lies(process.ID(b.Liar))
 	}
@@ -169,9 +172,6 @@ func (s *shared) fork() *Model {
 }
 
 func (g *Model) Fork() explore.Model { return g.shared.fork() }
-
-// Watched reports whether the protocol's own Monitor is asked in each state.
-func (g *Model) Watched() bool { return g.monitored }
 
 // Parts returns how many replicas, messages and pasts the states seen so far
 // are made of.
@@ -217,7 +217,9 @@ func (g *Model) begin() error {
 		g.buf = r.appendState(g.buf[:0])
 		blank := g.replicas.number(g.buf, &r, origin{})
 		for e := (event{kind: doCrash}); ; e = (event{doSync, 0, g.disk(0)}) {
-			o := g.outcomes(blank, e)[0] // who draws at its start draws the first of all
+			all := g.outcomes(blank, e)
+			o := all[0] // There is one initial state; Unchecked reports the others.
+			g.narrowed = g.narrowed || len(all) > 1
 			if o.err != nil {
 				return fmt.Errorf("group: replica %d does not start: %w", id, o.err)
 			}

@@ -12,15 +12,6 @@ import (
 	"althing/world"
 )
 
-// A Historian is a Monitor whose memory can be part of a state: two with equal
-// bytes find the same fault in whatever follows. A Monitor that is none cannot
-// be explored, for a state would not tell what it remembers.
-type Historian interface {
-	process.Monitor
-	Clone() process.Monitor
-	AppendState(b []byte) []byte
-}
-
 // A past is what must be remembered of a group to judge what comes. It never
 // changes.
 type past struct {

@@ -230,19 +230,22 @@ func (e *exploreCommand) summary(p process.Protocol, g *group.Model, r *explore.
 	}
 	fmt.Fprintf(to.Out, "  transitions    %s\n", strings.Join(kinds, ", "))
 	checked := "Order, Validity, Staleness, Status, Contract, Codec, Panic"
-	if p.Facts.Order.One() {
-		checked = "Agreement, Linearizability, " + checked
-	} else {
-		checked = "Integrity, " + checked
-	}
 	switch {
-	case g.Watched():
+	case !p.Facts.Order.One():
+		checked = "Integrity, " + checked
+	case p.Facts.Loses:
+		checked = "Agreement, " + checked
+	default:
+		checked = "Agreement, Linearizability, " + checked
+	}
+	if g.Watched() {
 		checked += ", and the protocol's own"
-	case p.Monitor != nil:
-		checked += "; but not the protocol's own, whose monitor does not support exploration"
 	}
 	if r.Broken() == nil {
 		fmt.Fprintf(to.Out, "  nothing broken %s\n", checked)
+	}
+	for _, gap := range g.Unchecked() {
+		fmt.Fprintf(to.Out, "  not checked    %s\n", gap)
 	}
 }
 
