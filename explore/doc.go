@@ -35,7 +35,8 @@
 //
 // Eventually and LeadsTo are decided in a second phase over the whole graph, by its
 // strongly connected components. A counterexample is a path to a cycle that fairness
-// allows and that avoids the promised state.
+// allows and that avoids the promised state. Result.Undecided names the properties for which
+// a search reached no verdict.
 //
 // Package group is a Model of the same processes that a node runs; package models has
 // models whose number of states is known.

@@ -103,6 +103,10 @@ type Result struct {
 	Stopped   Stop
 	Findings  []Finding // by the order of Properties, failed actions first
 
+	// Undecided names the properties Sometimes, Eventually and LeadsTo that the search neither confirmed nor refuted.
+	// Only a complete search without another counterexample decides them all; a Walk never checks the last two.
+	Undecided []string
+
 	Bytes  uint64  // most that states, seen and waiting, took at a time
 	Missed float64 // bound on the probability that a fingerprint hid a state
 	Took   time.Duration
@@ -134,6 +138,9 @@ func (r *Result) String() string {
 	fmt.Fprintf(&b, "%d generated, %d distinct, depth %d", r.Generated, r.Distinct, r.Depth)
 	if r.Stopped != "" {
 		fmt.Fprintf(&b, ", stopped at %s", string(r.Stopped))
+	}
+	if len(r.Undecided) > 0 {
+		fmt.Fprintf(&b, ", undecided: %s", strings.Join(r.Undecided, ", "))
 	}
 	return b.String()
 }

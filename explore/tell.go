@@ -35,12 +35,16 @@ func (s *search) tell(r *Result) error {
 		x.Trace = way
 		r.Findings = append(r.Findings, x)
 	}
-	if r.Stopped == AtFinding || r.Broken() != nil {
-		return nil
-	}
-	w.unmet(r)
-	if r.Stopped == "" {
+	decided := false
+	if r.Stopped == "" && r.Broken() == nil {
+		w.unmet(r)
 		s.lassos(r)
+		decided = r.Stopped == "" // The second phase may be stopped, too.
+	}
+	for _, p := range w.props {
+		if !decided && p.Mode != Always && r.Found(p.Name) == nil {
+			r.Undecided = append(r.Undecided, p.Name)
+		}
 	}
 	return nil
 }
@@ -48,7 +52,7 @@ func (s *search) tell(r *Result) error {
 // unmet adds the properties Sometimes that a complete search did not meet.
 func (w *worker) unmet(r *Result) {
 	for _, p := range w.props {
-		if p.Mode == Sometimes && r.Stopped == "" && r.Found(p.Name) == nil {
+		if p.Mode == Sometimes && r.Found(p.Name) == nil {
 			err := fmt.Errorf("%s: no state has this property", p.Name)
 			r.Findings = append(r.Findings, Finding{Name: p.Name, Mode: Sometimes, Broken: true, Err: err})
 		}
