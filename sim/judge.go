@@ -11,6 +11,8 @@ import (
 // judgeHistory asks whether one machine could have given the clients their answers.
 func (s *sim) judgeHistory() {
 	s.giveAllUp()
+	harmed := s.w.Harmed()
+	s.unchecked = s.w.Overtaken() || len(harmed) > 0
 	if s.w.Overtaken() {
 		return
 	}
@@ -20,7 +22,7 @@ func (s *sim) judgeHistory() {
 		return
 	}
 	// To reach the bound is reported, and never taken for a pass.
-	v, key := history.LinearizableIn(history.Except(s.ops, s.w.Harmed()), schedule.JudgeSteps)
+	v, key := history.LinearizableIn(history.Except(s.ops, harmed), schedule.JudgeSteps)
 	if v != history.OK {
 		s.violation = &world.Violation{Name: "Linearizability", Detail: fmt.Sprintf("the history of %q is %v", key, v)}
 	}

@@ -34,6 +34,7 @@ type Result struct {
 	Virtual   time.Duration  // time that passed in the World
 	Took      time.Duration  // by the clock on the wall
 	Violation *world.Violation
+	Unchecked bool // some or all of the History was not checked for linearizability, because commits were undone
 	History   []history.Op
 	Digest    uint64 // of all that happened: equal for equal options
 }
@@ -84,6 +85,7 @@ type sim struct {
 	highest   uint64 // the highest that any replica was in
 	open      int
 	violation *world.Violation
+	unchecked bool
 	schedule  []schedule.Action
 	started   time.Time
 	took      time.Duration
@@ -434,7 +436,7 @@ func (s *sim) result() Result {
 		Done: len(s.ops) - s.open, Open: s.open, Entries: s.entries(), Undone: len(s.w.Undone()),
 		Dropped: len(storeclient.Keys(s.stores())),
 		Faults:  s.counts, Repairs: s.repairs, Accused: len(s.w.Accused()), Virtual: s.now,
-		Took: s.took, Violation: s.violation, History: s.ops, Digest: s.w.Digest(),
+		Took: s.took, Violation: s.violation, Unchecked: s.unchecked, History: s.ops, Digest: s.w.Digest(),
 	}
 }
 

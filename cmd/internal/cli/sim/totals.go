@@ -14,7 +14,7 @@ import (
 // totals sum up runs.
 type totals struct {
 	seeds, done, open, entries, undone int
-	accused, dropped                   int
+	accused, dropped, unchecked        int
 	events, elections                  uint64
 	virtual                            time.Duration
 	faults, repairs                    map[string]int
@@ -28,6 +28,9 @@ func (t *totals) add(r *sim.Result) {
 	t.undone += r.Undone
 	t.dropped += r.Dropped
 	t.accused += r.Accused
+	if r.Unchecked {
+		t.unchecked++
+	}
 	t.events += r.Events
 	t.elections += r.Elections
 	t.virtual += r.Virtual
@@ -53,6 +56,10 @@ func (t *totals) print(to *terminal.Output, name string, took time.Duration) {
 	fmt.Fprintf(to.Out, "  elections      %d\n  committed      %d entries\n", t.elections, t.entries)
 	if t.undone > 0 {
 		fmt.Fprintf(to.Out, "  undone         %d entries, replaced in a later epoch\n", t.undone)
+	}
+	if t.unchecked > 0 {
+		fmt.Fprintf(to.Out, "  not checked    linearizability of some or all keys in %s with undone commits\n",
+			count(t.unchecked, "seed"))
 	}
 	if t.dropped > 0 {
 		fmt.Fprintf(to.Out, "  lost           %d writes, to later ones whose clients had not seen them\n", t.dropped)
