@@ -51,6 +51,7 @@ type check struct {
 	seen      map[submission]struct{} // not total: those in chosen
 	accused   []process.ID            // with a proof, by any replica
 	monitor   process.Monitor
+	timed     TimedMonitor // the monitor, if it is one
 
 	compromised set // these may invent commands
 

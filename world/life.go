@@ -20,6 +20,9 @@ func (w *World) Timeout(id process.ID, t process.Timer) error {
 	r.timers[t].set = false
 	if w.Observe != nil {
 		w.event(trace.Event{Kind: "timeout", Node: id, Timer: t})
+		if d, ok := r.proc.(TimerDescriber); ok {
+			w.ev.Note = d.DescribeTimer(t)
+		}
 	}
 	w.in = process.Input{Kind: process.Timeout, Timer: t}
 	return w.end(w.step(r, nil))

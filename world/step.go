@@ -105,6 +105,11 @@ func (w *World) call(r *replica) (err error) {
 	if w.check.monitor == nil {
 		return nil
 	}
+	if m := w.check.timed; m != nil {
+		for _, o := range w.replicas {
+			m.ClockShows(o.id, o.clock.read(w.now))
+		}
+	}
 	return named(w.check.monitor.Stepped(r.id, r.proc, &w.in, w.out.Effects))
 }
 

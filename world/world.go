@@ -221,6 +221,7 @@ func New(p process.Protocol, c Config) *World {
 	w.repairs = logdamage.Repairs(p)
 	if p.Monitor != nil {
 		w.check.monitor = p.Monitor()
+		w.check.timed, _ = w.check.monitor.(TimedMonitor)
 	}
 	for i := range c.Replicas {
 		w.first.Voters = append(w.first.Voters, process.ID(i+1))
@@ -448,7 +449,7 @@ func (w *World) sameDelivered(ids []process.ID) bool {
 
 // Clone returns an independent copy, without News, Observe and Choose. A Monitor that
 // has a method Clone() process.Monitor is copied; without one the copy has
-// none.
+// none, which Monitored reports.
 func (w *World) Clone() *World {
 	c := *w
 	c.Choose, c.encoded = nil, nil
@@ -467,6 +468,7 @@ func (w *World) Clone() *World {
 	if m, ok := w.check.monitor.(interface{ Clone() process.Monitor }); ok {
 		c.check.monitor = m.Clone()
 	}
+	c.check.timed, _ = c.check.monitor.(TimedMonitor)
 	return &c
 }
 
