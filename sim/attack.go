@@ -207,12 +207,13 @@ func (s *sim) checkStability(id process.ID) {
 	n.leads = st.Leader == id
 }
 
-// maxUnderWay bounds the pending events of a run with an adversary. Such runs have few requests, and stay far below.
+// maxUnderWay bounds the pending events of a run with an adversary or without clients. Such runs have few requests,
+// and stay far below.
 const maxUnderWay = 100_000
 
 // checkStorm reports replicas whose answers to each other multiply. Such a run would never end.
 func (s *sim) checkStorm() {
-	if s.plan.attack.mutates && s.violation == nil && s.heap.Len() > maxUnderWay {
+	if (s.plan.attack.mutates || s.opt.NoClients) && s.violation == nil && s.heap.Len() > maxUnderWay {
 		s.violation = &world.Violation{Name: "Storm",
 			Detail: fmt.Sprintf("more than %d messages are in transit, and replicas keep answering them", maxUnderWay)}
 	}

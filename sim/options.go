@@ -49,6 +49,9 @@ type Options struct {
 	Liars int
 	// TwinsOnly leaves out the adversary: each Byzantine replica is a pair of twins that run the honest code.
 	TwinsOnly bool
+	// NoClients leaves out the key-value clients, for a protocol that acts by itself. Clients is then ignored, and the
+	// history is empty.
+	NoClients bool
 
 	Trace io.Writer // if set, gets a trace: see package trace
 
@@ -201,6 +204,9 @@ func draw(o *Options) plan {
 	p.drawAttack(o)
 	override(&p.nodes, o.Nodes)
 	override(&p.clients, o.Clients)
+	if o.NoClients {
+		p.clients = 0
+	}
 	override(&p.keys, o.Keys)
 	p.rate = min(p.rate, maxRate*p.keys)
 	override(&p.rate, o.Rate)

@@ -45,6 +45,7 @@ func ParseOptions(text string) (Options, error) {
 			o.Liars, err = strconv.Atoi(value)
 		case "clients":
 			o.Clients, err = strconv.Atoi(value)
+			o.NoClients = o.Clients == 0
 		case "keys":
 			o.Keys, err = strconv.Atoi(value)
 		case "rate":
@@ -55,7 +56,7 @@ func ParseOptions(text string) (Options, error) {
 		}
 	}
 	o.TwinsOnly = o.Liars > 0 && !strings.Contains(text, " adversary=")
-	if o.Nodes < 1 || o.Nodes > MaxNodes || o.Liars < 0 || o.Clients < 1 || o.Clients > MaxClients || o.Duration <= 0 ||
+	if o.Nodes < 1 || o.Nodes > MaxNodes || o.Liars < 0 || o.Clients < 0 || o.Clients > MaxClients || o.Duration <= 0 ||
 		o.Duration > 24*time.Hour || o.Settle <= 0 || o.Settle > 24*time.Hour || o.Keys < 1 || o.Rate < 1 ||
 		o.Rate > 100_000 || o.Keys > 1000 {
 		return Options{}, fmt.Errorf("parse options: %q: not the options of a simulation", text)

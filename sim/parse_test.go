@@ -49,3 +49,14 @@ func TestParseOptions(t *testing.T) {
 		}
 	}
 }
+
+func TestNoClients(t *testing.T) {
+	o := Options{Seed: 1, Nodes: 4, Faults: Net, Duration: time.Second, NoClients: true}
+	parsed, err := ParseOptions(o.String())
+	if err != nil || !parsed.NoClients {
+		t.Fatalf("%s was parsed as %+v, %v", o.String(), parsed, err)
+	}
+	if r, err := Run(pbft.Protocol, parsed); err != nil || r.Violation != nil || len(r.History) > 0 {
+		t.Errorf("got %d operations, %v, %v", len(r.History), r.Violation, err)
+	}
+}
