@@ -18,6 +18,7 @@ var levels = map[string]int{
 	"sim/race": 2, "sim/adversary": 4, "sim/schedule": 4, "sim/wide": 4, "sim/refinetest": 5, "sim/cluster": 5,
 	"explore": 2, "explore/valence": 3, "explore/group": 4, "explore/models": 4, "explore/flp": 5,
 	"plan": 3, "plan/prove": 6,
+	"lab/internal/plain": 0, "lab/playground": 5, "lab": 6,
 	// An oracle network, and parts of oracles that programs can import on their own.
 	"oracle": 2, "oracle/feeds": 3, "sim/oraclesim": 5, "server/oraclenode": 5,
 	"oracle/attack": 1, "oracle/attest": 1, "oracle/beacon": 1, "oracle/reputation": 1, "oracle/reveal": 1,
@@ -42,7 +43,7 @@ var levels = map[string]int{
 	"internal/campaign": 1, "internal/fdlimit": 1, "internal/parallel": 1, "internal/session": 2,
 	"internal/supervise": 2, "internal/load": 4, "internal/terminal": 5, "internal/connect": 6,
 	// The command.
-	"cmd/internal/playground": 5, "cmd/internal/maelstrom": 5, "cmd/internal/migrate": 5, "cmd/internal/usable": 5,
+	"cmd/internal/maelstrom": 5, "cmd/internal/migrate": 5, "cmd/internal/usable": 5,
 	"cmd/internal/flagutil": 6, "cmd/internal/faultinject": 6, "cmd/internal/etcdcompat": 6, "cmd/internal/listen": 7,
 	"cmd/internal/instance": 8, "cmd/internal/localcluster": 9, "cmd/internal/cli/pow": 10,
 	"cmd/internal/cli/serve": 10, "cmd/internal/cli": 11,
@@ -58,7 +59,7 @@ var notHosts = []string{"sim/oraclesim", "sim/wholecluster"}
 // tiers orders the top-level directories, from the bottom. One that is not listed is a library in the tier of "".
 var tiers = [][]string{
 	{"process", "retry"}, {"internal"}, {""}, {"trace", "history"}, {"world"}, {"oracle"}, {"protocol"}, {"server"},
-	{"sim", "explore", "script"}, {"plan"}, {"cmd", "examples"},
+	{"sim", "explore", "script"}, {"plan", "lab"}, {"cmd", "examples"},
 }
 
 // upward is the one package that imports a higher top-level directory. It is public, so it cannot move.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"althing/internal/webui"
-	"althing/protocol"
+	"althing/process"
 )
 
 // scripts are the modules of the page, each after those that it needs.
@@ -20,11 +20,14 @@ var (
 	exports = regexp.MustCompile(`(?m)^export `)
 )
 
-// Page returns one HTML file with the run, and all that shows it.
-func (r *Record) Page() ([]byte, error) {
+// Page returns one HTML file with the run, and all that shows it. It explains the run's protocol if that is among
+// protocols.
+func (r *Record) Page(protocols []process.Protocol) ([]byte, error) {
 	subjects := []Subject{}
-	if p, ok := protocol.FindSteppable(r.Header.Protocol); ok {
-		subjects = append(subjects, About(p))
+	for _, p := range protocols {
+		if p.Name == r.Header.Protocol {
+			subjects = append(subjects, About(p))
+		}
 	}
 	// In JSON, "<" comes within strings alone, and is escaped there: no text can end the element.
 	data, err := json.Marshal(map[string]any{"record": r.pack(), "catalog": subjects})

@@ -31,6 +31,8 @@ type Subject struct {
 	Steps    []string `json:"steps"`
 	Liars    bool     `json:"liars"` // it tolerates Byzantine replicas
 	Store    bool     `json:"store"` // each replica answers by itself
+
+	Replicas int `json:"replicas,omitempty"` // the only size of group that it has; 0: any
 }
 
 // About describes a protocol from its doc.go. One from elsewhere has only a name and what its author says.
@@ -112,13 +114,21 @@ func ReadRecord(name string, from io.Reader) (*Record, error) {
 }
 
 // Handler serves the page, for protocols to play with; with a record it shows that first.
-func Handler(protocols []process.Protocol, r *Record) http.Handler {
+func Handler(protocols []process.Protocol, r *Record) http.Handler { return handler(protocols, 0, r) }
+
+// FixedHandler is Handler for one protocol that runs only with the given number of replicas.
+func FixedHandler(p process.Protocol, replicas int, r *Record) http.Handler {
+	return handler([]process.Protocol{p}, replicas, r)
+}
+
+func handler(protocols []process.Protocol, replicas int, r *Record) http.Handler {
 	mux, packed := http.NewServeMux(), sync.OnceValue(r.pack)
 	mux.Handle("GET /", webui.Handler("view.html"))
 	mux.HandleFunc("GET /catalog", func(w http.ResponseWriter, _ *http.Request) {
 		all := make([]Subject, len(protocols))
 		for i, p := range protocols {
 			all[i] = About(p)
+			all[i].Replicas = replicas
 		}
 		answer(w, all)
 	})
@@ -130,6 +140,10 @@ func Handler(protocols []process.Protocol, r *Record) http.Handler {
 		d.DisallowUnknownFields()
 		if err := d.Decode(&p); err != nil {
 			http.Error(w, "read the play: "+err.Error(), http.StatusBadRequest)
+			return
+		}
+		if replicas != 0 && p.Replicas != replicas {
+			http.Error(w, fmt.Sprintf("%d replicas: expected %d", p.Replicas, replicas), http.StatusBadRequest)
 			return
 		}
 		scene, err := Perform(protocols, &p)

@@ -207,7 +207,7 @@ func TestCounterexample(t *testing.T) {
 // TestOwnProtocol steps a protocol of twenty lines that the page has never heard of.
 func TestOwnProtocol(t *testing.T) {
 	echo := filepath.Join(t.TempDir(), "echo")
-	build := exec.Command("go", "build", "-buildvcs=false", "-o", echo, "./cmd/internal/playground/testdata/echo")
+	build := exec.Command("go", "build", "-buildvcs=false", "-o", echo, "./lab/playground/testdata/echo")
 	build.Dir = "../.."
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

@@ -54,6 +54,7 @@ import { eventsOf, linesOf } from './run.js'
  * @property {string[]} steps
  * @property {boolean} liars
  * @property {boolean} store
+ * @property {number} [replicas] the only size of group that the protocol has
  */
 /** @typedef {import('./run.js').PackedRun} RunRecord */
 
@@ -347,6 +348,10 @@ async function start() {
 	fill(find('protocol'), ...subjects.map((s) => h('option', { value: s.name }, s.name)))
 	if (!subjects.some((s) => s.name === play.protocol)) {
 		play.protocol = subjects[0].name
+	}
+	if (subjects[0].replicas) {
+		play.replicas = subjects[0].replicas
+		control('replicas').disabled = true
 	}
 	if (location.hash.length > 1) {
 		try {

@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"althing/cmd/internal/playground"
 	"althing/internal/terminal"
 	"althing/internal/textfile"
+	"althing/lab/playground"
 	"althing/protocol"
 )
 
@@ -90,7 +90,7 @@ func (c *Command) read() (*playground.Record, error) {
 }
 
 func (c *Command) write(r *playground.Record) error {
-	page, err := r.Page()
+	page, err := r.Page(protocol.Steppable)
 	if err != nil {
 		return err
 	}

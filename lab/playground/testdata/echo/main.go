@@ -8,7 +8,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"althing/cmd/internal/playground"
+	"althing/lab/playground"
 	"althing/process"
 )
 
