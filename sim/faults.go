@@ -198,6 +198,11 @@ func (s *sim) crash(id process.ID, how schedule.Kind, kind Faults) {
 	s.do(&schedule.Action{Kind: how, Node: id, N: keep})
 	s.counts[fault.Names[kind.Number()]]++
 	down := max(d.Around(s.plan.last[kind.Number()]), s.longAbsence())
+	if s.opt.NoClients && !s.plan.faults.Has(Reorder) {
+		// Messages that wait for the end of a pause must be lost, or newer ones would overtake them. Runs with
+		// clients allow that, because their published seeds must give the same schedules.
+		down = max(down, n.resume-s.now+1)
+	}
 	s.heap.Push(eventqueue.Event{At: s.now + down, Kind: evRestart, Node: uint16(id), Arg: n.life})
 }
 
