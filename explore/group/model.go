@@ -125,7 +125,8 @@ type state struct {
 	net      []uint32 // ascending; if Ordered, by link, and within a link as sent
 }
 
-// New returns a Model of p within b. If p has a Monitor, it must be a Historian.
+// New returns a Model of p within b. If p has a Monitor, it must be a Historian. If the start of the replicas
+// violates a property, the error wraps a *world.Violation, and the Model is good only to Replay an empty trace.
 func New(p process.Protocol, b Bounds) (*Model, error) {
 	s := &shared{protocol: p, bounds: b, most: [counted]int{b.Elections, b.Beats, b.Requests, b.Reads, b.Crashes,
 		b.Compactions, b.Duplicates, b.Drops, b.Seals}}

@@ -24,7 +24,7 @@ import (
 
 // patterns are the offered packages, for the go command in the module's directory.
 var patterns = []string{
-	"./clock", "./clock/itc", "./confirm", "./crdt", "./explore", "./history/...", "./lease", "./oplog/lanes",
+	"./clock", "./clock/itc", "./confirm", "./crdt", "./explore", "./history/...", "./lab", "./lease", "./oplog/lanes",
 	"./partition", "./process", "./process/processtest", "./protocol/...", "./quorum/...", "./region",
 	"./replication", "./retry", "./sim", "./timing", "./trace", "./trace/replay", "./world",
 	"./oracle", "./oracle/aggregate", "./oracle/oracletest",

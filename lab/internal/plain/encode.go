@@ -151,7 +151,9 @@ func (e *encoder) cover(v reflect.Value, n int) {
 // overlap returns an error for a pointer into the middle of another part of the value. In a copy it would point to
 // separate memory, and a write through it would silently be lost.
 func (e *encoder) overlap() error {
-	slices.SortFunc(e.spans, func(a, b span) int { return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(b.to, a.to)) })
+	slices.SortFunc(e.spans, func(a, b span) int {
+		return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(b.to, a.to))
+	})
 	var outer span // the one that reaches furthest
 	for _, s := range e.spans {
 		if s.from < outer.to && (s.typ.Kind() == reflect.Pointer || outer.typ.Kind() == reflect.Pointer) {
