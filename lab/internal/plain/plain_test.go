@@ -99,7 +99,7 @@ func TestUnsupportedValues(t *testing.T) {
 	for want, x := range map[string]any{
 		".callback has type func()":                 struct{ callback func() }{},
 		".all[][].done has type chan int":           struct{ all map[int][]*inner }{},
-		"plain.inner.done has type chan int":        []any{inner{}},
+		"plain.inner.done has type chan int":        []any{inner{done: nil}},
 		".when is a time.Time":                      struct{ when time.Time }{},
 		"is an error":                               struct{ err error }{io.EOF},
 		"a map key contains a *plain.link":          map[*link]bool{{}: true},
