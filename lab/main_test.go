@@ -15,16 +15,17 @@ import (
 
 // A voter votes once. Unless it is careful, it forgets that in a crash.
 type voter struct {
-	careful bool
-	voted   bool
-	stored  bool `lab:"durable"`
+	careful  bool
+	patience time.Duration
+	voted    bool
+	stored   bool `lab:"durable"`
 }
 
 type vote struct{}
 
 func (v *voter) Handle(c *Context, event any) {
 	if event == (Start{}) {
-		c.SetTimer(vote{}, time.Millisecond)
+		c.SetTimer(vote{}, time.Millisecond+v.patience)
 	} else if !v.voted && !v.stored {
 		v.voted, v.stored = true, v.careful
 		c.Send(2, vote{})
@@ -118,6 +119,18 @@ func TestPrintedCommandsWork(t *testing.T) {
 	}
 	invoke(t, "sim -system fixed -runs 1 -trace good.jsonl", 0, "replay good.jsonl")
 	invoke(t, "replay good.jsonl", 0, "PASSED")
+}
+
+// A replay that fired a timer at its old time would blame a design that was fixed by a longer one.
+func TestReplayFiresNoTimerEarly(t *testing.T) {
+	t.Chdir(t.TempDir())
+	invoke(t, "sim -trace run", 1, "VIOLATED")
+	s := election("flawed", false)
+	s.Nodes[0] = &voter{patience: time.Hour}
+	var out strings.Builder
+	if code := run(t.Context(), []string{"replay", "run"}, &out, &out, []System{s}); code != exitInconclusive {
+		t.Errorf("exit code %d:\n%s", code, &out)
+	}
 }
 
 func TestForeignTracesAreRefused(t *testing.T) {

@@ -81,7 +81,11 @@ func (p *program) accepts(t *replay.Trace) error {
 
 // replay plays the events of t that are still possible. If some are not, the absence of a violation shows little.
 func (p *program) replay(t *replay.Trace) (Result, error) {
-	now, v, err := p.record(t.Header, t.Events)
+	var timing mode
+	if t.Header.Seed != 0 { // Only a simulation has a seed, and real durations.
+		timing = punctual
+	}
+	now, v, err := p.record(t.Header, t.Events, timing)
 	if err != nil {
 		return Result{}, err
 	}
@@ -94,6 +98,8 @@ func (p *program) replay(t *replay.Trace) (Result, error) {
 	r := Result{Trace: now, Violation: v, Summary: fmt.Sprintf("%s: replayed %d of %d events", p.Name, length(now),
 		length(t))}
 	switch {
+	case v != nil && v.Name == earlyTimer:
+		r.Violation, r.Notes = nil, []string{"a timer is due later with the current code: run sim again"}
 	case v != nil:
 		r.Verdict = Violated
 	case length(now) == length(t):

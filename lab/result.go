@@ -90,8 +90,8 @@ func (p *program) conclude(r *Result, stopped string) {
 }
 
 // record plays events again to get a trace that shows the state of each node, and ends with the violation.
-func (p *program) record(h trace.Header, events []trace.Event) (*replay.Trace, *Violation, error) {
-	protocol, m := p.protocol(verbose), p.newMonitor()
+func (p *program) record(h trace.Header, events []trace.Event, extra mode) (*replay.Trace, *Violation, error) {
+	protocol, m := p.protocol(verbose|extra), p.newMonitor()
 	protocol.Monitor = func() process.Monitor { return m }
 	events, v, err := replay.Play(protocol, h, events)
 	if err != nil {
@@ -109,7 +109,7 @@ func (p *program) record(h trace.Header, events []trace.Event) (*replay.Trace, *
 
 // counterexample adds the events that led to the Violation of r, if they still do.
 func (p *program) counterexample(r *Result, h trace.Header, events []trace.Event) error {
-	t, v, err := p.record(h, events)
+	t, v, err := p.record(h, events, 0)
 	switch {
 	case err != nil:
 		return err

@@ -18,7 +18,7 @@ import (
 //	Storm        messages multiply without bound (Simulate only)
 type Violation = world.Violation
 
-// earlyTimer is the violation by which the shrinker rejects a run. It is never reported.
+// earlyTimer is the violation by which shrinking and replay reject a run. It is never reported.
 const earlyTimer = "Early timer"
 
 // builtIn are the names that an invariant must not have.
