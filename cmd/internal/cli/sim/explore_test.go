@@ -10,6 +10,7 @@ import (
 
 	"althing/internal/terminal"
 	"althing/process"
+	"althing/protocol/primarybackup"
 	"althing/protocol/raft"
 	"althing/script"
 	"althing/trace"
@@ -61,5 +62,16 @@ func TestExploreBroken(t *testing.T) {
 	}
 	if events < 10 || r.Header().Protocol != "raft" {
 		t.Errorf("%d events of %q: %v", events, r.Header().Protocol, err)
+	}
+}
+
+// The summary must not claim a check that the search left out.
+func TestExploreNamesWhatItDidNotCheck(t *testing.T) {
+	e := exploreCommand{Replicas: 2, Requests: 1, Search: "breadth", Memory: 100}
+	var out bytes.Buffer
+	err := e.explore(primarybackup.Async, &terminal.Output{Out: &out, Err: &out})
+	if err != nil || strings.Count(out.String(), "Linearizability") != 1 ||
+		!strings.Contains(out.String(), "not checked    Linearizability") {
+		t.Errorf("%v\n%s", err, &out)
 	}
 }
