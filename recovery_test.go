@@ -155,7 +155,9 @@ func TestMemberWithoutDataIsRefused(t *testing.T) {
 	})
 	// The cluster's c stays up, so that its dialer works.
 	for _, join := range []bool{false, true} {
-		_, _, err := c.open("c", func(c *althing.Config) { c.Dir, c.Join, c.Timeout = t.TempDir(), join, 2*time.Second })
+		_, _, err := c.open("c", func(c *althing.Config) {
+			c.Dir, c.Join, c.Timeout = t.TempDir(), join, 2*time.Second
+		})
 		if err == nil || !strings.Contains(err.Error(), "call ReplaceMember") {
 			t.Errorf("with Join %t: %v", join, err)
 		}

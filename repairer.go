@@ -155,7 +155,8 @@ func (r *repairer) scrub(ctx context.Context) {
 		r.report("identity", identity)
 		state, stateErr := r.store.Scrub()
 		r.report("state", state)
-		if err := errors.Join(identityErr, stateErr, r.Node.ScrubLog(ctx, scrubPace)); err != nil && r.life.Err() == nil {
+		err := errors.Join(identityErr, stateErr, r.Node.ScrubLog(ctx, scrubPace))
+		if err != nil && r.life.Err() == nil {
 			r.log.Warn("could not check all files", "error", err)
 		}
 	}

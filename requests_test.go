@@ -103,7 +103,8 @@ func TestTermFencesDeposedLeader(t *testing.T) {
 		<-changed
 		c.lines(old.Leader)
 		r := c.Replica(old.Leader)
-		if _, err := r.Do(t.Context(), []byte("late"), althing.IfTerm(old.Term)); !errors.Is(err, althing.ErrInvalidTerm) {
+		_, err := r.Do(t.Context(), []byte("late"), althing.IfTerm(old.Term))
+		if !errors.Is(err, althing.ErrInvalidTerm) {
 			t.Errorf("in a term that has ended: %v", err)
 		}
 		result, err := r.Do(t.Context(), []byte("in time"), althing.IfTerm(old.Term), althing.WithKey("k"))

@@ -120,9 +120,9 @@ func (s *rosterService) ask(ctx context.Context, address string) (a rosterAnswer
 	return a
 }
 
-// poll asks the addresses, and those that the answers name, until accept returns true.
-func (s *rosterService) poll(ctx context.Context, self string, addresses []string, accept func(*rosterAnswer) bool) bool {
-	return core.Poll(ctx, self, addresses, s.ask, func(a rosterAnswer) (more []string, done bool) {
+// poll asks the peers' addresses, and those that the answers name, until accept returns true.
+func (s *rosterService) poll(ctx context.Context, self string, peers []string, accept func(*rosterAnswer) bool) bool {
+	return core.Poll(ctx, self, peers, s.ask, func(a rosterAnswer) (more []string, done bool) {
 		for _, m := range a.Members {
 			more = append(more, m.Address)
 		}
