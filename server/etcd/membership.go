@@ -44,7 +44,7 @@ func (m *membership) change(ctx context.Context, epoch uint64, plan changePlan) 
 		if err != nil {
 			return err
 		}
-		v, err := m.Group.Do(ctx, process.Members, kv.EncodeMembers(ro.group, c))
+		v, err := m.Group.DoChange(ctx, ro.index, kv.EncodeMembers(ro.group, c))
 		if err == nil {
 			if r, ok := v.(*kv.Result); ok {
 				err = r.Err
@@ -64,7 +64,7 @@ func (m *membership) roster() *roster {
 	st, _ := m.Group.Status()
 	ro := &roster{
 		members: m.Store.Members(), group: state.Group.Clone(), last: m.Store.LastReplica(),
-		progress: m.Group.Progress(), healthyWithin: m.Election, commit: st.Commit,
+		progress: m.Group.Progress(), healthyWithin: m.Election, commit: st.Commit, index: state.Index,
 	}
 	voters := len(ro.group.Voters)
 	ro.stable = m.CalmBeforeChange == 0 || voters == 1 ||
@@ -76,6 +76,7 @@ func (m *membership) roster() *roster {
 type roster struct {
 	members       []kv.Member // sorted by Replica
 	group         process.Group
+	index         uint64     // of the state that group is from
 	last          process.ID // the highest replica ID ever used
 	progress      []process.Progress
 	healthyWithin time.Duration // how recently a healthy member was heard from

@@ -107,9 +107,10 @@ func (a *applier) call(f func()) bool {
 	}
 }
 
-// load replaces the machine's state with the staged snapshot, and waits for it.
-func (a *applier) load() {
-	a.call(func() {
+// load replaces the machine's state with the staged snapshot, and waits for it. It returns false if the applier has
+// failed.
+func (a *applier) load() bool {
+	return a.call(func() {
 		if err := a.g.machine.Load(); err != nil {
 			panic(fmt.Errorf("load a snapshot: %w", err))
 		}

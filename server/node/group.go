@@ -55,6 +55,7 @@ type Group struct {
 	held       walGate[outgoing]
 	lsn        uint64 // of the last save
 	startLSN   uint64 // of the last save of Start
+	changedAt  uint64 // no Members entry has been committed after this index
 	needsFlush bool   // there are saves since the last WAL flush
 	loopback   []process.Msg
 	signer     *signer
@@ -291,7 +292,7 @@ func (g *Group) runEffects() {
 		case process.StopTimer:
 			g.timers[e.Timer] = 0
 		case process.Commit:
-			if !g.dynamic {
+			if g.noteChanges(e.Entries); !g.dynamic {
 				g.unrecorded[1] = commitPoint{e.Entries[len(e.Entries)-1].Index, g.lsn}
 			}
 			if g.unrecorded[0].index == 0 {
@@ -327,7 +328,10 @@ func (g *Group) loadSnapshot() {
 			panic(fmt.Errorf("load a snapshot: %w", err))
 		}
 	}
-	g.app.load()
+	if !g.app.load() { // The saves that follow would cut off the log, although the state is not durable.
+		panic(fmt.Errorf("load a snapshot: %w", ErrClosed))
+	}
+	g.changedAt = g.applied.Load()
 	g.failCallsAsLost()
 }
 

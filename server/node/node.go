@@ -222,20 +222,25 @@ func (n *Node) Failed() <-chan struct{} { return n.failed }
 //
 // The kinds are Command, Members and Transfer. A Transfer succeeds when the leader has accepted it. A Members request
 // is tried once and only at the leader, because it is based on the configuration that its caller saw. Other members
-// return a RefusedError.
+// return a RefusedError. See also SubmitChange.
 func (g *Group) Submit(ctx context.Context, kind process.Kind, cmd []byte, done func(result any, err error)) {
-	g.submit(ctx, kind, cmd, done)
+	g.submit(&call{ctx: ctx, kind: kind, cmd: cmd, done: done})
 }
 
 // Do is like Submit, but waits for the result.
 func (g *Group) Do(ctx context.Context, kind process.Kind, cmd []byte) (any, error) {
+	return g.do(&call{ctx: ctx, kind: kind, cmd: cmd})
+}
+
+func (g *Group) do(c *call) (any, error) {
 	type outcome struct {
 		result any
 		err    error
 	}
-	c := make(chan outcome, 1)
-	g.submit(ctx, kind, cmd, func(r any, err error) { c <- outcome{r, err} })
-	o := <-c
+	finished := make(chan outcome, 1)
+	c.done = func(r any, err error) { finished <- outcome{r, err} }
+	g.submit(c)
+	o := <-finished
 	return o.result, o.err
 }
 

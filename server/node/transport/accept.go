@@ -41,7 +41,7 @@ func (t *Transport) accept() {
 
 // admit starts the goroutine of a connection.
 func (t *Transport) admit(raw net.Conn) {
-	conn := raw
+	conn := asKey(raw)
 	if t.c.TLS != nil {
 		conn = tls.Server(raw, t.c.TLS)
 	}

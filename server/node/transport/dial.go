@@ -195,7 +195,7 @@ func connect(ctx context.Context, dial Dial, addresses string, config *tls.Confi
 		case config != nil:
 			return tlsClient(conn, addr, config), nil
 		default:
-			return conn, nil
+			return asKey(conn), nil
 		}
 	}
 	return nil, failed

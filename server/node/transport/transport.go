@@ -39,6 +39,7 @@ import (
 	"log/slog"
 	"maps"
 	"net"
+	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -403,6 +404,14 @@ func (t *Transport) Close() error {
 	t.mu.Unlock()
 	t.all.Wait()
 	return err
+}
+
+// asKey returns a connection that can be the key of a map. A program's own Dial or Listener may return any type.
+func asKey(c net.Conn) net.Conn {
+	if reflect.TypeOf(c).Kind() == reflect.Pointer {
+		return c
+	}
+	return &struct{ net.Conn }{c}
 }
 
 // track makes sure that Close closes c. The caller calls untrack in the end.
