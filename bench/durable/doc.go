@@ -18,10 +18,14 @@ const valueBytes = 256
 // their names.
 const (
 	Althing        = "althing"
+	AlthingLibrary = "althing library"
 	AlthingCalls   = "althing callbacks"
 	Althing48      = "althing 48 groups"
 	Hashicorp      = "hashicorp/raft"
 	HashicorpTuned = "hashicorp/raft tuned"
+	// These two are the program in ../dragonboat.
+	Dragonboat    = "dragonboat"
+	DragonboatTan = "dragonboat tan"
 )
 
 // manyGroups is a node as a server of shards would run it.

@@ -17,8 +17,27 @@ func Member(name string, id int, dir string, in io.Reader, out io.Writer) error 
 	if err != nil {
 		return fmt.Errorf("open member %d of %s: %w", id, name, err)
 	}
+	return serve(s, in, out)
+}
+
+// A Peer is a member of a system that is built into another program.
+type Peer struct {
+	Addr    string
+	Join    func(peers []string) error // returns at the first member once that leads
+	Propose func(cmd []byte) error
+}
+
+func (p Peer) addr() string                    { return p.Addr }
+func (p Peer) join(peers []string) error       { return p.Join(peers) }
+func (p Peer) propose(_ int, cmd []byte) error { return p.Propose(cmd) }
+func (Peer) close() error                      { return nil }
+
+// Serve is Member for a Peer.
+func Serve(p Peer, in io.Reader, out io.Writer) error { return serve(p, in, out) }
+
+func serve(s system, in io.Reader, out io.Writer) error {
 	orders, answers := json.NewDecoder(in), json.NewEncoder(out)
-	err = answers.Encode(hello{s.addr()})
+	err := answers.Encode(hello{s.addr()})
 	for err == nil {
 		var o order
 		if err = orders.Decode(&o); err != nil {
@@ -39,6 +58,8 @@ func open(name string, id int, dir string) (system, error) {
 	switch name {
 	case Althing:
 		return openAlthing(raft.Protocol, id, dir, 1)
+	case AlthingLibrary:
+		return openLibrary(id, dir)
 	case AlthingCalls:
 		a, err := openAlthing(raft.Protocol, id, dir, 1)
 		return calling{a}, err

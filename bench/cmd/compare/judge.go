@@ -94,7 +94,13 @@ func (j *judgement) both(part, a, b, load string) (ra, rb result.Row, ok bool) {
 
 // proposals judges our rows of either way to propose. Theirs wait.
 func (j *judgement) proposals() {
-	for _, ours := range []string{durable.Althing, durable.AlthingCalls} {
+	for _, n := range []int{1, 64, 256, 1000} {
+		a, b, ok := j.both(durable.Part, durable.AlthingLibrary, durable.Althing, durable.Load(n))
+		if ok && b.PerSecond > 0 {
+			j.add(result.AtLeast("the library against the node, "+durable.Load(n), a.PerSecond/b.PerSecond, 0.9))
+		}
+	}
+	for _, ours := range []string{durable.AlthingLibrary, durable.Althing, durable.AlthingCalls} {
 		for _, peer := range []string{durable.Hashicorp, durable.HashicorpTuned} {
 			for _, n := range []int{64, 256, 1000} {
 				a, b, ok := j.both(durable.Part, ours, peer, durable.Load(n))

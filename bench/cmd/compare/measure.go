@@ -85,8 +85,8 @@ func (r *run) part(ctx context.Context, part, path, dir string) ([]result.Row, e
 		five, failed := r.durable(ctx, path, dir, 5, served(process.Crash)...)
 		return append(three, five...), errors.Join(err, failed)
 	case "durable":
-		return r.durable(ctx, path, dir, 3, durable.Althing, durable.AlthingCalls, durable.Hashicorp,
-			durable.HashicorpTuned)
+		return r.durable(ctx, path, dir, 3, durable.AlthingLibrary, durable.Althing, durable.AlthingCalls,
+			durable.Hashicorp, durable.HashicorpTuned, durable.Dragonboat, durable.DragonboatTan)
 	case "groups":
 		return r.durable(ctx, path, dir, 3, durable.Althing48)
 	case "liars":
@@ -117,6 +117,14 @@ func (r *run) durable(ctx context.Context, path, dir string, members int, system
 	for _, s := range systems {
 		if len(r.Systems) > 0 && !slices.Contains(r.Systems, s) {
 			continue
+		}
+		o := o
+		if s == durable.Dragonboat || s == durable.DragonboatTan {
+			program, failed := build(ctx, "dragonboat", ".", filepath.Join(dir, "dragonboat-member"))
+			if o.Self = []string{program}; failed != nil {
+				err = errors.Join(err, failed)
+				continue
+			}
 		}
 		got, failed := durable.Measure(ctx, s, &o)
 		rows = append(rows, got...)
