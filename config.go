@@ -12,6 +12,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"althing/process"
@@ -105,7 +106,7 @@ type Config struct {
 	// loss, and comes from [Status.Unrepaired] or from an error of Open.
 	DiscardDamagedLog []string
 
-	env core.Env // Tests replace the file system.
+	env core.Env // A test replaces the file system.
 }
 
 const (
@@ -165,6 +166,19 @@ func (c *Config) checkPeers() error {
 		owners[address] = name
 	}
 	return nil
+}
+
+// ParsePeers reads [Config.Peers] from a list such as "a=10.0.0.1:7000,b=10.0.0.2:7000".
+func ParsePeers(list string) (map[string]string, error) {
+	peers := make(map[string]string)
+	for peer := range strings.SplitSeq(list, ",") {
+		name, address, ok := strings.Cut(strings.TrimSpace(peer), "=")
+		if _, twice := peers[name]; !ok || twice {
+			return nil, fmt.Errorf("althing: the peers are %q: expected NAME=HOST:PORT for each, with commas", list)
+		}
+		peers[name] = address
+	}
+	return peers, nil
 }
 
 func checkMember(name, address string) error {

@@ -142,3 +142,14 @@ func TestLoadKeys(t *testing.T) {
 		t.Errorf("with an empty file: %v", err)
 	}
 }
+
+func TestParsePeers(t *testing.T) {
+	if peers, err := althing.ParsePeers("a=h:1, b=[::1]:2"); err != nil || len(peers) != 2 || peers["b"] != "[::1]:2" {
+		t.Errorf("%v, %v", peers, err)
+	}
+	for _, list := range []string{"", "h:1", "a=h:1,", "a=h:1,a=h:2"} {
+		if peers, err := althing.ParsePeers(list); err == nil {
+			t.Errorf("%q gives %v", list, peers)
+		}
+	}
+}

@@ -27,10 +27,15 @@ type digestChecker struct {
 // maxProbes bounds the probes for which a late report can be compared.
 const maxProbes = 16
 
-func (d *digestChecker) onProbe(index uint64, digest []byte) {
+func (d *digestChecker) onProbe(index uint64, digest func() []byte) {
+	// Only the applier writes probedAt. A replay or a Byzantine member must not keep it busy with digests.
+	if d.config.env.Since(d.probedAt) < d.config.DigestInterval/2 {
+		return
+	}
+	own := rsm.Report{Index: index, Digest: slices.Clone(digest())}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.own = append(d.own[max(0, len(d.own)+1-maxProbes):], rsm.Report{Index: index, Digest: digest})
+	d.own = append(d.own[max(0, len(d.own)+1-maxProbes):], own)
 	d.probedAt, d.commands = d.config.env.Clock.Now(), d.store.Summary().Commands
 }
 

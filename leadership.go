@@ -15,7 +15,8 @@ import (
 // Leadership is a member's view of who leads. It is always empty with HotStuff and Tendermint, whose leaders rotate.
 type Leadership struct {
 	Leader string // empty while none is known
-	// Term grows with each new leader. It is a fencing token; see [IfTerm].
+	// Term grows with each new leader. It is a fencing token; see [IfTerm]. Restore and ForceNewCluster add 2³².
+	// With PBFT, a Byzantine member can end terms at will.
 	Term uint64
 	// Self means that this member leads, and has applied all commands of earlier terms. A partitioned leader keeps
 	// believing so for an election timeout.

@@ -7,10 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"althing/process"
 	"althing/server/node"
+	"althing/server/rsm"
 )
 
 // A memberChanger carries out membership changes and leadership transfers. With crash faults, the leader plans each
@@ -19,7 +19,7 @@ type memberChanger struct {
 	*host
 	requests   *requester
 	leadership *leadership
-	changing   sync.Mutex
+	changing   chan struct{} // holds one while a change is planned and proposed
 }
 
 // errNotNow means that an attempt had no effect, and is to be repeated.
@@ -57,9 +57,11 @@ func (m *memberChanger) change(ctx context.Context, q memberRequest, operator ed
 	case leaves && err == nil && !m.byzantine: // The leader sends nothing more to a member that it has removed.
 		m.life.Fail(ErrRemoved)
 	case err == errNotNow:
-		return m.requests.health.explain(ctx.Err(), ErrTimeout)
-	case e != nil:
+		e = m.requests.health.explain(ctx.Err(), ErrTimeout)
+	}
+	if e != nil {
 		e.idempotent = q.Op != opRemove && q.Op != opReplace
+		e.MaybeApplied = e.MaybeApplied || q.Op == opTransfer && e.Code.Retryable() // Any attempt may have started it.
 	}
 	return e
 }
@@ -128,8 +130,12 @@ func (m *memberChanger) answer(ctx context.Context, _ process.ID, question []byt
 
 // execute plans a change against a state that has all acknowledged ones, and proposes it.
 func (m *memberChanger) execute(ctx context.Context, q memberRequest, operator ed25519.PrivateKey) error {
-	m.changing.Lock()
-	defer m.changing.Unlock()
+	select {
+	case m.changing <- struct{}{}:
+		defer func() { <-m.changing }()
+	case <-ctx.Done():
+		return errNotNow
+	}
 	if err := m.requests.barrier(ctx); err != nil {
 		return err
 	}
@@ -139,8 +145,8 @@ func (m *memberChanger) execute(ctx context.Context, q memberRequest, operator e
 	if q.Op == opTransfer {
 		return m.leadership.handTo(ctx, q.Name)
 	}
-	now := m.store.Summary().Membership
-	p, err := planChange(&now, q, m.byzantine)
+	now := m.store.Summary()
+	p, err := planChange(&now.Membership, q, m.byzantine)
 	// A new voter completes a quorum as soon as it is started.
 	available := func(id process.ID) bool { return m.reachable(id) || id > now.Last }
 	switch {
@@ -158,16 +164,16 @@ func (m *memberChanger) execute(ctx context.Context, q memberRequest, operator e
 		_ = m.leadership.resign(ctx) // The next attempt tries again.
 		return errNotNow
 	}
-	return m.commit(ctx, p, now.Group.Voters, operator)
+	return m.commit(ctx, p, &now, operator)
 }
 
-func (m *memberChanger) commit(ctx context.Context, p memberPlan, was []process.ID, operator ed25519.PrivateKey) error {
+func (m *memberChanger) commit(ctx context.Context, p memberPlan, was *rsm.Summary, operator ed25519.PrivateKey) error {
 	cmd := p.change.Command(p.group)
 	if m.byzantine {
-		p.group.Outgoing = was
+		p.group.Outgoing = was.Group.Voters
 		cmd = p.change.SignedCommand(p.group, m.self.Cluster(), operator)
 	}
-	_, err := m.requests.submit(ctx, process.Members, cmd, false)
+	err := m.requests.changeMembers(ctx, was.Index, cmd)
 	if err == nil {
 		now, u := m.store.Summary(), p.change.Upsert
 		if u.Replica != 0 && now.Numbered(u.Replica) != u { // Another change of address came first.

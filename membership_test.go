@@ -3,12 +3,14 @@ package althing_test
 import (
 	"crypto/ed25519"
 	"errors"
+	"math"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"althing"
+	"althing/server/member/core"
 )
 
 // Every founder leaves, under load.
@@ -88,6 +90,24 @@ func TestByzantineMemberMissesChange(t *testing.T) {
 	c.do("e", "last")
 	c.Start("b")
 	c.requireLines(82)
+}
+
+func TestByzantineMemberCannotRedirectOthers(t *testing.T) {
+	t.Parallel()
+	c := start(t, althing.PBFT, 0, nil)
+	c.do("d", "x")
+	c.Stop("d")
+	dir := core.Dir{FS: core.OS{}, Path: c.configs["d"].Dir}
+	id, err := core.LoadIdentity(dir)
+	must(t, err)
+	id.PeersAt, id.Peers[1], id.Peers[2] = math.MaxUint64, "nowhere:1", "nowhere:2"
+	must(t, id.Save(dir))
+	c.Start("d")
+	eventually(t, "c hears from d", func() bool { return c.Replica("d").Status().Members[2].Reachable })
+	eventually(t, "d reaches c", func() bool { return c.Replica("c").Status().Members[3].Reachable })
+	c.Stop(c.Names()...)
+	c.Start("a", "b", "c")
+	c.do("c", "y")
 }
 
 func TestRefusedChanges(t *testing.T) {

@@ -78,7 +78,9 @@ func TestForceNewCluster(t *testing.T) {
 	c.Stop(c.Names()...)
 	c.tweak = func(c *althing.Config) { c.ForceNewCluster = c.Name == "a" }
 	c.Start("a")
-	c.do("a", "alone")
+	if c.do("a", "alone"); c.Replica(c.Leader()).Status().Term < 1<<32 {
+		t.Error("the terms of the lost members may be used again")
+	}
 	c.Start("b")
 	eventually(t, "b is left behind", func() bool { return errors.Is(c.Replica("b").Err(), althing.ErrRemoved) })
 	c.Stop("b")
@@ -136,7 +138,7 @@ func TestRestoreAfterLostMajority(t *testing.T) {
 		if first, next := c.do("c", "x0"), c.do("c", "new"); first != "1" || next != "61" {
 			t.Errorf("%s: a retry returns %s, and a new command %s", p, first, next)
 		}
-		if c.requireLines(61); c.Replica(c.Leader()).Status().Term <= term {
+		if c.requireLines(61); c.Replica(c.Leader()).Status().Term < term+1<<32 {
 			t.Errorf("%s: the term has not grown", p)
 		}
 	}

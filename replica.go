@@ -34,7 +34,9 @@ type Replica struct {
 const maxTrailing = 5000
 
 // Open starts a member. It returns when the machine has the state in the member's directory, and does not wait for a
-// leader. From then on, use the machine only within [Replica.Read] and [Replica.ReadStale].
+// leader. At its first start, a member waits up to two seconds for peers that accept a connection but do not answer.
+//
+// From then on, use the machine only within [Replica.Read] and [Replica.ReadStale].
 func Open(c Config, machine StateMachine) (*Replica, error) {
 	r, err := newReplica(c, machine)
 	if err == nil {
@@ -67,6 +69,7 @@ func newReplica(c Config, machine StateMachine) (*Replica, error) {
 	r.health.host, r.leadership.host, r.roster.host, r.digests.host, r.repairs.host = h, h, h, h, h
 	r.requests.host, r.requests.health = h, &r.health
 	r.members.host, r.members.requests, r.members.leadership = h, &r.requests, &r.leadership
+	r.members.changing = make(chan struct{}, 1)
 	return r, nil
 }
 
@@ -99,7 +102,8 @@ func (r *Replica) open(machine StateMachine) (err error) {
 	}
 	never := func(process.ID) bool { return false }
 	h.peers = core.NewPeers(core.PeersOptions{Env: c.env, Self: h.self, Membership: storedMembers{h}, Log: h.log,
-		TLS: new(tlsconfig.Files), LowDisk: func() bool { return false }, OnLowDisk: func(process.ID, bool) {}})
+		TLS: new(tlsconfig.Files), LowDisk: func() bool { return false }, OnLowDisk: func(process.ID, bool) {},
+		DistrustAddresses: h.byzantine})
 	h.stalls = core.NewStallMonitor(core.StallOptions{Env: c.env, Life: h.life, Log: h.log, Election: c.ElectionTimeout,
 		Facts: h.protocol.Facts, Voters: h.voters, LowDisk: never, Resign: r.leadership.resign})
 	r.repairs.init(&r.roster)
@@ -225,7 +229,7 @@ func (r *Replica) Done() <-chan struct{} { return r.h.life.Failed() }
 func (r *Replica) Err() error { return r.h.life.Err() }
 
 // Close stops the replica. A leader first hands over to another member. Requests in flight fail with [ErrClosed], and
-// the machine is not called afterwards.
+// the machine is not called afterwards, except that a running Backup keeps what a [Freezer] has frozen.
 func (r *Replica) Close() error {
 	h := r.h
 	if h.life.Err() == nil {

@@ -129,37 +129,61 @@ func (q *requester) barrier(ctx context.Context) *Error {
 	return nil
 }
 
-// submit submits a request and waits for its result. An idempotent one is repeated if its result was lost.
-func (q *requester) submit(ctx context.Context, kind process.Kind, cmd []byte, idempotent bool) ([]byte, *Error) {
-	c, maybeApplied := q.begin(ctx), false
-	defer q.end(c)
-	fail := func(e *Error) ([]byte, *Error) {
-		e.MaybeApplied, e.idempotent = e.MaybeApplied || maybeApplied, idempotent
-		return nil, e
-	}
+// submit has send pass a call to the node, and waits for the result. While the node is busy, it tries again.
+func (q *requester) submit(c *call, send func()) ([]byte, *Error) {
 	for {
 		if err := q.awaitReady(c); err != nil {
-			return fail(err)
+			return nil, err
 		}
-		q.Group.Submit(c, kind, cmd, c.onDone)
+		send()
 		o, err := await(c, c.outcome, nil) // The node answers when it stops.
 		switch {
 		case err != nil:
 			c.abandoned.Store(true)
-			maybeApplied = true
-			return fail(q.health.explain(err, ErrTimeout))
+			e := q.health.explain(err, ErrTimeout)
+			e.MaybeApplied = true
+			return nil, e
 		case o.err == nil:
 			return o.output, nil
-		case o.err == node.ErrLost && idempotent:
-			maybeApplied = true
 		case o.err != node.ErrBusy:
-			return fail(q.translate(o.err))
+			return nil, q.translate(o.err)
 		}
 		if _, err := await(c, time.After(busyPause), nil); err != nil {
-			return fail(q.health.explain(err, ErrOverloaded))
+			return nil, q.health.explain(err, ErrOverloaded)
 		}
 	}
 }
+
+// do submits a command of the application.
+func (q *requester) do(ctx context.Context, cmd []byte, g rsm.Guard) ([]byte, *Error) {
+	c, encoded := q.begin(ctx), rsm.Command(cmd, g)
+	defer q.end(c)
+	send := func() { q.Group.Submit(c, process.Command, encoded, c.onDone) }
+	result, err := q.submit(c, send)
+	if err == nil || g.Key == "" {
+		return result, err
+	}
+	// The key table may have the lost result. The key may also have expired, so the command must not run again: a
+	// capacity of 0 makes it a mere lookup.
+	if err.idempotent = true; err.Cause == errResultLost {
+		g.Capacity = 0
+		encoded = rsm.Command(cmd, g)
+		if result, failed := q.submit(c, send); failed == nil {
+			return result, nil
+		}
+	}
+	return nil, err
+}
+
+// changeMembers submits a membership change that was planned against the state at an index.
+func (q *requester) changeMembers(ctx context.Context, basedOn uint64, cmd []byte) *Error {
+	c := q.begin(ctx)
+	defer q.end(c)
+	_, err := q.submit(c, func() { q.Group.SubmitChange(c, basedOn, cmd, c.onDone) })
+	return err
+}
+
+var errResultLost = errors.New("this member has caught up by a snapshot, which has no results")
 
 // translate returns the error for an outcome from the node or the store.
 func (q *requester) translate(err error) *Error {
@@ -171,8 +195,7 @@ func (q *requester) translate(err error) *Error {
 	case rsm.ErrKeysFull:
 		return &Error{Code: ErrOverloaded, Cause: err}
 	case node.ErrLost:
-		return &Error{Code: ErrPartitionHealing, MaybeApplied: true,
-			Cause: errors.New("this member has caught up by a snapshot, which has no results")}
+		return &Error{Code: ErrPartitionHealing, MaybeApplied: true, Cause: errResultLost}
 	case node.ErrClosed:
 		e := q.stopped()
 		e.MaybeApplied = true

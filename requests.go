@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"althing/process"
 	"althing/server/rsm"
 )
 
@@ -21,7 +20,7 @@ type Option struct {
 
 // WithKey gives a command an idempotency key of 1 to 1,024 bytes. Until the key expires ([Config.KeyLifetime]), the
 // same command with the same key returns the first result without being applied again, at any member and after any
-// restart. Another command with that key fails with [ErrDuplicateRequest].
+// restart. Another command with that key fails with [ErrDuplicateRequest], so a retry must repeat any timestamp in it.
 func WithKey(key string) Option { return Option{key: key, keyed: true} }
 
 // IfTerm applies a command only while a [Leadership.Term] lasts, and otherwise fails with [ErrInvalidTerm]. That fences
@@ -39,7 +38,7 @@ func (r *Replica) Do(ctx context.Context, cmd []byte, options ...Option) ([]byte
 	if err != nil {
 		return nil, m.end(err)
 	}
-	result, err := r.requests.submit(ctx, process.Command, rsm.Command(cmd, guard), guard.Key != "")
+	result, err := r.requests.do(ctx, cmd, guard)
 	return result, m.end(err)
 }
 

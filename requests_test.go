@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -81,6 +83,55 @@ func TestFullKeyTableRefusesUntilKeysExpire(t *testing.T) {
 		}
 		c.requireLines(2)
 	})
+}
+
+// A deafConn drops what is written while it is told to.
+type deafConn struct {
+	net.Conn
+	deaf func() bool
+}
+
+func (c deafConn) Write(b []byte) (int, error) {
+	if c.deaf() {
+		return len(b), nil
+	}
+	return c.Conn.Write(b)
+}
+
+// A follower's command is committed, and it learns of that only by a snapshot.
+func TestResultLostToSnapshot(t *testing.T) {
+	t.Parallel()
+	for _, lifetime := range []time.Duration{time.Hour, time.Millisecond} {
+		var deaf atomic.Value
+		c := start(t, althing.Raft, 0, func(c *althing.Config) {
+			dial := c.Dial
+			c.KeyLifetime, c.ElectionTimeout = lifetime, time.Second
+			c.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+				conn, err := dial(ctx, network, address)
+				return deafConn{conn, func() bool { return deaf.Load() == address }}, err
+			}
+		})
+		leader := c.Leader()
+		follower := c.other(leader)
+		c.do(follower, "opens the session")
+		deaf.Store(follower + ":7000")
+		r, failed := c.Replica(follower), make(chan error, 1)
+		go func() {
+			_, err := r.Do(t.Context(), []byte("once"), althing.WithKey("k"))
+			failed <- err
+		}()
+		eventually(t, "it is applied", func() bool { return len(c.lines(leader)) == 2 })
+		c.Partition(follower)
+		c.fill(leader, "x", 200)
+		expires := lifetime < time.Hour
+		eventually(t, "the key has expired", func() bool { return !expires || c.Replica(leader).Status().Keys == 0 })
+		deaf.Store("")
+		c.Heal()
+		if err := <-failed; (err != nil) != expires || expires && !errors.Is(err, althing.ErrUnknownOutcome) {
+			t.Errorf("with a lifetime of %v: %v", lifetime, err)
+		}
+		c.requireLines(202)
+	}
 }
 
 func TestTermFencesDeposedLeader(t *testing.T) {
@@ -189,9 +240,10 @@ func TestRetryRepeatsUnknownOutcomeOnlyWithKey(t *testing.T) {
 		if keyed := options != nil; keyed != (err == nil) || keyed != (attempts == 2) ||
 			!keyed && !errors.Is(err, althing.ErrUnknownOutcome) {
 			t.Errorf("with a key: %t; %d attempts, %v", keyed, attempts, err)
+		} else if keyed {
+			c.requireLines(1)
 		}
 	}
-	c.requireLines(2)
 }
 
 func TestLimits(t *testing.T) {

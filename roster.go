@@ -241,12 +241,16 @@ func (s *rosterService) witnesses() (trusted []signing.Public, needed int) {
 	if logged := s.Group.LoggedVoters(); logged != nil && s.store.Summary().Index == 0 {
 		voters = logged
 	}
+	n := 1
 	for _, id := range voters {
-		if id != s.ID {
+		if id == s.ID {
+			continue
+		}
+		if n++; keys[id] != (signing.Public{}) { // Anybody can sign for the zero key.
 			trusted = append(trusted, keys[id])
 		}
 	}
-	return trusted, witnessesOf(len(trusted) + 1)
+	return trusted, witnessesOf(n)
 }
 
 // consult learns the keys of new members, or this member's removal, from f+1 others. Their rosters may be replayed:

@@ -110,8 +110,8 @@ func classOf(err error) Class {
 }
 
 // Do calls op until it succeeds, returns a Permanent or Final error, has used all attempts, or ctx ends. It returns nil
-// or the last error of op, joined with that of ctx if that ended it. An earlier Ambiguous error is joined too, because
-// that attempt may still have had an effect.
+// or the last error of op, joined with that of ctx if that ended it. An earlier Ambiguous error is joined in front of
+// it, because that attempt may still have had an effect.
 //
 // rand returns random numbers in [0, 1) for the jitter. If op may have had an effect although it failed, and its errors
 // are not Classified, it needs an identity that makes a repetition harmless.
@@ -125,7 +125,7 @@ func Do(ctx context.Context, p Policy, rand func() float64, op func(context.Cont
 		return err
 	})
 	if err != nil && ambiguous != nil && classOf(err) != Ambiguous {
-		return errors.Join(err, fmt.Errorf("an earlier attempt: %w", ambiguous))
+		return errors.Join(ambiguous, fmt.Errorf("a later attempt: %w", err))
 	}
 	return err
 }

@@ -152,8 +152,8 @@ func TestClasses(t *testing.T) {
 			attempts++
 			return errors.Join(classified(c.errors[attempts-1]))
 		})
-		if attempts != c.attempts || classOf(err) != c.errors[attempts-1] ||
-			errors.Is(err, classified(Ambiguous)) != c.ambiguous {
+		if attempts != c.attempts || !errors.Is(err, classified(c.errors[attempts-1])) ||
+			(classOf(err) == Ambiguous) != c.ambiguous {
 			t.Errorf("%v: %d attempts, %v", c.errors, attempts, err)
 		}
 	}

@@ -46,8 +46,7 @@ func Create(o Options, founders []Member) error {
 	return saveSnapshot(o.Dir, m, o.Machine.Snapshot)
 }
 
-// CreateFromBackup writes the first state of a founder of a restored cluster. It keeps the idempotency keys, and the
-// term so that fencing tokens do not start again.
+// CreateFromBackup writes the first state of a founder of a restored cluster. It keeps the idempotency keys.
 func CreateFromBackup(dir wal.FS, backup io.Reader, founders []Member) (err error) {
 	f, err := stage(dir, backup)
 	if err != nil {
@@ -58,7 +57,7 @@ func CreateFromBackup(dir wal.FS, backup io.Reader, founders []Member) (err erro
 		return errors.New("the snapshot is that of a member without state")
 	}
 	m := &metadata{index: 1, epoch: 1, commands: f.meta.commands, membership: NewMembership(founders),
-		term: f.meta.term + 1, keys: f.meta.keys}
+		term: f.meta.term + lostTerms, keys: f.meta.keys}
 	m.keys.votes = nil
 	return saveSnapshot(dir, m, func(w io.Writer) error {
 		_, err := io.Copy(w, f.body())
@@ -81,10 +80,11 @@ func Open(o Options) (*Store, error) {
 		return nil, err
 	}
 	recovered, err := o.recoverMachine()
-	if err != nil && !errors.Is(err, ErrDamaged) {
+	if err != nil && !errors.Is(err, ErrDamaged) && err != ErrForeign {
 		return nil, err
 	}
 	switch loadErr := s.loadCurrent(); {
+	case err == ErrForeign && s.meta.index == 0: // Otherwise an interrupted Restore may have left the sender's mark.
 	case s.invalid != nil || !errors.Is(loadErr, errMissing):
 		err = loadErr
 	case recovered != nil:

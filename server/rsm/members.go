@@ -39,7 +39,7 @@ type Membership struct {
 	Group   process.Group
 	Members []Member   // ascending by Replica
 	Last    process.ID // the highest replica ID that was ever assigned
-	Version uint64     // counts the Members entries
+	Version uint64     // counts the changes
 }
 
 // NewMembership returns the membership of a cluster's founders.
@@ -71,17 +71,23 @@ func (m *Membership) find(is func(Member) bool) Member {
 // Removed reports whether a replica was once a member, and no longer is.
 func (m *Membership) Removed(id process.ID) bool { return id <= m.Last && !m.Group.Has(id) }
 
-// apply follows the protocol to a new group. A record exists as long as its replica is in the group.
-func (m *Membership) apply(g process.Group, c *Change) {
-	members := slices.Clone(m.Members)
+// apply follows the protocol to a new group, and reports whether anything has changed. A record exists as long as its
+// replica is in the group.
+func (m *Membership) apply(g process.Group, c *Change) bool {
 	// A change of address leaves the group as it is, so only the version keeps a Byzantine member from replaying it.
-	if u := c.Upsert; u.Replica > m.Last || u.Replica != 0 && c.Version == m.Version {
+	u, members := c.Upsert, slices.Clone(m.Members)
+	upserts := u.Replica > m.Last || u.Replica != 0 && c.Version == m.Version
+	if !upserts && g.Equal(&m.Group) {
+		return false
+	}
+	if upserts {
 		members = append(slices.DeleteFunc(members, func(o Member) bool { return o.Replica == u.Replica }), u)
 		slices.SortFunc(members, func(a, b Member) int { return cmp.Compare(a.Replica, b.Replica) })
 	}
 	m.Members = slices.DeleteFunc(members, func(o Member) bool { return !g.Has(o.Replica) })
 	m.Group, m.Last = g, max(m.Last, slices.Max(g.Members()))
 	m.Version++
+	return true
 }
 
 func (m *Membership) append(b []byte) []byte {

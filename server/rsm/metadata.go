@@ -49,6 +49,10 @@ type Summary struct {
 	KeyBytes uint64
 }
 
+// lostTerms is added to the term when a cluster continues from an earlier state. It exceeds the number of terms that
+// the old cluster may have had since, so that fencing tokens keep growing.
+const lostTerms = 1 << 32
+
 // metadata is the replicated state without the application's.
 type metadata struct {
 	index, epoch, commands uint64
@@ -92,8 +96,13 @@ func (m *metadata) apply(e *process.Entry, app Machine, c *command) Result {
 			panic(errNewer)
 		}
 		m.sessions.Done(&e.Req, nil)
-		m.membership.apply(g, &change)
-		m.keys.votes = nil // They were counted against the old group's f.
+		// Only a forced new cluster has an entry of the protocol's own that does not end a joint group.
+		if len(e.Req.Cmd) == len(process.AppendGroup(nil, g)) && !m.membership.Group.Joint() {
+			m.term, m.holder = m.term+lostTerms, 0
+		}
+		if m.membership.apply(g, &change) {
+			m.keys.votes = nil // They were counted against the old group's f.
+		}
 	case process.Session:
 		m.sessions.Open(e.Index)
 	case process.NoOp:

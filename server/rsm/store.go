@@ -29,8 +29,8 @@ type Options struct {
 type Hooks struct {
 	// Changed is called when the membership or the term has changed, or a snapshot was loaded.
 	Changed func()
-	// Probed receives the index of a probe, and the application's digest there. It is not called without a digest.
-	Probed   func(index uint64, digest []byte)
+	// Probed receives the index of a probe, and may call the application's Digest. It is not called without that.
+	Probed   func(index uint64, digest func() []byte)
 	Reported func(Report)
 }
 
@@ -106,7 +106,7 @@ func (s *Store) Apply(es []process.Entry, result func(i int, r any)) {
 			s.publishChange()
 		case c.kind == kindProbe && s.o.Probed != nil:
 			if d, ok := s.o.Machine.(digester); ok {
-				s.o.Probed(e.Index, slices.Clone(d.Digest()))
+				s.o.Probed(e.Index, d.Digest)
 			}
 		case c.kind == kindReport && s.o.Reported != nil:
 			s.o.Reported(c.report)

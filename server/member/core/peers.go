@@ -67,6 +67,9 @@ type PeersOptions struct {
 	TLS        *tlsconfig.Files
 	Log        *slog.Logger
 
+	// DistrustAddresses ignores the address tables of the peers. A Byzantine one could otherwise redirect this member.
+	DistrustAddresses bool
+
 	// LowDisk reports whether this member's disk is nearly full. OnLowDisk receives what a peer reports of its own.
 	LowDisk   func() bool
 	OnLowDisk func(from process.ID, low bool)
@@ -250,5 +253,7 @@ func (p *Peers) onGossip(from process.ID, b []byte) {
 	}
 	p.o.OnLowDisk(from, g.Low)
 	p.onMove(from, g.At)
-	p.learn(g.AddressTable)
+	if !p.o.DistrustAddresses {
+		p.learn(g.AddressTable)
+	}
 }
