@@ -97,7 +97,6 @@ func (l *leadership) claim(ctx context.Context, term uint64, deposed <-chan stru
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	c := newCall()
-	defer c.timer.Stop()
 	l.Group.Submit(ctx, process.Command, rsm.Claim(term, l.ID), c.onDone)
 	select {
 	case o := <-c.outcome:

@@ -1,11 +1,10 @@
 package althing
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"althing/process"
@@ -17,91 +16,33 @@ import (
 type requester struct {
 	*host
 	health *health
-	calls  sync.Pool // of *call; a request then allocates no channel, timer or context
+	calls  sync.Pool // of *call
 }
 
 // busyPause is the wait before a request that the node has refused for its load is submitted again.
 const busyPause = 5 * time.Millisecond
-
-// A call is one request. It is also the context that the node polls.
-type call struct {
-	context.Context // without an end
-	abandoned       atomic.Bool
-
-	caller  context.Context
-	timer   *time.Timer
-	timeout <-chan time.Time // of timer; nil if the caller has a deadline
-
-	outcome chan outcome // holds one
-	onDone  func(any, error)
-	onRead  func(error)
-}
-
-type outcome struct {
-	output []byte
-	err    error
-}
-
-func newCall() *call {
-	c := &call{Context: context.Background(), timer: time.NewTimer(time.Hour), outcome: make(chan outcome, 1)}
-	c.onRead = func(err error) { c.outcome <- outcome{err: err} }
-	c.onDone = func(result any, err error) {
-		if r, ok := result.(*rsm.Result); ok {
-			c.outcome <- outcome{slices.Clone(r.Output), r.Err}
-		} else {
-			c.outcome <- outcome{err: err}
-		}
-	}
-	return c
-}
-
-func (c *call) Err() error {
-	if c.abandoned.Load() {
-		return context.Canceled
-	}
-	return nil
-}
 
 func (q *requester) begin(ctx context.Context) *call {
 	c, _ := q.calls.Get().(*call)
 	if c == nil {
 		c = newCall()
 	}
-	c.caller, c.timeout = ctx, nil
-	if _, bounded := ctx.Deadline(); !bounded {
-		c.timer.Reset(q.config.Timeout)
-		c.timeout = c.timer.C
-	}
+	c.begin(ctx, q.config.Timeout)
 	return c
 }
 
 func (q *requester) end(c *call) {
-	c.timer.Stop()
-	if c.caller = nil; !c.abandoned.Load() { // Otherwise the node still has it.
+	if c.end() {
 		q.calls.Put(c)
 	}
 }
 
-// await waits for an event. It returns the reason if the call's time ends first.
-func await[T any](c *call, event <-chan T, stopped <-chan struct{}) (v T, err error) {
-	select {
-	case v = <-event:
-	case <-c.timeout:
-		err = context.DeadlineExceeded
-	case <-c.caller.Done():
-		err = c.caller.Err()
-	case <-stopped:
-		err = ErrClosed
-	}
-	return v, err
-}
-
 // awaitReady waits until a request has somewhere to go.
 func (q *requester) awaitReady(c *call) *Error {
-	err := errors.Join(q.life.Err(), c.caller.Err())
+	err := cmp.Or(q.life.Err(), c.caller.Err())
 	for err == nil && !q.health.ready.Load() {
 		if changed := q.health.readyChange.next(); !q.health.ready.Load() {
-			_, err = await(c, changed, q.life.Failed())
+			err = await(c, changed, q.life.Failed())
 		}
 	}
 	if err != nil {
@@ -118,9 +59,8 @@ func (q *requester) barrier(ctx context.Context) *Error {
 		return err
 	}
 	q.Group.ReadIndex(c.onRead)
-	o, err := await(c, c.outcome, nil)
+	o, err := c.awaitOutcome()
 	if err != nil {
-		c.abandoned.Store(true)
 		return q.health.explain(err, ErrTimeout)
 	}
 	if o.err != nil {
@@ -136,10 +76,9 @@ func (q *requester) submit(c *call, send func()) ([]byte, *Error) {
 			return nil, err
 		}
 		send()
-		o, err := await(c, c.outcome, nil) // The node answers when it stops.
+		o, err := c.awaitOutcome()
 		switch {
 		case err != nil:
-			c.abandoned.Store(true)
 			e := q.health.explain(err, ErrTimeout)
 			e.MaybeApplied = true
 			return nil, e
@@ -148,7 +87,7 @@ func (q *requester) submit(c *call, send func()) ([]byte, *Error) {
 		case o.err != node.ErrBusy:
 			return nil, q.translate(o.err)
 		}
-		if _, err := await(c, time.After(busyPause), nil); err != nil {
+		if err := await(c, time.After(busyPause), nil); err != nil {
 			return nil, q.health.explain(err, ErrOverloaded)
 		}
 	}

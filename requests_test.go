@@ -192,6 +192,25 @@ func TestErrorsWithoutQuorum(t *testing.T) {
 	}
 }
 
+// The call that times out is reused from an earlier request, whose deadline comes first.
+func TestDefaultTimeout(t *testing.T) {
+	t.Parallel()
+	const timeout = 300 * time.Millisecond
+	c := start(t, althing.Raft, 1, func(c *althing.Config) { c.Timeout = timeout })
+	r := c.Replica(c.Leader())
+	for began := time.Now(); time.Since(began) < timeout/2; {
+		_, _ = r.Do(context.Background(), nil) // It may time out on a busy machine.
+	}
+	must(t, r.ReadStale(func() { // It holds up Apply.
+		began := time.Now()
+		_, err := r.Do(context.Background(), nil)
+		if !errors.Is(err, althing.ErrTimeout) || !errors.Is(err, althing.ErrUnknownOutcome) ||
+			time.Since(began) < timeout {
+			t.Errorf("after %v: %v", time.Since(began), err)
+		}
+	}))
+}
+
 // The member's Apply is held up by a read, so it has contact but does not catch up.
 func TestErrorWhileCatchingUp(t *testing.T) {
 	t.Parallel()
