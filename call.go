@@ -17,7 +17,8 @@ type call struct {
 	abandoned       atomic.Bool
 
 	caller  context.Context
-	outcome chan outcome // has room for the node's and that of the timeout
+	outcome outcome
+	wake    chan struct{} // has room for the node's signal and that of the timeout
 	onDone  func(any, error)
 	onRead  func(error)
 
@@ -36,15 +37,15 @@ type outcome struct {
 }
 
 func newCall() *call {
-	c := &call{Context: context.Background(), outcome: make(chan outcome, 2), origin: time.Now(),
+	c := &call{Context: context.Background(), wake: make(chan struct{}, 2), origin: time.Now(),
 		timedOut: make(chan struct{})}
-	c.onRead = func(err error) { c.outcome <- outcome{err: err} }
+	c.onRead = func(err error) { c.onDone(nil, err) }
 	c.onDone = func(result any, err error) {
+		c.outcome = outcome{err: err}
 		if r, ok := result.(*rsm.Result); ok {
-			c.outcome <- outcome{slices.Clone(r.Output), r.Err}
-		} else {
-			c.outcome <- outcome{err: err}
+			c.outcome = outcome{slices.Clone(r.Output), r.Err}
 		}
+		c.wake <- struct{}{}
 	}
 	return c
 }
@@ -83,7 +84,7 @@ func (c *call) onTimer() {
 	default:
 		c.abandoned.Store(true)
 		close(c.timedOut)
-		c.outcome <- outcome{err: context.DeadlineExceeded}
+		c.wake <- struct{}{}
 	}
 }
 
@@ -98,18 +99,19 @@ func (c *call) end() (reusable bool) {
 // awaitOutcome waits for the node, which also answers when it stops. It returns the reason if the time ends first.
 func (c *call) awaitOutcome() (o outcome, timeout error) {
 	if done := c.caller.Done(); done == nil {
-		o = <-c.outcome
+		<-c.wake
 	} else {
 		select {
-		case o = <-c.outcome:
+		case <-c.wake:
 		case <-done:
 			c.abandoned.Store(true)
 			return o, c.caller.Err()
 		}
 	}
-	if o.err == context.DeadlineExceeded {
-		return o, o.err
+	if c.abandoned.Load() {
+		return o, context.DeadlineExceeded
 	}
+	o, c.outcome = c.outcome, outcome{}
 	return o, nil
 }
 

@@ -99,7 +99,8 @@ func (l *leadership) claim(ctx context.Context, term uint64, deposed <-chan stru
 	c := newCall()
 	l.Group.Submit(ctx, process.Command, rsm.Claim(term, l.ID), c.onDone)
 	select {
-	case o := <-c.outcome:
+	case <-c.wake:
+		o := c.outcome
 		if o.err != nil && o.err != rsm.ErrTermEnded {
 			l.config.env.Sleep(ctx, l.config.heartbeat())
 		}

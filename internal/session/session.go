@@ -107,6 +107,10 @@ func (t *Table) Done(r *process.Request, result []byte) {
 	}
 	t.uses++
 	c.used = t.uses
+	if len(c.done) == 0 && r.Seq == c.low+1 && result == nil { // nearly always, and it needs no record
+		c.low++
+		return
+	}
 	if i, found := c.find(r.Seq); !found {
 		c.insert(i, record{r.Seq, r.Seq, result})
 	}
