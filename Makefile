@@ -12,10 +12,14 @@ BENCH = $$($(GO) list -find ./... | grep -v -e /cmd/comet -e /cmd/etcd)
 TOGETHER = with 64 signed together
 LIARS = hotstuff $(TOGETHER),pbft $(TOGETHER),tendermint $(TOGETHER),pbft,pbft behind a proxy,pbft with each command signed,CometBFT 0.40.1,CometBFT 0.40.1 tuned
 
+# The modules that build on the library. EACH runs a command in each of them.
+MODULES = adapters/hashicorp examples/sqlite
+EACH = for module in $(MODULES); do (cd $$module && $(1)) || exit 1; done
+
 PREFIX = /usr/local
 SHARE = $(DESTDIR)$(PREFIX)/share
 
-.PHONY: help build run install uninstall dist test compile-tests test-long test-upgrade matrix programs lint vuln mutants seeds soak disk-faults disk-faults-etcd kubernetes fuzz spec race bench bench-docs bench-protocols bench-parts bench-oracle clean etcdctl prometheus ip chromium types
+.PHONY: help build run install uninstall dist test compile-tests test-long test-library test-upgrade matrix programs lint vuln mutants seeds soak disk-faults disk-faults-etcd kubernetes fuzz spec race bench bench-docs bench-protocols bench-parts bench-oracle clean etcdctl prometheus ip chromium types
 
 help: ## what there is to make
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -53,15 +57,22 @@ TEST = TEST_BINARY=$(CURDIR)/bin/althing $(GO) test -vet=off -p 4
 test: etcdctl ip prometheus chromium lint build ## lint and all tests, with short campaigns
 	$(TEST) -short -timeout 20m ./...
 	cd tools && $(TEST) -short -count=1 ./...
+	$(call EACH,$(TEST) -short ./...)
 
 compile-tests: # into the build cache
 	$(GO) list -test -export ./... >/dev/null
 	cd tools && $(GO) list -test -export ./... >/dev/null
+	$(call EACH,$(GO) list -test -export ./... >/dev/null)
 
 test-long: etcdctl ip prometheus chromium build matrix ## all tests with full campaigns, upgrades, packages and the matrix
 	$(TEST) -timeout 60m ./...
 	$(TEST) -timeout 20m ./cmd/althing -run TestRandomProofs -random-proofs 10
 	cd tools && $(TEST) -count=1 -timeout 30m ./...
+	$(call EACH,$(TEST) ./...)
+
+test-library: ## the library under power losses, and the SQLite example under 200 kills
+	$(TEST) -count=1 -timeout 30m -v . -run TestPowerLoss -power-losses 30
+	cd examples/sqlite && $(TEST) -count=1 -timeout 30m -v . -run TestKills -kills 200
 
 test-upgrade: etcdctl build ## members of both releases beside current ones; part of test-long
 	$(TEST) -timeout 20m ./internal/e2e -run 'TestUpgrade|TestAddBesideOlder'
@@ -77,6 +88,8 @@ lint: types ## gofmt, go vet, staticcheck, and the types of the pages' scripts
 	$(GO) vet -tags=bubble ./sim/wholecluster/bubble
 	cd tools && $(GO) vet ./... && $(GO) tool staticcheck ./...
 	cd bench && $(GO) vet $(BENCH) && $(GO) tool -modfile=../tools/go.mod staticcheck $(BENCH)
+	$(call EACH,$(GO) vet ./... && $(GO) tool -modfile=../../tools/go.mod staticcheck ./...)
+	cd bench/dragonboat && $(GO) vet .
 
 # $(call install-debian,TEST,PACKAGES) installs packages of Debian unless the test succeeds.
 install-debian = @{ $(1); } >/dev/null 2>&1 && exit 0; \
@@ -150,7 +163,7 @@ kubernetes: ## the storage tests of Kubernetes against clusters of ranges; downl
 	tools/kubernetes/run.sh bin/kubernetes
 
 race: ## the tests of the packages that have goroutines, under the race detector; needs gcc
-	CGO_ENABLED=1 $(GO) test -race -timeout 20m ./server/... ./internal/load ./explore/...
+	CGO_ENABLED=1 $(GO) test -race -timeout 20m . ./server/... ./internal/load ./explore/...
 
 FUZZTIME ?= 30s
 fuzz: ## every decoder, half a minute each (FUZZTIME)

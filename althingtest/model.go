@@ -144,7 +144,7 @@ var hints = map[Property]string{
 func (m *model[M]) compare(want, got *instance[M], suspect Property, what string) {
 	if diff := m.diff(want.machine, got.machine); diff != "" {
 		m.requireDeterminism(want.commands, replays)
-		violate(suspect, "%s differs (+) from a machine that has applied the same %d commands (-). %s\n%s", what,
+		violate(suspect, "%s differs (+) from a machine that has applied only the first %d commands (-). %s\n%s", what,
 			want.commands, hints[suspect], diff)
 	}
 	if d, ok := any(want.machine).(althing.Digester); ok {
