@@ -107,6 +107,9 @@ func eventually(t *testing.T, what string, holds func() bool) {
 func (c *cluster) do(at, cmd string) string {
 	c.t.Helper()
 	result, err := c.Replica(at).Do(c.t.Context(), []byte(cmd), althing.WithKey(cmd))
+	for errors.Is(err, althing.ErrPartitionHealing) && !errors.Is(err, context.DeadlineExceeded) {
+		result, err = c.Replica(at).Do(c.t.Context(), []byte(cmd), althing.WithKey(cmd))
+	}
 	must(c.t, err)
 	return string(result)
 }

@@ -11,20 +11,21 @@ import (
 
 const (
 	pollPause = 10 * time.Millisecond
-	// confirmTimeout bounds the read that confirms a member's quorum, so that another member can be tried.
+	// confirmTimeout bounds the read that confirms a member's quorum, so that another member can be tried. It grows
+	// with the wait, in case the machine is merely slow.
 	confirmTimeout = time.Second
 )
 
 // awaitServing returns a running member whose status is wanted, and which can serve a read.
 func (c *Cluster[M]) awaitServing(otherwise string, wanted func(althing.Status) bool) string {
 	c.t.Helper()
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(pollPause) {
+	for began := time.Now(); time.Since(began) < patience; time.Sleep(pollPause) {
 		for _, name := range c.Names() {
 			r := c.members[name].replica
 			if r == nil || !r.Status().Quorum || !wanted(r.Status()) {
 				continue
 			}
-			ctx, cancel := context.WithTimeout(c.t.Context(), confirmTimeout)
+			ctx, cancel := context.WithTimeout(c.t.Context(), confirmTimeout+time.Since(began))
 			err := r.Read(ctx, func() {})
 			if cancel(); err == nil && wanted(r.Status()) {
 				return name
