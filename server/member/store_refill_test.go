@@ -293,7 +293,7 @@ func TestRefillWaitsWithAdvice(t *testing.T) {
 	c.start(3)
 	c.awaitWaiting(1, "replica 3 runs an earlier release")
 	must(t, c.members[3].Close())
-	version = WireVersion
+	version = core.WireVersion
 	c.start(3)
 	c.awaitKeys(1)
 	c.awaitKeys(2)
