@@ -272,6 +272,9 @@ func TestMistakesAreReported(t *testing.T) {
 	}
 	expectBoth(t, system(func(n *scripted) bool { return n.seen[0] == nil }, &scripted{script: "idle"}),
 		"Panic: property Holds")
+	s := system(always, &scripted{script: "idle"})
+	s.Invariants["Holds"] = func(s lab.State) error { lab.Nodes[scripted](s); return nil }
+	expectBoth(t, s, "no node has the type lab_test.scripted")
 }
 
 func TestStorm(t *testing.T) {

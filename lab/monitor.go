@@ -2,7 +2,9 @@ package lab
 
 import (
 	"encoding/binary"
+	"fmt"
 	"iter"
+	"reflect"
 	"slices"
 	"time"
 
@@ -23,8 +25,14 @@ type observed struct {
 }
 
 // Nodes returns the running nodes of type T with their IDs, in ascending order. T may be an interface. A node that is
-// down is left out until it has restarted; a paused one is included. Do not change the nodes.
+// down is left out until it has restarted; a paused one is included. Do not change the nodes. It is an error
+// if no node of the system has type T.
 func Nodes[T any](s State) iter.Seq2[ID, T] {
+	// A property over no nodes would hold without checking anything.
+	if !slices.ContainsFunc(s.program.Nodes, func(n Node) bool { _, ok := n.(T); return ok }) {
+		panic(misuse(fmt.Sprintf("no node has the type %v, and node 1 is a %T", reflect.TypeFor[T](),
+			s.program.Nodes[0])))
+	}
 	return func(yield func(ID, T) bool) {
 		for i := range s.nodes {
 			if n, ok := s.nodes[i].node.(T); ok && !yield(ID(i+1), n) {
