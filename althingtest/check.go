@@ -45,7 +45,7 @@ const (
 	CleanRestore Property = "clean restore"
 	// Recovery: after a crash, an althing.Persistent has exactly the state of its last checkpoint.
 	Recovery Property = "recovery"
-	// StableDigest: equal states have equal digests.
+	// StableDigest: equal states have equal digests, and the digest depends on the state.
 	StableDigest Property = "stable digest"
 	// ExactlyOnce: no command is applied twice, and a retry with a key returns the first result.
 	ExactlyOnce Property = "exactly once"

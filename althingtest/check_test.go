@@ -36,6 +36,10 @@ func (b *board) Apply(cmd []byte) []byte {
 			b.Tasks[task] = time.Now().UnixNano()
 		case "the date":
 			b.Tasks[task] = int64(time.Now().YearDay())
+		case "a deadline":
+			if time.Now().Year() > 2030 {
+				delete(b.Tasks, task)
+			}
 		case "panic":
 			_ = make([]int, 2)[b.Tasks[task]]
 		}
@@ -72,6 +76,9 @@ func (b *board) Digest() []byte {
 	if b.mistake == "digest in map order" {
 		return fmt.Append(nil, slices.Collect(maps.Keys(b.Tasks)))
 	}
+	if b.mistake == "constant digest" {
+		return nil
+	}
 	sum := sha256.Sum256(fmt.Append(nil, b.Tasks, b.Taken))
 	return sum[:]
 }
@@ -81,7 +88,12 @@ func (b *board) Freeze() (func(io.Writer) error, func(), error) {
 	if b.mistake != "shallow freeze" {
 		frozen.Tasks = maps.Clone(b.Tasks)
 	}
-	return frozen.Snapshot, nil, nil
+	return func(w io.Writer) error {
+		if b.mistake == "freezes once" {
+			defer clear(frozen.Tasks)
+		}
+		return frozen.Snapshot(w)
+	}, nil, nil
 }
 
 func boardCommand(r *rand.Rand) []byte {
@@ -109,12 +121,20 @@ func TestPlantedMistakes(t *testing.T) {
 	for mistake, want := range map[string]Property{
 		"map order": Determinism, "time.Now": Determinism, "the date": Determinism, "modifies its command": Determinism,
 		"missing field": RoundTrip, "shallow freeze": RoundTrip, "keeps old state": CleanRestore,
-		"digest in map order": StableDigest, "panic": NoFailure,
+		"digest in map order": StableDigest, "panic": NoFailure, "a deadline": Determinism,
+		"constant digest": StableDigest, "freezes once": RoundTrip,
 	} {
 		f := Find(t, boardSpec(mistake))
 		if f == nil || f.Property != want || len(f.Steps) > 10 || !strings.Contains(f.Error(), "Seed: 1,") {
 			t.Errorf("%s: got %v; want a short run of seed 1 that violates %q", mistake, f, want)
 		}
+	}
+}
+
+func TestSharedMachine(t *testing.T) {
+	only := newBoard("")
+	if f := Find(t, Spec[*board]{New: func() *board { return only }, Command: boardCommand}); f == nil {
+		t.Error("one machine was compared with itself")
 	}
 }
 

@@ -3,6 +3,7 @@ package althingtest
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -45,6 +46,13 @@ func (m *model[M]) open(dir string) *instance[M] {
 	machine, err := openMachine(m.spec.New, m.spec.Open, dir)
 	must(err)
 	in := &instance[M]{machine: machine}
+	if v := reflect.ValueOf(machine); v.Kind() == reflect.Pointer && v.Type().Elem().Size() > 0 {
+		for other := range m.live {
+			if any(other.machine) == any(machine) {
+				violate(NoFailure, "Spec.New must return a new machine at each call")
+			}
+		}
+	}
 	m.live[in] = true
 	return in
 }
@@ -130,10 +138,34 @@ func (m *model[M]) requireDeterminism(n, times int) {
 	m.close(first)
 }
 
+// future is beyond the dates that a machine may compare the time with. A bubble's clock starts in 2000.
+const future = 200 * 365 * 24 * time.Hour
+
+// finish makes the checks of a complete log. The replicas have been closed.
+func (m *model[M]) finish() {
+	n := len(m.log)
+	m.requireDeterminism(n, 1)
+	empty, now := m.replay(0), m.replay(n)
+	if d, ok := any(now.machine).(althing.Digester); ok && m.diff(empty.machine, now.machine) != "" &&
+		bytes.Equal(slices.Clone(d.Digest()), any(empty.machine).(althing.Digester).Digest()) {
+		violate(StableDigest, "after %d commands, the machine has another state than an empty one, but its digest", n)
+	}
+	m.close(empty)
+	_, closes := any(now.machine).(io.Closer)
+	if closes { // Its goroutines might tick through all those years, so only the results are compared.
+		m.close(now)
+	}
+	time.Sleep(future)
+	if later := m.replay(n); !closes && m.diff(now.machine, later.machine) != "" {
+		violate(Determinism, "the same %d commands give another state in the year %d. %s\n%s", n, time.Now().Year(),
+			determinismHint, m.diff(now.machine, later.machine))
+	}
+}
+
 var hints = map[Property]string{
 	Determinism: determinismHint,
-	RoundTrip: "Snapshot must write everything that Apply uses, and change nothing. If the difference is a cache, " +
-		"set Spec.View.",
+	RoundTrip: "Snapshot must write everything that Apply uses, and change nothing. What Freeze captures must not " +
+		"change later. If the difference is a cache, set Spec.View.",
 	CleanRestore: "Restore must first clear the machine: decoding into a map or a struct keeps what the snapshot " +
 		"lacks.",
 	Recovery: "Recover must discard exactly the changes since the last Checkpoint.",

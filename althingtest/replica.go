@@ -2,6 +2,7 @@ package althingtest
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 	"time"
 
@@ -51,7 +52,9 @@ func (r *replica[M]) start() {
 		must(rsm.Create(o, r.founders))
 	}
 	var err error
-	l.store, err = rsm.Open(o)
+	if l.store, err = rsm.Open(o); errors.Is(err, rsm.ErrDamaged) {
+		violate(Recovery, "Recover must return the mark of the last Checkpoint")
+	}
 	must(err)
 	if r.life = l; l.store.Persistent() {
 		r.checkLoaded(Recovery, "after a start")
@@ -196,11 +199,14 @@ func (r *replica[M]) image() process.Image {
 	return image
 }
 
-// read returns the bytes of an image, and closes it.
+// read returns the bytes of an image, and closes it. It reads twice, as the transfers to two members would.
 func (r *replica[M]) read(image process.Image) []byte {
 	var b bytes.Buffer
-	_, err := image.WriteTo(&b)
-	must(err)
+	for range 2 {
+		b.Reset()
+		_, err := image.WriteTo(&b)
+		must(err)
+	}
 	delete(r.life.images, image)
 	must(image.Close())
 	return b.Bytes()

@@ -217,5 +217,5 @@ func (s *simulation[M]) finish() {
 		}
 		r.crash()
 	}
-	s.model.requireDeterminism(len(s.model.log), 1)
+	s.model.finish()
 }
