@@ -13,7 +13,7 @@ import (
 )
 
 // Backup writes a snapshot that has every command which was acknowledged before the call, with the idempotency keys and
-// a checksum. Apply does not wait for w.
+// a checksum. Apply does not wait for w. ctx bounds only the wait for the cluster.
 func (r *Replica) Backup(ctx context.Context, w io.Writer) error {
 	m := r.requests.measure("backup")
 	err := r.requests.barrier(ctx)

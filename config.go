@@ -62,7 +62,7 @@ type Config struct {
 	// Join makes a member without data join the running cluster of Peers, instead of founding one. It must be added
 	// with [Replica.AddMember] or [Replica.ReplaceMember]; Open waits for that for Timeout.
 	Join bool
-	// Cluster tells apart clusters that were founded with the same Peers.
+	// Cluster tells apart clusters that were founded with the same Peers. It counts only at the first start.
 	Cluster string
 
 	Protocol Protocol // the same on all members, for the life of the cluster; Raft

@@ -63,6 +63,15 @@ func TestInvalidConfig(t *testing.T) {
 	}
 }
 
+func TestFoundersThatDisagreeAreTold(t *testing.T) {
+	t.Parallel()
+	c := start(t, althing.Raft, 2, func(c *althing.Config) { c.Cluster = c.Name })
+	eventually(t, "the error has the reason", func() bool {
+		_, err := c.Replica("a").Do(briefly(t), nil)
+		return strings.Contains(err.Error(), "member b fails") && strings.Contains(err.Error(), "belongs to cluster")
+	})
+}
+
 // selfSigned returns a configuration whose only certificate is its own authority.
 func selfSigned(t *testing.T) *tls.Config {
 	public, private, _ := ed25519.GenerateKey(nil)

@@ -3,6 +3,7 @@ package althing
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 
 	"althing/process"
@@ -74,11 +75,24 @@ func (m *health) explain(cause error, otherwise Code) *Error {
 	switch st, _ := m.Group.Status(); {
 	case errors.Is(cause, context.Canceled) && m.ready.Load():
 	case !m.isQuorum(m.voters(), m.reachable):
-		e.Code = ErrQuorumUnreachable
+		e.Code, e.Cause = ErrQuorumUnreachable, m.withRejection(cause)
 	case st.Leader == 0 && m.store.Summary().Index > 0:
 		e.Code = ErrLeaderNotFound
 	case m.healing():
 		e.Code = ErrPartitionHealing
 	}
 	return e
+}
+
+// withRejection adds the reason of one peer that runs but does not accept this member, since waiting will not help.
+func (m *health) withRejection(cause error) error {
+	for _, p := range m.Node.Peers() {
+		if p.Rejection != "" && !p.Connected {
+			return fmt.Errorf("%w; the connection to member %s fails: %s. All founders need the same Peers, Cluster, "+
+				"Protocol, TLS authority and backup, and a later member needs Join. Except for TLS, these count only "+
+				"at the first start: to correct a member that has never taken part, delete its directory", cause,
+				m.nameOf(p.ID), p.Rejection)
+		}
+	}
+	return cause
 }

@@ -14,7 +14,9 @@ const ticksPerKeyLifetime = 60
 // runKeyClock advances the log's clock while there are idempotency keys that have to expire. With crash faults the
 // leader does that, and otherwise every member votes.
 func (h *host) runKeyClock(ctx context.Context) {
-	c, clock, interval := &h.config, h.config.env.Clock, h.config.KeyLifetime/ticksPerKeyLifetime
+	c, clock := &h.config, h.config.env.Clock
+	// The clock misses the time that a tick takes to commit, which must be short beside the interval.
+	interval := max(c.KeyLifetime/ticksPerKeyLifetime, c.ElectionTimeout)
 	// The votes for a tick are due at about the same time, so that their median is close to the time of the last.
 	reading, since, waitingSince := time.Duration(-1), time.Time{}, time.Time{}
 	observe := func() (keys int) {

@@ -23,11 +23,13 @@ type Leadership struct {
 	Self bool
 }
 
-// Leadership returns the current leadership, and a channel that is closed when that changes. Once the replica has
-// stopped, no leader is known and nothing changes.
+// Leadership returns the current leadership, and a channel that is closed when that changes. A new term is committed
+// like a command, so it may show a moment after the leader serves requests. Once the replica has stopped, no leader is
+// known and nothing changes.
 func (r *Replica) Leadership() (Leadership, <-chan struct{}) { return r.leadership.current() }
 
-// TransferLeadership makes the named voter the leader, and waits for that. It works at any member.
+// TransferLeadership makes the named voter the leader, and waits for that. It works at any member, but not with a
+// Byzantine fault-tolerant protocol.
 func (r *Replica) TransferLeadership(ctx context.Context, to string) error {
 	return r.requests.measure("transfer").end(r.members.change(ctx, memberRequest{Op: opTransfer, Name: to}, nil))
 }

@@ -90,6 +90,7 @@ func (m *memberChanger) try(ctx context.Context, q memberRequest, operator ed255
 		return permanent(err)
 	}
 	var reply memberReply
+	before := m.store.Summary()
 	answer, err := m.Group.Ask(ctx, st.Leader, question)
 	if err == nil {
 		err = json.Unmarshal(answer, &reply)
@@ -97,6 +98,7 @@ func (m *memberChanger) try(ctx context.Context, q memberRequest, operator ed255
 	switch {
 	case errors.Is(err, node.ErrNotSent) || reply.Again:
 		return errNotNow
+	case err != nil && q.Op == opMove && m.awaitMove(ctx, q, before.Version):
 	case err != nil:
 		e := m.requests.health.explain(err, ErrTimeout)
 		e.MaybeApplied = true
@@ -105,6 +107,24 @@ func (m *memberChanger) try(ctx context.Context, q memberRequest, operator ed255
 		return &Error{Code: reply.Code, MaybeApplied: reply.MaybeApplied, Cause: errors.New(reply.Text)}
 	}
 	return nil
+}
+
+// awaitMove reports whether this member applies a move soon. A move closes the connections to the member that it moves,
+// and so may take the leader's answer with it.
+func (m *memberChanger) awaitMove(ctx context.Context, q memberRequest, version uint64) bool {
+	ctx, cancel := context.WithTimeout(ctx, m.config.ElectionTimeout)
+	defer cancel()
+	for {
+		changed := m.changed.next()
+		if now := m.store.Summary(); now.Version > version && now.Named(q.Name).Address == q.Address {
+			return true
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return false
+		}
+	}
 }
 
 // answer implements node.Answerer.
@@ -147,8 +167,12 @@ func (m *memberChanger) execute(ctx context.Context, q memberRequest, operator e
 	}
 	now := m.store.Summary()
 	p, err := planChange(&now.Membership, q, m.byzantine)
-	// A new voter completes a quorum as soon as it is started.
-	available := func(id process.ID) bool { return m.reachable(id) || id > now.Last }
+	// A new voter completes a quorum as soon as it is started. A moved one is cut off until it listens at its new
+	// address, which may be wrong. Of two voters, neither could ever move otherwise.
+	available := func(id process.ID) bool {
+		moves := q.Op == opMove && id == p.change.Upsert.Replica && len(p.group.Voters) > 2
+		return m.reachable(id) && !moves || id > now.Last
+	}
 	switch {
 	case err == errUnchanged:
 		return nil
@@ -157,7 +181,7 @@ func (m *memberChanger) execute(ctx context.Context, q memberRequest, operator e
 	case now.Group.Joint():
 		return errNotNow
 	case !m.isQuorum(p.group.Voters, available):
-		return &Error{Code: ErrQuorumUnreachable, Cause: errors.New("too few of the remaining voters are reachable")}
+		return &Error{Code: ErrQuorumUnreachable, Cause: errors.New("too few of the other voters are reachable")}
 	case !m.byzantine && !p.group.Has(m.ID): // The leader would stop before the others learn of the commit.
 		ctx, cancel := context.WithTimeout(ctx, 2*m.config.ElectionTimeout)
 		defer cancel()

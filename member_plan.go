@@ -64,6 +64,9 @@ func planChange(now *rsm.Membership, q memberRequest, byzantine bool) (p memberP
 	case opRemove:
 		p.remove(old.Replica)
 	case opMove:
+		if old.Address == q.Address {
+			return p, errUnchanged
+		}
 		p.change.Upsert = old
 		p.change.Upsert.Address = q.Address
 	case opPromote:

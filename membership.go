@@ -39,7 +39,8 @@ func (r *Replica) ReplaceMember(ctx context.Context, m Member, options ...Change
 	return r.changeMembers(ctx, memberRequest{Op: opReplace, Name: m.Name, Address: m.Address, Key: m.Key}, options)
 }
 
-// MoveMember changes the address of a member that keeps its data.
+// MoveMember changes the address of a member that keeps its data. That cuts the member off until it listens there, so
+// MoveMember refuses unless the other voters have a quorum, or there are only two.
 func (r *Replica) MoveMember(ctx context.Context, name, address string, options ...ChangeOption) error {
 	return r.changeMembers(ctx, memberRequest{Op: opMove, Name: name, Address: address}, options)
 }

@@ -110,6 +110,25 @@ func TestByzantineMemberCannotRedirectOthers(t *testing.T) {
 	c.do("c", "y")
 }
 
+// The leader's answer is lost, because it dials the new address. Unless the member has heard of the commit by then, it
+// cannot know the outcome.
+func TestMemberMovesItself(t *testing.T) {
+	t.Parallel()
+	c := start(t, althing.Raft, 0, func(c *althing.Config) { c.ElectionTimeout = time.Second })
+	name := c.other(c.Leader())
+	c.lines(name)
+	r := c.Replica(name)
+	var err error
+	eventually(t, "the move is accepted", func() bool {
+		err = r.MoveMember(t.Context(), name, "elsewhere:1")
+		return err == nil || errors.Is(err, althing.ErrUnknownOutcome)
+	})
+	moved := func(m althing.MemberStatus) bool { return m.Address == "elsewhere:1" }
+	if err != nil && slices.ContainsFunc(r.Status().Members, moved) {
+		t.Errorf("the member knows of its move, but reports %v", err)
+	}
+}
+
 func TestRefusedChanges(t *testing.T) {
 	t.Parallel()
 	c := start(t, althing.Raft, 0, nil)
@@ -133,6 +152,9 @@ func TestRefusedChanges(t *testing.T) {
 	eventually(t, "c is unreachable", func() bool { return !r.Status().Members[2].Reachable })
 	if err := r.RemoveMember(ctx, "b"); !errors.Is(err, althing.ErrQuorumUnreachable) {
 		t.Errorf("removing the second of three members: %v", err)
+	}
+	if err := r.MoveMember(ctx, "b", "typo:1"); !errors.Is(err, althing.ErrQuorumUnreachable) {
+		t.Errorf("moving the second of three members: %v", err)
 	}
 	if members := r.Status().Members; len(members) != 3 {
 		t.Errorf("the members are %v", members)

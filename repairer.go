@@ -166,8 +166,8 @@ func (r *repairer) scrub(ctx context.Context) {
 func (r *repairer) onRefusal(by process.ID, why error) {
 	switch {
 	case r.sawLeader.Load() && (errors.Is(why, transport.ErrLeftBehind) || errors.Is(why, transport.ErrLost)):
-		r.log.Error("a peer refuses this member, although its cluster has a leader: two clusters run with the same "+
-			"members; stop one of them", "peer", r.nameOf(by), "error", why)
+		r.log.Error("a peer refuses this member, which has had a leader since it was opened. If that peer has "+
+			"forced a new cluster, close this member", "peer", r.nameOf(by), "error", why)
 	case errors.Is(why, transport.ErrRemoved):
 		r.life.Fail(ErrRemoved)
 	case errors.Is(why, transport.ErrLeftBehind):

@@ -105,7 +105,8 @@ func (r *Replica) open(machine StateMachine) (err error) {
 		TLS: new(tlsconfig.Files), LowDisk: func() bool { return false }, OnLowDisk: func(process.ID, bool) {},
 		DistrustAddresses: h.byzantine})
 	h.stalls = core.NewStallMonitor(core.StallOptions{Env: c.env, Life: h.life, Log: h.log, Election: c.ElectionTimeout,
-		Facts: h.protocol.Facts, Voters: h.voters, LowDisk: never, Resign: r.leadership.resign})
+		Facts: h.protocol.Facts, Voters: h.voters, LowDisk: never, Resign: r.leadership.resign,
+		SlowApply: "commands wait for the state machine: a call of Apply, Snapshot, Digest or a read takes long"})
 	r.repairs.init(&r.roster)
 	if err := r.roster.init(); err != nil {
 		return err

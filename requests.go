@@ -67,7 +67,7 @@ func (r *Replica) guard(cmd []byte, options []Option) (g rsm.Guard, err *Error) 
 // are linearizable. f is not called if Read returns an error.
 //
 // f may run concurrently with the functions of other reads, but never with a method of the machine. It must not change
-// the machine or call the replica, and Apply waits for it.
+// the machine or call the replica, and Apply waits for it. ctx does not bound the wait for a method that is running.
 func (r *Replica) Read(ctx context.Context, f func()) error {
 	m := r.requests.measure("read")
 	err := r.requests.barrier(ctx)

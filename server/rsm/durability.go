@@ -43,7 +43,10 @@ func Create(o Options, founders []Member) error {
 	if p, ok := o.persistent(); ok {
 		return o.checkpoint(p, m)
 	}
-	return saveSnapshot(o.Dir, m, o.Machine.Snapshot)
+	if err := saveSnapshot(o.Dir, m, o.Machine.Snapshot); err != nil {
+		return fmt.Errorf("save the state machine's first Snapshot: %w", err)
+	}
+	return nil
 }
 
 // CreateFromBackup writes the first state of a founder of a restored cluster. It keeps the idempotency keys.

@@ -23,6 +23,9 @@ type StallOptions struct {
 	Election time.Duration
 	Facts    process.Facts
 
+	// SlowApply, if set, is logged when applying entries stalls, for a machine that may not be waiting for the disk.
+	SlowApply string
+
 	// Voters returns the voters of the group.
 	Voters func() []process.ID
 	// LowDisk reports whether the disk of a member is nearly full.
@@ -94,6 +97,9 @@ func (s *StallMonitor) Check() error {
 // Run monitors the node of a replica until ctx ends.
 func (s *StallMonitor) Run(ctx context.Context, r Replica) {
 	for range s.o.Ticks(ctx, s.detector.Interval()) {
+		if r.Node.Err() != nil { // What has failed stays pending.
+			return
+		}
 		voters := s.o.Voters()
 		peers := make(stall.Reports)
 		for _, id := range voters {
@@ -138,6 +144,14 @@ func (s *StallMonitor) resign(ctx context.Context) {
 
 func (s *StallMonitor) logChange(was, is *stall.Verdict) {
 	log := s.o.Log
+	if s.o.SlowApply != "" && is.Part == stall.Apply && (is.Stalled || is.Degraded) {
+		if is.Stalled && !was.Stalled {
+			log.Error(s.o.SlowApply, "pending", is.Pending.String())
+		} else if !is.Stalled {
+			log.Warn(s.o.SlowApply, "latency", is.Latency.String())
+		}
+		return
+	}
 	switch {
 	case is.Degraded && !was.Degraded:
 		log.Warn("the disk is much slower than those of the other members, so this member avoids leading",

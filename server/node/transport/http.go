@@ -59,9 +59,14 @@ func withHint(err, hint error) error {
 	return fmt.Errorf("%w: %w", err, hint)
 }
 
-// hinted records the result of a dial for Peer.Hint, and returns err with the hint.
+// hinted records the result of a dial for Peer.Hint and Peer.Rejection, and returns err with the hint.
 func (p *peer) hinted(err error) error {
 	hint := diagnose(err, p.count.connects.Load() > 0)
 	p.count.hint.Store(&hint)
+	var rejection string
+	if errors.Is(err, errHandshake) {
+		rejection = err.Error()
+	}
+	p.count.rejection.Store(&rejection)
 	return withHint(err, hint)
 }

@@ -213,6 +213,7 @@ type counters struct {
 	rtt                                atomic.Int64
 	heard                              atomic.Pointer[time.Time] // see Peer.Heard
 	hint                               atomic.Pointer[error]     // see Peer.Hint
+	rejection                          atomic.Pointer[string]    // see Peer.Rejection
 	wireVersion                        atomic.Int32              // one more than Peer.WireVersion
 	sent, sentBytes, dropped, connects atomic.Uint64
 	received, receivedBytes            atomic.Uint64
@@ -316,6 +317,7 @@ type Peer struct {
 	Connects    uint64        // connections made to it
 	WireVersion int           // its Config.WireVersion, as of the last connection either way; -1: not known yet
 	Hint        string        // the likely cause and remedy, if the last dial seems to have reached an HTTP proxy
+	Rejection   string        // why the last dial failed, if it reached the peer
 
 	Sent, SentBytes         uint64 // frames written, and bytes with what goes around them
 	Dropped                 uint64 // frames that were not written
@@ -337,6 +339,9 @@ func (t *Transport) Peers() []Peer {
 		}
 		if hint := c.hint.Load(); hint != nil && *hint != nil {
 			p.Hint = (*hint).Error()
+		}
+		if why := c.rejection.Load(); why != nil {
+			p.Rejection = *why
 		}
 		if at := c.heard.Load(); at != nil {
 			p.Heard = *at
