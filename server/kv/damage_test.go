@@ -53,6 +53,9 @@ func flushedStore(t *testing.T) (r *rig, fs *countingFS, paths []string) {
 			check(t, err)
 		}
 	}
+	for db := r.pub.Load().engine.DB(); db.Metrics().Compact.NumInProgress > 0; {
+		runtime.Gosched() // The output of a running compaction is not yet a file of the store.
+	}
 	for _, dir := range []string{"store", r.dir.Path(1)} {
 		names, err := fs.List(dir)
 		check(t, err)

@@ -134,12 +134,13 @@ func (c *refillCluster) loseStores(members ...int) {
 // awaitKeys waits until a member serves all keys.
 func (c *refillCluster) awaitKeys(n int) {
 	c.t.Helper()
-	client := c.seats[n].dial(c.t, nil)
+	client, began := c.seats[n].dial(c.t, nil), time.Now()
 	eventually(c.t, fmt.Sprint("the keys of member ", n), func(ctx context.Context) error {
 		if err := c.members[n].Err(); err != nil {
 			c.t.Fatalf("member %d has failed: %v", n, err)
 		}
-		ctx, cancel := context.WithTimeout(ctx, patience/20)
+		// Each attempt gets more time, because a read takes several blocks, and the miners of a busy machine are slow.
+		ctx, cancel := context.WithTimeout(ctx, patience/20+2*time.Since(began))
 		defer cancel()
 		r, err := client.Get(ctx, "k", clientv3.WithPrefix())
 		if err != nil {
