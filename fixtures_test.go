@@ -80,6 +80,10 @@ func start(t *testing.T, p althing.Protocol, members int, tweak func(*althing.Co
 func eachProtocol(t *testing.T, protocols []althing.Protocol, test func(*testing.T, althing.Protocol)) {
 	t.Parallel()
 	for _, p := range protocols {
+		skippable := len(protocols) == len(allProtocols) && (p == althing.MultiPaxos || p == althing.HotStuff)
+		if skippable && testing.Short() { // Shorter tests also run these two.
+			continue
+		}
 		t.Run(string(p), func(t *testing.T) {
 			t.Parallel()
 			test(t, p)

@@ -92,6 +92,9 @@ func TestPowerLoss(t *testing.T) {
 	t.Parallel()
 	for _, p := range []althing.Protocol{althing.Raft, althing.VR, althing.PBFT} {
 		for _, persistent := range []bool{false, true} {
+			if persistent && p != althing.VR && testing.Short() {
+				continue
+			}
 			t.Run(fmt.Sprint(p, " ", persistent), func(t *testing.T) {
 				t.Parallel()
 				losePower(t, p, persistent)

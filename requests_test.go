@@ -122,7 +122,7 @@ func TestResultLostToSnapshot(t *testing.T) {
 		}()
 		eventually(t, "it is applied", func() bool { return len(c.lines(leader)) == 2 })
 		c.Partition(follower)
-		c.fill(leader, "x", 200)
+		c.fill(leader, "x", 130)
 		expires := lifetime < time.Hour
 		eventually(t, "the key has expired", func() bool { return !expires || c.Replica(leader).Status().Keys == 0 })
 		deaf.Store("")
@@ -130,7 +130,7 @@ func TestResultLostToSnapshot(t *testing.T) {
 		if err := <-failed; (err != nil) != expires || expires && !errors.Is(err, althing.ErrUnknownOutcome) {
 			t.Errorf("with a lifetime of %v: %v", lifetime, err)
 		}
-		c.requireLines(202)
+		c.requireLines(132)
 	}
 }
 

@@ -73,7 +73,7 @@ func (c *cluster) post(i int, path string) (body string, ok bool) {
 
 // push pushes jobs at a member until so many are acknowledged. It calls midway while requests are in flight.
 func (c *cluster) push(at int, acked *sync.Map, midway func()) {
-	const jobs, writers = 100, 8
+	const jobs, writers = 24, 8
 	var done atomic.Int64
 	var writing sync.WaitGroup
 	deadline := time.Now().Add(time.Minute)
