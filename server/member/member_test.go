@@ -100,14 +100,16 @@ func eventually(t *testing.T, what string, f func(ctx context.Context) error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
+	var before error // The last attempt usually fails only because the time is up.
 	for {
 		err := f(ctx)
 		if err == nil {
 			return
 		}
 		if ctx.Err() != nil {
-			t.Fatalf("%s: %v", what, err)
+			t.Fatalf("%s: %v; the attempt before: %v", what, err, before)
 		}
+		before = err
 		time.Sleep(20 * time.Millisecond) // between two looks
 	}
 }
