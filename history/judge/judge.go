@@ -11,10 +11,12 @@ import (
 	"time"
 
 	"althing/history"
+	"althing/history/invariant"
 	"althing/history/page"
 	"althing/history/txn"
 	"althing/history/txn/proof"
 	"althing/history/weak"
+	"althing/internal/units"
 )
 
 // Linearizable is the promise of package history; those of weak and txn are
@@ -35,6 +37,12 @@ type Verdict struct {
 	// Certificate writes what proves the verdict, as lines of JSON; nil if there
 	// is nothing to prove.
 	Certificate func(io.Writer) error
+	// Direct says that an invariant was evaluated without a search, so that there is no certificate.
+	Direct bool
+	// Summary counts the violations in one sentence, if the checker can. Affected has the lost updates or wrong
+	// results, as indexes of the bars of Page.
+	Summary  string
+	Affected []int32
 }
 
 // A Judge collects the events of one history, and then checks it.
@@ -54,10 +62,18 @@ type family struct {
 var families = []family{
 	{names([]history.Model{history.Register, history.KV}), append([]string{Linearizable}, names(weak.Promises)...),
 		newObjects},
-	{names([]history.Model{history.CASReg, history.Queue, history.Set, history.Lock}), []string{Linearizable},
-		newObjects},
-	{names(txn.Models), names(txn.Levels), newTransactions},
+	{names([]history.Model{history.CASReg, history.Queue}), []string{Linearizable}, newObjects},
+	{[]string{string(history.Set)}, []string{Linearizable, durable}, newObjects},
+	{[]string{string(history.Lock)}, []string{Linearizable}, newObjects},
+	{[]string{string(txn.ListAppend)}, append(names(txn.Levels), durable), newTransactions},
+	{[]string{string(txn.RWRegister)}, names(txn.Levels), newTransactions},
+	{[]string{string(invariant.Counter)}, []string{string(invariant.Bounded), durable}, newInvariants},
+	{[]string{string(invariant.Bank)}, []string{string(invariant.Conservation), string(invariant.NoOverdraft), durable},
+		newInvariants},
+	{[]string{string(invariant.FencedLock)}, []string{string(invariant.Fencing)}, newInvariants},
 }
+
+const durable = string(invariant.Durable)
 
 func names[T ~string](all []T) (names []string) {
 	for _, n := range all {
@@ -85,6 +101,16 @@ func Promises(model string) []string {
 	return nil
 }
 
+// Default returns the guarantee to check if the user names none. Transactions have no default: theirs is Linearizable,
+// which they do not support.
+func Default(model string) string {
+	switch invariant.Model(model) {
+	case invariant.Counter, invariant.Bank, invariant.FencedLock:
+		return Promises(model)[0]
+	}
+	return Linearizable
+}
+
 // New returns a judge for one history of a model, one of Models.
 func New(model string) Judge {
 	for _, f := range families {
@@ -104,6 +130,11 @@ func newObjects(model string) Judge {
 
 func (o *objects) Judge(promise string, timeout time.Duration) Verdict {
 	ops := o.Ops()
+	if promise == durable {
+		return ofInvariant(invariant.Sets(ops), fmt.Sprintf("%d operations", len(ops)),
+			func(i int32) string { return ops[i].String() },
+			func() *page.Page { return &page.Page{Bars: page.Ops(ops), Marks: o.Marks(), Counted: !o.Timed()} })
+	}
 	var v Verdict
 	var order, core []int32
 	if promise == Linearizable {
@@ -144,10 +175,38 @@ func linearizable(ops []history.Op, timeout time.Duration) (v Verdict, order, co
 		head := fmt.Sprintf("key %q: no order explains %s, whatever the others did:", r.Key, these)
 		v.Reasons = append([]string{head}, indented(told(ops, r.Core))...)
 		v.Reasons = append(v.Reasons, indented(history.ExplainSets(ops, r.Core))...)
+		v.Summary, v.Affected = staleReads(ops)
 		return v, nil, r.Core
 	}
 	v.Reasons = []string{fmt.Sprintf("key %q: %s", r.Key, r.Reason)}
 	return v, nil, nil
+}
+
+// staleReads counts the stale reads of registers whose written values all differ.
+func staleReads(ops []history.Op) (summary string, stale []int32) {
+	type value struct{ key, text string }
+	written, reads := map[value]bool{}, 0
+	for i := range ops {
+		switch o := &ops[i]; {
+		case o.Kind == history.Get && !o.Open:
+			reads++
+		case o.Kind == history.Get:
+		case o.Kind != history.Put && o.Kind != history.CAS, o.Arg == "", written[value{o.Key, o.Arg}]:
+			return "", nil
+		default:
+			written[value{o.Key, o.Arg}] = true
+		}
+	}
+	ops = slices.Clone(ops)
+	for i := range ops {
+		if o := &ops[i]; o.Kind == history.CAS && o.Result == "1" {
+			o.Kind = history.Put
+		}
+	}
+	if stale = weak.StaleReads(ops); len(stale) == 0 {
+		return "", nil
+	}
+	return fmt.Sprintf("%s of %s reads were stale", units.Count(len(stale)), units.Count(reads)), stale
 }
 
 func weaker(ops []history.Op, p weak.Promise, timeout time.Duration) (v Verdict, order, core []int32) {
@@ -195,6 +254,11 @@ func newTransactions(model string) Judge {
 
 func (t *transactions) Judge(level string, timeout time.Duration) Verdict {
 	txns := t.Txns()
+	if level == durable {
+		return ofInvariant(invariant.Lists(txns), fmt.Sprintf("%d transactions", len(txns)),
+			func(i int32) string { return txns[i].String() },
+			func() *page.Page { return &page.Page{Bars: bars(txns), Marks: t.Marks(), Counted: !t.Timed()} })
+	}
 	r := txn.Check(txns, t.Model, txn.Level(level), timeout)
 	v := Verdict{Verdict: r.Verdict, How: fmt.Sprintf("%d transactions", len(txns)),
 		Proof: proof.Verify(txns, t.Model, txn.Level(level), r)}

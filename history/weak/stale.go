@@ -16,7 +16,10 @@ import (
 //
 // Operations that neither Put nor Get are left out, as are reads that are Blind,
 // and those of values that no Put wrote. Values of a key must be distinct.
-func Stale(ops []history.Op) (n int) {
+func Stale(ops []history.Op) (n int) { return len(StaleReads(ops)) }
+
+// StaleReads returns the indexes of the reads that Stale counts.
+func StaleReads(ops []history.Op) (stale []int32) {
 	type register struct {
 		answered map[string]time.Duration // when the write of a value was; none: never
 		writes   []history.Op             // that were answered, by when
@@ -42,7 +45,7 @@ func Stale(ops []history.Op) (n int) {
 			r.latest = append(r.latest, last)
 		}
 	}
-	for _, o := range ops {
+	for i, o := range ops {
 		if o.Kind != history.Get || o.Open || o.Blind {
 			continue
 		}
@@ -51,8 +54,8 @@ func Stale(ops []history.Op) (n int) {
 		before, _ := slices.BinarySearchFunc(r.writes, o.Call,
 			func(w history.Op, at time.Duration) int { return cmp.Compare(w.Return, at) })
 		if known && before > 0 && r.latest[before-1] > own {
-			n++
+			stale = append(stale, int32(i))
 		}
 	}
-	return n
+	return stale
 }

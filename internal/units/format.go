@@ -32,3 +32,12 @@ func (d decimal) Format(f fmt.State, verb rune) {
 	}
 	fmt.Fprint(f, text)
 }
+
+// Count formats a number with thousands separators.
+func Count[N int | int64](n N) string {
+	s := strconv.FormatInt(int64(n), 10)
+	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
+		s = s[:i] + "," + s[i:]
+	}
+	return s
+}

@@ -22,7 +22,7 @@ type Command struct {
 	Files []string `arg:"" name:"file" placeholder:"FILE"`
 
 	Model       string        `default:"register" placeholder:"MODEL"`
-	Consistency string        `default:"linearizable" placeholder:"GUARANTEE"`
+	Consistency string        `placeholder:"GUARANTEE"`
 	Format      string        `default:"auto" placeholder:"FORMAT"`
 	Timeout     time.Duration `default:"1m"`
 	Order       string        `placeholder:"FILE"`
@@ -34,12 +34,14 @@ type Command struct {
 func (Command) FlagHelp() map[string]string {
 	return map[string]string{
 		"file": "Recorded histories, each checked separately; - is standard input.",
-		"model": "Type of the objects: register, cas, kv, queue, set, lock; or of the transactions: list-append, " +
-			"rw-register.",
-		"consistency": "Consistency model to check: linearizable; for a register or kv also sequential, causal, " +
-			"causal-convergence, causal-memory, pram, read-your-writes, monotonic-reads, monotonic-writes, " +
-			"writes-follow-reads or convergence; for transactions read-committed, monotonic-atomic-view, " +
-			"read-atomic, causal, repeatable-read, snapshot-isolation, serializable or strict-serializable.",
+		"model": "Type of the objects: register, cas, kv, queue, set, lock, counter, bank, fenced-lock; or of the " +
+			"transactions: list-append, rw-register.",
+		"consistency": "Consistency model to check: linearizable (the default); for a register or kv also " +
+			"sequential, causal, causal-convergence, causal-memory, pram, read-your-writes, monotonic-reads, " +
+			"monotonic-writes, writes-follow-reads or convergence; for transactions read-committed, " +
+			"monotonic-atomic-view, read-atomic, causal, repeatable-read, snapshot-isolation, serializable or " +
+			"strict-serializable; for a counter bounded; for a bank conservation or no-overdraft; for a " +
+			"fenced-lock fencing; for a set, counter, bank or list-append also durable.",
 		"format": "Format of the files: json, edn, log (of Jepsen, or its history.txt), itf; for transactions also " +
 			"plume, awdit; auto: detected from the first lines.",
 		"timeout": "Time limit for each object; beyond it the verdict is unknown.",
@@ -122,6 +124,9 @@ func (c *Command) validate() error {
 	for _, f := range format.Formats {
 		formats = append(formats, string(f))
 	}
+	if c.Consistency == "" {
+		c.Consistency = judge.Default(c.Model)
+	}
 	switch {
 	case guarantees == nil:
 		return terminal.Wrong("model", c.Model, "expected one of %s", strings.Join(judge.Models(), ", "))
@@ -170,6 +175,9 @@ func (c *Command) print(to *terminal.Output, file string, v *judge.Verdict, took
 	}
 	switch {
 	case v.Verdict == history.Unknown:
+	case v.Direct && c.Certificate != "":
+		fmt.Fprintln(to.Out, "  certificate: none is written, because this invariant is evaluated directly")
+	case v.Direct:
 	case v.Proof == nil && c.Certificate != "":
 		fmt.Fprintf(to.Out, "  certificate: verified and written to %s\n", c.Certificate)
 	case v.Proof == nil && v.Verdict == history.OK:
