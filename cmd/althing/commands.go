@@ -10,6 +10,7 @@ import (
 	"althing/cmd/internal/cli/client"
 	"althing/cmd/internal/cli/cluster"
 	"althing/cmd/internal/cli/compare"
+	"althing/cmd/internal/cli/diff"
 	"althing/cmd/internal/cli/maelstrom"
 	"althing/cmd/internal/cli/manual"
 	"althing/cmd/internal/cli/oracle"
@@ -19,6 +20,7 @@ import (
 	"althing/cmd/internal/cli/ranges"
 	"althing/cmd/internal/cli/serve"
 	"althing/cmd/internal/cli/sim"
+	"althing/cmd/internal/cli/test"
 	"althing/cmd/internal/cli/tx"
 	"althing/cmd/internal/cli/up"
 	"althing/cmd/internal/cli/view"
@@ -52,6 +54,7 @@ type operateCommands struct {
 	Member   memberCommands          `cmd:"" help:"List, replace or remove the members of a running cluster."`
 	Doctor   cluster.DoctorCommand   `cmd:"" help:"Diagnose a cluster, and recommend fixes."`
 	Why      cluster.WhyCommand      `cmd:"" help:"Ask members why nothing commits."`
+	Diff     diff.Command            `cmd:"" help:"Find the keys on which the members of an etcd or Althing cluster differ."`
 	Snapshot backup.SnapshotCommands `cmd:"" help:"Inspect a backup."`
 	Restore  backup.RestoreCommand   `cmd:"" help:"Create a member's data directory from a backup, for a new cluster."`
 	Migrate  backup.MigrateCommand   `cmd:"" help:"Copy a running etcd or Althing cluster to another one."`
@@ -69,6 +72,7 @@ type modeCommands struct {
 }
 
 type testCommands struct {
+	Test      test.Command        `cmd:"" help:"Test your own cluster under faults, as Jepsen does."`
 	Sim       simCommands         `cmd:"" help:"Simulate a protocol under faults, from a seed."`
 	Explore   sim.ExploreCommands `cmd:"" help:"Model-check a protocol: visit every state of a small group."`
 	Check     checkCommands       `cmd:"" help:"Check a recorded history, block headers, a timestamp or a beacon."`

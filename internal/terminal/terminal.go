@@ -45,6 +45,9 @@ func (o *Output) Fail(err error) (code int) {
 	if err == nil {
 		return ExitOK
 	}
+	if code, silent := errors.AsType[exit](err); silent {
+		return int(code)
+	}
 	fmt.Fprintln(o.Err, "althing:", err)
 	var usage usageError
 	if errors.As(err, &usage) {
@@ -86,6 +89,18 @@ func (e ending) Unwrap() error { return e.error }
 
 // Ending marks err so that the command ends with code.
 func Ending(err error, code int) error { return ending{err, code} }
+
+type exit int
+
+func (e exit) Error() string { return fmt.Sprint("exit status ", int(e)) }
+
+// Exit returns an error that ends the command with a code and no message, because a child process has printed one.
+func Exit(code int) error {
+	if code == ExitOK {
+		return nil
+	}
+	return exit(code)
+}
 
 // Interactive reports whether w is a terminal.
 func Interactive(w io.Writer) bool {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"althing/blocks/headers"
+	"althing/cmd/internal/clustertest/testfile"
 	"althing/cmd/internal/maelstrom"
 	"althing/cmd/internal/usable"
 	"althing/explore/flp"
@@ -31,6 +32,7 @@ var choices = map[string]map[string]choice{
 	"explore flp":    {"protocol": oneOf(slices.Concat(usable.FLP.Names(), flp.Models()))},
 	"maelstrom":      {"protocol": maelstromProtocols, "workload": oneOf(maelstrom.Workloads)},
 	"check history":  {"model": oneOf(judge.Models()), "consistency": guarantees, "format": oneOf(format.Formats)},
+	"test":           {"example": oneOf(testfile.Examples()), "workload": oneOf(testfile.Workloads)},
 	"check headers":  {"network": networks},
 	"plan":           {"problem": oneOf(plan.Problems), "consistency": oneOf(plan.Levels), "emit": oneOf(emit.Forms)},
 }

@@ -1,0 +1,177 @@
+package workload
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"althing/cmd/internal/clustertest/client"
+	"althing/cmd/internal/clustertest/testfile"
+)
+
+const (
+	// longTimeout is the least timeout of the operations before and after the workload, which may read everything.
+	longTimeout = 10 * time.Second
+	// roundPause separates two rounds of probes or of final reads.
+	roundPause = 500 * time.Millisecond
+	// reportEvery is how often a wait is reported.
+	reportEvery = 10 * time.Second
+)
+
+// A Progress reports what a phase is waiting for.
+type Progress func(format string, args ...any)
+
+// A NotServed error says that a client got no answer before the workload began.
+type NotServed struct {
+	Client int
+	Node   string
+	Cause  error
+}
+
+func (e *NotServed) Error() string {
+	return fmt.Sprintf("client %d of %s is not served: %s", e.Client, e.Node, describe(e.Cause))
+}
+
+func (w *worker) patience() time.Duration { return max(w.config.Timeout.Duration, longTimeout) }
+
+// try executes an operation outside the history. A refusal counts as an answer.
+func (w *worker) try(ctx context.Context, op client.Op) error {
+	if err := w.connect(ctx); err != nil {
+		return err
+	}
+	if _, outcome, err := w.do(ctx, op, w.patience()); !outcome.Answered() {
+		return err
+	}
+	return nil
+}
+
+// Prepare waits until every client is served, creates the initial state, and starts the clock of the history.
+// It gives up after patience, or as soon as abandon returns an error.
+func (c *Clients) Prepare(ctx context.Context, patience time.Duration, abandon func() error, progress Progress) error {
+	began := time.Now()
+	for attempt, reported := 1, began.Add(-reportEvery/2); ; attempt++ {
+		failures := make([]error, len(c.workers))
+		c.each(func(w *worker) { failures[w.index] = w.try(ctx, c.generator.probe()) })
+		if errors.Join(failures...) == nil {
+			c.recorder.Began = time.Now()
+			if failures[0] = c.workers[0].openBank(ctx, attempt); failures[0] == nil {
+				return nil
+			}
+		}
+		i := slices.IndexFunc(failures, isFatal)
+		fatal := i >= 0
+		if !fatal {
+			i = slices.IndexFunc(failures, func(err error) bool { return err != nil })
+		}
+		err := &NotServed{i, c.workers[i].config.Nodes[0].Name, failures[i]}
+		if fatal || time.Since(began) > patience {
+			return err
+		}
+		if err := abandon(); err != nil {
+			return err
+		}
+		if !sleep(ctx, roundPause) {
+			return ctx.Err()
+		}
+		if time.Since(reported) > reportEvery {
+			reported = time.Now()
+			progress("waiting, because %v", err)
+		}
+	}
+}
+
+// openBank creates the accounts, if the workload has any. Only an attempt that succeeds enters the history.
+func (w *worker) openBank(ctx context.Context, attempt int) error {
+	if w.test.Workload.Type != testfile.Bank {
+		return nil
+	}
+	op := w.generator.opening(attempt)
+	if _, _, err := w.do(ctx, op, w.patience()); err != nil {
+		return fmt.Errorf("init: %w", err)
+	}
+	w.recorder.record(event{Process: w.process, Type: "invoke", Op: op})
+	w.recorder.record(event{Process: w.process, Type: "ok", Op: op})
+	return nil
+}
+
+// An EndState says how the final reads went.
+type EndState struct {
+	Read     bool     // by at least one client
+	Diverged bool     // Clients still saw different states when the time was up.
+	Unread   []string // for each node whose clients could not read it, the reason
+}
+
+// Finish reads the end state through all clients, until their reads have agreed for the test's Settle. It does not
+// wait for clients that are down.
+func (c *Clients) Finish(ctx context.Context, down func(client int) bool, progress Progress) (s EndState, err error) {
+	var agreed digest
+	began, ops := time.Now(), c.generator.finalReads()
+	for since, reported := began, began; ; {
+		digests, failures := make([]digest, len(c.workers)), make([]error, len(c.workers))
+		round := time.Now()
+		c.each(func(w *worker) { digests[w.index], failures[w.index] = w.readAll(ctx, ops) })
+		if i := slices.IndexFunc(failures, isFatal); i >= 0 {
+			return s, failures[i]
+		}
+		var seen []digest
+		waiting := false
+		s = EndState{}
+		for i, w := range c.workers {
+			if node := w.config.Nodes[0].Name + ": "; failures[i] == nil {
+				seen = append(seen, digests[i])
+			} else if !slices.ContainsFunc(s.Unread, func(u string) bool { return strings.HasPrefix(u, node) }) {
+				s.Unread, waiting = append(s.Unread, node+describe(failures[i])), waiting || !down(i)
+			}
+		}
+		seen = slices.Compact(seen)
+		if s.Read = len(seen) > 0; len(seen) != 1 {
+			agreed, since = digest{}, round
+		} else if seen[0] != agreed {
+			agreed, since = seen[0], round
+		}
+		settled := len(seen) == 1 && round.Sub(since) >= c.test.Settle.Duration
+		s.Diverged = len(seen) > 1
+		if !waiting && (settled || !s.Read) || time.Since(began) > c.test.Recovery.Duration ||
+			!sleep(ctx, max(roundPause, c.test.Settle.Duration/3)) {
+			return s, nil
+		}
+		if time.Since(reported) > reportEvery {
+			reported = time.Now()
+			progress("waiting for the final reads of all clients to agree%s", strings.Join(append([]string{""},
+				s.Unread...), "; "))
+		}
+	}
+}
+
+type digest [sha256.Size]byte
+
+// readAll executes the final reads, and returns a digest of their results. Without any, it only probes.
+func (w *worker) readAll(ctx context.Context, ops []client.Op) (d digest, err error) {
+	if len(ops) == 0 {
+		return digest{1}, w.try(ctx, w.generator.probe())
+	}
+	if err := w.connect(ctx); err != nil {
+		return d, err
+	}
+	sum := sha256.New()
+	for _, op := range ops {
+		result, _, err := w.record(ctx, op, w.patience())
+		if err != nil {
+			return d, err
+		}
+		items := []string{edn(result)}
+		if elements, isSet := result.([]any); isSet {
+			items = nil
+			for _, e := range elements {
+				items = append(items, edn(e))
+			}
+			slices.Sort(items)
+		}
+		fmt.Fprintln(sum, items)
+	}
+	return digest(sum.Sum(nil)), nil
+}
