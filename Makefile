@@ -19,7 +19,7 @@ EACH = for module in $(MODULES); do (cd $$module && $(1)) || exit 1; done
 PREFIX = /usr/local
 SHARE = $(DESTDIR)$(PREFIX)/share
 
-.PHONY: help build run install uninstall dist test compile-tests test-long test-library test-upgrade matrix programs lint vuln mutants seeds soak disk-faults disk-faults-etcd kubernetes fuzz spec race bench bench-docs bench-protocols bench-parts bench-oracle clean etcdctl prometheus ip chromium types
+.PHONY: help build run install uninstall dist test compile-tests test-long test-examples test-library test-upgrade matrix programs lint vuln mutants seeds soak disk-faults disk-faults-etcd kubernetes fuzz spec race bench bench-docs bench-protocols bench-parts bench-oracle clean etcdctl prometheus ip chromium types databases
 
 help: ## what there is to make
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -113,12 +113,21 @@ types: # of the pages' scripts, which say them in JSDoc; the compiler changes no
 	tools/tsc/node_modules/.bin/tsc --project internal/webui
 
 # They take their time, and PostgreSQL is more than a developer may want to have installed.
-programs: etcdctl build ## unmodified Patroni with PostgreSQL, etcd3gw and the JavaScript client; installs them
-	$(call install-debian,ls /usr/lib/postgresql/*/bin/initdb && command -v patroni,patroni python3-etcd postgresql)
+programs: etcdctl databases build ## unmodified Patroni, PostgreSQL, Redis, etcd3gw and the JavaScript client; installs them
 	$(call install-debian,/usr/bin/python3 -c "import etcd3gw",python3-etcd3gw)
 	$(call install-debian,command -v npm,npm)
 	cd internal/e2e/testdata/node && npm ci --silent --no-audit --no-fund
-	$(TEST) -count=1 -timeout 10m -v -parallel 4 -run TestProgram ./internal/e2e -programs
+	$(TEST) -count=1 -timeout 10m -v -parallel 6 -run TestProgram ./internal/e2e -programs
+
+databases:
+	$(call install-debian,ls /usr/lib/postgresql/*/bin/initdb && command -v patroni,patroni python3-etcd postgresql)
+	$(call install-debian,command -v redis-server,redis-server)
+
+RUNS = 1
+test-examples: databases build ## every example of "althing test", RUNS times; installs etcd and ZooKeeper too
+	$(call install-debian,command -v etcd,etcd-server)
+	$(call install-debian,test -f /usr/share/java/zookeeper.jar && /usr/bin/python3 -c "import kazoo",zookeeper python3-kazoo)
+	$(TEST) -count=1 -timeout 0 -v -parallel 4 -run TestProgramExamples ./internal/e2e -programs -examples $(RUNS)
 
 # Debian's package is only unpacked: installed, it would begin to run as a service. Elsewhere, a test says that it is skipped.
 prometheus:

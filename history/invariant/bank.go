@@ -10,8 +10,10 @@ import (
 
 // Banks checks a history of the model Bank for Conservation, NoOverdraft or Durable.
 //
-// The total is that of the acknowledged init, and only reads that follow the init are checked. Without one, as in
-// Jepsen's histories, it is the total of the first read. Durable needs an init.
+// The total is that of the acknowledged init, and only reads that follow the init are checked: a read of no accounts
+// at all is a snapshot from before it. Without an init, as in Jepsen's histories, the total is that of the first read.
+//
+// Durable needs an init. It bounds each account separately, so many transfers of unknown outcome can hide a lost one.
 func Banks(ops []Op, g Guarantee) Report {
 	var unbalanced, overdrawn violations
 	undecided, reads := Report{Verdict: history.OK}, 0
@@ -32,7 +34,8 @@ func Banks(ops []Op, g Guarantee) Report {
 		want := total(&ops[first])
 		for _, i := range object {
 			o := &ops[i]
-			if o.F != "read" || o.Outcome != history.Done || ops[first].F == "init" && o.Call <= ops[first].Return {
+			beforeInit := ops[first].F == "init" && (o.Call <= ops[first].Return || len(o.Balances) == 0)
+			if o.F != "read" || o.Outcome != history.Done || beforeInit {
 				continue
 			}
 			if reads++; total(o) != want {
@@ -48,6 +51,8 @@ func Banks(ops []Op, g Guarantee) Report {
 		return unbalanced.report(reads, "reads saw a wrong total of all accounts")
 	case overdrawn.Verdict == history.Illegal:
 		return overdrawn.report(reads, "reads saw a negative balance")
+	case g != Durable && undecided.Verdict == history.OK && reads == 0 && len(ops) > 0:
+		return unknown("no read succeeded after the init")
 	}
 	return undecided
 }

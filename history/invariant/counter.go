@@ -44,6 +44,9 @@ func Counters(ops []Op, g Guarantee) Report {
 	if wrong.Verdict == history.Illegal {
 		return wrong.report(reads, "reads returned a value that the counter cannot have had")
 	}
+	if g == Bounded && reads == 0 && len(ops) > 0 {
+		return unknown("no read succeeded")
+	}
 	return undecided
 }
 

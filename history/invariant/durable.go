@@ -118,7 +118,8 @@ func unexpected(reads map[string]lastRead, inserted map[element]bool) (r Report,
 	var v violations
 	op := reads[first.key].op
 	v.add(op, []int32{op}, "the last read includes %q", first.value)
-	v.Affected, v.Reason = nil, "the final state has elements whose writes failed or were never invoked: "+units.Count(count)
+	v.Affected = nil
+	v.Reason = "the final state has elements whose writes failed or were never invoked: " + units.Count(count)
 	return v.Report, true
 }
 

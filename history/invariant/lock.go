@@ -48,7 +48,8 @@ func Locks(ops []Op, timed bool) Report {
 	return Report{Verdict: history.OK}
 }
 
-// checkTokens finds the grants that repeat a token, or that follow a grant with a higher one. grants is sorted by token.
+// checkTokens finds the grants that repeat a token, or that follow a grant with a higher one.
+// grants is sorted by token.
 func checkTokens(ops []Op, grants []int32, v *violations) {
 	earliest := int32(-1) // the first to return among those with higher tokens
 	for at, i := range slices.Backward(grants) {

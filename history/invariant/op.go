@@ -129,7 +129,8 @@ func (c *Collector) add(e *history.Event) error {
 	delete(c.open, e.Process)
 	o := &c.ops[i]
 	if e.F != o.F || e.Key != "" && e.Key != o.Key {
-		return fmt.Errorf("process %d called %s, but the response is for another operation or key", e.Process, o.Label())
+		return fmt.Errorf("process %d called %s, but the response is for another operation or key", e.Process,
+			o.Label())
 	}
 	if e.Time < o.Call {
 		return errors.New("the response is earlier than the call")

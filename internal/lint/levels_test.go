@@ -12,7 +12,8 @@ var levels = map[string]int{
 	"protocol/internal/requests": 1, "protocol/internal/settings": 1, "protocol/internal": 2, "protocol/*": 3,
 	"protocol": 4,
 	// Testing tools.
-	"history": 2, "history/judge": 3, "spec": 2, "trace": 2, "trace/shiviz": 3, "trace/diagram": 3, "trace/itf": 3,
+	"history": 2, "history/invariant": 3, "history/judge": 4, "spec": 2, "trace": 2, "trace/shiviz": 3,
+		"trace/diagram": 3, "trace/itf": 3,
 	"trace/refine": 3, "trace/refine/steps": 2, "trace/replay": 4,
 	"world": 3, "script": 4, "sim": 4, "sim/rng": 1, "sim/eventqueue": 1, "sim/fault": 1, "sim/storeclient": 3,
 	"sim/race": 2, "sim/adversary": 4, "sim/schedule": 4, "sim/wide": 4, "sim/refinetest": 5, "sim/cluster": 5,

@@ -13,7 +13,10 @@ import (
 const oneStop = time.Second
 
 // Interrupted returns a context that ends with the first signal to stop. A later one ends the program.
-func Interrupted() (context.Context, context.CancelFunc) {
+func Interrupted() (context.Context, context.CancelFunc) { return InterruptedWith(ExitBad) }
+
+// InterruptedWith is Interrupted for a command in which ExitBad is a verdict. The later signal ends it with code.
+func InterruptedWith(code int) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.Background())
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
@@ -21,7 +24,7 @@ func Interrupted() (context.Context, context.CancelFunc) {
 		<-signals
 		for first := time.Now(); ; <-signals {
 			if time.Since(first) > oneStop {
-				os.Exit(ExitBad)
+				os.Exit(code)
 			}
 			cancel()
 		}

@@ -9,6 +9,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -69,7 +70,9 @@ func (s *session) note(format string, args ...any) {
 func (s *session) doubt(format string, args ...any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.run.Doubts = append(s.run.Doubts, fmt.Sprintf(format, args...))
+	if doubt := fmt.Sprintf(format, args...); !slices.Contains(s.run.Doubts, doubt) {
+		s.run.Doubts = append(s.run.Doubts, doubt)
+	}
 }
 
 // work runs the clients for the test's duration, or until inject returns if that is later.
@@ -78,7 +81,8 @@ func (s *session) work(ctx context.Context, inject func(context.Context) []nemes
 	s.mu.Lock()
 	s.started, s.run.Began = true, s.recorder.Began
 	s.mu.Unlock()
-	s.printf("%d clients run the workload %s for %v, with seed %d", *t.Client.Count, t.Workload.Type, t.Duration, t.Seed)
+	s.printf("%d clients run the workload %s for %v, with seed %d", *t.Client.Count, t.Workload.Type, t.Duration,
+		t.Seed)
 	ctx, stop := context.WithCancel(ctx)
 	var tasks sync.WaitGroup
 	tasks.Go(func() { s.showStatus(ctx) })
@@ -117,14 +121,17 @@ func (s *session) showStatus(ctx context.Context) {
 func (s *session) finish(ctx context.Context, down func(client int) bool) error {
 	s.printf("reading the end state")
 	end, err := s.clients.Finish(ctx, down, s.printf)
-	switch recovery := s.run.Test.Recovery; {
+	s.run.Settled = end.Settled
+	switch unread := strings.Join(end.Unread, "; "); {
 	case err != nil || ctx.Err() != nil:
-	case !end.Read:
-		s.doubt("no client could read the end state (%s)", strings.Join(end.Unread, "; "))
-	case end.Diverged:
-		s.doubt("the clients still read different end states %v after the workload", recovery)
-	case len(end.Unread) > 0:
-		s.note("Some clients could not read the end state (%s).", strings.Join(end.Unread, "; "))
+	case end.Readers == 0:
+		s.doubt("no client could read the end state (%s)", unread)
+	case !end.Settled:
+		s.doubt("the clients did not come to agree on the end state within %v", s.run.Test.Recovery)
+	case end.Refusing || len(end.Unread) >= end.Readers:
+		s.doubt("not all clients could read the end state (%s)", unread)
+	case unread != "":
+		s.note("The end state was not read from nodes that are down (%s).", unread)
 	}
 	return err
 }

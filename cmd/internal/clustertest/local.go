@@ -119,7 +119,8 @@ func (l *local) configure(own int, pinned bool) (*client.Config, error) {
 		config.Dial, config.InNetwork = l.cluster.Network.Nodes[node].Dial, l.cluster.Network.Nodes[node].InNetwork
 	}
 	var err error
-	if config.TLS, err = (&tlsconfig.Files{CA: config.CACert, Cert: config.Cert, Key: config.Key}).Client(); err != nil {
+	if config.TLS, err = (&tlsconfig.Files{CA: config.CACert, Cert: config.Cert,
+		Key: config.Key}).Client(); err != nil {
 		return nil, fmt.Errorf("the certificates of the client: %w", err)
 	}
 	return config, nil
@@ -170,13 +171,16 @@ func (l *local) inject(ctx context.Context) []nemesis.Injection {
 				l.printf("%s: ended", in.Type)
 			}
 		},
-		Problem: func(fault int, err error) {
-			l.note("Fault %d (%s) failed at %s: %v.", fault+1, t.Faults[fault].Type, report.Clock(l.recorder.Now()), err)
+		Problem: func(fault int, undoing bool, err error) {
+			which := fmt.Sprintf("%d (%s)", fault+1, t.Faults[fault].Type)
+			if l.note("Fault %s failed at %s: %v.", which, report.Clock(l.recorder.Now()), err); undoing {
+				l.doubt("fault %s could not be undone", which)
+			}
 		}}
 	done := n.Run(ctx)
 	for i, f := range t.Faults {
 		if ctx.Err() == nil && !slices.ContainsFunc(done, func(in nemesis.Injection) bool { return in.Fault == i }) {
-			l.doubt("fault %d (%s) could never be injected", i+1, f.Type)
+			l.doubt("fault %d (%s) never succeeded", i+1, f.Type)
 		}
 	}
 	return done

@@ -52,7 +52,8 @@ func Remote(ctx context.Context, t *testfile.Test, target Target, dir string, pr
 	for i := range *t.Client.Count {
 		own := i % len(nodes)
 		configs = append(configs, &client.Config{Client: t.Client, Workload: t.Workload.Type, TLS: target.TLS,
-			Prefix: target.Prefix + id + "/", Table: "althing_test_" + id, Nodes: slices.Concat(nodes[own:], nodes[:own])})
+			Prefix: target.Prefix + id + "/", Table: "althing_test_" + id, Nodes: slices.Concat(nodes[own:],
+				nodes[:own])})
 	}
 	place := "below the prefix " + configs[0].Prefix
 	if t.Client.Type == testfile.Postgres {

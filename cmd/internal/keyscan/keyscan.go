@@ -4,13 +4,11 @@ package keyscan
 import (
 	"cmp"
 	"context"
-	"math"
 	"slices"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -18,17 +16,16 @@ import (
 )
 
 const (
-	// Pages start small, and grow up to maxPageKeys while they stay below pageBytes. etcd counts all remaining keys
-	// for each page, so a large store needs large pages.
-	firstPageKeys, maxPageKeys = 8, 10_000
-	pageBytes                  = 4 << 20
-	// maxPageBytes bounds the memory of a page, unless it has a single key. A larger one is requested again in parts.
+	// Pages start with firstPageKeys, and grow while they stay below pageBytes.
+	firstPageKeys, pageBytes = 8, 4 << 20
+	// maxPageBytes is the limit of Bounded.
 	maxPageBytes = 4 * pageBytes
 )
 
 // A Scanner returns keys in their order.
 type Scanner struct {
-	Client       *clientv3.Client
+	KV           clientv3.KV
+	MaxKeys      int64  // of a page
 	From, End    []byte // as in a range request; From advances
 	Revision     int64  // 0: that of the first page
 	Serializable bool
@@ -58,18 +55,18 @@ func (s *Scanner) read(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	s.limit = cmp.Or(s.limit, firstPageKeys)
-	most := maxPageBytes
-	if s.limit == 1 {
-		most = math.MaxInt32
+	options := []clientv3.OpOption{clientv3.WithRange(string(s.End)), clientv3.WithLimit(s.limit),
+		clientv3.WithRev(s.Revision)}
+	if s.Serializable {
+		options = append(options, clientv3.WithSerializable())
 	}
-	r, err := clientv3.RetryKVClient(s.Client).Range(ctx, &pb.RangeRequest{Key: s.From, RangeEnd: s.End, Limit: s.limit,
-		Revision: s.Revision, Serializable: s.Serializable}, grpc.MaxCallRecvMsgSize(most), grpc.WaitForReady(true))
+	r, err := s.KV.Get(ctx, string(s.From), options...)
 	if status.Code(err) == codes.ResourceExhausted && s.limit > 1 {
 		s.limit = max(s.limit/4, 1)
 		return nil
 	}
 	if err != nil {
-		return rpctypes.Error(err)
+		return err
 	}
 	s.Revision, s.page, s.done = cmp.Or(s.Revision, r.Header.Revision), r.Kvs, !r.More || len(r.Kvs) == 0
 	size := int64(1)
@@ -79,6 +76,22 @@ func (s *Scanner) read(ctx context.Context) error {
 	if len(r.Kvs) > 0 {
 		s.From = slices.Concat(r.Kvs[len(r.Kvs)-1].Key, []byte{0})
 	}
-	s.limit = max(1, min(2*s.limit, maxPageKeys, s.limit*pageBytes/size))
+	s.limit = max(1, min(2*s.limit, s.MaxKeys, s.limit*pageBytes/size))
 	return nil
+}
+
+// Bounded returns a client that refuses a page of more than 16 MiB, unless it has a single key. A Scanner then asks for
+// fewer keys. This bounds its memory where small values are followed by large ones.
+func Bounded(c *clientv3.Client) clientv3.KV {
+	return clientv3.NewKVFromKVClient(bounded{clientv3.RetryKVClient(c)}, c)
+}
+
+type bounded struct{ pb.KVClient }
+
+// Range implements pb.KVClient.
+func (b bounded) Range(ctx context.Context, r *pb.RangeRequest, options ...grpc.CallOption) (*pb.RangeResponse, error) {
+	if r.Limit > 1 {
+		options = append(slices.Clip(options), grpc.MaxCallRecvMsgSize(maxPageBytes))
+	}
+	return b.KVClient.Range(ctx, r, options...)
 }

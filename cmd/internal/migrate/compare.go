@@ -14,6 +14,9 @@ import (
 	"althing/cmd/internal/keyscan"
 )
 
+// pageKeys bounds how many keys are read at a time.
+const pageKeys = 1000
+
 // A moment is the creation or the last change of a key, by its revision in each cluster.
 type moment struct{ from, to int64 }
 
@@ -62,7 +65,7 @@ func inOrder(moments []moment) error {
 
 // scan returns an iterator over all keys of a cluster but the marker, as of one revision. It returns nil at the end.
 func scan(ctx context.Context, c *clientv3.Client) func() (*mvccpb.KeyValue, error) {
-	s := &keyscan.Scanner{Client: c, From: []byte{0}, End: []byte{0}, Timeout: readTimeout}
+	s := &keyscan.Scanner{KV: c, MaxKeys: pageKeys, From: []byte{0}, End: []byte{0}, Timeout: readTimeout}
 	return func() (*mvccpb.KeyValue, error) {
 		kv, err := s.Next(ctx)
 		if kv != nil && string(kv.Key) == markerKey {

@@ -21,7 +21,13 @@ import (
 	"althing/internal/units"
 )
 
-const progressEvery = 5 * time.Second
+const (
+	progressEvery = 5 * time.Second
+	// catchUp is how long a member may lag.
+	catchUp = 5 * time.Second
+	// pageKeys is large, because etcd counts all remaining keys for each page.
+	pageKeys = 10_000
+)
 
 // A result is the JSON output.
 type result struct {
@@ -73,33 +79,53 @@ func same(a, b *mvccpb.KeyValue) bool {
 
 // compare scans all members. If a compaction overtakes it, it continues at a newer revision: every key is still
 // compared at one revision.
-func (c *Command) compare(ctx context.Context, r *result, progress io.Writer) error {
-	members := r.reachable()
-	lowest := func() int64 {
-		return slices.MinFunc(members, func(a, b *member) int { return cmp.Compare(a.Revision, b.Revision) }).Revision
-	}
-	r.Revision = cmp.Or(int64(c.Revision), lowest())
+func (c *Command) compare(ctx context.Context, r *result, progress io.Writer) (err error) {
 	from, _ := c.span()
-	for revision := r.Revision; ; {
-		err := c.scan(ctx, r, &from, revision, progress)
-		if !errors.Is(err, rpctypes.ErrCompacted) || c.Revision != 0 {
-			return err
+	if r.Revision = int64(c.Revision); r.Revision != 0 {
+		return c.scan(ctx, r, &from, r.Revision, progress)
+	}
+	for tried := int64(0); ; {
+		revision, behind := c.commonRevision(ctx, r.reachable())
+		if revision <= tried {
+			return errors.Join(err, behind)
 		}
-		for _, m := range members {
-			limited, cancel := context.WithTimeout(ctx, c.Timeout)
-			latest, err := m.client.Get(limited, string(from), clientv3.WithSerializable(), clientv3.WithCountOnly())
-			if cancel(); err != nil {
-				return fmt.Errorf("%s: %w", m.Name, err)
+		if tried = revision; r.Keys == 0 {
+			r.Revision = revision
+		} else {
+			r.Notes = append(r.Notes, fmt.Sprintf("After a compaction, the keys after %q were compared at revision %d.",
+				bytes.TrimSuffix(from, []byte{0}), revision))
+		}
+		if err = c.scan(ctx, r, &from, revision, progress); !errors.Is(err, rpctypes.ErrCompacted) {
+			return errors.Join(err, behind)
+		}
+	}
+}
+
+// commonRevision returns the highest revision of any member, once all have reached it. If one does not, it returns
+// that member's revision and an error: a member that is stuck or was wiped agrees with the others about its past.
+func (c *Command) commonRevision(ctx context.Context, members []*member) (revision int64, behind error) {
+	from, _ := c.span()
+	byRevision := func(a, b *member) int { return cmp.Compare(a.Revision, b.Revision) }
+	ctx, cancel := context.WithTimeout(ctx, catchUp)
+	defer cancel()
+	for {
+		for _, m := range members { // One that does not answer keeps its last revision.
+			if r, err := m.client.Get(ctx, string(from), clientv3.WithSerializable(),
+				clientv3.WithCountOnly()); err == nil {
+				m.Revision = r.Header.Revision
 			}
-			m.Revision = latest.Header.Revision
 		}
-		if lowest() <= revision {
-			return fmt.Errorf("%w: the members have no revision in common, because one is still at %d: let it catch "+
-				"up, or leave it out of --endpoints", err, lowest())
+		revision = cmp.Or(revision, slices.MaxFunc(members, byRevision).Revision)
+		last := slices.MinFunc(members, byRevision)
+		if last.Revision >= revision {
+			return revision, nil
 		}
-		revision = lowest()
-		r.Notes = append(r.Notes, fmt.Sprintf("After a compaction, the keys from %q on were compared at revision %d.",
-			bytes.TrimSuffix(from, []byte{0}), revision))
+		select {
+		case <-time.After(catchUp / 100):
+		case <-ctx.Done():
+			return last.Revision, fmt.Errorf("%s is at revision %d, and has not reached %d within %v, so later "+
+				"changes were not compared: it is stuck, or has lost data", last.Name, last.Revision, revision, catchUp)
+		}
 	}
 }
 
@@ -111,8 +137,9 @@ func (c *Command) scan(ctx context.Context, r *result, from *[]byte, revision in
 	total := int64(r.Keys)
 	for i, m := range members {
 		count, err := c.count(ctx, m, *from, revision)
-		if scanners[i] = (&keyscan.Scanner{Client: m.client, From: *from, End: end, Revision: revision,
-			Serializable: true, Timeout: c.Timeout}); err == nil {
+		scanners[i] = &keyscan.Scanner{KV: keyscan.Bounded(m.client), MaxKeys: pageKeys, From: *from, End: end,
+			Revision: revision, Serializable: true, Timeout: c.Timeout}
+		if err == nil {
 			heads[i], err = scanners[i].Next(ctx)
 		}
 		if total = max(total, int64(r.Keys)+count); err != nil {

@@ -22,7 +22,7 @@ import (
 type Command struct {
 	Endpoints []string          `default:"localhost:2379" env:"ALTHING_ENDPOINTS" placeholder:"URL"`
 	Prefix    string            `placeholder:"PREFIX" help:"Compare only the keys with this prefix."`
-	Revision  flagutil.Positive `placeholder:"N" help:"Revision to compare; by default the latest that all members have."`
+	Revision  flagutil.Positive `placeholder:"N" help:"Revision to compare; by default the latest."`
 	Limit     flagutil.Positive `default:"100" placeholder:"N" help:"Most keys to list; all are counted."`
 	Timeout   time.Duration     `default:"1m" help:"How long to wait for one page of keys."`
 	Output    string            `short:"o" enum:"text,json" default:"text" help:"text or json."`
@@ -38,7 +38,7 @@ func (Command) FlagHelp() map[string]string {
 
 // Help explains the output and the exit codes.
 func (Command) Help() string {
-	return `It reads every key from each member's own copy, and compares the value, the revisions, the version and the lease.
+	return `It reads each member's own copy of every key, and compares the value, revisions, version and lease.
 Values are shown as hashes. It changes nothing, and works with etcd as well.
 
 It exits with 0 if all members agree, 1 if a key differs, 2 if fewer than two members answer, and 3 if the comparison
@@ -49,7 +49,7 @@ is incomplete.`
 type member struct {
 	Name     string `json:"name"`
 	Endpoint string `json:"endpoint"`
-	Revision int64  `json:"revision,omitempty"` // its latest when the comparison began
+	Revision int64  `json:"revision,omitempty"` // its latest before the scan
 	Error    string `json:"error,omitempty"`    // why it was left out
 
 	client      *clientv3.Client
@@ -61,7 +61,7 @@ func (c *Command) Run(to *terminal.Output) error {
 	if c.Timeout <= 0 {
 		return terminal.Wrong("timeout", c.Timeout, "expected more than 0")
 	}
-	ctx, stop := terminal.Interrupted()
+	ctx, stop := terminal.InterruptedWith(terminal.ExitUnknown)
 	defer stop()
 	members, err := c.connect(ctx)
 	defer func() {
@@ -115,6 +115,9 @@ func (c *Command) connect(ctx context.Context) (members []*member, err error) {
 	var all sync.WaitGroup
 	for _, m := range members {
 		all.Go(func() {
+			if m.Error != "" {
+				return
+			}
 			if err := c.open(ctx, m); err != nil {
 				m.Error = err.Error()
 			}
@@ -137,9 +140,11 @@ func (c *Command) discover(ctx context.Context) (members []*member, err error) {
 		return nil, c.Explain(c.Endpoints, err)
 	}
 	for _, m := range list.Members {
-		if len(m.ClientURLs) > 0 { // Otherwise it has never started.
-			members = append(members, &member{Name: printable.String(m.Name), Endpoint: m.ClientURLs[0]})
+		if len(m.ClientURLs) == 0 {
+			members = append(members, &member{Name: fmt.Sprintf("%x", m.ID), Error: "it has never started"})
+			continue
 		}
+		members = append(members, &member{Name: printable.String(m.Name), Endpoint: m.ClientURLs[0]})
 	}
 	slices.SortFunc(members, func(a, b *member) int { return strings.Compare(a.Name, b.Name) })
 	return members, nil

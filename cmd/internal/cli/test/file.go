@@ -48,7 +48,7 @@ func (c *Command) runFile(to *terminal.Output) error {
 	if h.Paths.Althing, err = os.Executable(); err != nil {
 		return invalid(err)
 	}
-	ctx, stop := terminal.Interrupted()
+	ctx, stop := terminal.InterruptedWith(terminal.ExitUnknown)
 	defer stop()
 	if h.Paths.Data, err = os.MkdirTemp("", "althing-test-"); err == nil {
 		h.Paths.Data, err = filepath.Abs(h.Paths.Data)
@@ -87,7 +87,8 @@ func (c *Command) runInside(to *terminal.Output) error {
 	if err != nil {
 		return invalid(err)
 	}
-	if !sandbox.CanSwitchUser() && slices.ContainsFunc(h.Test.Groups, func(g testfile.Group) bool { return g.User != "" }) {
+	if !sandbox.CanSwitchUser() && slices.ContainsFunc(h.Test.Groups,
+		func(g testfile.Group) bool { return g.User != "" }) {
 		fmt.Fprintln(to.Err, "       the nodes run as the current user, because only root can switch users")
 	}
 	run, err := clustertest.Local(ctx, h.Test, h.Paths, h.Results, to.Err)

@@ -36,7 +36,7 @@ func (c *Command) runRemote(to *terminal.Output) (err error) {
 	case c.Isolation != "" && !postgres:
 		return terminal.Wrong("isolation", c.Isolation, "applies only to PostgreSQL")
 	case c.Prefix != "" && postgres:
-		return terminal.Wrong("prefix", c.Prefix, "does not apply to PostgreSQL, where the test creates a table of its own")
+		return terminal.Wrong("prefix", c.Prefix, "does not apply to PostgreSQL, where the test creates a table")
 	}
 	target := clustertest.Target{Endpoints: c.Endpoints, Prefix: cmp.Or(c.Prefix, defaultPrefix), KeepData: c.KeepData}
 	if settings.User, settings.Password, err = c.Login(); err != nil {
@@ -53,7 +53,7 @@ func (c *Command) runRemote(to *terminal.Output) (err error) {
 	if err != nil {
 		return err
 	}
-	ctx, stop := terminal.Interrupted()
+	ctx, stop := terminal.InterruptedWith(terminal.ExitUnknown)
 	defer stop()
 	run, err := clustertest.Remote(ctx, t, target, dir, to.Err)
 	if err != nil {

@@ -54,8 +54,8 @@ func (Command) FlagHelp() map[string]string {
 		"example":  "Print an example file: " + strings.Join(testfile.Examples(), ", ") + ".",
 		"workload": "Workload to run instead of the file's: " + strings.Join(testfile.Workloads, ", ") + ".",
 		"results":  "Directory for the report, the history and the logs; by default a new one in ./" + resultsDir + ".",
-		"endpoints": "Test a running cluster and inject no faults: client URLs of etcd or Althing, or URLs that start " +
-			"with redis://, rediss:// or postgres://.",
+		"endpoints": "Test a running cluster and inject no faults: client URLs of etcd or Althing, or URLs that " +
+			"start with redis://, rediss:// or postgres://.",
 		"prefix":    "Prefix of all keys that the test writes; " + defaultPrefix + " by default.",
 		"isolation": "PostgreSQL: read-committed, repeatable-read or serializable (the default).",
 	}
@@ -63,7 +63,7 @@ func (Command) FlagHelp() map[string]string {
 
 // Help has the examples and the exit codes.
 func (Command) Help() string {
-	return `It starts your nodes in network namespaces, drives concurrent clients, injects faults, and checks the history:
+	return `It starts your nodes in network namespaces, runs clients, injects faults, and checks the history:
 
   althing test --example redis-sentinel > redis.yaml
   althing test redis.yaml

@@ -92,8 +92,11 @@ func (a *adapterConn) start() (err error) {
 }
 
 func (a *adapterConn) Close() {
-	_ = syscall.Kill(-a.process.Process.Pid, syscall.SIGKILL) // It may have exited.
-	_ = a.process.Wait()                                      // It reports the kill.
+	_ = syscall.Kill(-a.process.Process.Pid, syscall.SIGKILL)    // It may have exited.
+	_ = a.process.Wait()                                         // It reports the kill.
+	for err := error(nil); err == nil || err == syscall.EINTR; { // The runner is PID 1, and inherits the orphans.
+		_, err = syscall.Wait4(-a.process.Process.Pid, nil, 0, nil)
+	}
 	a.input.Close()
 	a.output.Close()
 }
@@ -185,7 +188,8 @@ func interpret(workload string, op Op, value any) (result any, expected string) 
 		return all, ""
 	}
 	result, ok := scalar(value)
-	if _, integer := result.(int64); !ok || !integer && (op.F == "acquire" || workload == testfile.Counter && value != nil) {
+	if _, integer := result.(int64); !ok || !integer && (op.F == "acquire" || workload == testfile.Counter &&
+		value != nil) {
 		return nil, "an integer"
 	}
 	return result, ""

@@ -128,7 +128,8 @@ func IsPrimary(ctx context.Context, c *Config) bool {
 
 // findPrimary connects to the client's own node, or else to the first other one that accepts writes. The others are
 // tried concurrently, so that one which is unreachable adds nothing to the measured outage.
-func findPrimary(ctx context.Context, c *Config, dial func(context.Context, *Config, Node) (Conn, error)) (Conn, error) {
+func findPrimary(ctx context.Context, c *Config, dial func(context.Context, *Config, Node) (Conn, error)) (Conn,
+	error) {
 	own, cancel := context.WithTimeout(ctx, c.Timeout.Duration)
 	defer cancel()
 	found, err := dial(own, c, c.Nodes[0])

@@ -112,7 +112,8 @@ func (p *postgresConn) Do(ctx context.Context, op Op) (result any, err error) {
 	switch {
 	case p.warning != "":
 		return nil, errors.New(p.warning)
-	case errors.Is(err, ErrRefused), answered && (server.Code == "40001" || server.Code == "40P01"): // conflict, deadlock
+	// conflict, deadlock
+	case errors.Is(err, ErrRefused), answered && (server.Code == "40001" || server.Code == "40P01"):
 		if _, err := p.query(ctx, "ROLLBACK"); err != nil {
 			return nil, err
 		}
@@ -159,7 +160,8 @@ func (p *postgresConn) execute(ctx context.Context, op Op) (result any, err erro
 			"ON CONFLICT (key) DO UPDATE SET value = (t.value::bigint + 1)::text, expires = excluded.expires "+
 			"WHERE t.expires < clock_timestamp()", op.Key, fmt.Sprint(op.Value, " milliseconds"))
 	case "release":
-		_, err = p.conditional(ctx, "UPDATE %s SET expires = '2000-01-01' WHERE key = $1 AND value = $2", op.Key, op.Value)
+		_, err = p.conditional(ctx, "UPDATE %s SET expires = '2000-01-01' WHERE key = $1 AND value = $2", op.Key,
+			op.Value)
 	}
 	return nil, err
 }

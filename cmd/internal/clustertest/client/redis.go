@@ -97,8 +97,9 @@ func openRedis(ctx context.Context, c *Config) (Conn, error) {
 	defer cancel()
 	return checkRole(ctx, c, redis.NewFailoverClient(&redis.FailoverOptions{MasterName: c.Sentinel,
 		SentinelAddrs: sentinels, Dialer: o.Dialer, Username: o.Username, Password: o.Password, Protocol: o.Protocol,
-		DisableIdentity: true, MaxRetries: -1, DialerRetries: 1, ContextTimeoutEnabled: true, DialTimeout: o.DialTimeout,
-		ReadTimeout: -1}))
+		DisableIdentity: true, MaxRetries: -1, DialerRetries: 1, ContextTimeoutEnabled: true,
+		DialTimeout: o.DialTimeout,
+		ReadTimeout: -1, TLSConfig: o.TLSConfig}))
 }
 
 func dialRedis(ctx context.Context, c *Config, n Node) (Conn, error) {

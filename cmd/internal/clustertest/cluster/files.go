@@ -16,7 +16,16 @@ import (
 	"althing/cmd/internal/clustertest/sandbox"
 )
 
-// All changes go through an os.Root, so that no symbolic link leads a fault out of a node's directory.
+// openDir opens the directory of a node so that no symbolic link leads out of the test's directories, even if the
+// directory itself has been replaced by one. All changes go through it.
+func openDir(dir string) (*os.Root, error) {
+	parent, err := os.OpenRoot(filepath.Dir(dir))
+	if err != nil {
+		return nil, err
+	}
+	defer parent.Close()
+	return parent.OpenRoot(filepath.Base(dir))
+}
 
 // WriteFiles creates a directory with files, for an owner; nil is the current user. A file that starts with #! is
 // executable.
@@ -24,7 +33,7 @@ func WriteFiles(dir string, files map[string]string, owner *sandbox.Account) err
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	root, err := os.OpenRoot(dir)
+	root, err := openDir(dir)
 	if err != nil {
 		return err
 	}
@@ -36,7 +45,8 @@ func WriteFiles(dir string, files map[string]string, owner *sandbox.Account) err
 			mode = 0o700
 		}
 		name = filepath.Clean(name)
-		if err := errors.Join(root.MkdirAll(filepath.Dir(name), 0o700), root.WriteFile(name, []byte(text), mode)); err != nil {
+		if err := errors.Join(root.MkdirAll(filepath.Dir(name), 0o700), root.WriteFile(name, []byte(text),
+			mode)); err != nil {
 			return err
 		}
 		for ; name != "."; name = filepath.Dir(name) {
@@ -65,7 +75,7 @@ func matches(root *os.Root, pattern string) ([]string, error) {
 
 // Wipe deletes the files of a killed node that match a pattern. Without one it deletes all, and repeats the setup.
 func (c *Cluster) Wipe(ctx context.Context, i int, pattern string) (what string, err error) {
-	root, err := os.OpenRoot(c.Nodes[i].Dir)
+	root, err := openDir(c.Nodes[i].Dir)
 	if err != nil {
 		return "", err
 	}
@@ -91,7 +101,7 @@ func (c *Cluster) Corrupt(i int, pattern string, r *rand.Rand) (what string, err
 }
 
 func corrupt(dir, pattern string, spared map[string]string, r *rand.Rand) (what string, err error) {
-	root, err := os.OpenRoot(dir)
+	root, err := openDir(dir)
 	if err != nil {
 		return "", err
 	}
@@ -102,7 +112,8 @@ func corrupt(dir, pattern string, spared map[string]string, r *rand.Rand) (what 
 	}
 	var files []string
 	for _, name := range names {
-		_ = fs.WalkDir(root.FS(), name, func(name string, d fs.DirEntry, _ error) error { // It skips what it cannot read.
+		// It skips what it cannot read.
+		_ = fs.WalkDir(root.FS(), name, func(name string, d fs.DirEntry, _ error) error {
 			_, config := spared[path.Clean(name)]
 			if info, err := root.Lstat(name); err == nil && ownsData(info) && (pattern != "" || !config) {
 				files = append(files, name)

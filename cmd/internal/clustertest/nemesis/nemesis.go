@@ -31,7 +31,7 @@ type Cluster interface {
 
 // An Injection is a fault as it happened.
 type Injection struct {
-	Fault       int // its index in the file
+	Fault       int // its index in the file; -1 if it failed after it had begun
 	Type        string
 	Nodes       []string
 	Description string
@@ -45,7 +45,7 @@ type Nemesis struct {
 	IsPrimary func(ctx context.Context, node int) bool
 	Now       func() time.Duration            // since the start of the workload
 	Announce  func(in *Injection, start bool) // is called after a fault has started, and after it has ended
-	Problem   func(fault int, err error)      // is called if a fault cannot be injected or undone
+	Problem   func(fault int, undoing bool, err error)
 }
 
 // Run injects the faults of the schedule, and returns when the last has been followed by a calm interval, or ctx
@@ -58,21 +58,26 @@ func (n *Nemesis) Run(ctx context.Context) (done []Injection) {
 		}
 		f := &n.Test.Faults[step.Fault]
 		in, heal, err := n.inject(ctx, step)
-		if err == nil {
+		if err != nil && ctx.Err() == nil {
+			in.Fault, in.Description = -1, in.Description+" (it failed)"
+			n.Problem(step.Fault, false, err)
+		}
+		begun := in.Type != ""
+		if begun {
 			n.Announce(&in, true)
+		}
+		if err == nil {
 			sleep(ctx, f.Duration.Duration)
-		} else if ctx.Err() == nil {
-			n.Problem(step.Fault, err)
 		}
 		if ctx.Err() == nil { // Otherwise all nodes are about to be killed.
 			if err := heal(); err != nil {
-				n.Problem(step.Fault, fmt.Errorf("it was not undone: %w", err))
+				n.Problem(step.Fault, true, err)
 			}
 			for i := range n.Cluster.Hosts() { // Nodes that have crashed are restarted too, as by a service manager.
 				n.Cluster.Start(i)
 			}
 		}
-		if in.End = n.Now(); err == nil {
+		if in.End = n.Now(); begun {
 			n.Announce(&in, false)
 			done = append(done, in)
 		}
@@ -145,7 +150,9 @@ func (n *Nemesis) damage(ctx context.Context, f *testfile.Fault, node int, r *ra
 	default:
 		return nil
 	}
-	in.Description += fmt.Sprintf("; %s of %s", what, n.Cluster.Hosts()[node].Name)
+	if err == nil {
+		in.Description += fmt.Sprintf("; %s of %s", what, n.Cluster.Hosts()[node].Name)
+	}
 	return err
 }
 

@@ -119,7 +119,8 @@ func (r *Result) throughputChart() *chart {
 		left, right, sum := r.x(time.Duration(i)*width), r.x(time.Duration(i+1)*width), 0.0
 		for _, class := range []string{"unknown", "failed", "ok"} {
 			if b[class] > 0 {
-				c.Paths["bars "+class] += fmt.Sprintf("M%d %dV%dH%dV%[2]dz", left, y(sum/top), y((sum+b[class])/top), right)
+				c.Paths["bars "+class] += fmt.Sprintf("M%d %dV%dH%dV%[2]dz", left, y(sum/top), y((sum+b[class])/top),
+					right)
 			}
 			sum += b[class]
 		}

@@ -44,6 +44,7 @@ type Run struct {
 	Attempts []workload.Attempt
 	Homes    []string // the node of each client
 	Faults   []nemesis.Injection
+	Settled  bool // The history ends with reads on which the clients agree.
 	Notes    []string
 	Doubts   []string // reasons why the run cannot pass, as clauses
 }
@@ -102,6 +103,10 @@ func Evaluate(run *Run, timeout time.Duration) *Result {
 		return r
 	}
 	for _, guarantee := range t.Workload.Guarantees() {
+		if guarantee == string(invariant.Durable) && !run.Settled { // The last read may only be stale.
+			r.Checks = append(r.Checks, Check{guarantee, Inconclusive, []string{"the end state is unknown"}})
+			continue
+		}
 		v := j.Judge(guarantee, timeout)
 		word := map[history.Verdict]string{history.OK: Holds, history.Illegal: Violated,
 			history.Unknown: Inconclusive}[v.Verdict]
@@ -109,7 +114,8 @@ func Evaluate(run *Run, timeout time.Duration) *Result {
 		if word == Violated && r.violation == nil {
 			r.explain(guarantee, &v)
 		} else if word == Inconclusive {
-			doubts = append(doubts, fmt.Sprintf("%s could not be decided (%s)", guarantee, strings.Join(v.Reasons, " ")))
+			doubts = append(doubts, fmt.Sprintf("%s could not be decided (%s)", guarantee,
+				strings.Join(v.Reasons, " ")))
 		}
 	}
 	switch {
@@ -154,9 +160,13 @@ func (r *Result) shortfalls() (reasons []string) {
 
 func (r *Result) success() string {
 	var claims []string
+	durable := "none of " + units.Count(r.Operations.Writes) + " acknowledged writes was lost"
+	if r.Workload == testfile.Bank || r.Workload == testfile.Counter { // An unknown update can stand in for a lost one.
+		durable = "the end state is within the bounds of " + units.Count(r.Operations.Writes) + " acknowledged writes"
+	}
 	for _, c := range r.Checks {
 		claims = append(claims, map[string]string{
-			string(invariant.Durable):      "none of " + units.Count(r.Operations.Writes) + " acknowledged writes was lost",
+			string(invariant.Durable):      durable,
 			string(invariant.Bounded):      "every read of the counter was within its bounds",
 			string(invariant.Conservation): "every read saw the right total",
 			string(invariant.NoOverdraft):  "every read saw the right total and no overdraft",

@@ -21,7 +21,8 @@ func (f *FaultImpact) row() []string {
 	if f.Recovery != nil {
 		recovery = fmt.Sprintf("%.1f s", *f.Recovery)
 	}
-	return []string{clock(f.Start), clock(f.End), percent(f.Availability), fmt.Sprintf("%.1f s", f.WriteOutage), recovery,
+	return []string{clock(f.Start), clock(f.End), percent(f.Availability), fmt.Sprintf("%.1f s", f.WriteOutage),
+		recovery,
 		f.Type + ": " + f.Description}
 }
 

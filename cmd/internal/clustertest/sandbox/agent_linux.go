@@ -82,7 +82,8 @@ func RunAgent() error {
 			a.signalAll(r.ID, *r.Signal)
 		default:
 			if err := a.start(r.ID, r.Command); err != nil {
-				a.reply(r.ID, Exit{Failure: "cannot start /bin/sh: " + err.Error()})
+				a.reply(r.ID, Exit{Failure: fmt.Sprintf("cannot start /bin/sh in %s: %v; the node's user must be "+
+					"able to enter TMPDIR", r.Command.Dir, err)})
 			}
 		}
 	}

@@ -135,11 +135,20 @@ func (t *Test) members(group string) []Host {
 // templateError matches the prefix of an error of text/template, with the line within the template.
 var templateError = regexp.MustCompile(`^template: t:(\d+):(?:\d+:)? (?:executing "t" at )?`)
 
+type boundedText struct{ strings.Builder }
+
+func (b *boundedText) Write(p []byte) (int, error) {
+	if b.Len()+len(p) > MaxBytes {
+		return 0, fmt.Errorf("it expands to more than %d bytes", MaxBytes)
+	}
+	return b.Builder.Write(p)
+}
+
 func (v *validator) expand(text, path string, s scope) string {
 	if !strings.Contains(text, "{{") {
 		return text
 	}
-	var b strings.Builder
+	var b boundedText
 	t, err := template.New("t").Option("missingkey=error").Funcs(v.functions(s)).Parse(text)
 	if err == nil {
 		err = t.Execute(&b, s)

@@ -174,7 +174,8 @@ func (v *validator) groups() {
 		g.Count = v.number(g.Count, path+".count", 1, maxNodes)
 		total += *g.Count
 		v.expect(total <= maxNodes, path+".count", "there are %d nodes: expected at most %d", total, maxNodes)
-		v.expect(len(g.Run) > 0 && !slices.Contains(g.Run, ""), path+".run", "the nodes %q need a command: add run", g.Name)
+		v.expect(len(g.Run) > 0 && !slices.Contains(g.Run, ""), path+".run", "the nodes %q need a command: add run",
+			g.Name)
 		v.port(g.Ready.Port, path+".ready.port")
 		g.Ready.Timeout.or(time.Minute)
 		v.account(g.User, path+".user")

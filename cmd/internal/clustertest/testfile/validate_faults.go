@@ -10,10 +10,15 @@ import (
 	"time"
 )
 
+// minInterval bounds the length of a schedule.
+const minInterval = 100 * time.Millisecond
+
 func (v *validator) faults() {
 	if v.err != nil {
 		return
 	}
+	v.expect(v.Interval.Duration >= minInterval, "interval", "the interval is %v: expected at least %v", v.Interval,
+		minInterval)
 	need := v.Interval.Duration // of calm at the end
 	for i := range v.Faults {
 		f := &v.Faults[i]
@@ -21,7 +26,8 @@ func (v *validator) faults() {
 		need += f.Duration.Duration + time.Duration(float64(v.Interval.Duration)*(1+Jitter))
 	}
 	v.expect(len(v.Faults) == 0 || v.Duration.Duration >= need, "duration", "the duration is %v, but the faults and "+
-		"the intervals around them need %v to occur once each", v.Duration, (need + time.Second - 1).Truncate(time.Second))
+		"the intervals around them need %v to occur once each", v.Duration,
+		(need + time.Second - 1).Truncate(time.Second))
 }
 
 func (v *validator) fault(f *Fault, at string) {

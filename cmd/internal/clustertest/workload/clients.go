@@ -31,7 +31,7 @@ type Clients struct {
 type worker struct {
 	*Clients
 	index   int
-	process int // In a history, a process ends with an unknown outcome, and the client continues as a new one.
+	process int // In a history, a process is one session. After an error, the client continues as a new one.
 	config  *client.Config
 	open    Opener
 	conn    client.Conn // nil after an error
@@ -159,7 +159,7 @@ func (w *worker) connect(ctx context.Context) error {
 func (w *worker) disconnect() {
 	if w.conn != nil {
 		w.conn.Close()
-		w.conn = nil
+		w.conn, w.process = nil, w.process+len(w.workers)
 	}
 }
 
@@ -195,9 +195,7 @@ func (w *worker) record(ctx context.Context, op client.Op, timeout time.Duration
 	if !a.Outcome.Answered() {
 		e.Error = describe(err)
 	}
-	if a.Return = w.recorder.record(e); a.Outcome == Unknown {
-		w.process += len(w.workers)
-	}
+	a.Return = w.recorder.record(e)
 	return result, a, err
 }
 

@@ -2,11 +2,9 @@ package workload
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"althing/cmd/internal/clustertest/client"
@@ -96,82 +94,4 @@ func (w *worker) openBank(ctx context.Context, attempt int) error {
 	w.recorder.record(event{Process: w.process, Type: "invoke", Op: op})
 	w.recorder.record(event{Process: w.process, Type: "ok", Op: op})
 	return nil
-}
-
-// An EndState says how the final reads went.
-type EndState struct {
-	Read     bool     // by at least one client
-	Diverged bool     // Clients still saw different states when the time was up.
-	Unread   []string // for each node whose clients could not read it, the reason
-}
-
-// Finish reads the end state through all clients, until their reads have agreed for the test's Settle. It does not
-// wait for clients that are down.
-func (c *Clients) Finish(ctx context.Context, down func(client int) bool, progress Progress) (s EndState, err error) {
-	var agreed digest
-	began, ops := time.Now(), c.generator.finalReads()
-	for since, reported := began, began; ; {
-		digests, failures := make([]digest, len(c.workers)), make([]error, len(c.workers))
-		round := time.Now()
-		c.each(func(w *worker) { digests[w.index], failures[w.index] = w.readAll(ctx, ops) })
-		if i := slices.IndexFunc(failures, isFatal); i >= 0 {
-			return s, failures[i]
-		}
-		var seen []digest
-		waiting := false
-		s = EndState{}
-		for i, w := range c.workers {
-			if node := w.config.Nodes[0].Name + ": "; failures[i] == nil {
-				seen = append(seen, digests[i])
-			} else if !slices.ContainsFunc(s.Unread, func(u string) bool { return strings.HasPrefix(u, node) }) {
-				s.Unread, waiting = append(s.Unread, node+describe(failures[i])), waiting || !down(i)
-			}
-		}
-		seen = slices.Compact(seen)
-		if s.Read = len(seen) > 0; len(seen) != 1 {
-			agreed, since = digest{}, round
-		} else if seen[0] != agreed {
-			agreed, since = seen[0], round
-		}
-		settled := len(seen) == 1 && round.Sub(since) >= c.test.Settle.Duration
-		s.Diverged = len(seen) > 1
-		if !waiting && (settled || !s.Read) || time.Since(began) > c.test.Recovery.Duration ||
-			!sleep(ctx, max(roundPause, c.test.Settle.Duration/3)) {
-			return s, nil
-		}
-		if time.Since(reported) > reportEvery {
-			reported = time.Now()
-			progress("waiting for the final reads of all clients to agree%s", strings.Join(append([]string{""},
-				s.Unread...), "; "))
-		}
-	}
-}
-
-type digest [sha256.Size]byte
-
-// readAll executes the final reads, and returns a digest of their results. Without any, it only probes.
-func (w *worker) readAll(ctx context.Context, ops []client.Op) (d digest, err error) {
-	if len(ops) == 0 {
-		return digest{1}, w.try(ctx, w.generator.probe())
-	}
-	if err := w.connect(ctx); err != nil {
-		return d, err
-	}
-	sum := sha256.New()
-	for _, op := range ops {
-		result, _, err := w.record(ctx, op, w.patience())
-		if err != nil {
-			return d, err
-		}
-		items := []string{edn(result)}
-		if elements, isSet := result.([]any); isSet {
-			items = nil
-			for _, e := range elements {
-				items = append(items, edn(e))
-			}
-			slices.Sort(items)
-		}
-		fmt.Fprintln(sum, items)
-	}
-	return digest(sum.Sum(nil)), nil
 }

@@ -139,7 +139,8 @@ func (e *event) edn(keyed bool) string {
 	} else if keyed {
 		value = []any{e.Key, value}
 	}
-	s := fmt.Sprintf("{:index %d, :time %d, :process %s, :type :%s, :f :%s, :value %s", e.Index, e.Time, process, e.Type,
+	s := fmt.Sprintf("{:index %d, :time %d, :process %s, :type :%s, :f :%s, :value %s", e.Index, e.Time, process,
+		e.Type,
 		e.F, edn(value))
 	if e.Error != "" {
 		s += ", :error " + edn(e.Error)
