@@ -97,6 +97,16 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
+func TestLeasesNeedTimes(t *testing.T) {
+	grant := func(token int64) invariant.Op {
+		at := time.Duration(2 * token)
+		return invariant.Op{F: "acquire", Outcome: history.Done, Amount: 100, Number: token, Call: at, Return: at + 1}
+	}
+	if r := invariant.Locks([]invariant.Op{grant(1), grant(2)}, false); r.Verdict != history.Unknown {
+		t.Errorf("got %+v", r)
+	}
+}
+
 func TestInvalidEvents(t *testing.T) {
 	for ops, model := range map[string]string{`1 2 ok add "x"`: "counter", `1 2 ok add 1 2`: "counter",
 		`1 2 ok read null [1]`: "counter", `1 2 ok write 1`: "counter", `1 2 ok add 99999999999999`: "counter",

@@ -10,10 +10,11 @@ import (
 )
 
 // Locks checks a history of the model FencedLock for Fencing. A lease cannot begin before its acquire is invoked, so
-// it lasts at least until the invocation plus its length. In a history without times, leases may end at any moment.
+// it lasts at least until the invocation plus its length. Without times, a grant that follows an unreleased
+// lease cannot be decided.
 func Locks(ops []Op, timed bool) Report {
 	var unordered, shared violations
-	count := 0
+	count, undecided := 0, Report{Verdict: history.OK}
 	for _, object := range byKey(ops) {
 		var grants []int32
 		released := map[int64]time.Duration{}
@@ -30,7 +31,10 @@ func Locks(ops []Op, timed bool) Report {
 		checkTokens(ops, grants, &unordered)
 		holder, until := int32(-1), time.Duration(math.MinInt64)
 		for _, i := range grants {
-			if ops[i].Return < until {
+			if ops[i].Return < until && !timed && ops[holder].Amount > 0 {
+				undecided = unknown("token %d was not released before %d was granted, and only the times of a history "+
+					"in JSON show whether its lease had ended", ops[holder].Number, ops[i].Number)
+			} else if ops[i].Return < until {
 				shared.add(i, []int32{holder, i}, "token %d was neither released nor expired when %d was granted",
 					ops[holder].Number, ops[i].Number)
 			}
@@ -45,7 +49,7 @@ func Locks(ops []Op, timed bool) Report {
 	case shared.Verdict == history.Illegal:
 		return shared.report(count, "grants of a lock came while another client held it")
 	}
-	return Report{Verdict: history.OK}
+	return undecided
 }
 
 // checkTokens finds the grants that repeat a token, or that follow a grant with a higher one.
@@ -69,10 +73,8 @@ func checkTokens(ops []Op, grants []int32, v *violations) {
 // heldUntil returns the earliest time at which a grant may have ended.
 func heldUntil(grant *Op, released map[int64]time.Duration, timed bool) time.Duration {
 	end := time.Duration(math.MaxInt64)
-	if grant.Amount > 0 {
-		if end = grant.Call; timed {
-			end += time.Duration(grant.Amount) * time.Millisecond
-		}
+	if grant.Amount > 0 && timed {
+		end = grant.Call + time.Duration(grant.Amount)*time.Millisecond
 	}
 	if at, ok := released[grant.Number]; ok {
 		end = min(end, at)

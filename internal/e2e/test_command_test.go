@@ -160,6 +160,8 @@ func TestTestShowsWhyNothingStarts(t *testing.T) {
 		{`&"}`, `&", ready: {command: "echo electing; false", timeout: 1ms}}`,
 			"n1 is not ready after 1ms: exit status 1: electing"},
 		{`*) echo '{"type":"ok"}'`, `*) echo hello`, `the adapter wrote "hello"`},
+		{fileStore, "{nodes: {run: sleep 600}, client: {type: etcd}, workload: {type: set}, recovery: 2s, settle: 1s}",
+			"is not served: connect: "},
 		{"count: 2", "count: two", "-: line 3: count"},
 	} {
 		r := newTestRun(t, strings.Replace(fileStore, c[0], c[1], 1), false)

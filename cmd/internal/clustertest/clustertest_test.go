@@ -96,6 +96,7 @@ func TestVerdictsInWords(t *testing.T) {
 		{"set", "dies", `^inconclusive No client could read the end state \(a: unavailable; b: unavailable\)`},
 		{"register", "dies", `^inconclusive No client could read`},
 		{"lock", "dies", `^inconclusive No client could read`},
+		{"register", "no cas", `^inconclusive Every cas ended in an error`},
 		{"register", "read-only", `^inconclusive Only 0 writes were acknowledged`},
 		{"set", "diverges", `^inconclusive The clients did not come to agree on the end state`},
 		{"set", "one dies", `^inconclusive Not all clients could read the end state \(a: unavailable\)`},

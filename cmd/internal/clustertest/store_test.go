@@ -66,7 +66,7 @@ func (c conn) Do(_ context.Context, op client.Op) (any, error) {
 	}
 	switch {
 	case c.bug == "dies" && over, c.bug == "one dies" && over && c.node == "a",
-		c.bug == "read-only" && op.F != "read":
+		c.bug == "read-only" && op.F != "read", c.bug == "no "+op.F:
 		return nil, errors.New("unavailable")
 	case c.bug == "stale" && faulty && op.F == "read", c.bug == "diverges" && over && op.F == "read" && c.node == "a":
 		return c.snapshot.apply(c.workload, op)

@@ -7,9 +7,9 @@ import (
 	"io"
 	"os"
 
-	"github.com/alecthomas/kong"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"althing/cmd/internal/flagutil"
 	"althing/internal/terminal"
 )
 
@@ -17,16 +17,6 @@ import (
 const maxValueBytes = 64 << 20
 
 var errEmptyKey = terminal.Usage(errors.New("expected a key that is not empty"))
-
-// A bytesArg is an argument with any bytes. In a plain string, the parser would replace those that are not UTF-8.
-type bytesArg string
-
-// Decode implements kong.MapperValue.
-func (b *bytesArg) Decode(c *kong.DecodeContext) error {
-	token, err := c.Scan.PopValue("argument")
-	*b = bytesArg(token.String())
-	return err
-}
 
 // keyspaceHelp ends the help of each command for keys.
 const keyspaceHelp = `
@@ -36,8 +26,8 @@ Put -- before a key or value that starts with a dash. These commands use the etc
 
 // keyRange selects one key, or all keys with a prefix.
 type keyRange struct {
-	Name   bytesArg `arg:"" name:"key" help:"The key, or with --prefix the start of the keys."`
-	Prefix bool     `help:"Select all keys that start with the argument."`
+	Name   flagutil.Bytes `arg:"" name:"key" help:"The key, or with --prefix the start of the keys."`
+	Prefix bool           `help:"Select all keys that start with the argument."`
 }
 
 func (k *keyRange) options() ([]clientv3.OpOption, error) {
@@ -118,8 +108,8 @@ func (g *Get) print(r *clientv3.GetResponse, to *terminal.Output) error {
 
 // Put is the command althing put.
 type Put struct {
-	Name  bytesArg  `arg:"" name:"key" help:"The key."`
-	Value *bytesArg `arg:"" optional:"" help:"The value. Without it, the value is read from standard input."`
+	Name  flagutil.Bytes  `arg:"" name:"key" help:"The key."`
+	Value *flagutil.Bytes `arg:"" optional:"" help:"The value. Without it, the value is read from standard input."`
 
 	clusterFlags
 }

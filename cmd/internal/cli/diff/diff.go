@@ -21,7 +21,7 @@ import (
 // Command is "althing diff".
 type Command struct {
 	Endpoints []string          `default:"localhost:2379" env:"ALTHING_ENDPOINTS" placeholder:"URL"`
-	Prefix    string            `placeholder:"PREFIX" help:"Compare only the keys with this prefix."`
+	Prefix    flagutil.Bytes    `placeholder:"PREFIX" help:"Compare only the keys with this prefix."`
 	Revision  flagutil.Positive `placeholder:"N" help:"Revision to compare; by default the latest."`
 	Limit     flagutil.Positive `default:"100" placeholder:"N" help:"Most keys to list; all are counted."`
 	Timeout   time.Duration     `default:"1m" help:"How long to wait for one page of keys."`
@@ -58,8 +58,13 @@ type member struct {
 
 // Run compares the members.
 func (c *Command) Run(to *terminal.Output) error {
-	if c.Timeout <= 0 {
+	switch {
+	case c.Timeout <= 0:
 		return terminal.Wrong("timeout", c.Timeout, "expected more than 0")
+	case c.Revision < 0:
+		return terminal.Wrong("revision", c.Revision, "expected at least 1")
+	case c.Limit < 0:
+		return terminal.Wrong("limit", c.Limit, "expected at least 1")
 	}
 	ctx, stop := terminal.InterruptedWith(terminal.ExitUnknown)
 	defer stop()
@@ -177,7 +182,7 @@ func (c *Command) span() (from, end []byte) {
 	if c.Prefix == "" {
 		return []byte{0}, []byte{0}
 	}
-	return []byte(c.Prefix), []byte(clientv3.GetPrefixRangeEnd(c.Prefix))
+	return []byte(c.Prefix), []byte(clientv3.GetPrefixRangeEnd(string(c.Prefix)))
 }
 
 // reachable returns the members that take part.

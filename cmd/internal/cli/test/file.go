@@ -39,9 +39,11 @@ func (c *Command) runFile(to *terminal.Output) error {
 		return invalid(fmt.Errorf("%s: %w", c.File, err))
 	}
 	h.Test.Name = cmp.Or(h.Test.Name, strings.TrimSuffix(filepath.Base(c.File), filepath.Ext(c.File)))
-	if h.Results, err = c.prepare(h.Test); err != nil {
+	var finish func()
+	if h.Results, finish, err = c.prepare(h.Test); err != nil {
 		return err
 	}
+	defer finish()
 	if h.Paths.Here, err = filepath.Abs(filepath.Dir(c.File)); err != nil {
 		return invalid(err)
 	}

@@ -3,10 +3,12 @@ package test
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"strings"
 
 	"althing/cmd/internal/clustertest"
 	"althing/cmd/internal/clustertest/testfile"
+	"althing/cmd/internal/clustertest/workload"
 	"althing/internal/terminal"
 )
 
@@ -39,7 +41,9 @@ func (c *Command) runRemote(to *terminal.Output) (err error) {
 		return terminal.Wrong("prefix", c.Prefix, "does not apply to PostgreSQL, where the test creates a table")
 	}
 	target := clustertest.Target{Endpoints: c.Endpoints, Prefix: cmp.Or(c.Prefix, defaultPrefix), KeepData: c.KeepData}
-	if settings.User, settings.Password, err = c.Login(); err != nil {
+	if c.User == "" && settings.Type != testfile.Etcd { // The URL has the user, or there is a default one.
+		settings.Password = c.Password
+	} else if settings.User, settings.Password, err = c.Login(); err != nil {
 		return err
 	}
 	if target.TLS, err = c.TLS(); err != nil {
@@ -49,13 +53,17 @@ func (c *Command) runRemote(to *terminal.Output) (err error) {
 	if err != nil {
 		return terminal.Usage(err)
 	}
-	dir, err := c.prepare(t)
+	dir, finish, err := c.prepare(t)
 	if err != nil {
 		return err
 	}
+	defer finish()
 	ctx, stop := terminal.InterruptedWith(terminal.ExitUnknown)
 	defer stop()
 	run, err := clustertest.Remote(ctx, t, target, dir, to.Err)
+	if _, ok := errors.AsType[*workload.NotServed](err); ok && len(c.Endpoints) > 1 {
+		err = fmt.Errorf("%w: all of --endpoints must be up when the test starts", err)
+	}
 	if err != nil {
 		return invalid(err)
 	}

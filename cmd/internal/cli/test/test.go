@@ -2,14 +2,9 @@
 package test
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"os"
-	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 
@@ -99,6 +94,8 @@ func (c *Command) Run(to *terminal.Output) error {
 			"`althing test --example etcd > etcd.yaml` writes a file to start from"))
 	case c.CheckTimeout <= 0:
 		return terminal.Wrong("check-timeout", c.CheckTimeout, "expected more than 0")
+	case c.Seed < 0:
+		return terminal.Wrong("seed", c.Seed, "expected at least 1")
 	case c.Example != "":
 		return c.printExample(to)
 	case c.File != "":
@@ -120,26 +117,6 @@ func (c *Command) printExample(to *terminal.Output) error {
 func (c *Command) overrides() testfile.Overrides {
 	return testfile.Overrides{Vars: c.Set, Workload: c.Workload, Consistency: c.Consistency, Duration: c.Duration,
 		Seed: uint64(c.Seed), Clients: int(c.Clients), Rate: int(c.Rate)}
-}
-
-var unsafeInPath = regexp.MustCompile(`[^\w-]+`)
-
-// prepare chooses the seed, and creates the directory of the results.
-func (c *Command) prepare(t *testfile.Test) (dir string, err error) {
-	t.Seed = cmp.Or(t.Seed, 1+rand.Uint64N(999_999))
-	if c.Results != "" {
-		return c.Results, flagutil.EnsureDir("results", c.Results)
-	}
-	if err := flagutil.EnsureDir("results", resultsDir); err != nil {
-		return "", err
-	}
-	base := filepath.Join(resultsDir, fmt.Sprintf("%.60s-%s", unsafeInPath.ReplaceAllString(t.Name, "_"),
-		time.Now().Format("20060102-150405")))
-	for n, dir := 2, base; ; n, dir = n+1, fmt.Sprint(base, "-", n) {
-		if err := os.Mkdir(dir, 0o777); !errors.Is(err, os.ErrExist) {
-			return dir, invalid(err)
-		}
-	}
 }
 
 // invalid marks an error that came before any verdict. Exit code 1 is reserved for violations.

@@ -30,7 +30,8 @@ type adapterConn struct {
 	*Config
 	process       *exec.Cmd
 	input, output *os.File
-	lines         *bufio.Scanner
+	lines         chan []byte // that are not empty; closed at the end of the output
+	tooLong       bool        // set before lines is closed
 }
 
 // A greeting is the first request to an adapter.
@@ -67,7 +68,6 @@ func openAdapter(ctx context.Context, c *Config) (Conn, error) {
 	return a, nil
 }
 
-// start uses pipes of its own, because these have deadlines.
 func (a *adapterConn) start() (err error) {
 	var stdin, stdout *os.File
 	if stdin, a.input, err = os.Pipe(); err != nil {
@@ -82,13 +82,25 @@ func (a *adapterConn) start() (err error) {
 	p := a.process
 	p.Dir, p.Stdin, p.Stdout, p.Stderr, p.WaitDelay = a.Dir, stdin, stdout, a.Log, time.Second
 	p.Env, p.SysProcAttr = append(os.Environ(), "PYTHONUNBUFFERED=1"), &syscall.SysProcAttr{Setpgid: true}
-	a.lines = bufio.NewScanner(a.output)
-	a.lines.Buffer(nil, maxReplyBytes)
 	if err = a.InNetwork(p.Start); err != nil {
 		a.input.Close()
 		a.output.Close()
+		return err
 	}
-	return err
+	a.lines = make(chan []byte)
+	go a.receive()
+	return nil
+}
+
+func (a *adapterConn) receive() {
+	defer close(a.lines)
+	lines := bufio.NewScanner(a.output)
+	for lines.Buffer(nil, maxReplyBytes); lines.Scan(); {
+		if line := bytes.TrimSpace(bytes.TrimPrefix(lines.Bytes(), []byte("\ufeff"))); len(line) > 0 {
+			a.lines <- bytes.Clone(line)
+		}
+	}
+	a.tooLong = errors.Is(lines.Err(), bufio.ErrTooLong)
 }
 
 func (a *adapterConn) Close() {
@@ -99,29 +111,41 @@ func (a *adapterConn) Close() {
 	}
 	a.input.Close()
 	a.output.Close()
+	for range a.lines {
+	}
 }
 
 func (a *adapterConn) call(ctx context.Context, request any) (any, error) {
-	defer context.AfterFunc(ctx, func() { // The connection is not used again then.
-		_ = errors.Join(a.input.SetDeadline(time.Now()), a.output.SetDeadline(time.Now()))
-	})()
-	err := json.NewEncoder(a.input).Encode(request)
-	for err == nil && a.lines.Scan() && ctx.Err() == nil {
-		if line := bytes.TrimSpace(bytes.TrimPrefix(a.lines.Bytes(), []byte("\ufeff"))); len(line) > 0 {
-			return parseReply(line)
+	select {
+	case line, open := <-a.lines: // It would be taken for the reply to this request, and so on for all later ones.
+		if open {
+			return nil, Fatal{fmt.Errorf("the adapter wrote %.200q without a request: expected one reply to each",
+				line)}
 		}
+	default:
 	}
-	switch {
-	case ctx.Err() != nil:
+	if deadline, ok := ctx.Deadline(); ok {
+		_ = a.input.SetDeadline(deadline) // Pipes have deadlines.
+	}
+	_ = json.NewEncoder(a.input).Encode(request) // If it fails, so does the wait for the reply.
+	select {
+	case line, open := <-a.lines:
+		if open {
+			return parseReply(line)
+		} else if a.tooLong {
+			return nil, Fatal{fmt.Errorf("the adapter wrote a line of more than %d MiB", maxReplyBytes>>20)}
+		}
+		return nil, errors.New("the adapter exited")
+	case <-ctx.Done():
 		return nil, ctx.Err()
-	case errors.Is(a.lines.Err(), bufio.ErrTooLong):
-		return nil, Fatal{fmt.Errorf("the adapter wrote a line of more than %d MiB", maxReplyBytes>>20)}
 	}
-	return nil, errors.New("the adapter exited")
 }
 
+// absent is the value of a reply that has none, which differs from null.
+type absent struct{}
+
 func parseReply(line []byte) (any, error) {
-	var r reply
+	r := reply{Value: absent{}}
 	d := json.NewDecoder(bytes.NewReader(line))
 	d.UseNumber()
 	if err := d.Decode(&r); err != nil || d.Decode(new(any)) != io.EOF ||
@@ -153,8 +177,11 @@ func (a *adapterConn) Do(ctx context.Context, op Op) (any, error) {
 	if expected != "" {
 		request, _ := json.Marshal(op) // Both have been through JSON before.
 		answer, _ := json.Marshal(value)
-		return nil, Fatal{fmt.Errorf("the adapter answered %s with the value %.200s: expected %s", request, answer,
-			expected)}
+		got := fmt.Sprintf("the value %.200s", answer)
+		if value == (absent{}) {
+			got = "no value"
+		}
+		return nil, Fatal{fmt.Errorf("the adapter answered %s with %s: expected %s", request, got, expected)}
 	}
 	return result, nil
 }
@@ -173,7 +200,7 @@ func interpret(workload string, op Op, value any) (result any, expected string) 
 		if list, ok := scalars(value); ok {
 			return list, ""
 		}
-		return nil, "a list of the set's elements"
+		return nil, "a list of the set's elements, if only []"
 	case workload == testfile.Bank:
 		stored, ok := value.(map[string]any)
 		all := Balances{}
@@ -190,13 +217,13 @@ func interpret(workload string, op Op, value any) (result any, expected string) 
 	result, ok := scalar(value)
 	if _, integer := result.(int64); !ok || !integer && (op.F == "acquire" || workload == testfile.Counter &&
 		value != nil) {
-		return nil, "an integer"
+		return nil, "an integer, or null if a read finds none"
 	}
 	return result, ""
 }
 
 func interpretActions(asked []Action, value any) (result any, expected string) {
-	const shape = "the list of the request, with a list in the place of each null"
+	const shape = "the list of the request, with a list, if only [], in the place of each null"
 	answered, _ := value.([]any)
 	if len(answered) != len(asked) {
 		return nil, shape
@@ -232,7 +259,8 @@ func scalar(value any) (result any, ok bool) {
 	return nil, false
 }
 
-// scalars accepts a list, or null for an empty one.
+// scalars accepts a list. It does not take null for an empty one: an adapter that forgets to read would seem to show
+// that everything was lost.
 func scalars(value any) (list []any, ok bool) {
 	items, ok := value.([]any)
 	list = make([]any, len(items))
@@ -241,5 +269,5 @@ func scalars(value any) (list []any, ok bool) {
 		list[i], plain = scalar(item)
 		ok = ok && plain && item != nil
 	}
-	return list, ok || value == nil
+	return list, ok
 }

@@ -42,7 +42,8 @@ func TestAdapterReplies(t *testing.T) {
 		{"register", read, value(`"7"`), "7"},
 		{"register", read, value("7.0"), "7"},
 		{"register", read, value(`"garbage"`), `"garbage"`},
-		{"register", read, "echo; printf '%s\\r\\n' '{\"type\":\"ok\"}'", "null"},
+		{"register", read, "echo; printf '%s\\r\\n' '{\"type\":\"ok\",\"value\":null}'", "null"},
+		{"register", read, says(`{"type":"ok"}`), "fatal"},
 		{"register", read, value("[7]"), "fatal"},
 		{"register", write, value("false"), "fatal"},
 		{"register", write, says(`{"type":"fail"}`), "refused"},
@@ -52,7 +53,8 @@ func TestAdapterReplies(t *testing.T) {
 		{"register", write, says("connecting..."), "fatal"},
 		{"register", write, says(`{"type":"done"}`), "fatal"},
 		{"set", read, value(`["1",2]`), "[1,2]"},
-		{"set", read, value("null"), "[]"},
+		{"set", read, value("null"), "fatal"},
+		{"set", read, value("[]"), "[]"},
 		{"set", read, value("3"), "fatal"},
 		{"counter", read, value(`"x"`), "fatal"},
 		{"bank", read, value(`{"0":"5"}`), `{"0":5}`},
@@ -60,10 +62,20 @@ func TestAdapterReplies(t *testing.T) {
 		{"lock", Op{F: "acquire"}, value("true"), "fatal"},
 		{"list-append", txn, value(`[["append",1,2],["r",1,["2"]]]`), `[["append",1,2],["r",1,[2]]]`},
 		{"list-append", txn, value(`[["r",1,[2]]]`), "fatal"},
+		{"list-append", txn, value(`[["append",1,2],["r",1,null]]`), "fatal"},
 	} {
 		conn := open(t, c.workload, c.script)
 		if got := classify(conn.Do(t.Context(), c.op)); got != c.want {
 			t.Errorf("%s %s, %s: got %s, want %s", c.workload, c.op.F, c.script, got, c.want)
+		}
+	}
+}
+
+func TestAdapterThatRepliesUnasked(t *testing.T) {
+	conn := open(t, "set", `yes '{"type":"ok"}'`)
+	for got := ""; got != "fatal"; time.Sleep(time.Millisecond) {
+		if got = classify(conn.Do(t.Context(), Op{F: "add"})); got != "fatal" && got != "null" {
+			t.Fatalf("got %s", got)
 		}
 	}
 }

@@ -1,15 +1,21 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
 	"strings"
+	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"althing/cmd/internal/clustertest/testfile"
 )
@@ -20,7 +26,7 @@ type etcdConn struct {
 	client *clientv3.Client
 }
 
-func dialEtcd(c *Config, nodes []Node) (*clientv3.Client, error) {
+func etcdConfig(c *Config, nodes []Node) clientv3.Config {
 	config := clientv3.Config{TLS: c.TLS, Username: c.User, Password: c.Password, DialTimeout: c.Timeout.Duration,
 		Logger: zap.NewNop()}
 	for _, n := range nodes {
@@ -32,7 +38,26 @@ func dialEtcd(c *Config, nodes []Node) (*clientv3.Client, error) {
 			return c.Dial(ctx, "tcp", address)
 		})}
 	}
-	return clientv3.New(config)
+	return config
+}
+
+// transportError returns why there is no connection, if there is none. The library retries until its deadline, and
+// then reports only that.
+func transportError(config clientv3.Config) error {
+	config.Username, config.Password, config.DialTimeout, config.MaxUnaryRetries = "", "", 0, 1
+	client, err := clientv3.New(config)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
+	defer cancel()
+	_, err = pb.NewClusterClient(client.ActiveConnection()).MemberList(ctx, &pb.MemberListRequest{},
+		grpc.WaitForReady(false))
+	if status.Code(err) != codes.Unavailable {
+		return nil
+	}
+	return errors.New(status.Convert(err).Message())
 }
 
 func openEtcd(ctx context.Context, c *Config) (Conn, error) {
@@ -40,27 +65,28 @@ func openEtcd(ctx context.Context, c *Config) (Conn, error) {
 	if *c.Pin {
 		nodes = nodes[:1]
 	}
-	client, err := dialEtcd(c, nodes)
+	config := etcdConfig(c, nodes)
+	client, err := clientv3.New(config)
 	if err != nil {
-		return nil, err
+		return nil, cmp.Or(transportError(config), err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout.Duration)
 	defer cancel()
 	if _, err := client.Get(ctx, c.Prefix, clientv3.WithSerializable()); err != nil { // The client connects lazily.
 		client.Close()
-		return nil, err
+		return nil, cmp.Or(transportError(config), err)
 	}
 	return &etcdConn{c, client}, nil
 }
 
 func etcdLeads(ctx context.Context, c *Config) bool {
-	client, err := dialEtcd(c, c.Nodes[:1])
+	client, err := clientv3.New(etcdConfig(c, c.Nodes[:1]))
 	if err != nil {
 		return false
 	}
 	defer client.Close()
-	status, err := client.Status(ctx, c.Nodes[0].Endpoint)
-	return err == nil && status.Leader == status.Header.MemberId
+	s, err := client.Status(ctx, c.Nodes[0].Endpoint)
+	return err == nil && s.Leader == s.Header.MemberId
 }
 
 func (e *etcdConn) Close() { e.client.Close() }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -58,7 +59,7 @@ func redisOptions(c *Config, n Node) (*redis.Options, error) {
 		}
 	}
 	if c.Password != "" {
-		o.Username, o.Password = c.User, c.Password
+		o.Username, o.Password = cmp.Or(c.User, o.Username), c.Password
 	}
 	if c.TLS != nil {
 		o.TLSConfig = c.TLS

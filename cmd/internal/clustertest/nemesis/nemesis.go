@@ -164,16 +164,18 @@ func together(nodes []int, do func(node int)) {
 	all.Wait()
 }
 
-// aim moves the node that a fault names, or the primary, to the front of the candidates.
+// aim moves the node that a fault names, or one with its role, to the front of the candidates.
 func (n *Nemesis) aim(ctx context.Context, f *testfile.Fault, order []int) ([]int, error) {
 	hosts := n.Cluster.Hosts()
 	at := slices.IndexFunc(order, func(i int) bool { return hosts[i].Name == f.Target })
-	for until := n.Now() + primaryPatience; f.Target == testfile.Primary && at < 0; {
+	for until := n.Now() + primaryPatience; f.NeedsPrimary() && at < 0; {
 		claims := make([]bool, len(hosts))
 		together(order, func(i int) { claims[i] = n.IsPrimary(ctx, i) })
-		at = slices.IndexFunc(order, func(i int) bool { return claims[i] })
+		if slices.Contains(claims, true) {
+			at = slices.IndexFunc(order, func(i int) bool { return claims[i] == (f.Target == testfile.Primary) })
+		}
 		if at < 0 && (n.Now() > until || !sleep(ctx, 500*time.Millisecond)) {
-			return nil, fmt.Errorf("no node was the primary for %v", primaryPatience)
+			return nil, fmt.Errorf("no %s was found for %v", f.Target, primaryPatience)
 		}
 	}
 	if at > 0 {

@@ -150,6 +150,13 @@ func TestAiming(t *testing.T) {
 	}
 }
 
+func TestSecondaryIsNeverThePrimary(t *testing.T) {
+	if f, _, _ := run(t, parse(t, 1, "{type: kill, target: secondary}"), 4); len(f.log) < 10 ||
+		slices.Contains(f.log, "kill 4") {
+		t.Errorf("got %q", f.log)
+	}
+}
+
 func TestFaultsThatFailAreNotCounted(t *testing.T) {
 	for _, fault := range []string{"{type: kill, target: primary}", "{type: corrupt}"} {
 		f, done, problems := run(t, parse(t, 1, fault), -1)

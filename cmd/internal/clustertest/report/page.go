@@ -7,10 +7,12 @@ import (
 	"html/template"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"althing/cmd/internal/clustertest/cluster"
+	"althing/history/page"
 	"althing/internal/printable"
 	"althing/internal/webui"
 )
@@ -62,7 +64,7 @@ func (r *Result) WritePage() error {
 	at, violated := r.moment()
 	if r.violation != nil {
 		var drawing strings.Builder
-		if err := r.violation.Write(&drawing); err != nil {
+		if err := around(r.violation).Write(&drawing); err != nil {
 			return err
 		}
 		v.Drawing = drawing.String()
@@ -82,6 +84,25 @@ func (r *Result) WritePage() error {
 		return err
 	}
 	return errors.Join(pageTemplate.Execute(f, v), f.Close())
+}
+
+// around returns a page with only the violating operations, and those that were concurrent with one of them.
+func around(whole *page.Page) *page.Page {
+	p := *whole
+	p.Bars, p.Core = nil, nil
+	for i, b := range whole.Bars {
+		violating := slices.Contains(whole.Core, int32(i))
+		if violating {
+			p.Core = append(p.Core, int32(len(p.Bars)))
+		}
+		if violating || len(whole.Core) == 0 || slices.ContainsFunc(whole.Core, func(j int32) bool {
+			c := &whole.Bars[j]
+			return !b.Open && !c.Open && b.Call <= c.Return && c.Call <= b.Return
+		}) {
+			p.Bars = append(p.Bars, b)
+		}
+	}
+	return &p
 }
 
 func (r *Result) excerpt(node string, at time.Duration) excerpt {

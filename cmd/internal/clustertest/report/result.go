@@ -3,6 +3,7 @@ package report
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -70,6 +71,7 @@ type Result struct {
 
 	run       *Run
 	violation *page.Page // nil unless the verdict is Violated
+	violated  string     // the guarantee
 	affected  []page.Bar
 }
 
@@ -154,6 +156,22 @@ func (r *Result) shortfalls() (reasons []string) {
 	case r.Availability < minAvailability:
 		reasons = append(reasons, fmt.Sprintf("the clients were served %s of the time, and a pass needs %s",
 			percent(r.Availability), percent(minAvailability)))
+	default:
+		reasons = r.neverSucceeded()
+	}
+	return reasons
+}
+
+// neverSucceeded names the kinds of operations that always ended in an error, such as one that an adapter lacks.
+func (r *Result) neverSucceeded() (reasons []string) {
+	answered, lastError := map[string]bool{"": true}, map[string]string{}
+	for _, a := range r.run.Attempts {
+		answered[a.F], lastError[a.F] = answered[a.F] || a.Outcome.Answered(), a.Error
+	}
+	for _, f := range slices.Sorted(maps.Keys(answered)) {
+		if !answered[f] {
+			reasons = append(reasons, fmt.Sprintf("every %s ended in an error (%s)", f, lastError[f]))
+		}
 	}
 	return reasons
 }
@@ -196,6 +214,7 @@ func satisfies(guarantee, adjective, noun string) string {
 func (r *Result) explain(guarantee string, v *judge.Verdict) {
 	r.violation = v.Page()
 	r.violation.Title = r.Name + ": " + guarantee
+	r.violated = guarantee
 	r.nameClients()
 	summary := v.Summary
 	if v.Reasons[0] == summary {

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -62,5 +63,6 @@ func (r *Result) WriteText(w io.Writer) {
 			fmt.Fprintf(w, "  and %d more lines in the report\n", len(why)-maxReasons)
 		}
 	}
-	fmt.Fprintf(w, "\nReport:  %s\nHistory: %s\n", r.Report, r.History)
+	fmt.Fprintf(w, "\nReport:  %s\nHistory: althing check --model %s --consistency %s %s\n", r.Report, r.Model,
+		cmp.Or(r.violated, r.run.Test.Workload.Consistency), r.History)
 }

@@ -112,10 +112,11 @@ const (
 
 // The targets of a fault, besides Majority and the name of a node.
 const (
-	Random   = "random"
-	Primary  = "primary"
-	Minority = "minority"
-	All      = "all"
+	Random    = "random"
+	Primary   = "primary"
+	Secondary = "secondary"
+	Minority  = "minority"
+	All       = "all"
 )
 
 // A Fault is one kind of fault, which the schedule repeats.

@@ -57,9 +57,10 @@ func (v *validator) fault(f *Fault, at string) {
 	}
 	v.expect(len(names) > 0, at+".nodes", "the fault has no target, because faults spare auxiliary nodes")
 	f.Target = v.choice(cmp.Or(f.Target, Random), at+".target",
-		append([]string{Random, Primary, Minority, Majority, All}, names...)...)
+		append([]string{Random, Primary, Secondary, Minority, Majority, All}, names...)...)
 	v.expect(f.Target != Minority || len(names) >= 3, at+".target", "a minority needs at least 3 nodes")
-	v.expect(f.Target != Primary || slices.ContainsFunc(v.Hosts(), func(n Host) bool {
+	v.expect(f.Target != Secondary || len(names) >= 2, at+".target", "a secondary needs at least 2 nodes")
+	v.expect(!f.NeedsPrimary() || slices.ContainsFunc(v.Hosts(), func(n Host) bool {
 		return f.Affects(n) && (v.group(n.Group).Primary != "" || n.Group == v.Client.Group && v.Client.Type != Adapter)
 	}), at+".target", "the primary cannot be found: give the nodes a command \"primary\" that succeeds only on it")
 	if f.Type == Partition && (f.Shape == Majority || f.Shape == Bridge) {
@@ -73,3 +74,6 @@ func (v *validator) fault(f *Fault, at string) {
 
 // Affects reports whether a node can be the target of the fault.
 func (f *Fault) Affects(n Host) bool { return !n.Auxiliary && (f.Group == "" || f.Group == n.Group) }
+
+// NeedsPrimary reports whether the target depends on which node is the primary.
+func (f *Fault) NeedsPrimary() bool { return f.Target == Primary || f.Target == Secondary }

@@ -186,7 +186,7 @@ func (w *worker) do(ctx context.Context, op client.Op, timeout time.Duration) (a
 // record is do, with the invocation and the completion in the history.
 func (w *worker) record(ctx context.Context, op client.Op, timeout time.Duration) (result any, a Attempt, err error) {
 	e := event{Process: w.process, Type: "invoke", Op: op, Node: w.config.Nodes[0].Name}
-	a = Attempt{Client: w.index, Write: writes(op), Call: w.recorder.record(e)}
+	a = Attempt{Client: w.index, F: op.F, Write: writes(op), Call: w.recorder.record(e)}
 	result, a.Outcome, err = w.do(ctx, op, timeout)
 	e.Type = [...]string{OK: "ok", Refused: "fail", Failed: "fail", Unknown: "info"}[a.Outcome]
 	if a.Outcome == OK && (op.F == "read" || op.F == "txn" || op.F == "acquire") {

@@ -42,6 +42,7 @@ type Attempt struct {
 	Client       int
 	Call, Return time.Duration
 	Outcome      Outcome
+	F            string // "" for a failure to connect
 	Write        bool
 	Error        string
 }

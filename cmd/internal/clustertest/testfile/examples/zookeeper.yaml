@@ -81,4 +81,4 @@ workload:
 duration: 40s
 faults:
   - {type: partition, target: primary, duration: 8s}
-  - {type: partition, duration: 8s}
+  - {type: partition, target: secondary, duration: 8s}
