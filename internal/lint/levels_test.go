@@ -13,7 +13,7 @@ var levels = map[string]int{
 	"protocol": 4,
 	// Testing tools.
 	"history": 2, "history/invariant": 3, "history/judge": 4, "spec": 2, "trace": 2, "trace/shiviz": 3,
-		"trace/diagram": 3, "trace/itf": 3,
+	"trace/diagram": 3, "trace/itf": 3,
 	"trace/refine": 3, "trace/refine/steps": 2, "trace/replay": 4,
 	"world": 3, "script": 4, "sim": 4, "sim/rng": 1, "sim/eventqueue": 1, "sim/fault": 1, "sim/storeclient": 3,
 	"sim/race": 2, "sim/adversary": 4, "sim/schedule": 4, "sim/wide": 4, "sim/refinetest": 5, "sim/cluster": 5,
@@ -53,7 +53,7 @@ var levels = map[string]int{
 	"cmd/internal/keyscan": 4, "cmd/internal/clustertest/testfile": 5, "cmd/internal/clustertest/sandbox": 5,
 	"cmd/internal/clustertest/*": 6, "cmd/internal/clustertest/workload": 7, "cmd/internal/clustertest/report": 8,
 	"cmd/internal/clustertest": 9,
-	"cmd/althing": 12, "examples/*": 12, "internal/lint": 12, "internal/e2e": 12,
+	"cmd/althing":              12, "examples/*": 12, "internal/lint": 12, "internal/e2e": 12,
 }
 
 // hosts run any protocol. The caller gives them one.

@@ -158,8 +158,8 @@ func (r *redisConn) Close() {
 func (r *redisConn) Clean(ctx context.Context) error {
 	pattern := strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(r.Prefix) + "*"
 	keys := r.client.Scan(ctx, 0, pattern, 1000).Iterator()
-	for keys.Next(ctx) {
-		if err := r.client.Del(ctx, keys.Val()).Err(); err != nil {
+	for key := range keys.Vals(ctx) {
+		if err := r.client.Del(ctx, key).Err(); err != nil {
 			return err
 		}
 	}
