@@ -104,7 +104,7 @@ func (p *Plan) Request() Request { return *p.request }
 // recommended, without alternatives of its own.
 func (p *Plan) Instead(i int) *Plan {
 	named := func(s system) bool { return s.Name == p.Alternatives[i].Name }
-	other := of(p.request, systems[slices.IndexFunc(systems, named)].Key)
+	other := of(p.request, systems()[slices.IndexFunc(systems(), named)].Key)
 	other.scenarios()
 	return other
 }

@@ -209,8 +209,8 @@ func TestRefused(t *testing.T) {
 // Every table refers to what there is, and every system and kind has its courses.
 func TestTables(t *testing.T) {
 	picked := map[string]bool{}
-	for i, w := range table {
-		if !slices.ContainsFunc(systems, func(s system) bool { return s.Key == w.Pick }) {
+	for i, w := range table() {
+		if !slices.ContainsFunc(systems(), func(s system) bool { return s.Key == w.Pick }) {
 			t.Errorf("row %d picks %q", i+1, w.Pick)
 		}
 		if conditions[w.When] == nil {
@@ -221,7 +221,7 @@ func TestTables(t *testing.T) {
 		}
 		picked[w.Pick] = true
 	}
-	for _, s := range systems {
+	for _, s := range systems() {
 		if !picked[s.Key] {
 			t.Errorf("no row picks %s", s.Key)
 		}
@@ -232,12 +232,12 @@ func TestTables(t *testing.T) {
 			t.Errorf("%s: no formula for kind %s", s.Key, s.Kind)
 		}
 		for _, name := range Scenarios {
-			if c := courses[s.Kind][name]; c.Behavior == "" || c.Recovery == "" {
+			if c := courses()[s.Kind][name]; c.Behavior == "" || c.Recovery == "" {
 				t.Errorf("%s: nothing is said of %s", s.Kind, name)
 			}
 		}
 	}
-	for k, cs := range courses {
+	for k, cs := range courses() {
 		if len(cs) != len(Scenarios) {
 			t.Errorf("%s has %d scenarios of %d", k, len(cs), len(Scenarios))
 		}

@@ -35,12 +35,12 @@ var missing = map[string]bool{LeaderCrash: true, FollowerCrash: true, MinorityPa
 func (p *Plan) scenarios() {
 	words := p.words()
 	for _, name := range Scenarios {
-		c := courses[p.system.Kind][name]
-		if own, ok := courses[kind(p.system.Key)]; ok {
+		c := courses()[p.system.Kind][name]
+		if own, ok := courses()[kind(p.system.Key)]; ok {
 			c = own[name]
 		}
 		if p.Alone() {
-			c = courses[single][name]
+			c = courses()[single][name]
 		}
 		if name == RegionLoss && !p.Alone() && p.request.inhabited() < 2 {
 			c = course{"All nodes are in one region: if it fails, everything stops; if its disks are lost, so are " +

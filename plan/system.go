@@ -4,6 +4,7 @@ import (
 	"embed"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/goccy/go-yaml"
 )
@@ -54,10 +55,11 @@ type system struct {
 // for numbers of the plan: see words.
 type course struct{ Behavior, Recovery string }
 
+// The tables are decoded on first use, because every command of the program would pay for them.
 var (
-	systems = read[[]system]("systems")
-	table   = read[[]row]("table")
-	courses = read[map[kind]map[string]course]("scenarios")
+	systems = sync.OnceValue(func() []system { return read[[]system]("systems") })
+	table   = sync.OnceValue(func() []row { return read[[]row]("table") })
+	courses = sync.OnceValue(func() map[kind]map[string]course { return read[map[kind]map[string]course]("scenarios") })
 )
 
 // read decodes a table that is part of the program; a mistake in it is one of the
@@ -74,6 +76,6 @@ func read[T any](name string) (table T) {
 }
 
 func find(key string) *system {
-	i := slices.IndexFunc(systems, func(s system) bool { return s.Key == key })
-	return &systems[i]
+	i := slices.IndexFunc(systems(), func(s system) bool { return s.Key == key })
+	return &systems()[i]
 }

@@ -62,8 +62,8 @@ func (w *row) asks(r *Request) bool {
 // became of each row for the request's problem.
 func choose(r *Request) (rows []*row, path []string) {
 	taken := map[string]bool{}
-	for i := range table {
-		w := &table[i]
+	for i := range table() {
+		w := &table()[i]
 		if !w.asks(r) {
 			continue
 		}
