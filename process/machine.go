@@ -68,6 +68,13 @@ type Toucher interface {
 	Touches(cmd []byte) []string
 }
 
+// A Selective Machine saves the work for results that its host does not use. A host that answers only its own clients
+// calls SelectResults before Apply, on the same goroutine. From then on, the results of commands of other sessions may
+// be incomplete. What the commands do to the state must not depend on that.
+type Selective interface {
+	SelectResults(session uint64)
+}
+
 // Skipped is implemented by the result of an entry that changed nothing
 // because of its session, when Skipped returns true.
 type Skipped interface{ Skipped() bool }

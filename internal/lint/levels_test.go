@@ -50,6 +50,7 @@ var levels = map[string]int{
 	"cmd/internal/flagutil": 6, "cmd/internal/faultinject": 6, "cmd/internal/etcdcompat": 6, "cmd/internal/listen": 7,
 	"cmd/internal/instance": 8, "cmd/internal/localcluster": 9, "cmd/internal/cli/pow": 10,
 	"cmd/internal/cli/serve": 10, "cmd/internal/cli": 11,
+	"cmd/internal/memory":  0,
 	"cmd/internal/keyscan": 4, "cmd/internal/clustertest/testfile": 5, "cmd/internal/clustertest/sandbox": 5,
 	"cmd/internal/clustertest/*": 6, "cmd/internal/clustertest/workload": 7, "cmd/internal/clustertest/report": 8,
 	"cmd/internal/clustertest": 9,

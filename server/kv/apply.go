@@ -64,6 +64,12 @@ func (s *Store) Apply(es []process.Entry, result func(i int, r any)) {
 	}
 }
 
+// SelectResults implements process.Selective: the results of other sessions have no values. Byzantine stores and
+// ranges are exempt, because every replica keeps its results for proxies or for a later leader.
+func (s *Store) SelectResults(session uint64) {
+	s.selective, s.selected = !s.opts.Byzantine && s.opts.Meta == nil, session
+}
+
 // apply applies entries in one write, and returns how many: it stops early to release large replies. Their results
 // are numbered from first on.
 func (s *Store) apply(es []process.Entry, first int, result func(i int, r any)) int {
@@ -124,7 +130,8 @@ type applyBatch struct {
 	index         uint64          // of the entry
 	proposer      process.ID      // the member that signed the entry
 
-	replies replyBudget
+	replies  replyBudget
+	unwanted bool // Nobody reads the reply of this entry.
 
 	signer  signing.Public // the client of the command, if it has signed
 	signed  []commandID    // of the commands that clients signed
@@ -146,6 +153,7 @@ func (w *applyBatch) entry(e *process.Entry, r *resultSlot) {
 	}
 	m.state.Index, m.state.Epoch, w.index = e.Index, e.Epoch, e.Index
 	w.proposer, w.replies.entry = e.By, 0
+	w.unwanted = w.s.selective && e.Req.Client != w.s.selected
 	switch e.Req.Kind {
 	case process.Command:
 		if r.Err = w.deduplicate(&e.Req); r.Err == nil {
@@ -275,8 +283,10 @@ func (w *applyBatch) do(c Command, r *resultSlot) (Reply, error) {
 	}
 	switch c := c.(type) {
 	case rangeCommand:
+		w.unwanted = false
 		return w.onRangeCommand(c)
 	case *Signed:
+		w.unwanted = false
 		return w.onSigned(c, r)
 	case *Batch:
 		return w.onBatch(c), nil
@@ -329,7 +339,7 @@ func (w *applyBatch) onRange(c *Range) (Reply, error) {
 // read executes a Range at an existing revision. A single key comes from the cache if possible, because a Kubernetes
 // transaction reads the key whose comparison failed.
 func (w *applyBatch) read(c *Range) *RangeReply {
-	if w.replies.exceeded() {
+	if w.unwanted || w.replies.exceeded() {
 		return new(RangeReply)
 	}
 	if c.Latest() {

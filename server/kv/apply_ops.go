@@ -51,9 +51,9 @@ func (w *applyBatch) put(c *Put, reply *PutReply) {
 	reply.Revision = rev
 	if h.version > 0 {
 		kv.Create = h.create
-		if c.PrevKV || c.IgnoreValue {
+		if previous := c.PrevKV && !w.unwanted; previous || c.IgnoreValue {
 			was := w.readVersion(c.Key, h)
-			if c.PrevKV {
+			if previous {
 				reply.Prev = was
 			}
 			if c.IgnoreValue {
@@ -123,7 +123,7 @@ func (w *applyBatch) delete(found []existingKey, prev bool) *DeleteReply {
 
 // addPrevious adds the version that is being deleted to a reply, unless that is too large already.
 func (w *applyBatch) addPrevious(reply *DeleteReply, key []byte, h *keyMetadata) {
-	if !w.replies.exceeded() {
+	if !w.unwanted && !w.replies.exceeded() {
 		was := w.readVersion(key, h)
 		reply.Prev = append(reply.Prev, *was)
 		w.replies.charge(PairsSize(*was))

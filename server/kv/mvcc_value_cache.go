@@ -20,6 +20,8 @@ const (
 // revision first, and then the version. What it finds is therefore the newest version as of that revision or a later
 // one. If the version is not newer than that revision, it is the one that was current there.
 type recentVersions struct {
+	shift uint // see Options.MemoryShift
+
 	mu         sync.RWMutex
 	young, old map[string]*recentVersion
 	bytes      int // of young
@@ -35,7 +37,7 @@ type recentVersion struct {
 func (v *recentVersions) put(kv *KeyValue) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.young == nil || v.bytes >= halfBytes {
+	if v.young == nil || v.bytes >= halfBytes>>v.shift {
 		v.old, v.young, v.bytes = v.young, make(map[string]*recentVersion), 0
 	}
 	p := v.young[string(kv.Key)]

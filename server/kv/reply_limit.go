@@ -1,7 +1,7 @@
 package kv
 
-// A small transaction can read the same keys thousands of times, and every replica builds the reply to an entry. So
-// replies are bounded.
+// A small transaction can read the same keys thousands of times, and a replica builds its reply while it applies the
+// entry. So replies are bounded.
 //
 // The bound never changes what an entry does to the store. A transaction chooses its branches and checks its operations
 // before the first of them runs, and no write depends on a reply. When the bound is reached, the remaining reads are

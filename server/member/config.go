@@ -78,6 +78,7 @@ type Config struct {
 	LeaseReads bool          // the leader serves reads under a lease, which assumes bounded clock drift
 	Acks       int           // see process.Config.Acks
 
+	MemoryLimit  int64  // for which caches and buffers are sized; 0: none
 	CompactEvery uint64 // applied entries between two checkpoints; see node.Limits
 	Trailing     uint64 // entries kept behind a checkpoint, for members that lag; 0: the default
 	etcd.Limits

@@ -100,7 +100,7 @@ func (m *run) openDir(context.Context) (err error) {
 func (m *run) openStore(ctx context.Context) error {
 	c, h := &m.config, m.host
 	o := kv.Options{Dir: h.Dir.Join(storeDir), FS: deploy.EngineFS(c.FS), Now: c.Stopwatch(), Log: h.Log,
-		MemTableBytes: int(m.space.Unit())}
+		MemTableBytes: int(m.space.Unit()), MemoryShift: c.MemoryShift()}
 	m.mode.ConfigureStore(&o)
 	boot := &bootstrap{config: c, host: h, mode: m.mode, advice: m.advice, restarted: m.restarted}
 	id, err := boot.identity(ctx, &o)
@@ -148,6 +148,7 @@ func (m *run) openNode(ctx context.Context) (err error) {
 		Refused:   m.refusals.Add,
 	}
 	o.CompactEvery, o.SegmentBytes, o.OnStallReport = c.CompactEvery, m.space.Unit(), m.stalls.OnPeerReport
+	o.MemoryShift = c.MemoryShift()
 	o.Refill = refillReporter(h, m.advice)
 	if err := m.peers.Configure(&o); err != nil {
 		return err

@@ -196,6 +196,9 @@ func (a *applier) apply() {
 		return
 	}
 	g := a.g
+	if m, ok := g.machine.(process.Selective); ok && !g.req.direct {
+		m.SelectResults(a.session) // See result.
+	}
 	a.applying.start(g.n.clock())
 	g.machine.Apply(es, func(i int, result any) { a.result(&es[i], result) })
 	last, took := es[len(es)-1].Index, a.applying.stop(g.n.clock())
@@ -274,15 +277,24 @@ func (a *applier) stagger() {
 		leastEntries = 10_000 // a checkpoint of fewer is short
 	)
 	turn := uint64(a.g.n.o.Self-1) % turns
-	a.sinceSize = int(turn * compactBytes / turns)
+	a.sinceSize = int(turn) * a.checkpointBytes() / turns
 	if every := a.g.n.o.CompactEvery; every >= leastEntries {
 		a.sinceSync = turn * (every / turns)
 	}
 }
 
+// checkpointBytes is compactBytes within the memory limit. Signed protocols are exempt, because each of their
+// checkpoints rewrites megabytes of recent requests.
+func (a *applier) checkpointBytes() int {
+	if a.g.n.o.Keys != nil {
+		return compactBytes
+	}
+	return compactBytes >> a.g.n.o.MemoryShift
+}
+
 // compact starts a checkpoint once enough has been applied since the last one.
 func (a *applier) compact() {
-	if a.sinceSync >= a.g.n.o.CompactEvery || a.sinceSize >= compactBytes {
+	if a.sinceSync >= a.g.n.o.CompactEvery || a.sinceSize >= a.checkpointBytes() {
 		a.checkpoint()
 	}
 }

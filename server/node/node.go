@@ -158,6 +158,8 @@ type Limits struct {
 	PendingBytes int64  // of their commands: beyond it, new ones are refused; 128 MiB
 	CompactEvery uint64 // applied entries between two checkpoints; 100,000
 	SegmentBytes int64  // of the log; see wal.Options
+	// MemoryShift halves, so many times, the default of PendingBytes and the commands between two checkpoints.
+	MemoryShift uint
 	// SealShare is the fraction of one CPU that the default miner of each group uses, from 0 to 1; 1.
 	SealShare float64
 }

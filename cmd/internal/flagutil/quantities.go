@@ -20,8 +20,8 @@ var (
 	shares = []string{"attacker", "chance", "down", "drift", "eclipsed", "gamma", "loss", "reads", "region-down",
 		"risk"}
 	rates = []string{"applied", "capacity", "split-rate", "writes"}
-	sizes = []string{"history-size", "key-size", "max-request-bytes", "quota-backend-bytes", "split-bytes",
-		"value-size"}
+	sizes = []string{"history-size", "key-size", "max-request-bytes", "memory-limit", "quota-backend-bytes",
+		"split-bytes", "value-size"}
 )
 
 // Quantities is a parser option that accepts values as people write them: 30 ms, 1%, 5k, JSON, "VA, OR".

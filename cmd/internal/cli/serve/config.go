@@ -1,11 +1,15 @@
 package serve
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"math"
+	"os"
 	"time"
 
 	"althing/cmd/internal/instance"
+	"althing/cmd/internal/memory"
 	"althing/cmd/internal/usable"
 	"althing/internal/terminal"
 	"althing/process"
@@ -34,7 +38,8 @@ func (s *Command) Config() (*instance.Config, error) {
 		return nil, err
 	}
 	for _, configure := range []func(*instance.Config) error{
-		s.configureLogging, s.configureLimits, s.configureCompaction, s.configureURLs, s.configureTLS,
+		s.configureLogging, s.configureLimits, s.configureMemory, s.configureCompaction, s.configureURLs,
+		s.configureTLS,
 		s.configureClientAPI, s.configureAuth, s.configureDiscovery, s.configureBootstrap, s.configureSigning,
 		s.configurePolicies, s.configureMining, s.configureSharding,
 	} {
@@ -63,6 +68,9 @@ func FindProtocol(name string) (process.Protocol, error) {
 
 // minDataCache holds the largest values that are read at one time.
 const minDataCache = 4 << 20
+
+// defaultDataCache is the default of --data-cache-bytes, which a memory limit lowers.
+const defaultDataCache = 64 << 20
 
 // maxQuota is more than any store holds.
 const maxQuota = 1 << 50
@@ -98,14 +106,31 @@ func (s *Command) configureLimits(cfg *instance.Config) error {
 	c.Heartbeat = time.Duration(s.HeartbeatInterval) * time.Millisecond
 	c.Election = time.Duration(s.ElectionTimeout) * time.Millisecond
 	c.LeaseReads, c.CompactEvery, c.Profiles = s.LeaseReads, s.SnapshotCount, s.EnablePprof
-	if s.DataCacheBytes < minDataCache {
-		return terminal.Wrong("data-cache-bytes", s.DataCacheBytes, "expected at least %d", minDataCache)
-	}
-	c.Acks, cfg.Mode.DataCache = s.Acks, s.DataCacheBytes
+	c.Acks = s.Acks
 	if s.QuotaBackendBytes < 0 { // no quota, as in etcd; 0 is the default
 		s.QuotaBackendBytes = maxQuota
 	}
 	c.QuotaBytes, c.RequestBytes, c.TxnOps = s.QuotaBackendBytes, s.MaxRequestBytes, s.MaxTxnOps
+	return nil
+}
+
+// configureMemory sets the limit for which the caches are sized.
+func (s *Command) configureMemory(cfg *instance.Config) error {
+	switch {
+	case s.DataCacheBytes < minDataCache:
+		return terminal.Wrong("data-cache-bytes", s.DataCacheBytes, "expected at least %d", minDataCache)
+	case s.MemoryLimit != 0 && s.MemoryLimit < member.MinMemory:
+		return terminal.Wrong("memory-limit", s.MemoryLimit, "expected at least %dMiB", member.MinMemory>>20)
+	}
+	cfg.Member.MemoryLimit = cmp.Or(s.MemoryLimit, memory.ContainerLimit(os.DirFS("/")))
+	if limit := cfg.Member.MemoryLimit; limit > 0 && limit < member.MinMemory {
+		cfg.Warnings = append(cfg.Warnings, fmt.Sprintf("the container has %d MiB of memory, and a member needs %d",
+			limit>>20, member.MinMemory>>20))
+	}
+	cfg.Mode.DataCache = s.DataCacheBytes
+	if s.DataCacheBytes == defaultDataCache && !s.origin.Set["data-cache-bytes"] {
+		cfg.Mode.DataCache >>= cfg.Member.MemoryShift()
+	}
 	return nil
 }
 

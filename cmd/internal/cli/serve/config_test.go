@@ -80,3 +80,26 @@ func noError(t *testing.T, err error) {
 		t.Fatal(err)
 	}
 }
+
+func TestMemoryLimit(t *testing.T) {
+	for flags, want := range map[string][2]int64{ // the shift, and the cache of a leaderless store
+		"--memory-limit=1GiB": {0, 64 << 20}, "--memory-limit=1GB": {1, 32 << 20}, "--memory-limit=256MiB": {2,
+			16 << 20},
+		"--memory-limit=128MiB --data-cache-bytes=50331648": {3, 48 << 20},
+	} {
+		s, err := Parse(strings.Fields(flags))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if p, err := s.Config(); err != nil || [2]int64{int64(p.Member.MemoryShift()), p.Mode.DataCache} != want {
+			t.Errorf("%s: got %+v, %v", flags, p, err)
+		}
+	}
+	s, err := Parse([]string{"--memory-limit=256"})
+	if err == nil {
+		_, err = s.Config()
+	}
+	if err == nil || !strings.Contains(err.Error(), "at least 128MiB") {
+		t.Errorf("256 bytes: got %v", err)
+	}
+}

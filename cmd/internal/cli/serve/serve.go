@@ -14,6 +14,7 @@ import (
 	"althing/cmd/internal/etcdcompat"
 	"althing/cmd/internal/flagutil"
 	"althing/cmd/internal/instance"
+	"althing/cmd/internal/memory"
 	"althing/internal/terminal"
 	"althing/server/member"
 )
@@ -51,6 +52,7 @@ type Command struct {
 	MaxRequestBytes   int    `default:"1572864"`
 	MaxTxnOps         int    `default:"128"`
 	SnapshotCount     uint64 `default:"100000"`
+	MemoryLimit       int64  `placeholder:"SIZE"`
 	DataCacheBytes    int64  `default:"67108864"`
 	Protocol          string `default:"raft"`
 
@@ -118,6 +120,8 @@ func (Command) FlagHelp() map[string]string {
 		"max-request-bytes":   "Largest write request in bytes.",
 		"max-txn-ops":         "Largest number of operations in a transaction.",
 		"snapshot-count":      "Number of entries applied between two checkpoints.",
+		"memory-limit": "Memory for which the caches and the garbage collector are sized, such as 256MiB (default: " +
+			"the limit of the container, if there is one).",
 		"data-cache-bytes": "With --protocol=dynamo: size of the cache of recently used data. The block cache for " +
 			"files takes as much again.",
 		"protocol":             "Consensus protocol; all members need the same.",
@@ -150,6 +154,7 @@ func (s *Command) Run(to *terminal.Output) error {
 	if err != nil {
 		return err
 	}
+	memory.Tune(cfg.Member.MemoryLimit)
 	ctx, stop := terminal.Interrupted()
 	defer stop()
 	manager := newNotifier(ctx)
@@ -202,7 +207,7 @@ func transferLeadership(m *member.Member, log *slog.Logger) {
 // Parse parses flags of serve that another command has generated. It ignores the environment.
 func Parse(args []string) (*Command, error) {
 	s := new(Command)
-	parser, err := kong.New(s, kong.Name("serve"))
+	parser, err := kong.New(s, flagutil.Quantities(), kong.Name("serve"))
 	if err != nil {
 		return nil, err
 	}
