@@ -74,6 +74,13 @@ type Options struct {
 	Seed        uint64        // of the keys and kinds that are drawn
 	PIDs        []int         // processes on this machine whose CPU time is measured
 
+	// UniqueValues draws new random bytes for each request. Otherwise a client repeats one random value, which a store
+	// can compress where two copies share a block.
+	UniqueValues bool
+	// Revisions has the last known revision of each key, and Txn keeps it current. If it is nil, a run starts with
+	// none, so its first transaction on each existing key only reads.
+	Revisions []atomic.Int64
+
 	Dial []grpc.DialOption // more of each connection
 
 	Log *slog.Logger // nil: nowhere
@@ -111,6 +118,9 @@ func (o *Options) complete() error {
 	}
 	if !slices.Contains(Workloads, o.Workload) {
 		return &OptionError{"workload", fmt.Sprintf("unknown: %q; expected one of %v", o.Workload, Workloads)}
+	}
+	if o.Revisions != nil && len(o.Revisions) != o.Keys {
+		return &OptionError{"revisions", fmt.Sprintf("%d given for %d keys", len(o.Revisions), o.Keys)}
 	}
 	for _, r := range []struct {
 		name           string
@@ -172,7 +182,7 @@ func Run(ctx context.Context, o Options, progress func(Progress)) (*Report, erro
 			return nil, fmt.Errorf("put the keys that are to be read: %w", err)
 		}
 	}
-	if o.Workload == Txn {
+	if g.revisions = o.Revisions; o.Workload == Txn && g.revisions == nil {
 		g.revisions = make([]atomic.Int64, o.Keys)
 	}
 	stopWatching := func() {}

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -83,6 +84,7 @@ func TestOptions(t *testing.T) {
 		{Options{Rate: -1}, "rate"},
 		{Options{KeyBytes: 3}, "key bytes"},
 		{Options{ValueBytes: 7}, "value bytes"},
+		{Options{Revisions: make([]atomic.Int64, 1)}, "revisions"},
 		{Options{Reads: 1.1}, "reads"},
 		{Options{Duration: -1}, "duration"},
 		{Options{Timeout: time.Nanosecond}, "timeout"},

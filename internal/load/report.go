@@ -36,6 +36,9 @@ type Series struct {
 	Latency    Quantiles         `json:"latency"` // from when it was due
 	Service    Quantiles         `json:"service"` // from when it was sent
 	Errors     map[string]uint64 `json:"errors,omitempty"`
+
+	// Latencies is the distribution behind Latency, for quantiles over several runs.
+	Latencies *Histogram `json:"-"`
 }
 
 // Quantiles are durations in milliseconds.
@@ -97,7 +100,7 @@ func (g *generator) report(took time.Duration, spent []spending) *Report {
 		r.Series = append(r.Series, Series{
 			Operation: operationNames[op], Count: sum.latency.Count(), Errors: sum.errors,
 			Throughput: float64(sum.latency.Count()) / measured.Seconds(),
-			Latency:    quantiles(&sum.latency), Service: quantiles(&sum.service),
+			Latency:    quantiles(&sum.latency), Service: quantiles(&sum.service), Latencies: &sum.latency,
 		})
 	}
 	for i := range g.tallies {

@@ -61,6 +61,11 @@ type worker struct {
 // request makes one request that was due at the time given.
 func (w *worker) request(ctx context.Context, due time.Duration) {
 	n, op := w.rand.IntN(w.g.o.Keys), w.next()
+	if w.g.o.UniqueValues {
+		for rest := w.value; len(rest) >= 8; rest = rest[8:] {
+			binary.LittleEndian.PutUint64(rest, w.rand.Uint64())
+		}
+	}
 	binary.BigEndian.PutUint64(w.value, uint64(due))
 	sent := time.Since(w.g.began)
 	err := w.g.try(ctx, w.tally, op == opGet || op == opRange, func(ctx context.Context) error {
