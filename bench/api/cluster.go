@@ -48,6 +48,7 @@ type Server struct {
 // A Cluster is the members of a server.
 type Cluster struct {
 	name      string
+	path      string // of the program
 	members   []*child.Child
 	args      [][]string // of each member
 	log       *os.File
@@ -73,7 +74,7 @@ func open(ctx context.Context, s Server, dir string, ready func(*Cluster) error)
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", s.Name, err)
 	}
-	c := &Cluster{name: s.Name, log: log}
+	c := &Cluster{name: s.Name, path: s.Path, log: log}
 	err = c.start(ctx, s, dir)
 	if err == nil {
 		err = ready(c)

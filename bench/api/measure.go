@@ -45,7 +45,8 @@ var Loads = []Load{
 
 // Options say how to measure.
 type Options struct {
-	Tool string // of Measure: etcd's own program benchmark
+	Tool      string // of Measure: etcd's own program benchmark
+	APIServer string // of MeasureAPIServer: the program kube-apiserver
 
 	Dir           string // on the disk that is to be measured
 	Warm, Measure time.Duration

@@ -88,7 +88,7 @@ func stored(ctx context.Context, s Server, o Options, keys int) (rows []result.R
 		if err := r.stop(c.members[0]); err != nil {
 			return rows, err
 		}
-		took, err := c.restart(ctx, s.Path)
+		took, err := c.restart(ctx, 0)
 		if err != nil {
 			return rows, err
 		}
@@ -98,22 +98,24 @@ func stored(ctx context.Context, s Server, o Options, keys int) (rows []result.R
 }
 
 // randomPut has a value that no store can compress.
-func randomPut(n int) clientv3.Op {
-	value := make([]byte, 100)
+func randomPut(n int) clientv3.Op { return clientv3.OpPut(load.Key(n, keyBytes), randomValue(100)) }
+
+func randomValue(size int) string {
+	value := make([]byte, size)
 	rand.Read(value)
-	return clientv3.OpPut(load.Key(n, keyBytes), string(value))
+	return string(value)
 }
 
-// restart starts the first member, and returns the time until it answers a linearizable read.
-func (c *Cluster) restart(ctx context.Context, path string) (time.Duration, error) {
+// restart starts member i again, and returns the time until it answers a linearizable read.
+func (c *Cluster) restart(ctx context.Context, i int) (time.Duration, error) {
 	began := time.Now()
-	m, err := child.Start(ctx, c.log, path, c.args[0]...)
+	m, err := child.Start(ctx, c.log, c.path, c.args[i]...)
 	if err != nil {
 		return 0, err
 	}
-	c.members[0] = m
+	c.members[i] = m
 	for ctx.Err() == nil && time.Since(began) < restartPatience {
-		clients, stop, err := connect(c.endpoints[0], 1) // a new one, which does not wait to dial again
+		clients, stop, err := connect(c.endpoints[i], 1) // a new one, which does not wait to dial again
 		if err != nil {
 			return 0, err
 		}

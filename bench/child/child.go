@@ -95,6 +95,15 @@ func (c *Child) PeakMemory() (int64, error) {
 	return 0, fmt.Errorf("read the memory of child %d: the kernel does not tell it", c.PID())
 }
 
+// OpenFiles returns how many file descriptors the child has open, sockets included.
+func (c *Child) OpenFiles() (int, error) {
+	open, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", c.PID()))
+	if err != nil {
+		return 0, fmt.Errorf("count the open files of child %d: %w", c.PID(), err)
+	}
+	return len(open), nil
+}
+
 // Stop ends the child: it is told by the end of its input, and killed if that
 // has not helped after grace.
 func (c *Child) Stop(grace time.Duration) error {

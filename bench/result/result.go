@@ -26,8 +26,10 @@ type Row struct {
 	Answered  float64 `json:"answered,omitempty"` // of a fixed number of requests
 	Gap       float64 `json:"gap_ms,omitempty"`   // the longest time without an answer to small requests
 	Elections float64 `json:"elections,omitempty"`
-	Seconds   float64 `json:"seconds,omitempty"`   // that something took which happens once
-	Memory    float64 `json:"memory_mb,omitempty"` // the most that one server held
+	Seconds   float64 `json:"seconds,omitempty"`      // that something took which happens once
+	Memory    float64 `json:"memory_mb,omitempty"`    // the most that one server held
+	Core      float64 `json:"core_percent,omitempty"` // the share of one core that one server took
+	Files     float64 `json:"open_files,omitempty"`   // of one server
 	Errors    uint64  `json:"errors,omitempty"`
 }
 
@@ -47,6 +49,8 @@ var columns = []struct {
 	{"seconds", func(r *Row) *float64 { return &r.Seconds }},
 	{"elections", func(r *Row) *float64 { return &r.Elections }},
 	{"memory MB", func(r *Row) *float64 { return &r.Memory }},
+	{"% of a core", func(r *Row) *float64 { return &r.Core }},
+	{"open files", func(r *Row) *float64 { return &r.Files }},
 }
 
 // A Verdict is a ratio of two numbers of one run beside what is aimed at.
