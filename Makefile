@@ -197,6 +197,8 @@ bench: ## ours and the best peers, measured side by side; see docs/performance.m
 
 bench-docs: ## the same, and its tables into docs/performance.md
 	cd bench && $(GO) run ./cmd/compare --parts api --measure 3s --into ../docs/performance.md --mark api
+	cd bench && $(GO) run ./cmd/compare --parts kubernetes --rounds 1 --measure 10s --into ../docs/performance.md --mark kubernetes
+	cd bench && $(GO) run ./cmd/compare --parts apiserver --rounds 1 --into ../docs/performance.md --mark apiserver
 	cd bench && $(GO) run ./cmd/compare --parts stored --rounds 1 --measure 30s --into ../docs/performance.md --mark stored
 	cd bench && $(GO) run ./cmd/compare --parts ranges --rounds 1 --measure 30s --into ../docs/performance.md --mark ranges
 	cd bench && $(GO) run ./cmd/compare --parts solo,floor,durable,groups --in-flight 1,64,1000 --ready 8s --measure 2s --into ../docs/performance.md

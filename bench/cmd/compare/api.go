@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -34,12 +35,21 @@ func (r *run) api(ctx context.Context, dir, part string) ([]result.Row, error) {
 	if part == "ranges" {
 		return api.MeasureRanges(ctx, ours, r.options(dir))
 	}
-	servers, err := r.chosen(ctx, dir, "etcd", ours, api.Server{Name: etcd})
+	servers, err := r.chosen(ctx, dir, "etcd", ours, api.Server{Name: etcd, Path: r.Etcd})
 	if err != nil {
 		return nil, err
 	}
 	o := r.options(dir)
 	switch part {
+	case "kubernetes":
+		rows, err := api.MeasureKubernetes(ctx, servers, o)
+		if ctx.Err() != nil || !slices.ContainsFunc(servers, func(s api.Server) bool { return s.Name == althing }) {
+			return rows, err
+		}
+		idle, failed := api.MeasureIdleRanges(ctx, ours, o)
+		return append(rows, idle...), errors.Join(err, failed)
+	case "apiserver":
+		return api.MeasureAPIServer(ctx, servers, o)
 	case "large":
 		return api.MeasureLarge(ctx, servers, o)
 	case "stored":
@@ -51,8 +61,25 @@ func (r *run) api(ctx context.Context, dir, part string) ([]result.Row, error) {
 	return api.Measure(ctx, servers, o)
 }
 
+// apiServer measures the servers under a real kube-apiserver. Without that program, the part is skipped.
+func (r *run) apiServer(ctx context.Context, dir string) ([]result.Row, error) {
+	path, err := exec.LookPath(cmp.Or(r.APIServer, "kube-apiserver"))
+	if err != nil && r.APIServer != "" {
+		return nil, fmt.Errorf("find the program of --kube-apiserver: %w", err)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "skipping part apiserver: kube-apiserver is not in PATH. It is among the server "+
+			"binaries of each Kubernetes release (https://kubernetes.io/releases/download/). Put it in PATH, or "+
+			"pass --kube-apiserver=FILE.")
+		return nil, nil
+	}
+	r.APIServer = path
+	return r.api(ctx, dir, "apiserver")
+}
+
 func (r *run) options(dir string) api.Options {
-	return api.Options{Dir: dir, Ready: r.Ready, Warm: r.Warm, Measure: r.Measure, Loads: r.Loads, Profile: r.Profile}
+	return api.Options{Dir: dir, Ready: r.Ready, Warm: r.Warm, Measure: r.Measure, Loads: r.Loads, Profile: r.Profile,
+		APIServer: r.APIServer}
 }
 
 // liars measures the protocols that survive members that lie: with clients that ask the members, with

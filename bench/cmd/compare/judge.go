@@ -20,6 +20,9 @@ func judge(rows []result.Row) []result.Verdict {
 	j.groups()
 	j.five()
 	j.calls()
+	j.kubernetes()
+	j.availability()
+	j.apiServer()
 	j.large()
 	j.ranges()
 	j.liars()
@@ -37,6 +40,17 @@ const (
 	mostGap = 500
 	// mostMemory is how much more than etcd a member may hold.
 	mostMemory = 2
+
+	// manyWatchers is the number of watchers at which the p99 of delivery has a goal.
+	manyWatchers = 10_000
+	// txnCPU and listCPU are etcd's CPU time against ours, under loads like those of Kubernetes.
+	txnCPU, listCPU = 2, 3
+	// mostIdleMemory is what an idle member may hold, in MiB.
+	mostIdleMemory = 35
+	// mostFailover is how long writes may pause after the leader is killed, in seconds.
+	mostFailover = 0.3
+	// mostIdleCore, in percent of a core, and mostIdleFiles bound a member with idle ranges.
+	mostIdleCore, mostIdleFiles = 2, 500
 
 	// overComet and overTuned are the rate of protocols that survive liars, against CometBFT's.
 	overComet, overTuned = 10, 3
@@ -172,9 +186,52 @@ func (j *judgement) calls() {
 		if goal.p50 > 0 {
 			j.add(result.AtMost(l.Name+", p50 against etcd", a.P50/b.P50, goal.p50))
 		}
-		if l.Workload == load.Put {
+		if l.Workload == load.Put || l.Watchers == manyWatchers {
 			j.add(result.AtMost(l.Name+", p99 against etcd", a.P99/b.P99, 1))
 		}
+	}
+}
+
+// kubernetes judges the loads that resemble those of Kubernetes.
+func (j *judgement) kubernetes() {
+	for _, l := range api.KubernetesLoads {
+		a, b, ok := j.both(api.KubernetesPart, althing, etcd, l.Name)
+		if !ok || a.CPU == 0 || b.P50 == 0 {
+			continue
+		}
+		if l.Workload == load.Range {
+			j.add(result.AtLeast(l.Name+": etcd's CPU time against ours", b.CPU/a.CPU, listCPU))
+			continue
+		}
+		j.add(result.AtLeast(l.Name+": etcd's CPU time against ours", b.CPU/a.CPU, txnCPU))
+		j.add(result.AtMost(l.Name+": p50 against etcd", a.P50/b.P50, 1))
+		j.add(result.AtMost(l.Name+": p99 against etcd", a.P99/b.P99, 1))
+	}
+	for _, when := range []string{api.AfterWrites, api.AfterLists} {
+		if a, b, ok := j.both(api.KubernetesPart, althing, etcd, when); ok && b.Memory > 0 {
+			j.add(result.AtMost(when+", against etcd", a.Memory/b.Memory, 1))
+		}
+	}
+	if a, ok := result.Find(j.rows, api.KubernetesPart, althing, api.WhenIdle); ok {
+		j.add(result.AtMost(api.WhenIdle+", in MiB", a.Memory*1e6/(1<<20), mostIdleMemory))
+	}
+}
+
+// availability judges the pause after a leader's crash, and the cost of keeping idle ranges ready.
+func (j *judgement) availability() {
+	if a, ok := result.Find(j.rows, api.FailoverPart, althing, api.MedianFailover); ok {
+		j.add(result.AtMost("writes resume after the leader is killed, in seconds", a.Seconds, mostFailover))
+	}
+	if a, ok := result.Find(j.rows, api.IdleRangesPart, althing, api.IdleRanges); ok {
+		j.add(result.AtMost(api.IdleRanges+": % of a core", a.Core, mostIdleCore))
+		j.add(result.AtMost(api.IdleRanges+": open files", a.Files, mostIdleFiles))
+	}
+}
+
+// apiServer judges the members under a real kube-apiserver.
+func (j *judgement) apiServer() {
+	if a, b, ok := j.both(api.APIServerPart, althing, etcd, api.PeakMemory); ok && b.Memory > 0 {
+		j.add(result.AtMost("peak memory under kube-apiserver, against etcd", a.Memory/b.Memory, 1))
 	}
 }
 

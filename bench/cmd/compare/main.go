@@ -79,21 +79,23 @@ func main() {
 }
 
 type run struct {
-	Parts    []string       `default:"solo,floor,durable,groups,api,large,stored,ranges,liars,objects" help:"What to measure: ${default}."`
-	Systems  []string       `help:"Only these systems, as the tables name them."`
-	Loads    *regexp.Regexp `help:"Only loads whose names match this regular expression, of parts api, large, liars and objects."`
-	InFlight []int          `default:"1,64,256,1000" help:"Proposals in flight, of parts durable and groups."`
-	Rounds   int            `default:"3" help:"How often all is repeated, in turns; medians are printed."`
-	Measure  time.Duration  `default:"4s" help:"How long each load is measured."`
-	Ready    time.Duration  `default:"12s" help:"How long the largest load runs before all, of parts durable, groups, ranges, liars and objects."`
-	Warm     time.Duration  `default:"1s" help:"How long it runs before."`
-	Keys     int            `default:"10000000" help:"How many keys parts stored and objects fill a store with, in the first round; 0: none."`
-	Dir      string         `default:"data" help:"Where files go: on the disk that is to be measured."`
-	Output   string         `short:"o" default:"text" enum:"text,json" help:"text or json."`
-	Into     string         `help:"A document: what stands in it between the marks is replaced by the tables."`
-	Mark     string         `default:"compare" help:"The name in the marks."`
-	Althing  string         `help:"The program to measure, of parts api, large, liars and objects: built from this tree if none is named."`
-	Profile  string         `help:"A directory for profiles of leaders, of parts durable and groups, and of members, of parts api, stored, ranges, liars and objects."`
+	Parts     []string       `default:"solo,floor,durable,groups,api,kubernetes,apiserver,large,stored,ranges,liars,objects" help:"What to measure: ${default}."`
+	Systems   []string       `help:"Only these systems, as the tables name them."`
+	Loads     *regexp.Regexp `help:"Only loads whose names match this regular expression, of parts api, kubernetes, large, liars and objects."`
+	InFlight  []int          `default:"1,64,256,1000" help:"Proposals in flight, of parts durable and groups."`
+	Rounds    int            `default:"3" help:"How often all is repeated, in turns; medians are printed. Parts kubernetes, apiserver and stored run once."`
+	Measure   time.Duration  `default:"4s" help:"How long each load is measured."`
+	Ready     time.Duration  `default:"12s" help:"How long the largest load runs before all, of parts durable, groups, ranges, liars and objects."`
+	Warm      time.Duration  `default:"1s" help:"How long it runs before."`
+	Keys      int            `default:"10000000" help:"How many keys parts stored and objects fill a store with, in the first round; 0: none."`
+	Dir       string         `default:"data" help:"Where files go: on the disk that is to be measured."`
+	Output    string         `short:"o" default:"text" enum:"text,json" help:"text or json."`
+	Into      string         `help:"A document: what stands in it between the marks is replaced by the tables."`
+	Mark      string         `default:"compare" help:"The name in the marks."`
+	Althing   string         `help:"The program to measure, of parts api, kubernetes, apiserver, large, liars and objects: built from this tree if none is named."`
+	Etcd      string         `type:"existingfile" help:"A binary of etcd 3.7.3: built from its module if none is named."`
+	APIServer string         `name:"kube-apiserver" help:"The program kube-apiserver, of part apiserver: found in PATH if none is named."`
+	Profile   string         `help:"A directory for profiles of leaders, of parts durable and groups, and of members, of parts api, stored, ranges, liars and objects."`
 }
 
 // Validate implements kong's check of flags.
@@ -132,7 +134,7 @@ func (r *run) Run(ctx context.Context) error {
 	if slices.Contains(r.Parts, "protocols") {
 		simulate(to)
 	}
-	if r.Into != "" {
+	if r.Into != "" && text.Len() > 0 { // A part that was skipped keeps its old table.
 		err = errors.Join(err, result.Replace(r.Into, r.Mark, text.String()))
 	}
 	return err

@@ -19,8 +19,11 @@ import (
 )
 
 // parts are what can be measured, in this order.
-var parts = []string{"solo", "floor", "durable", "groups", "api", "large", "stored", "ranges", "liars", "objects",
-	"protocols"}
+var parts = []string{"solo", "floor", "durable", "groups", "api", "kubernetes", "apiserver", "large", "stored",
+	"ranges", "liars", "objects", "protocols"}
+
+// firstRoundOnly are the parts that take minutes, and already alternate between the systems within one round.
+var firstRoundOnly = []string{"kubernetes", "apiserver"}
 
 // served are the protocols that a store can stand on, and that survive such a
 // failure of a member.
@@ -56,7 +59,8 @@ func (r *run) rounds(ctx context.Context, report *result.Report) error {
 	var failed []error
 	for round := range r.Rounds {
 		for _, p := range parts {
-			if !slices.Contains(r.Parts, p) || p == "stored" && r.Keys == 0 {
+			if !slices.Contains(r.Parts, p) || p == "stored" && r.Keys == 0 ||
+				round > 0 && slices.Contains(firstRoundOnly, p) {
 				continue
 			}
 			fmt.Fprintf(os.Stderr, "round %d of %d: %s\n", round+1, r.Rounds, p)
@@ -91,6 +95,8 @@ func (r *run) part(ctx context.Context, part, path, dir string) ([]result.Row, e
 		return r.durable(ctx, path, dir, 3, durable.Althing48)
 	case "liars":
 		return r.liars(ctx, dir)
+	case "apiserver":
+		return r.apiServer(ctx, dir)
 	case "objects":
 		own, err := r.buildAlthing(ctx, dir)
 		if err != nil {
