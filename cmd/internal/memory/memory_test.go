@@ -3,6 +3,7 @@ package memory
 import (
 	"testing"
 	"testing/fstest"
+	"time"
 )
 
 func TestContainerLimit(t *testing.T) {
@@ -30,10 +31,19 @@ func TestContainerLimit(t *testing.T) {
 	}
 }
 
-func TestGrowthFollowsWhatIsScanned(t *testing.T) {
-	for _, c := range [][3]uint64{{0, 0, 100}, {8, 1, 100}, {64, 1, 50}, {400, 1, 25}, {320, 10, 50}, {400, 30, 100}} {
-		if got := growthPercent(c[0]<<20, c[1]<<20); got != int(c[2]) {
-			t.Errorf("%d MiB live, %d scanned: got %d, want %d", c[0], c[1], got, c[2])
+func TestGrowthFollowsScanningAndAllocation(t *testing.T) {
+	for _, c := range []struct {
+		live, scanned, perSecond uint64 // MiB
+		want                     int
+	}{
+		{0, 0, 1000, 100}, {8, 1, 1000, 100}, {64, 1, 1000, 50}, {400, 1, 1000, 25}, {320, 10, 1000, 50},
+		{400, 30, 1000, 100},
+		{400, 10, 50, 25}, {400, 10, 1, 12}, {40, 1, 1, 20},
+	} {
+		var before usage
+		now := usage{before.at.Add(time.Second), c.live << 20, c.scanned << 20, c.perSecond << 20}
+		if got := growthPercent(before, now); got != c.want {
+			t.Errorf("%+v: got %d", c, got)
 		}
 	}
 }

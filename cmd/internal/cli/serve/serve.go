@@ -190,6 +190,7 @@ func announceReady(ctx context.Context, m *instance.Member, listed chan<- struct
 	if m.AwaitListed(ctx) {
 		m.Log.Info("ready to serve client requests")
 		close(listed)
+		memory.ReleaseProgram()
 	}
 }
 
