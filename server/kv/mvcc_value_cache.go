@@ -11,6 +11,9 @@ const (
 	// overhead is what a version takes besides key and value, about: the
 	// numbers, and its place in the map.
 	overhead = 160
+	// borrowedValueBytes is the size from which a value is not copied. The log and the changeRing keep the memory of
+	// its command alive for about as long as the cache needs it.
+	borrowedValueBytes = 1 << 10
 )
 
 // recentVersions caches the newest versions of recently written keys for point reads, whose cost an engine iterator
@@ -25,6 +28,16 @@ type recentVersions struct {
 	mu         sync.RWMutex
 	young, old map[string]*recentVersion
 	bytes      int // of young
+
+	written  int64             // bytes of all versions so far
+	borrowed []borrowedVersion // oldest first
+}
+
+// A borrowedVersion shares the memory of its command, and so pins the buffer in which that arrived. It is evicted once
+// two generations' worth of bytes have been written after it, whatever their keys.
+type borrowedVersion struct {
+	*recentVersion
+	written int64
 }
 
 // A recentVersion is overwritten by the next version of its key, unless a reader has it.
@@ -33,7 +46,7 @@ type recentVersion struct {
 	shared atomic.Bool
 }
 
-// put caches a copy of the newest version of a key. Version 0 is a deletion at revision Mod.
+// put caches the newest version of a key. Version 0 is a deletion at revision Mod. A large value must never change.
 func (v *recentVersions) put(kv *KeyValue) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -44,21 +57,48 @@ func (v *recentVersions) put(kv *KeyValue) {
 	if p != nil {
 		v.bytes -= size(&p.KeyValue)
 	}
-	if p == nil || p.shared.Load() || len(p.Value) != len(kv.Value) {
-		// The original may lie in a large piece, with all that came beside it.
-		b, n := make([]byte, len(kv.Key)+len(kv.Value)), len(kv.Key)
-		copy(b, kv.Key)
-		p = &recentVersion{KeyValue: KeyValue{Key: b[:n:n]}}
-		if len(kv.Value) > 0 {
-			p.Value = b[n:]
-		}
-		v.young[string(p.Key)] = p
-	}
-	key, value := p.Key, p.Value
-	copy(value, kv.Value)
-	p.KeyValue = *kv
-	p.Key, p.Value = key, value
 	v.bytes += size(kv)
+	v.written += int64(size(kv))
+	switch {
+	case len(kv.Value) >= borrowedValueBytes:
+		p = &recentVersion{KeyValue: *kv}
+		v.young[string(kv.Key)] = p
+		v.borrowed = append(v.borrowed, borrowedVersion{p, v.written})
+	case p == nil || p.shared.Load() || len(p.Value) != len(kv.Value):
+		v.young[string(kv.Key)] = copyVersion(kv)
+	default:
+		key, value := p.Key, p.Value
+		copy(value, kv.Value)
+		p.KeyValue = *kv
+		p.Key, p.Value = key, value
+	}
+	v.evictBorrowed()
+}
+
+// copyVersion returns kv in memory of its own. The original may lie in a large buffer, with all that came beside it.
+func copyVersion(kv *KeyValue) *recentVersion {
+	b, n := make([]byte, len(kv.Key)+len(kv.Value)), len(kv.Key)
+	copy(b, kv.Key)
+	copy(b[n:], kv.Value)
+	p := &recentVersion{KeyValue: *kv}
+	if p.Key, p.Value = b[:n:n], nil; len(kv.Value) > 0 {
+		p.Value = b[n:]
+	}
+	return p
+}
+
+func (v *recentVersions) evictBorrowed() {
+	for len(v.borrowed) > 0 && v.written-v.borrowed[0].written >= 2*halfBytes>>v.shift {
+		p := v.borrowed[0].recentVersion
+		v.borrowed[0], v.borrowed = borrowedVersion{}, v.borrowed[1:]
+		if v.young[string(p.Key)] == p {
+			delete(v.young, string(p.Key))
+			delete(v.old, string(p.Key)) // An older version would pass for the newest.
+			v.bytes -= size(&p.KeyValue)
+		} else if v.old[string(p.Key)] == p {
+			delete(v.old, string(p.Key))
+		}
+	}
 }
 
 func size(kv *KeyValue) int { return len(kv.Key) + len(kv.Value) + overhead }

@@ -184,3 +184,26 @@ func (p *published) latest(r *Range) *RangeReply {
 	}
 	return nil
 }
+
+// A borrowed value pins the buffer of its command, so even writes that never fill a generation must evict it. The
+// version before it must not reappear then.
+func TestBorrowedValuesExpire(t *testing.T) {
+	var v recentVersions
+	rev := int64(0)
+	write := func(k string, size int) {
+		rev++
+		v.put(&KeyValue{Key: []byte(k), Value: make([]byte, size), Mod: rev, Version: 1})
+	}
+	write("a", 1)
+	write("hot", halfBytes)
+	write("a", borrowedValueBytes)
+	if kv := v.find([]byte("a"), rev); kv == nil || kv.Mod != rev || v.old["a"] == nil {
+		t.Fatalf("before the eviction: %+v", kv)
+	}
+	for range 2 * halfBytes >> 20 {
+		write("hot", 1<<20)
+	}
+	if kv := v.find([]byte("a"), rev); kv != nil {
+		t.Errorf("version %d is still cached", kv.Mod)
+	}
+}

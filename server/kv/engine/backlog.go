@@ -20,6 +20,10 @@ const (
 	backlogAge = time.Second
 	// largeRecordBytes is the mean size of records from which copying them costs more than their order saves.
 	largeRecordBytes = 4 << 10
+	// mediumRecordBytes is the mean size of records from which a long backlog gains too little for its memory. It then
+	// goes to the engine at a fraction of its limit, 1/mediumDivisor.
+	mediumRecordBytes = 512
+	mediumDivisor     = 16
 )
 
 // A backlog buffers batches on their way to Pebble. Pebble searches its memtable for each record's position, starting
@@ -30,6 +34,7 @@ type backlog struct {
 
 	mu    sync.Mutex
 	held  records
+	full  bool        // the timer has been told to hand over at once
 	timer *time.Timer // hands over what is held
 
 	deferred atomic.Uint64 // batches so far; changes under mu
@@ -43,6 +48,7 @@ type backlog struct {
 // records are changes of keys. Keys lie apart from values, so that sorting stays within the processor's cache.
 type records struct {
 	keys, values []byte
+	count        int
 	byTable      [256][]record // by the first byte of the key: many tables come in order
 }
 
@@ -54,6 +60,14 @@ type record struct {
 }
 
 func (r *records) sizeBytes() int { return len(r.keys) + len(r.values) }
+
+// worthWriting reports whether the records have reached the limit for their mean size.
+func (r *records) worthWriting(limitBytes int) bool {
+	if r.sizeBytes() >= r.count*mediumRecordBytes {
+		limitBytes /= mediumDivisor
+	}
+	return r.sizeBytes() >= limitBytes
+}
 
 // add copies the changes of a batch.
 func (r *records) add(b *pebble.Batch) {
@@ -73,6 +87,7 @@ func (r *records) add(b *pebble.Batch) {
 		r.keys, r.values = append(r.keys, key...), append(r.values, value...)
 		x.keyEnd, x.valueEnd = uint32(len(r.keys)), uint32(len(r.values))
 		r.byTable[key[0]] = append(r.byTable[key[0]], x)
+		r.count++
 	}
 }
 
@@ -97,7 +112,7 @@ func (r *records) moveTo(b *pebble.Batch) {
 		}
 		r.byTable[t] = table[:0]
 	}
-	r.keys, r.values = r.keys[:0], r.values[:0]
+	r.keys, r.values, r.count = r.keys[:0], r.values[:0], 0
 }
 
 // must stops at an error of a batch in memory, which is a mistake of the program. The engine reports what is wrong
@@ -138,10 +153,11 @@ func (s *State) Defer(b *pebble.Batch) error {
 	switch {
 	case l.timer == nil:
 		l.timer = time.AfterFunc(backlogAge, s.catchUp)
+	case !l.full && l.held.worthWriting(l.limitBytes):
+		l.full = true
+		l.timer.Reset(0)
 	case before == 0:
 		l.timer.Reset(backlogAge)
-	case before < l.limitBytes && size >= l.limitBytes:
-		l.timer.Reset(0)
 	}
 	l.mu.Unlock()
 	if size >= 2*l.limitBytes { // the engine does not keep up
@@ -170,7 +186,7 @@ func (s *State) drainBacklog(n uint64) {
 		return
 	}
 	l.mu.Lock()
-	l.held, l.spare = l.spare, l.held
+	l.held, l.spare, l.full = l.spare, l.held, false
 	n = l.deferred.Load()
 	l.mu.Unlock()
 	if l.sorted == nil {

@@ -152,4 +152,4 @@ func (s *State) separation() pebble.ValueSeparationPolicy {
 }
 
 // separateBytes is from which size on a value is large.
-const separateBytes = 4 << 10
+const separateBytes = 1 << 10
