@@ -36,7 +36,11 @@ type applier struct {
 	batchBytes int           // bytes of their commands
 	sinceSync  uint64        // entries
 	sinceSize  int           // bytes of them
+	sinceTime  time.Duration // when the last checkpoint began
 	syncing    chan struct{} // closed when the running sync ends; nil if there is none
+
+	staggerEntries uint64 // see stagger
+	staggerBytes   int
 }
 
 // A task is a run of entries to apply, or a function to call between entries.
@@ -58,8 +62,6 @@ const (
 	maxApplyBytes = 4 << 20
 	// maxDeferredBytes of commands make a batch that is worth applying; see commitDeferred.
 	maxDeferredBytes = 256 << 10
-	// compactBytes is the size of applied commands that triggers a checkpoint, however few entries they are.
-	compactBytes = 32 << 20
 )
 
 func (a *applier) start(g *Group) {
@@ -269,36 +271,6 @@ func (a *applier) advance(index uint64) {
 	}
 }
 
-// stagger offsets the first checkpoint of each member, and thus all later ones. A checkpoint slows its member for up to
-// a second, so simultaneous checkpoints would slow down every quorum.
-func (a *applier) stagger() {
-	const (
-		turns        = 4
-		leastEntries = 10_000 // a checkpoint of fewer is short
-	)
-	turn := uint64(a.g.n.o.Self-1) % turns
-	a.sinceSize = int(turn) * a.checkpointBytes() / turns
-	if every := a.g.n.o.CompactEvery; every >= leastEntries {
-		a.sinceSync = turn * (every / turns)
-	}
-}
-
-// checkpointBytes is compactBytes within the memory limit. Signed protocols are exempt, because each of their
-// checkpoints rewrites megabytes of recent requests.
-func (a *applier) checkpointBytes() int {
-	if a.g.n.o.Keys != nil {
-		return compactBytes
-	}
-	return compactBytes >> a.g.n.o.MemoryShift
-}
-
-// compact starts a checkpoint once enough has been applied since the last one.
-func (a *applier) compact() {
-	if a.sinceSync >= a.g.n.o.CompactEvery || a.sinceSize >= a.checkpointBytes() {
-		a.checkpoint()
-	}
-}
-
 // checkpoint makes the machine's state durable in the background, so that the log can be truncated. It does nothing if
 // a checkpoint is in progress.
 func (a *applier) checkpoint() {
@@ -310,7 +282,7 @@ func (a *applier) checkpoint() {
 			return
 		}
 	}
-	a.sinceSync, a.sinceSize = 0, 0
+	a.sinceSync, a.sinceSize, a.sinceTime = 0, 0, a.g.n.clock()
 	a.syncing = make(chan struct{})
 	go a.sync(a.syncing)
 }
