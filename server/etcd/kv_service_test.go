@@ -364,7 +364,7 @@ func TestConcurrentTransactions(t *testing.T) {
 }
 
 // TestLongRange: a reply of many megabytes is sent while it is read. It is the same
-// as that of a stream, which is made in another way.
+// as that of a stream, which is made in another way. The requests for fewer keys fit a page buffer.
 func TestLongRange(t *testing.T) {
 	c := newCluster(t, 1, etcd.Limits{})
 	client, ctx := c.dial(), testContext(t)
@@ -374,7 +374,7 @@ func TestLongRange(t *testing.T) {
 		if i%3 == 0 {
 			opts = append(opts, clientv3.WithLease(lease.ID))
 		}
-		value := strings.Repeat(string(rune('a'+i%26)), 100_000*(i%2)+i)
+		value := strings.Repeat(string(rune('a'+i%26)), 200_000*(i%2)+i)
 		must[*clientv3.PutResponse](t)(client.Put(ctx, fmt.Sprintf("k/%02d", i), value, opts...))
 	}
 	must[*clientv3.PutResponse](t)(client.Put(ctx, "k/07", "new"))

@@ -1,11 +1,11 @@
 package etcd
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"io"
 	"sync"
+	"sync/atomic"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -13,12 +13,17 @@ import (
 	"althing/server/kv"
 )
 
-// largeRangeBytes is the size from which a range response is not built in memory. Its keys are then read twice: once
-// for the size, which precedes a gRPC message, and once while they are sent, at the client's pace.
-const largeRangeBytes = 1 << 20
+const (
+	// largeRangeBytes is the size from which a range response is not built in memory. Its keys are then read twice: once
+	// for the size, which precedes a gRPC message, and once while they are sent, at the client's pace.
+	largeRangeBytes = 1 << 20
+	// Up to maxLargePages responses at a time may have largePageBytes instead. That fits a page of a Kubernetes list.
+	maxLargePages  = 8
+	largePageBytes = 4 << 20
+)
 
-// scanRange serves a Range of many keys. It returns a *grpcserver.Encoded, a *largeRange, or, if the keys cannot be
-// scanned, a *pb.RangeResponse.
+// scanRange serves a Range of many keys. It returns a grpcserver.Long or, if the keys cannot be scanned, a
+// *pb.RangeResponse.
 func (s *kvService) scanRange(ctx context.Context, r *pb.RangeRequest) (any, error) {
 	q := rangeOf(r)
 	if err := kv.Validate(q, 0); err != nil {
@@ -34,7 +39,7 @@ func (s *kvService) scanRange(ctx context.Context, r *pb.RangeRequest) (any, err
 	if err != nil {
 		return nil, clientError(ctx, err)
 	}
-	if reply, err := s.encodeSmall(scan); err != nil {
+	if reply, err := s.encodeRange(scan); err != nil {
 		return nil, clientError(ctx, err)
 	} else if reply != nil {
 		return reply, nil
@@ -53,23 +58,59 @@ func (s *kvService) scanRange(ctx context.Context, r *pb.RangeRequest) (any, err
 // replyPool has the buffers in which responses are encoded.
 var replyPool = sync.Pool{New: func() any { return new(grpcserver.Encoded) }}
 
-// encodeSmall returns the encoded response and closes the scan. It returns nil if the response is too large for that.
-func (s *kvService) encodeSmall(scan *kv.Scan) (*grpcserver.Encoded, error) {
-	draft := replyPool.Get().(*grpcserver.Encoded)
-	defer replyPool.Put(draft)
-	for draft.Reset(); len(draft.B) < largeRangeBytes; {
+// pagePool has the buffers of range responses, which grow much larger than others.
+var pagePool = sync.Pool{New: func() any { return new(encodedRange) }}
+
+// largePages counts the encodedRanges of the process that exceed largeRangeBytes.
+var largePages atomic.Int32
+
+// encodeRange returns the encoded response and closes the scan. It returns nil if the response is too large for that.
+func (s *kvService) encodeRange(scan *kv.Scan) (*encodedRange, error) {
+	page := pagePool.Get().(*encodedRange)
+	for page.mayGrow() {
 		pair, ok := scan.Look()
-		if !ok {
-			end, err := scan.Finish()
-			if err != nil {
-				return nil, err
-			}
-			draft.B = appendRangeEnd(s.appendHeader(draft.B, end.Revision), end.Count, end.More)
-			return &grpcserver.Encoded{B: bytes.Clone(draft.B)}, nil
+		if ok {
+			page.buf = appendKeyValue(page.buf, &pair)
+			continue
 		}
-		draft.B = appendKeyValue(draft.B, &pair)
+		end, err := scan.Finish()
+		if err != nil {
+			return nil, errors.Join(err, page.Close())
+		}
+		page.buf = appendRangeEnd(s.appendHeader(page.buf, end.Revision), end.Count, end.More)
+		return page, nil
 	}
-	return nil, nil
+	return nil, page.Close()
+}
+
+// An encodedRange is a pb.RangeResponse in a buffer of pagePool. It implements grpcserver.Long.
+type encodedRange struct {
+	buf   []byte
+	large bool // it counts in largePages
+}
+
+func (e *encodedRange) mayGrow() bool {
+	if len(e.buf) >= largeRangeBytes && !e.large {
+		e.large = true
+		return largePages.Add(1) <= maxLargePages && len(e.buf) < largePageBytes
+	}
+	return len(e.buf) < largePageBytes
+}
+
+func (e *encodedRange) Size() int64 { return int64(len(e.buf)) }
+
+func (e *encodedRange) WriteTo(w io.Writer) (int64, error) {
+	n, err := w.Write(e.buf)
+	return int64(n), err
+}
+
+func (e *encodedRange) Close() error {
+	if e.large {
+		largePages.Add(-1)
+	}
+	e.buf, e.large = e.buf[:0], false
+	pagePool.Put(e)
+	return nil
 }
 
 // A largeRange is a pb.RangeResponse that is read from the store while it is written.

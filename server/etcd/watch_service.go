@@ -23,6 +23,8 @@ const (
 	maxWatchers = 1 << 16
 	// waitingRequests is how many requests of a stream are read ahead.
 	waitingRequests = 16
+	// idleResponseBytes is the largest buffer that a stream keeps while it waits for events.
+	idleResponseBytes = 16 << 10
 )
 
 // These are the reasons for rejecting a watch. Clients show the text.
@@ -137,6 +139,9 @@ func (t *watchStream) run() error {
 			}
 			if worked {
 				continue
+			}
+			if cap(t.response.B) > idleResponseBytes {
+				t.response.B = nil
 			}
 			select {
 			case r, ok = <-t.requests:

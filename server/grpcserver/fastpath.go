@@ -58,10 +58,15 @@ type Encoded struct {
 // Reset makes e the empty message.
 func (e *Encoded) Reset() { e.B = append(e.B[:0], make([]byte, prefixBytes)...) }
 
+// withPrefix returns the message with its prefix, in the memory of e.
+func (e *Encoded) withPrefix() []byte {
+	binary.BigEndian.PutUint32(e.B[1:], uint32(len(e.B)-prefixBytes))
+	return e.B
+}
+
 // framed returns the message with its prefix: a copy in buf if it is small, or else the memory of e, which e gives up.
 func (e *Encoded) framed(buf []byte) []byte {
-	binary.BigEndian.PutUint32(e.B[1:], uint32(len(e.B)-prefixBytes))
-	if len(e.B) <= keepMessage {
+	if len(e.withPrefix()) <= keepMessage {
 		return append(buf[:0], e.B...)
 	}
 	buf, e.B = e.B, nil

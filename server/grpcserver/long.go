@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"sync"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -20,6 +21,8 @@ type Long interface {
 
 // pieceBytes is how much of a Long waits for the client at a time.
 const pieceBytes = 64 << 10
+
+var pieces = sync.Pool{New: func() any { return new([pieceBytes]byte) }}
 
 // sendLong sends a message that writes itself. One that is compressed it returns instead.
 func (t *stream) sendLong(l Long) (compressed []byte, err error) {
@@ -41,8 +44,10 @@ func (t *stream) sendLong(l Long) (compressed []byte, err error) {
 // sendPieces sends a message of that size piece by piece.
 func (t *stream) sendPieces(l Long, size int64) error {
 	t.room = make(chan struct{}, 1)
+	piece := pieces.Get().(*[pieceBytes]byte)
+	defer pieces.Put(piece)
 	w := &chunkWriter{t: t, left: size}
-	w.buf = binary.BigEndian.AppendUint32(append(make([]byte, 0, pieceBytes), 0), uint32(size))
+	w.buf = binary.BigEndian.AppendUint32(append(piece[:0], 0), uint32(size))
 	_, err := l.WriteTo(w)
 	if err == nil {
 		err = w.flush()
@@ -74,6 +79,12 @@ func (w *chunkWriter) Write(b []byte) (n int, err error) {
 			if err := w.flush(); err != nil {
 				return n, err
 			}
+			if len(b) >= pieceBytes { // It needs no copy.
+				if err := w.t.sendBytes(b); err != nil {
+					return n, err
+				}
+				return n + len(b), nil
+			}
 		}
 		k := min(len(b), cap(w.buf)-len(w.buf))
 		w.buf = append(w.buf, b[:k]...)
@@ -83,6 +94,9 @@ func (w *chunkWriter) Write(b []byte) (n int, err error) {
 }
 
 func (w *chunkWriter) flush() error {
+	if len(w.buf) == 0 {
+		return nil
+	}
 	err := w.t.sendBytes(w.buf)
 	w.buf = w.buf[:0]
 	return err

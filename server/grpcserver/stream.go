@@ -372,6 +372,9 @@ func (t *stream) SetTrailer(md metadata.MD) {
 // SendMsg implements grpc.ServerStream. It returns when the message is on its
 // way.
 func (t *stream) SendMsg(m any) error {
+	if e, ok := m.(*Encoded); ok && !t.route.gzip {
+		return t.sendBytes(e.withPrefix())
+	}
 	if err := t.encode(m); err != nil {
 		return err
 	}

@@ -178,7 +178,7 @@ func (r *Reader) CatchUp(ctx context.Context) (given []Delivery, gone []*Watcher
 		return nil, nil, false, ctx.Err()
 	}
 	from := lead.next
-	changes, next, err := r.hub.store.Events(from, r.hub.next.Load()-1, batchBytes)
+	changes, next, err := r.hub.store.Events(from, r.hub.next.Load()-1, r.stepBytes())
 	<-r.hub.scans
 	if errors.Is(err, kv.ErrCompacted) {
 		_, compacted := r.hub.store.Revisions()
@@ -191,6 +191,15 @@ func (r *Reader) CatchUp(ctx context.Context) (given []Delivery, gone []*Watcher
 		time.Sleep(rollbackPause)
 	}
 	return r.advance(changes, from, next), nil, true, nil
+}
+
+// stepBytes returns how much of the log one CatchUp reads. Every lagging watcher may get all of it, so many watchers
+// take small steps. That bounds their queues, and the time for which one of them waits for the others.
+func (r *Reader) stepBytes() int {
+	const allWatchersBytes, minStepBytes = 32 << 20, 16 << 10
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return min(batchBytes, max(minStepBytes, allWatchersBytes/max(r.lag, 1)))
 }
 
 // nextBehind returns the watcher that is behind and waited longest for CatchUp.
