@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 
+	"althing/bench/child"
 	"althing/bench/result"
 	"althing/internal/load"
 )
@@ -22,8 +23,9 @@ import (
 const KubernetesPart = "loads like those of Kubernetes, three processes, durable, 20,000 objects of 3,000 B, " +
 	"9 connections to all members"
 
-// The rows of peak memory.
+// The rows of memory.
 const (
+	AtStart     = "peak memory during the start"
 	WhenIdle    = "memory when idle and empty"
 	AfterWrites = "peak memory after the writes"
 	AfterLists  = "peak memory after the lists"
@@ -99,7 +101,8 @@ func (m *objectRun) measure(ctx context.Context, loads []KubernetesLoad) error {
 	if err := pause(ctx, settle); err != nil {
 		return err
 	}
-	if err := m.noteMemory(WhenIdle); err != nil {
+	err := errors.Join(m.noteMemory(AtStart, (*child.Child).PeakMemory), m.noteMemory(WhenIdle, (*child.Child).Memory))
+	if err != nil {
 		return err
 	}
 	for _, c := range m.clusters {
@@ -129,7 +132,7 @@ func (m *objectRun) measure(ctx context.Context, loads []KubernetesLoad) error {
 		if len(m.rows) == before {
 			continue
 		}
-		if err := m.noteMemory(phase.memory); err != nil {
+		if err := m.noteMemory(phase.memory, (*child.Child).PeakMemory); err != nil {
 			return err
 		}
 	}
@@ -137,11 +140,11 @@ func (m *objectRun) measure(ctx context.Context, loads []KubernetesLoad) error {
 }
 
 // noteMemory adds rows of peak memory. Small objects have none.
-func (m *objectRun) noteMemory(name string) error {
+func (m *objectRun) noteMemory(name string, bytes func(*child.Child) (int64, error)) error {
 	if m.valueBytes != objectBytes {
 		return nil
 	}
-	rows, err := peakMemory(m.clusters, KubernetesPart, name)
+	rows, err := mostMemory(m.clusters, KubernetesPart, name, bytes)
 	m.rows = append(m.rows, rows...)
 	return err
 }

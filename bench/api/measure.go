@@ -24,23 +24,26 @@ type Load struct {
 	Workload load.Workload
 	Clients  int
 	Watchers int
+	Rate     float64 // requests per second; 0: a closed loop
 }
 
 // Loads are what is measured.
 var Loads = []Load{
-	{"put, 1 client", load.Put, 1, 0},
-	{"put, 64 clients", load.Put, 64, 0},
-	{"put, 256 clients", load.Put, 256, 0},
-	{"put, 1000 clients", load.Put, 1000, 0},
-	{"linearizable get, 1 client", load.Get, 1, 0},
-	{"linearizable get, 256 clients", load.Get, 256, 0},
-	{"linearizable get, 1000 clients", load.Get, 1000, 0},
-	{"serializable get, 256 clients", load.GetSerializable, 256, 0},
-	{"events, 1 writer, 1000 watchers", load.Watch, 1, 1000},
-	{"events, 1 writer, 10,000 watchers", load.Watch, 1, 10_000},
-	{"compare, put, else get, 256 clients", load.Txn, 256, 0},
-	{"range of 500 keys, 16 clients", load.Range, 16, 0},
-	{"lease lifecycle, 64 clients", load.Lease, 64, 0},
+	{"put, 1 client", load.Put, 1, 0, 0},
+	{"put, 64 clients", load.Put, 64, 0, 0},
+	{"put, 256 clients", load.Put, 256, 0, 0},
+	{"put, 1000 clients", load.Put, 1000, 0, 0},
+	{"linearizable get, 1 client", load.Get, 1, 0, 0},
+	{"linearizable get, 256 clients", load.Get, 256, 0, 0},
+	{"linearizable get, 1000 clients", load.Get, 1000, 0, 0},
+	{"serializable get, 256 clients", load.GetSerializable, 256, 0, 0},
+	{"events, 1 writer, 1000 watchers", load.Watch, 1, 1000, 0},
+	{"events, 1 writer, 10,000 watchers", load.Watch, 1, 10_000, 0},
+	// In a closed loop, the server with the faster writes has more events to deliver.
+	{"events, 10 writes per second, 10,000 watchers", load.Watch, 1, 10_000, 10},
+	{"compare, put, else get, 256 clients", load.Txn, 256, 0, 0},
+	{"range of 500 keys, 16 clients", load.Range, 16, 0, 0},
+	{"lease lifecycle, 64 clients", load.Lease, 64, 0, 0},
 }
 
 // Options say how to measure.
@@ -106,8 +109,8 @@ func (c *Cluster) measure(ctx context.Context, l Load, o Options) (result.Row, e
 		return result.Row{}, err
 	}
 	report, err := c.run(ctx, l.Name, load.Options{
-		Endpoints: []string{leader}, Workload: l.Workload, Clients: l.Clients, Connections: 8, Watchers: max(l.Watchers,
-			1),
+		Endpoints: []string{leader}, Workload: l.Workload, Clients: l.Clients, Connections: 8,
+		Watchers: max(l.Watchers, 1), Rate: l.Rate,
 	}, o)
 	if err != nil {
 		return result.Row{}, err

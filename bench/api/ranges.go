@@ -36,13 +36,13 @@ func RangesName(n int) string {
 
 // RangeLoads are the loads of MeasureRanges.
 var RangeLoads = []Load{
-	{"put, 1 client", load.Put, 1, 0},
-	{"put, 256 clients", load.Put, 256, 0},
-	{"put, 1000 clients", load.Put, 1000, 0},
-	{"linearizable get, 1 client", load.Get, 1, 0},
-	{"linearizable get, 1000 clients", load.Get, 1000, 0},
-	{"compare, put, else get, 256 clients", load.Txn, 256, 0},
-	{"lease lifecycle, 64 clients", load.Lease, 64, 0},
+	{"put, 1 client", load.Put, 1, 0, 0},
+	{"put, 256 clients", load.Put, 256, 0, 0},
+	{"put, 1000 clients", load.Put, 1000, 0, 0},
+	{"linearizable get, 1 client", load.Get, 1, 0, 0},
+	{"linearizable get, 1000 clients", load.Get, 1000, 0, 0},
+	{"compare, put, else get, 256 clients", load.Txn, 256, 0, 0},
+	{"lease lifecycle, 64 clients", load.Lease, 64, 0, 0},
 }
 
 // rangeKeys is how many keys the loads use.
@@ -90,7 +90,7 @@ func MeasureRanges(ctx context.Context, s Server, o Options) (rows []result.Row,
 		return report, nil
 	}
 	for i := 0; o.Ready > 0 && i < len(clusters); i++ { // until all keys exist, and the processes have their memory
-		if _, err := give(clusters[i], Load{"getting ready", load.Put, 1000, 0}, Options{Warm: -1,
+		if _, err := give(clusters[i], Load{"getting ready", load.Put, 1000, 0, 0}, Options{Warm: -1,
 			Measure: o.Ready}, 0); err != nil {
 			return nil, err
 		}

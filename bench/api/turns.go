@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"althing/bench/child"
 	"althing/bench/result"
 	"althing/internal/load"
 )
@@ -80,11 +81,17 @@ func inTurns(clusters []*Cluster, part, name string, turns int,
 }
 
 // peakMemory returns a row for each cluster, with the largest resident set that any of its members has had.
-func peakMemory(clusters []*Cluster, part, name string) (rows []result.Row, err error) {
+func peakMemory(clusters []*Cluster, part, name string) ([]result.Row, error) {
+	return mostMemory(clusters, part, name, (*child.Child).PeakMemory)
+}
+
+// mostMemory returns a row for each cluster, with the largest figure of any of its members.
+func mostMemory(clusters []*Cluster, part, name string, bytes func(*child.Child) (int64, error)) (
+	rows []result.Row, err error) {
 	for _, c := range clusters {
 		row := result.Row{Part: part, System: c.name, Load: name}
 		for _, m := range c.members {
-			peak, err := m.PeakMemory()
+			peak, err := bytes(m)
 			if err != nil {
 				return nil, fmt.Errorf("%s, %s: %w", c.name, name, c.told(err))
 			}

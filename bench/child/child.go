@@ -81,14 +81,19 @@ func CPU(pid int) (time.Duration, error) {
 }
 
 // PeakMemory returns the most memory that the child has held, in bytes.
-func (c *Child) PeakMemory() (int64, error) {
+func (c *Child) PeakMemory() (int64, error) { return c.memory("VmHWM") }
+
+// Memory returns the child's resident set, in bytes.
+func (c *Child) Memory() (int64, error) { return c.memory("VmRSS") }
+
+func (c *Child) memory(field string) (int64, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.PID()))
 	if err != nil {
 		return 0, fmt.Errorf("read the memory of child %d: %w", c.PID(), err)
 	}
 	for line := range strings.Lines(string(b)) {
 		var kilobytes int64
-		if _, err := fmt.Sscanf(line, "VmHWM: %d kB", &kilobytes); err == nil {
+		if _, err := fmt.Sscanf(line, field+": %d kB", &kilobytes); err == nil {
 			return kilobytes << 10, nil
 		}
 	}

@@ -212,8 +212,10 @@ func (j *judgement) kubernetes() {
 			j.add(result.AtMost(when+", against etcd", a.Memory/b.Memory, 1))
 		}
 	}
-	if a, ok := result.Find(j.rows, api.KubernetesPart, althing, api.WhenIdle); ok {
-		j.add(result.AtMost(api.WhenIdle+", in MiB", a.Memory*1e6/(1<<20), mostIdleMemory))
+	for _, when := range []string{api.AtStart, api.WhenIdle} {
+		if a, ok := result.Find(j.rows, api.KubernetesPart, althing, when); ok {
+			j.add(result.AtMost(when+", in MiB", a.Memory*1e6/(1<<20), mostIdleMemory))
+		}
 	}
 }
 
