@@ -182,6 +182,7 @@ const (
 	Compact                        // State: the application has made this durable
 	Certified                      // State: as a Certify asked for it, with its Digest if the application has one
 	Scanned                        // Records, and Range: the rest of what a Scan asked for; see Keeper
+	Suspect                        // From: a replica that seems to be down; see Facts.Suspects
 )
 
 // String returns the name as traces show it.
@@ -190,7 +191,7 @@ func (k InputKind) String() string {
 }
 
 var inputNames = [...]string{"none", "Start", "Recover", "Receive", "Timeout", "Submit", "Compact", "Certified",
-	"Scanned"}
+	"Scanned", "Suspect"}
 
 // An Input is one event for a process.
 type Input struct {
@@ -438,6 +439,10 @@ type Facts struct {
 
 	// WaitsForAll: a commit waits for more than a majority, so one slow follower delays it, unless that is silent.
 	WaitsForAll bool
+
+	// Suspects: its processes accept Suspect inputs, which others never get. A suspicion is a hint from the host's
+	// failure detector. It may be false or missing, so it may affect only how soon a process acts.
+	Suspects bool
 
 	// Seals: its processes send Sealed messages to themselves.
 	Seals bool

@@ -64,6 +64,15 @@
 // directly if one voter changes, through a joint group if several do. To transfer
 // leadership, the leader tells a server that has the whole log to start an election.
 //
+// # Early elections
+//
+// The host may report that the leader seems to be down (process.Suspect). A follower then
+// answers pre-votes at once, and starts its own after a delay that grows with its rank
+// among the voters. It repeats the pre-vote at short intervals for about an election
+// timeout, because the others may notice later. A leader that a majority still hears keeps
+// its office, as in step 1. With leases, the follower first waits until the shortest
+// election timeout has passed since it last heard the leader, whatever the host reports.
+//
 // # Storage faults
 //
 // The host keeps a Summary apart from the records: the term, the vote, and the index and

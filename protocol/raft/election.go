@@ -44,7 +44,7 @@ func (r *Raft) mayCampaign() bool {
 // could be won (pre; thesis §9.6), so that a server cut off does not come back
 // with a term that unseats a working leader.
 func (r *Raft) campaign(pre, byOrder bool, out *process.Output) {
-	out.SetTimer(electionTimer, r.cfg.Election)
+	out.SetTimer(electionTimer, r.preVoteTimeout())
 	if !r.mayCampaign() {
 		return
 	}
@@ -165,6 +165,9 @@ func (r *Raft) onRequestVote(from process.ID, m *RequestVote, out *process.Outpu
 		}
 		out.SetTimer(electionTimer, r.cfg.Election)
 	}
+	if v.Granted && v.Pre {
+		r.yieldTurn(out)
+	}
 	out.Send(from, &Vote{Term: v.Epoch, Granted: v.Granted, Pre: v.Pre})
 }
 
@@ -189,6 +192,7 @@ func (r *Raft) setTerm(term uint64, vote process.ID, out *process.Output) {
 	assert(term > r.currentTerm || term == r.currentTerm && r.votedFor == 0, "a vote stands for its term")
 	r.currentTerm, r.votedFor = term, vote
 	out.Save(&HardState{Term: term, Vote: vote})
+	r.endSuspicion(out)
 }
 
 // becomeFollower follows leader id in the present term; 0 if it is not known.

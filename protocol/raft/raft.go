@@ -26,6 +26,7 @@ var Protocol = process.Protocol{
 		Replicas: func(f int) int { return 2*f + 1 },
 		Rounds:   2,                                      // leader to followers, and back
 		Messages: func(n int) int { return 3 * (n - 1) }, // entries, replies, commit index
+		Suspects: true,
 	},
 }
 
@@ -69,6 +70,7 @@ type Raft struct {
 	commitIndex uint64
 	now         time.Duration    // of the present Input
 	contact     election.Contact // with the leader
+	suspicion   suspicion
 
 	// Recovery from storage faults.
 	damage        *damage // nil: intact
@@ -111,6 +113,8 @@ func (r *Raft) Step(in process.Input, out *process.Output) {
 		r.onReceive(&in, out)
 	case process.Compact:
 		r.onCompact(in.State, out)
+	case process.Suspect:
+		r.onSuspect(in.From, out)
 	}
 	if r.damage != nil && in.Kind != process.Recover {
 		r.advanceRepair(out)
@@ -186,6 +190,7 @@ func (r *Raft) AppendState(b []byte) []byte {
 	b = r.contact.AppendState(flags(b, r.lived, r.byOrder), r.now)
 	b = r.granted.AppendState(r.log.AppendState(b))
 	if r.role != leader {
+		b = wire.AppendUints(b, uint64(r.suspicion.preVotes), uint64(r.suspicion.period))
 		return r.damage.appendState(b)
 	}
 	b = r.peers.AppendState(b)

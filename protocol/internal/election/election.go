@@ -94,11 +94,19 @@ func (c *Contact) Start(now time.Duration) { c.started = now }
 // Hear notes a sign of life from the leader.
 func (c *Contact) Hear(now time.Duration) { c.heard, c.lasts = now, true }
 
-// End ends the contact: an election timeout has passed.
+// End ends the contact: an election timeout has passed, or the leader seems to be down and has no lease.
 func (c *Contact) End() { c.lasts = false }
 
 // Within reports whether a leader was heard less than span ago.
 func (c *Contact) Within(span, now time.Duration) bool { return c.lasts && now-c.heard < span }
+
+// Remaining returns for how long Within stays true.
+func (c *Contact) Remaining(span, now time.Duration) time.Duration {
+	if !c.Within(span, now) {
+		return 0
+	}
+	return span - (now - c.heard)
+}
 
 // Restarted reports whether the replica started less than span ago. Before that it may have answered
 // a leader that counts on it.
