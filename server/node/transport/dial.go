@@ -119,7 +119,9 @@ func (p *peer) run() {
 	defer close(p.done)
 	log := p.t.c.Log.With("peer", p.id, "addr", p.addr)
 	said := ""
+	var graceEnd time.Time // zero unless a lost connection is still to be reported
 	for try := 2; ; try++ {
+		overdue := !graceEnd.IsZero() && !time.Now().Before(graceEnd)
 		conn, err := p.t.dial(p.ctx, p.id, p.addr, forFrames)
 		if err = p.hinted(err); err == nil {
 			log.Info("connected to another member")
@@ -128,9 +130,14 @@ func (p *peer) run() {
 			if err = p.serve(conn); time.Since(since) > p.t.c.Timeout/10 {
 				try, said = 2, "" // it worked: begin with short pauses again
 			}
+			graceEnd, overdue = time.Now().Add(p.t.c.Grace), false
 		}
 		if p.ctx.Err() != nil {
 			return
+		}
+		if overdue && !p.t.hasInbound(p.id) {
+			graceEnd = time.Time{}
+			p.t.c.Unreachable(p.id)
 		}
 		if text := err.Error(); text != said { // once, not once a second
 			log.Warn("not connected to another member", "error", err)
@@ -140,7 +147,11 @@ func (p *peer) run() {
 			}
 		}
 		p.recordFirstDial(err)
-		pause := time.NewTimer(p.t.c.Retry.Delay(try, rand.Float64()))
+		delay := p.t.c.Retry.Delay(try, rand.Float64())
+		if !graceEnd.IsZero() && !overdue { // The dial that decides is not left to the backoff.
+			delay = min(delay, time.Until(graceEnd))
+		}
+		pause := time.NewTimer(delay)
 		select {
 		case <-pause.C:
 		case <-p.ctx.Done():
@@ -148,6 +159,13 @@ func (p *peer) run() {
 			return
 		}
 	}
+}
+
+// hasInbound reports whether a peer has a connection to this node.
+func (t *Transport) hasInbound(id process.ID) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.inbound[id] != nil
 }
 
 // recordFirstDial records the result of the first dial.

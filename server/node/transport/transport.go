@@ -20,7 +20,7 @@
 // # Dead peers
 //
 // A connection is closed when the peer accepts no data, or leaves a ping unanswered, for Config.Timeout. It is dialed
-// again with exponential backoff.
+// again with exponential backoff. A peer that has not come back within Config.Grace is reported as Unreachable.
 //
 // # Identity
 //
@@ -60,6 +60,9 @@ const (
 	// DefaultTimeout is longer than any pause of a healthy node, and short
 	// enough to free what a dead one holds. Elections do not wait for it.
 	DefaultTimeout = 10 * time.Second
+
+	// DefaultGrace leaves time for two dials after a connection was reset.
+	DefaultGrace = 100 * time.Millisecond
 
 	// maxInbound bounds the connections that others have opened, handshakes
 	// included: several for each of a large group's peers. A low limit on
@@ -135,6 +138,11 @@ type Config struct {
 	// Unheard tells that a connection that frames of a peer came by has ended: its last
 	// frames may be lost. It must not block.
 	Unheard func(id process.ID)
+	// Unreachable tells that a peer is probably down: its connection ended at least Grace ago, a dial since then has
+	// failed, and it has no connection to this node. It is called at most once after each Down, and must not block.
+	Unreachable func(id process.ID)
+	// Grace is the longest outage that is not reported as Unreachable; 0 means DefaultGrace.
+	Grace time.Duration
 
 	// Log is told of connections and of why they end; nil discards.
 	Log *slog.Logger
@@ -178,6 +186,12 @@ func (c *Config) check() error {
 	}
 	if c.Unheard == nil {
 		c.Unheard = func(process.ID) {}
+	}
+	if c.Unreachable == nil {
+		c.Unreachable = func(process.ID) {}
+	}
+	if c.Grace <= 0 {
+		c.Grace = DefaultGrace
 	}
 	if c.PendingBytes < 0 || c.FrameBytes < 0 || c.FrameBytes > MaxFrameBytes || c.Timeout < 0 {
 		return fmt.Errorf("limits out of range: %d bytes pending, %d bytes a frame, timeout %v",
