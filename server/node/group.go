@@ -18,6 +18,7 @@ type Group struct {
 	machine    process.Machine
 	decode     func([]byte) (process.Msg, error)
 	dynamic    bool
+	suspects   bool                        // see process.Facts
 	deferApply func(*process.Request) bool // see DynamicGroup.DeferApply
 	ctx        context.Context             // ends when the group is removed, or the node closes
 	cancel     context.CancelFunc
@@ -105,6 +106,7 @@ type inbox struct {
 	forwards      []forward
 	answers       []*forwardReply
 	served        []*readIndexReply
+	suspected     []process.ID // peers that seem to be down
 	compact       *process.State
 	certified     []*process.State
 	explanations  []chan<- string // see Explain
@@ -223,6 +225,7 @@ func (g *Group) processInbox() (on bool) {
 			close(m.done)
 		}
 	}
+	g.stepSuspicions(in.suspected)
 	g.fireTimers()
 	if in.compact != nil {
 		g.step(process.Input{Kind: process.Compact, State: in.compact})

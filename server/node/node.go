@@ -92,6 +92,9 @@ type Options struct {
 	// Both may be nil. Members of earlier releases neither send nor read it.
 	News   func() []byte
 	OnNews func(from process.ID, news []byte)
+	// MayUseLeases reports whether a peer may run with Config.Lease although this member does not. Such a peer is not
+	// reported to the processes of Groups when it seems to be down. Nil means that all have the same setting.
+	MayUseLeases func(id process.ID) bool
 	// OnStallReport receives what a peer sent with Node.BroadcastStallReport. It may be nil, and must not block.
 	OnStallReport func(from process.ID, r stall.Report)
 

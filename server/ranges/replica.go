@@ -80,6 +80,13 @@ func (r *replica) Step(in process.Input, out *process.Output) {
 		}
 		in.From, in.Msg = e.from, e.Msg
 	}
+	if in.Kind == process.Suspect { // The host names a member, and only the leader's matters.
+		leader := r.Process.Status().Leader
+		if NodeOf(leader) != in.From {
+			return
+		}
+		in.From = leader
+	}
 	first := len(out.Effects)
 	r.Process.Step(in, out)
 	if r.tries > 0 && r.Process.Status().Epoch > 1 { // a new group is at epoch 1

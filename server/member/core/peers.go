@@ -81,6 +81,8 @@ type Peers struct {
 	o             PeersOptions
 	self          *Self
 	reconfiguring atomic.Bool
+	leases        bool     // this member runs with lease reads
+	peerLeases    sync.Map // process.ID to bool: what each peer last reported of its own
 
 	// logEnds has the reports that are not saved yet. It has its own lock, because self.mu is held while the identity
 	// is written, and a connection must not wait for the disk.
@@ -114,6 +116,7 @@ func (p *Peers) Configure(o *node.Options) (err error) {
 		delete(o.First, id.Replica)
 	}
 	o.News, o.OnNews = p.gossip, p.onGossip
+	p.leases, o.MayUseLeases = o.Config.Lease, p.mayUseLeases
 	o.Config.Known = &process.Group{Voters: slices.Sorted(maps.Keys(id.Keys))}
 	o.LastFounder = process.ID(id.Founders)
 	o.Stopwatch, o.WallClock, o.OpenDir = p.o.Stopwatch(), p.o.Clock.Date, p.o.FS.LogDir
@@ -233,16 +236,24 @@ type gossip struct {
 	Low bool `json:"low,omitempty"` // the sender's disk is nearly full
 	// At are the peer URLs that the sender was started with, if the table has others.
 	At []string `json:"at,omitempty"`
+	// Leases means that the sender serves reads under a lease when it leads. Releases up to 0.2 do not report it.
+	Leases bool `json:"leases,omitempty"`
 }
 
 func (p *Peers) gossip() []byte {
 	p.self.mu.Lock()
 	defer p.self.mu.Unlock()
-	b, err := json.Marshal(gossip{p.self.id.AddressTable, p.o.LowDisk(), p.unlistedURLs()})
+	b, err := json.Marshal(gossip{p.self.id.AddressTable, p.o.LowDisk(), p.unlistedURLs(), p.leases})
 	if err != nil {
 		panic(err) // Numbers and strings always encode.
 	}
 	return b
+}
+
+// mayUseLeases implements node.Options.MayUseLeases.
+func (p *Peers) mayUseLeases(id process.ID) bool {
+	leases, reported := p.peerLeases.Load(id)
+	return !reported || leases.(bool)
 }
 
 func (p *Peers) onGossip(from process.ID, b []byte) {
@@ -251,6 +262,7 @@ func (p *Peers) onGossip(from process.ID, b []byte) {
 		p.o.Log.Warn("a member reported invalid addresses", "peer", from, "error", err)
 		return
 	}
+	p.peerLeases.Store(from, g.Leases)
 	p.o.OnLowDisk(from, g.Low)
 	p.onMove(from, g.At)
 	if !p.o.DistrustAddresses {
