@@ -73,6 +73,11 @@
 // its office, as in step 1. With leases, the follower first waits until the shortest
 // election timeout has passed since it last heard the leader, whatever the host reports.
 //
+// # Quiescence
+//
+// A host that runs many groups may suspend the timers of an idle one (process.Quiescer).
+// The messages and the rules stay the same: a read still needs a round.
+//
 // # Storage faults
 //
 // The host keeps a Summary apart from the records: the term, the vote, and the index and
