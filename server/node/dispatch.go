@@ -12,7 +12,8 @@ import (
 func (n *Node) handle(from process.ID, frames []transport.Frame) error {
 	for i := range frames {
 		f := &frames[i]
-		if f.Kind == frameNews || f.Kind == frameWALEnd || f.Kind == frameNote || f.Kind == frameStallReport {
+		if f.Kind == frameNews || f.Kind == frameWALEnd || f.Kind == frameNote || f.Kind == frameStallReport ||
+			f.Kind == frameHeartbeat {
 			if err := n.handleNodeFrame(from, f); err != nil {
 				return fmt.Errorf("frame of kind %d: %w", f.Kind, err)
 			}
@@ -82,6 +83,14 @@ func (g *Group) handleFrame(from process.ID, f *transport.Frame) error {
 			return err
 		}
 		put = func(in *inbox) { in.served = append(in.served, s) }
+	case frameQuiesce:
+		q, err := decodeQuiesceRequest(from, f.Payload)
+		if err != nil {
+			return err
+		}
+		put = func(in *inbox) { in.quiesce, in.resume = q, in.resume || in.quiesce != nil }
+	case frameResume:
+		put = func(in *inbox) { in.resume = true }
 	case frameQuestion:
 		return g.rpc.handleQuestion(from, f.Payload)
 	case frameReply:

@@ -11,7 +11,8 @@ import (
 )
 
 // A DynamicGroup is a group that is added and removed while the node runs. Its requests are submitted in their original
-// order, whatever their sizes. After a restart it applies nothing until it has heard from a leader.
+// order, whatever their sizes. After a restart it applies nothing until it has heard from a leader. If its process
+// is a process.Quiescer, it exchanges no heartbeats while it is idle.
 type DynamicGroup struct {
 	Machine  process.Machine
 	Protocol process.Protocol
@@ -23,6 +24,7 @@ type DynamicGroup struct {
 func (n *Node) newDynamicGroup(id uint32, config DynamicGroup) *Group {
 	g := n.newGroup(id, config.Machine, config.Protocol)
 	g.dynamic, g.deferApply = true, config.DeferApply
+	g.quiet.proc, _ = g.proc.(process.Quiescer)
 	return g
 }
 
@@ -144,6 +146,9 @@ func (n *Node) Remove(id uint32) error {
 	}
 	l := g.loop
 	if err := l.do(func() {
+		if g.now = n.clock(); g.quiescent() {
+			g.resume()
+		}
 		n.setDynamicGroup(id, nil)
 		g.ended = true
 		l.groups = slices.DeleteFunc(l.groups, func(x *Group) bool { return x == g })

@@ -63,6 +63,7 @@ type Group struct {
 	miner      *miner         // nil until the default Sealer is first needed
 	unrecorded [2]commitPoint // the oldest and newest commit not yet in the commit index file
 
+	quiet     quiescence
 	req       requester
 	app       applier
 	transfers snapshotTransfers
@@ -115,6 +116,8 @@ type inbox struct {
 	session       uint64          // the ID of this member's newly opened session
 	reopen        bool            // this member's session was closed
 	peerConnected bool            // a connection to a peer was established
+	quiesce       *quiesceRequest
+	resume        bool // the group must not be quiescent
 	stop          bool
 }
 
@@ -216,6 +219,7 @@ func (g *Group) processInbox() (on bool) {
 	}
 	g.now = g.n.clock() // after the inbox is in hand: rule 7
 	g.date = g.n.wallClock().Unix()
+	g.resumeIfAsked(in)
 	g.release()
 	g.piggybackRequests(in)
 	for i := range in.msgs {
@@ -246,13 +250,20 @@ func (g *Group) processInbox() (on bool) {
 	for _, c := range in.headers {
 		c <- g.proc.(process.Chained).AppendHeaders(nil) // it has room for one
 	}
-	g.due = g.nextTimer()
+	g.quiesceIfIdle(in)
+	g.due = g.n.beats.run(g, g.nextTimer())
 	in.reset() // It is not deferred, because failAll needs the inbox after a panic.
 	return true
 }
 
 // step steps the process and runs the effects, then delivers the messages that the process sent to itself.
 func (g *Group) step(in process.Input) {
+	if g.quiescent() {
+		g.resume()
+	}
+	if in.Kind == process.Submit {
+		g.quiet.activeAt = g.now
+	}
 	in.Now, in.Date = g.now, g.date
 	g.proc.Step(in, &g.out)
 	g.runEffects()
@@ -396,6 +407,9 @@ func (g *Group) waitForDisk() {
 }
 
 func (g *Group) fireTimers() {
+	if g.quiescent() {
+		return
+	}
 	for t := range g.timers {
 		if at := g.timers[t]; at != 0 && at <= g.now {
 			g.timers[t] = 0
@@ -418,6 +432,9 @@ func (g *Group) reportLateTimer(by time.Duration) {
 const tick = 50 * time.Millisecond
 
 func (g *Group) nextTimer() time.Duration {
+	if g.quiescent() {
+		return g.quiet.since + maxQuiescence
+	}
 	next := g.now + 20*tick
 	if !g.req.idle() {
 		next = g.now + tick

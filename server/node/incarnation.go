@@ -39,6 +39,8 @@ func (n *Node) broadcastWALEnd() uint64 {
 // handleNodeFrame handles a frame that is addressed to the node and not to a group.
 func (n *Node) handleNodeFrame(from process.ID, f *transport.Frame) error {
 	switch {
+	case f.Kind == frameHeartbeat:
+		n.beats.hear(from, n.clock())
 	case f.Kind == frameNews && n.o.OnNews != nil:
 		n.o.OnNews(from, f.Payload)
 	case f.Kind == frameNote && n.o.OnNote != nil:

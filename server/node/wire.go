@@ -20,6 +20,9 @@ const (
 	frameWALEnd                       // how far the sender's log is durable; of group 0
 	frameNote                         // of Node.Note; of group 0
 	frameStallReport                  // a stall.Report; of group 0
+	frameQuiesce                      // the leader has suspended the group's timers, and asks the receiver to do so too
+	frameResume                       // the sender's timers of the group run
+	frameHeartbeat                    // stands for the heartbeats of all quiescent groups; of group 0
 )
 
 // news is the payload of frameNews.

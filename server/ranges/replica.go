@@ -126,6 +126,27 @@ func (r *replica) dropNotices(out *process.Output, first int) {
 	}
 }
 
+// Idle implements process.Quiescer.
+func (r *replica) Idle(b []process.ID) ([]process.ID, bool) {
+	q, ok := r.Process.(process.Quiescer)
+	if !ok {
+		return b, false
+	}
+	peers, idle := q.Idle(b)
+	for i := len(b); i < len(peers); i++ {
+		peers[i] = NodeOf(peers[i])
+	}
+	return peers, idle
+}
+
+// Resume implements process.Quiescer.
+func (r *replica) Resume(member process.ID, heard time.Duration, out *process.Output) {
+	q, first := r.Process.(process.Quiescer), len(out.Effects)
+	peers, _ := q.Idle(nil)
+	q.Resume(replicaOn(peers, member), heard, out)
+	r.translate(out, first)
+}
+
 func (r *replica) Status() process.Status {
 	s := r.Process.Status()
 	s.Leader = NodeOf(s.Leader)

@@ -21,6 +21,7 @@ var shardedMode = Mode{
 	Name: "sharded", Rows: []string{"raft", "ranges", "ranges-clock", "ranges"}, plan: planSharded,
 	Required: []string{"snapshot transfer", "range split", "replica moved", "coordinator recovery", "relaying",
 		"leaving a full disk", "leaving a partitioned member", "sharded online", "sharded by a restart",
+		"quiescent ranges resumed",
 		operator.Repaired("wal"), operator.Repaired("store"), operator.Repaired("identity"), operator.AllDamaged},
 }
 
@@ -41,6 +42,7 @@ func planSharded(s *rig.Scenario, r *rng.Source) {
 	s.Favored = []string{"cut link", "full disk"}
 	s.ReachOnLog("replica moved", "removing a replica that has moved")
 	s.ReachOnLog("coordinator recovery", "resolving a transaction whose coordinator")
+	s.ReachOnLog("quiescent ranges resumed", "resuming the heartbeats of idle groups")
 	s.ReachOnLog("relaying", "arrive through a relay")
 	s.ReachOnLog("leaving a full disk", "leadership of a range: this member's disk")
 	s.ReachOnLog("leaving a partitioned member", "leadership of a range: this member has no link")
