@@ -105,9 +105,11 @@ type Node struct {
 	now  time.Duration
 	meta MetaGroup
 
-	timers    []timer    // by time
-	outbox    []outgoing // by member; that of this one too
-	refreshAt time.Duration
+	timers    []timer       // by time
+	outbox    []outgoing    // by member; that of this one too
+	refreshAt time.Duration // when an event has asked for a Refresh; never: none has
+	pollAt    time.Duration
+	busyUntil time.Duration // see markBusy
 
 	routes            []*route // by group, from SequencerGroup on
 	queried           []*route // those that have queries
@@ -133,9 +135,6 @@ type outgoing struct {
 	Packet
 }
 
-// refreshInterval is how often a node polls its replicas.
-const refreshInterval = 100 * time.Millisecond
-
 // New returns the node of a member whose cluster is sharded.
 func New(c Config, h Host, now time.Duration) *Node {
 	n := &Node{Config: c, host: h, now: now, serial: c.Incarnation >> 1}
@@ -155,15 +154,17 @@ func (n *Node) Advance(now time.Duration) {
 	}
 	if now >= n.refreshAt {
 		n.Refresh()
+	} else if now >= n.pollAt {
+		n.poll()
 	}
 }
 
 // Due returns when the node needs an Advance at the latest.
 func (n *Node) Due() time.Duration {
 	if len(n.timers) > 0 {
-		return min(n.refreshAt, n.timers[0].at)
+		return min(n.refreshAt, n.pollAt, n.timers[0].at)
 	}
-	return n.refreshAt
+	return min(n.refreshAt, n.pollAt)
 }
 
 func (n *Node) after(d time.Duration, do func()) {
@@ -172,39 +173,12 @@ func (n *Node) after(d time.Duration, do func()) {
 	n.timers = slices.Insert(n.timers, i, timer{at, do})
 }
 
-// Refresh rereads the member's state: the meta group, and the leaders of its replicas.
-func (n *Node) Refresh() {
-	n.refreshAt = n.now + refreshInterval
-	was := n.meta.Directory
-	n.meta = n.host.Home()
-	n.learn(n.meta.Compacted)
-	n.updateHealth()
-	for i := range n.meta.Directory.Groups {
-		r := &n.meta.Directory.Groups[i]
-		rep, ok := n.host.Replica(r.Group)
-		if route := n.route(r.Group); rep.Leader != route.seen {
-			route.seen = rep.Leader
-			n.setLeader(route, rep.Leader)
-		}
-		n.lead(r, rep, ok && rep.Leader == n.Self)
-	}
-	waiting := n.awaitingDirectory
-	n.awaitingDirectory = nil
-	for _, t := range waiting {
-		if was == n.meta.Directory && t.at > n.now {
-			n.awaitingDirectory = append(n.awaitingDirectory, t)
-		} else {
-			t.do()
-		}
-	}
-	n.runPlacement()
-}
-
 // onNewDirectory calls do once the directory differs from d, or after a timeout.
 func (n *Node) onNewDirectory(d *Directory, do func()) {
 	if n.meta.Directory != d {
 		n.after(0, do)
 	} else {
+		n.markBusy()
 		n.awaitingDirectory = append(n.awaitingDirectory, timer{n.now + n.ElectionTimeout/2, do})
 	}
 }
@@ -225,6 +199,9 @@ func (n *Node) Receive(from process.ID, p *Packet) {
 	for i := range p.requests {
 		j := job{request: p.requests[i], from: from}
 		if l := n.leader(j.group); l != nil {
+			if j.group != SequencerGroup { // Even idle members ask the sequencer.
+				n.markBusy()
+			}
 			l.accept(j)
 		} else {
 			n.refuse(&j)

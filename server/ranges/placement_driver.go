@@ -48,18 +48,21 @@ func (n *Node) Retire() {
 }
 
 // updateHealth refreshes the node's view of links, disks and its own health. A change is announced immediately.
-func (n *Node) updateHealth() {
+// It reports whether anything has changed.
+func (n *Node) updateHealth() bool {
 	k := &n.placement
 	changed := n.surveyLinks()
 	if h := n.ownHealth(); changed || h != k.health {
-		k.health, k.reportAt = h, n.now
+		k.health, k.reportAt, changed = h, n.now, true
 	}
+	wasFull := k.full
 	k.full = nil
 	for _, id := range n.meta.Members {
 		if n.host.Full(id) {
 			k.full = append(k.full, id)
 		}
 	}
+	return changed || !slices.Equal(wasFull, k.full)
 }
 
 // isHealthy reports whether a member has been heard from and is healthy.
@@ -69,9 +72,14 @@ func (n *Node) isHealthy(node process.ID) bool { return n.healthOf(node) == heal
 func (n *Node) receiveReports(from process.ID, p *Packet) {
 	k := &n.placement
 	until := n.now + 3*n.ElectionTimeout
+	if last := k.members[from]; last.health != p.health || last.until <= n.now {
+		n.markBusy()
+	}
 	k.members[from] = memberStatus{p.health, until}
+	news := false
 	for _, r := range p.reports {
 		was := k.reports[r.Group]
+		news = news || n.meta.Leader == n.Self && n.isNews(&r, &was)
 		if route := n.knownRoute(r.Group); route != nil && r.LeaderEpoch > was.LeaderEpoch {
 			n.setLeader(route, r.Leader)
 		}
@@ -79,7 +87,7 @@ func (n *Node) receiveReports(from process.ID, p *Packet) {
 			k.reports[r.Group] = receivedReport{r, until}
 		}
 	}
-	if len(p.reports) > 0 && n.meta.Leader == n.Self {
+	if news {
 		n.refreshAt = n.now
 	}
 }

@@ -212,7 +212,10 @@ func (r *Ranges) run() {
 		}
 		clear(inputs)
 		n.Flush()
-		if r.known.Store(n.Known()); n.Due() != due {
+		if known := n.Known(); r.known.Swap(known) != known && r.reconcileIdle.Swap(false) {
+			signal(r.reconcile) // The sizes are changing.
+		}
+		if n.Due() != due {
 			due = n.Due()
 			alarm.Reset(due - r.clock())
 		}

@@ -41,11 +41,12 @@ func parseReplicaDir(name string) (group uint32, id process.ID, ok bool) {
 // replicaSet has the replicas of a member.
 type replicaSet struct {
 	// files is held while a store is made or opened, and while Roster changes.
-	files     sync.Mutex
-	replicas  atomic.Pointer[map[uint32]*replica]
-	reconcile chan struct{}     // buffers one wake-up
-	swept     *ranges.Directory // for which stale stores were last removed
-	salvaging bool              // the logs are applied for a forced new cluster, before the node opens
+	files         sync.Mutex
+	replicas      atomic.Pointer[map[uint32]*replica]
+	reconcile     chan struct{}     // buffers one wake-up
+	reconcileIdle atomic.Bool       // the loop waits for idleReconcileEvery
+	swept         *ranges.Directory // for which stale stores were last removed
+	salvaging     bool              // the logs are applied for a forced new cluster, before the node opens
 }
 
 type replica struct {
@@ -153,17 +154,30 @@ func (r *Ranges) Close() error {
 }
 
 // reconcileEvery is how often the replicas are reconciled without a new directory, since a split may have made a store.
-const reconcileEvery = 100 * time.Millisecond
+// While no replica is missing and nothing is written, idleReconcileEvery applies.
+const (
+	reconcileEvery     = 100 * time.Millisecond
+	idleReconcileEvery = time.Second
+)
 
 func (r *Ranges) reconcileLoop() {
-	for {
+	var last [3]int64
+	for busyUntil := time.Duration(0); ; {
 		var tick <-chan time.Time
 		if d := r.directory.Load(); d != nil {
 			if err := r.reconcileReplicas(d); err != nil {
 				r.fail(err)
 				return
 			}
-			tick = time.After(reconcileEvery)
+			if now := [...]int64{r.known.Load(), r.here.Load(), r.all.Load()}; now != last || r.lacksReplica(d) {
+				last, busyUntil = now, r.clock()+2*idleReconcileEvery
+			}
+			idle := r.clock() >= busyUntil
+			if r.reconcileIdle.Store(idle); idle {
+				tick = time.After(idleReconcileEvery)
+			} else {
+				tick = time.After(reconcileEvery)
+			}
 		}
 		select {
 		case <-tick:
@@ -172,6 +186,16 @@ func (r *Ranges) reconcileLoop() {
 			return
 		}
 	}
+}
+
+// lacksReplica reports whether a directory names a replica on this member that does not run.
+func (r *Ranges) lacksReplica(d *ranges.Directory) bool {
+	for i := range d.Groups {
+		if g := &d.Groups[i]; g.On(r.Self) != 0 && r.replica(g.Group) == nil {
+			return true
+		}
+	}
+	return false
 }
 
 // reconcileReplicas runs the replicas that a directory names, and no others.
