@@ -111,12 +111,13 @@ type Node struct {
 	pollAt    time.Duration
 	busyUntil time.Duration // see markBusy
 
-	routes            []*route // by group, from SequencerGroup on
-	queried           []*route // those that have queries
-	retryScheduled    bool     // a timer for the calls is set
-	awaitingDirectory []timer  // operations that wait for the next directory
-	serial            uint64   // of the last transaction
-	timestamps        timestampSource
+	routes             []*route // by group, from SequencerGroup on
+	queried            []*route // those that have queries
+	retryScheduled     bool     // a timer for the calls is set
+	lazyRetryScheduled bool
+	awaitingDirectory  []timer // operations that wait for the next directory
+	serial             uint64  // of the last transaction
+	timestamps         timestampSource
 
 	leaders   []*leader // by group, like routes; nil: this member does not lead it
 	leading   []*leader // those that are not nil

@@ -18,9 +18,12 @@ func (n *Node) Refresh() {
 // markBusy has the replicas polled at every interval for a while.
 func (n *Node) markBusy() { n.busyUntil = n.now + 2*n.ElectionTimeout }
 
+// nextPoll returns the next multiple of refreshInterval, so that a host can align it with its other timers.
+func (n *Node) nextPoll() time.Duration { return (n.now + refreshInterval).Truncate(refreshInterval) }
+
 // poll is the periodic work.
 func (n *Node) poll() {
-	n.pollAt = n.now + refreshInterval
+	n.pollAt = n.nextPoll()
 	if n.now < n.busyUntil || n.now >= n.placement.reportAt {
 		n.refresh()
 	} else if n.updateHealth() {
@@ -29,7 +32,7 @@ func (n *Node) poll() {
 }
 
 func (n *Node) refresh() {
-	n.refreshAt, n.pollAt = never, n.now+refreshInterval
+	n.refreshAt, n.pollAt = never, n.nextPoll()
 	was := n.meta.Directory
 	n.meta = n.host.Home()
 	n.learn(n.meta.Compacted)

@@ -20,6 +20,9 @@ type call struct {
 	hops  int           // refusals since it last waited
 }
 
+// urgent reports whether a call is open, and is not a long poll that has been sent.
+func (c *call) urgent() bool { return c != nil && (c.kind != askPassed || c.to == 0) }
+
 // A callWindow holds the open calls of one kind to one group, by sequence number.
 type callWindow struct {
 	done  uint64  // all up to this one are over
@@ -164,6 +167,7 @@ func (n *Node) onReply(from process.ID, r *reply) {
 		n.send(c, r.leader)
 	default:
 		c.due, c.tries, c.hops = n.now, 0, 0
+		n.scheduleRetry()
 	}
 }
 
@@ -177,13 +181,20 @@ func (l *callWindow) end(i int) {
 func (n *Node) scheduleRetry() {
 	if !n.retryScheduled {
 		n.retryScheduled = true
-		n.after(retryInterval, n.retryCalls)
+		n.after(retryInterval, func() { n.retryScheduled = false; n.retryCalls() })
+	}
+}
+
+// scheduleLazyRetry is scheduleRetry for long polls. An idle node always has one open, and should not wake up for it.
+func (n *Node) scheduleLazyRetry() {
+	if !n.lazyRetryScheduled {
+		n.lazyRetryScheduled = true
+		n.after(n.nextPoll()-n.now, func() { n.lazyRetryScheduled = false; n.retryCalls() })
 	}
 }
 
 // retryCalls fails the calls that have timed out, and tries another member for those that are due.
 func (n *Node) retryCalls() {
-	n.retryScheduled = false
 	var over []*call
 	for _, r := range n.routes {
 		for _, l := range [...]*callWindow{&r.writes, &r.others} {
@@ -205,8 +216,10 @@ func (n *Node) retryCalls() {
 			if len(l.calls) > 0 && l.calls[0] == nil {
 				l.end(0)
 			}
-			if len(l.calls) > 0 {
+			if slices.ContainsFunc(l.calls, (*call).urgent) {
 				n.scheduleRetry()
+			} else if len(l.calls) > 0 {
+				n.scheduleLazyRetry()
 			}
 		}
 	}
