@@ -50,7 +50,8 @@ type Clock interface {
 	Date() time.Time
 	// After returns a channel that receives once, after d.
 	After(d time.Duration) <-chan time.Time
-	// Tick returns a channel that receives every d, until stop is called.
+	// Tick returns a channel that receives every d, until stop is called. The first interval may be longer, by
+	// at most TimerGrid.
 	Tick(d time.Duration) (ticks <-chan time.Time, stop func())
 }
 
@@ -63,15 +64,26 @@ func (systemClock) After(d time.Duration) <-chan time.Time { return time.After(d
 
 func (systemClock) Tick(d time.Duration) (<-chan time.Time, func()) {
 	t := time.NewTicker(d)
-	return t.C, t.Stop
+	if d%TimerGrid != 0 {
+		return t.C, t.Stop
+	}
+	align := time.AfterFunc(time.Until(GridPoint(time.Now()).Add(TimerGrid)), func() { t.Reset(d) })
+	return t.C, func() { align.Stop(); t.Stop() }
 }
+
+// TimerGrid is the interval on whose multiples periodic timers fall where they can. Waking the process costs an idle
+// member more than its periodic work, and timers that fire together share one wake-up.
+const TimerGrid = 100 * time.Millisecond
+
+// GridPoint returns the last multiple of TimerGrid up to t. Unlike Truncate, it keeps the monotonic reading.
+func GridPoint(t time.Time) time.Time { return t.Add(-t.Sub(t.Truncate(TimerGrid))) }
 
 // Since returns the time that has passed since t.
 func (e *Env) Since(t time.Time) time.Duration { return e.Clock.Since(t) }
 
-// Stopwatch returns a monotonic clock that starts at zero.
+// Stopwatch returns a monotonic clock that starts below TimerGrid, and is aligned with it.
 func (e *Env) Stopwatch() func() time.Duration {
-	clock, origin := e.Clock, e.Clock.Now()
+	clock, origin := e.Clock, GridPoint(e.Clock.Now())
 	return func() time.Duration { return clock.Since(origin) }
 }
 

@@ -84,8 +84,8 @@ type Ranges struct {
 
 // newRanges returns ranges that wait for Open.
 func newRanges(o Options) *Ranges {
-	r := &Ranges{Options: o, origin: o.Clock.Now(), wake: make(chan struct{}, 1), failed: make(chan struct{})}
-	r.reconcile = make(chan struct{}, 1)
+	r := &Ranges{Options: o, origin: core.GridPoint(o.Clock.Now()), failed: make(chan struct{})}
+	r.wake, r.reconcile = make(chan struct{}, 1), make(chan struct{}, 1)
 	r.life, r.end = context.WithCancel(context.Background())
 	return r
 }
