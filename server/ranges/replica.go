@@ -80,6 +80,13 @@ func (r *replica) Step(in process.Input, out *process.Output) {
 		}
 		in.From, in.Msg = e.from, e.Msg
 	}
+	if in.Kind == process.Suspect { // The host names a member, and only the leader's matters.
+		leader := r.Process.Status().Leader
+		if NodeOf(leader) != in.From {
+			return
+		}
+		in.From = leader
+	}
 	first := len(out.Effects)
 	r.Process.Step(in, out)
 	if r.tries > 0 && r.Process.Status().Epoch > 1 { // a new group is at epoch 1
@@ -117,6 +124,27 @@ func (r *replica) dropNotices(out *process.Output, first int) {
 			i--
 		}
 	}
+}
+
+// Idle implements process.Quiescer.
+func (r *replica) Idle(b []process.ID) ([]process.ID, bool) {
+	q, ok := r.Process.(process.Quiescer)
+	if !ok {
+		return b, false
+	}
+	peers, idle := q.Idle(b)
+	for i := len(b); i < len(peers); i++ {
+		peers[i] = NodeOf(peers[i])
+	}
+	return peers, idle
+}
+
+// Resume implements process.Quiescer.
+func (r *replica) Resume(member process.ID, heard time.Duration, out *process.Output) {
+	q, first := r.Process.(process.Quiescer), len(out.Effects)
+	peers, _ := q.Idle(nil)
+	q.Resume(replicaOn(peers, member), heard, out)
+	r.translate(out, first)
 }
 
 func (r *replica) Status() process.Status {

@@ -84,8 +84,8 @@ type Ranges struct {
 
 // newRanges returns ranges that wait for Open.
 func newRanges(o Options) *Ranges {
-	r := &Ranges{Options: o, origin: o.Clock.Now(), wake: make(chan struct{}, 1), failed: make(chan struct{})}
-	r.reconcile = make(chan struct{}, 1)
+	r := &Ranges{Options: o, origin: core.GridPoint(o.Clock.Now()), failed: make(chan struct{})}
+	r.wake, r.reconcile = make(chan struct{}, 1), make(chan struct{}, 1)
 	r.life, r.end = context.WithCancel(context.Background())
 	return r
 }
@@ -212,7 +212,10 @@ func (r *Ranges) run() {
 		}
 		clear(inputs)
 		n.Flush()
-		if r.known.Store(n.Known()); n.Due() != due {
+		if known := n.Known(); r.known.Swap(known) != known && r.reconcileIdle.Swap(false) {
+			signal(r.reconcile) // The sizes are changing.
+		}
+		if n.Due() != due {
 			due = n.Due()
 			alarm.Reset(due - r.clock())
 		}
