@@ -160,8 +160,15 @@ func (r *replica) waitRecovered(ctx context.Context) error {
 var errStale = status.Error(codes.FailedPrecondition, "etcdserver: this member was restarted and has found no "+
 	"leader yet, so its data may be out of date: ask another member")
 
-// pause sleeps for d. It returns false if ctx ends first.
+// pauseGrid is the interval to whose multiples the ends of longer pauses are rounded.
+const pauseGrid = 100 * time.Millisecond
+
+// pause sleeps for about d. It returns false if ctx ends first.
 func pause(ctx context.Context, d time.Duration) bool {
+	if d >= pauseGrid { // Periodic work that ends together shares one wake-up; see core.TimerGrid.
+		end := time.Now().Add(d)
+		d += end.Round(pauseGrid).Sub(end)
+	}
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {

@@ -129,6 +129,8 @@ func Open(c Config, dir string) (*State, error) {
 	opts.TargetFileSizes[0] = 8 << 20
 	opts.Experimental.ValueSeparationPolicy = s.separation
 	opts.Experimental.SpanPolicyFunc = inline
+	// The default scheduler polls every 100 ms, in each store, for a concurrency limit that is constant here.
+	opts.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
 	for i := range opts.Levels {
 		opts.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
 		opts.Levels[i].BlockSize = blockBytes
