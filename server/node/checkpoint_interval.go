@@ -8,8 +8,10 @@ const (
 
 	// The log and the machine's memtables hold everything since the last checkpoint. So a small state has a checkpoint
 	// after 1/stateToCompactBytes of its size, which bounds the write amplification, but not before minCompactBytes.
-	stateToCompactBytes = 16
+	stateToCompactBytes = 32
 	minCompactBytes     = 3 << 20
+	// minCompactEntries exempts very large entries: a checkpoint rewrites those in flight, which may be megabytes.
+	minCompactEntries = 512
 	// Merging more and smaller files costs CPU time for each record. That is a fifth of the total if entries are
 	// smaller than smallEntryBytes, and arrive more often than every busyEntryInterval. These get no early checkpoint.
 	smallEntryBytes   = 1 << 10
@@ -58,7 +60,7 @@ func (a *applier) compact() {
 func (a *applier) earlyCheckpointDue() bool {
 	o := &a.g.n.o
 	m, ok := a.g.machine.(sized)
-	if !ok || o.Keys != nil || !o.Protocol.Facts.Order.One() ||
+	if !ok || o.Keys != nil || !o.Protocol.Facts.Order.One() || a.sinceSync < minCompactEntries ||
 		int64(a.sinceSize) < max(minCompactBytes, m.InUse()/stateToCompactBytes) {
 		return false
 	}

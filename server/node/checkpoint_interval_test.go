@@ -23,8 +23,9 @@ func TestSmallStatesHaveEarlyCheckpoints(t *testing.T) {
 		want             bool
 	}{
 		{"large entries", 10, 4, 1000, time.Millisecond, true},
-		{"too few bytes", 10, 2, 500, time.Hour, false},
-		{"a large state", 100, 4, 1000, time.Hour, false},
+		{"too few bytes", 10, 2, 1000, time.Hour, false},
+		{"very large entries", 10, 8, 8, time.Hour, false},
+		{"a large state", 200, 4, 1000, time.Hour, false},
 		{"small entries at a low rate", 10, 4, 20_000, time.Minute, true},
 		{"small entries at a high rate", 10, 4, 20_000, time.Second, false},
 	} {

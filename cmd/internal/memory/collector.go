@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"syscall"
 	"time"
 )
 
@@ -19,9 +20,9 @@ const (
 	// perScannedByte keeps the cost of marking about as it is by default where the heap has many small objects. With
 	// 4, marking took four times as much CPU time in a store of ten million keys.
 	perScannedByte = 16
-	// scannedPerSecond is how much the collector may scan per second, which takes about 1 % of a core. Where it scans
-	// less, more headroom would save little.
-	scannedPerSecond = 5 << 20
+	// scannedPerSecond is how much the collector may scan for each second of the process's CPU time, which is about 3 %
+	// of that. Where it scans less, more headroom would save little.
+	scannedPerSecond = 16 << 20
 
 	// A process is idle if it allocates less than idleBytes in idleInterval. It then returns its unused memory to the
 	// operating system, if it has allocated burstBytes since it last did.
@@ -47,15 +48,17 @@ func Tune(limit int64) {
 
 // A usage is the state of the heap at one time, in bytes.
 type usage struct {
-	at            time.Time
-	live, scanned uint64 // as of the last collection
-	allocated     uint64 // since the start
+	cpu           time.Duration // of the process
+	live, scanned uint64        // as of the last collection
+	allocated     uint64        // since the start
 }
 
 func measure() usage {
 	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/total:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
 	metrics.Read(s)
-	return usage{time.Now(), s[0].Value.Uint64(), s[1].Value.Uint64(), s[2].Value.Uint64()}
+	var r syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &r) // Without it, the heap gets the most headroom.
+	return usage{time.Duration(r.Utime.Nano() + r.Stime.Nano()), s[0].Value.Uint64(), s[1].Value.Uint64(), s[2].Value.Uint64()}
 }
 
 func afterEachCollection(before usage) {
@@ -66,7 +69,7 @@ func afterEachCollection(before usage) {
 
 // growthPercent returns the GOGC for the next collection, given the usage after the last two.
 func growthPercent(before, now usage) int {
-	perSecond := float64(now.allocated-before.allocated) / max(now.at.Sub(before.at), time.Millisecond).Seconds()
+	perSecond := float64(now.allocated-before.allocated) / max(now.cpu-before.cpu, time.Millisecond).Seconds()
 	wanted := uint64(perSecond * float64(now.scanned) / scannedPerSecond)
 	headroom := min(max(wanted, minHeadroom, now.live/8), max(busyHeadroom, perScannedByte*now.scanned, now.live/4))
 	return int(min(100, 100*headroom/max(now.live, 1)))

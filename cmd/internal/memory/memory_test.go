@@ -38,10 +38,10 @@ func TestGrowthFollowsScanningAndAllocation(t *testing.T) {
 	}{
 		{0, 0, 1000, 100}, {8, 1, 1000, 100}, {64, 1, 1000, 50}, {400, 1, 1000, 25}, {320, 10, 1000, 50},
 		{400, 30, 1000, 100},
-		{400, 10, 50, 25}, {400, 10, 1, 12}, {40, 1, 1, 20},
+		{400, 10, 160, 25}, {400, 10, 1, 12}, {40, 1, 1, 20},
 	} {
 		var before usage
-		now := usage{before.at.Add(time.Second), c.live << 20, c.scanned << 20, c.perSecond << 20}
+		now := usage{time.Second, c.live << 20, c.scanned << 20, c.perSecond << 20}
 		if got := growthPercent(before, now); got != c.want {
 			t.Errorf("%+v: got %d", c, got)
 		}
