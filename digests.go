@@ -21,6 +21,7 @@ type digestChecker struct {
 	own      []rsm.Report // at the latest probes, oldest first
 	probedAt time.Time
 	commands uint64              // that the machine had applied at the last probe, at least
+	skipped  bool                // the last probe has no digest here, so its reports cannot be compared
 	differs  map[process.ID]bool // the members whose last report differs from this one's digest
 }
 
@@ -30,6 +31,9 @@ const maxProbes = 16
 func (d *digestChecker) onProbe(index uint64, digest func() []byte) {
 	// Only the applier writes probedAt. A replay or a Byzantine member must not keep it busy with digests.
 	if d.config.env.Since(d.probedAt) < d.config.DigestInterval/2 {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.skipped = true
 		return
 	}
 	own := rsm.Report{Index: index, Digest: slices.Clone(digest())}
@@ -37,6 +41,7 @@ func (d *digestChecker) onProbe(index uint64, digest func() []byte) {
 	defer d.mu.Unlock()
 	d.own = append(d.own[max(0, len(d.own)+1-maxProbes):], own)
 	d.probedAt, d.commands = d.config.env.Clock.Now(), d.store.Summary().Commands
+	d.skipped = false
 }
 
 func (d *digestChecker) onReport(r rsm.Report) {
@@ -97,5 +102,5 @@ func (d *digestChecker) pending(started time.Time) (latest rsm.Report, due bool)
 	s := d.store.Summary()
 	turn := slices.Index(s.Group.Voters, d.ID)
 	wait := d.config.DigestInterval + time.Duration(turn)*d.config.ElectionTimeout
-	return latest, turn >= 0 && s.Commands != d.commands && d.config.env.Since(started) >= wait
+	return latest, turn >= 0 && (s.Commands != d.commands || d.skipped) && d.config.env.Since(started) >= wait
 }
