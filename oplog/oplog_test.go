@@ -193,14 +193,14 @@ func FuzzEntries(f *testing.F) {
 }
 
 // TestKept: a checkpoint of large entries holds what the application lacks, and of
-// the others a megabyte or so; of small ones it holds all that is in memory.
+// the others 256 KiB or so; of small ones it holds all that is in memory.
 func TestKept(t *testing.T) {
 	for _, c := range []struct {
 		bytes              int
 		durable, wantsBase uint64
 	}{
 		{10, 8, 0}, {10, 0, 0},
-		{300 << 10, 8, 4}, {300 << 10, 10, 6}, {300 << 10, 2, 0}, {2 << 20, 8, 7}, {2 << 20, 10, 9},
+		{75 << 10, 8, 4}, {75 << 10, 10, 6}, {75 << 10, 2, 0}, {2 << 20, 8, 7}, {2 << 20, 10, 9},
 	} {
 		l, n := New(), &naive{first: group(3)}
 		l.Reset(&process.State{Group: group(3)})

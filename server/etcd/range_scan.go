@@ -61,12 +61,15 @@ var replyPool = sync.Pool{New: func() any { return new(grpcserver.Encoded) }}
 // pagePool has the buffers of range responses, which grow much larger than others.
 var pagePool = sync.Pool{New: func() any { return new(encodedRange) }}
 
-// largePages counts the encodedRanges of the process that exceed largeRangeBytes.
+// largePages counts the encodedRanges of the process that are in use, and have a buffer for more than largeRangeBytes.
 var largePages atomic.Int32
 
 // encodeRange returns the encoded response and closes the scan. It returns nil if the response is too large for that.
 func (s *kvService) encodeRange(scan *kv.Scan) (*encodedRange, error) {
 	page := pagePool.Get().(*encodedRange)
+	if cap(page.buf) >= 2*largeRangeBytes && !page.admit() {
+		page.buf = nil
+	}
 	for page.mayGrow() {
 		pair, ok := scan.Look()
 		if ok {
@@ -90,11 +93,15 @@ type encodedRange struct {
 }
 
 func (e *encodedRange) mayGrow() bool {
-	if len(e.buf) >= largeRangeBytes && !e.large {
-		e.large = true
-		return largePages.Add(1) <= maxLargePages && len(e.buf) < largePageBytes
+	return len(e.buf) < largeRangeBytes || len(e.buf) < largePageBytes && (e.large || e.admit())
+}
+
+// admit makes e one of the largePages, unless there are too many.
+func (e *encodedRange) admit() bool {
+	if e.large = largePages.Add(1) <= maxLargePages; !e.large {
+		largePages.Add(-1)
 	}
-	return len(e.buf) < largePageBytes
+	return e.large
 }
 
 func (e *encodedRange) Size() int64 { return int64(len(e.buf)) }

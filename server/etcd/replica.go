@@ -160,12 +160,12 @@ func (r *replica) waitRecovered(ctx context.Context) error {
 var errStale = status.Error(codes.FailedPrecondition, "etcdserver: this member was restarted and has found no "+
 	"leader yet, so its data may be out of date: ask another member")
 
-// pauseGrid is the interval to whose multiples the ends of longer pauses are rounded.
+// pauseGrid is the interval to whose multiples the ends of pauses are rounded, if that keeps their mean length.
 const pauseGrid = 100 * time.Millisecond
 
 // pause sleeps for about d. It returns false if ctx ends first.
 func pause(ctx context.Context, d time.Duration) bool {
-	if d >= pauseGrid { // Periodic work that ends together shares one wake-up; see core.TimerGrid.
+	if d >= pauseGrid && d%pauseGrid == 0 { // Periodic work that ends together shares one wake-up; see core.TimerGrid.
 		end := time.Now().Add(d)
 		d += end.Round(pauseGrid).Sub(end)
 	}

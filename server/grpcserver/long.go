@@ -43,7 +43,9 @@ func (t *stream) sendLong(l Long) (compressed []byte, err error) {
 
 // sendPieces sends a message of that size piece by piece.
 func (t *stream) sendPieces(l Long, size int64) error {
+	t.c.mu.Lock() // A reset of the stream reads it.
 	t.room = make(chan struct{}, 1)
+	t.c.mu.Unlock()
 	piece := pieces.Get().(*[pieceBytes]byte)
 	defer pieces.Put(piece)
 	w := &chunkWriter{t: t, left: size}

@@ -1,6 +1,11 @@
 package node
 
-import "time"
+import (
+	"slices"
+	"time"
+
+	"althing/process"
+)
 
 const (
 	// compactBytes is the size of applied commands that triggers a checkpoint, however few entries they are.
@@ -64,6 +69,11 @@ func (a *applier) earlyCheckpointDue() bool {
 		int64(a.sinceSize) < max(minCompactBytes, m.InUse()/stateToCompactBytes) {
 		return false
 	}
-	return uint64(a.sinceSize) >= a.sinceSync*smallEntryBytes ||
-		a.g.n.clock()-a.sinceTime >= time.Duration(a.sinceSync)*busyEntryInterval
+	if uint64(a.sinceSize) < a.sinceSync*smallEntryBytes &&
+		a.g.n.clock()-a.sinceTime < time.Duration(a.sinceSync)*busyEntryInterval {
+		return false
+	}
+	// A follower that is down or loads a snapshot needs the log to catch up.
+	lag, applied := min(a.sinceSync, o.Config.Trailing/2), a.g.applied.Load()
+	return !slices.ContainsFunc(a.g.progress(), func(p process.Progress) bool { return p.Match+lag < applied })
 }

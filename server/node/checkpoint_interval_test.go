@@ -36,3 +36,14 @@ func TestSmallStatesHaveEarlyCheckpoints(t *testing.T) {
 		}
 	}
 }
+
+func TestLaggingFollowerPreventsEarlyCheckpoints(t *testing.T) {
+	g := &Group{machine: sizedMachine{}, n: &Node{o: Options{Config: process.Config{Trailing: 5000}}}}
+	g.applied.Store(10_000)
+	for match, want := range map[uint64]bool{9900: true, 8000: false, 0: false} {
+		g.published.progress = []process.Progress{{Match: 10_000}, {Match: match}}
+		if a := (&applier{g: g, sinceSize: 4 << 20, sinceSync: 1000}); a.earlyCheckpointDue() != want {
+			t.Errorf("a follower at %d: want %v", match, want)
+		}
+	}
+}

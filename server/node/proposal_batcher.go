@@ -11,7 +11,7 @@ const (
 	fullBatch      = 8
 	fullBatchBytes = 64 << 10
 	// maxBatchDelay bounds the delay of a command where commits are slow.
-	maxBatchDelay = 3 * time.Millisecond
+	maxBatchDelay = 5 * time.Millisecond
 	// maxBatchPause bounds how long a batcher keeps its target after waiting in vain. Clients that wait for their
 	// replies before they send more lose at most one delay in this time.
 	maxBatchPause = 500 * time.Millisecond
@@ -20,8 +20,8 @@ const (
 // A proposalBatcher holds back a leader's commands for a moment, so that several share one WAL sync and one round of
 // messages. Below saturation, these would otherwise be paid for every request, and be most of its cost.
 //
-// The delay is at most the time that a commit takes, and the batcher waits only for as many commands as have recently
-// arrived within it. So a low rate of requests is not delayed, and a single client hardly ever.
+// The delay is at most twice the time that a commit takes, and the batcher waits only for as many commands as have
+// recently arrived within it. So a low rate of requests is not delayed, and a single client hardly ever.
 type proposalBatcher struct {
 	held     []process.Request
 	bytes    int
@@ -33,14 +33,15 @@ type proposalBatcher struct {
 	pause   time.Duration // doubles with each wait in vain, until a raise succeeds
 	raiseAt time.Duration // extra does not grow before then
 
-	commitTime time.Duration // a moving average
+	gap        time.Duration // between two commands; a moving average
+	commitTime time.Duration // likewise
 	timedIndex uint64        // the last entry of the batch whose commit is being timed; 0: none
 	timedAt    time.Duration
 }
 
 func (b *proposalBatcher) add(reqs []process.Request, now time.Duration) {
-	if len(b.held) == 0 {
-		b.deadline = now + b.commitTime
+	if len(b.held) == 0 && len(reqs) > 0 {
+		b.deadline = now + 2*b.commitTime
 	}
 	b.held = append(b.held, reqs...)
 	for i := range reqs {
@@ -57,8 +58,7 @@ func (b *proposalBatcher) due(now time.Duration) bool {
 		if b.raised {
 			b.pause = 0
 		}
-		next := now + (now-b.takenAt)/time.Duration(n) // At the present rate, another command would arrive then.
-		if b.raised = next < b.deadline && now >= b.raiseAt && b.extra < fullBatch-1; b.raised {
+		if b.raised = now+b.gap < b.deadline && now >= b.raiseAt && b.extra < fullBatch-1; b.raised {
 			b.extra++
 		}
 		return true
@@ -70,9 +70,10 @@ func (b *proposalBatcher) due(now time.Duration) bool {
 	return false
 }
 
-// take returns the batch, which the caller keeps.
+// take returns the batch, which must not be empty. The caller keeps it.
 func (b *proposalBatcher) take(now time.Duration) []process.Request {
 	held := b.held
+	b.gap += (min((now-b.takenAt)/time.Duration(len(held)), maxBatchPause) - b.gap) / 8
 	b.held, b.bytes, b.deadline, b.takenAt = nil, 0, 0, now
 	return held
 }
@@ -80,7 +81,7 @@ func (b *proposalBatcher) take(now time.Duration) []process.Request {
 // observe times the commit of one entry after the other, given the status of the process after each turn.
 func (b *proposalBatcher) observe(s process.Status, now time.Duration) {
 	if b.timedIndex != 0 && s.Commit >= min(b.timedIndex, s.Last) {
-		b.commitTime += (min(now-b.timedAt, maxBatchDelay) - b.commitTime) / 8
+		b.commitTime += (min(now-b.timedAt, maxBatchDelay/2) - b.commitTime) / 8
 		b.timedIndex = 0
 	}
 	if b.timedIndex == 0 && b.takenAt == now && s.Last > s.Commit {

@@ -30,7 +30,7 @@ func batchModel(t *testing.T, arrivals []time.Duration, closedLoop bool) (size f
 			batches++
 			status.Last += uint64(len(b.take(now)))
 			for _, since := range held {
-				if delay += now - since; now-since > modelCommitTime {
+				if delay += now - since; now-since > 2*modelCommitTime {
 					t.Fatalf("a request was held for %v", now-since)
 				}
 				if commits = append(commits, now+modelCommitTime); closedLoop {
@@ -48,7 +48,7 @@ func TestBatchesFollowTheRate(t *testing.T) {
 	for _, c := range []struct {
 		perSecond, minSize float64
 		maxDelay           time.Duration
-	}{{20, 1, modelCommitTime / 10}, {1000, 1.5, modelCommitTime / 2}, {5000, 5, modelCommitTime / 2}} {
+	}{{20, 1, modelCommitTime / 10}, {1000, 2.5, modelCommitTime}, {5000, 5, modelCommitTime / 2}} {
 		random := rand.New(rand.NewPCG(1, 2))
 		var arrivals []time.Duration
 		for at := 0.0; at < 10; at += random.ExpFloat64() / c.perSecond {
@@ -71,5 +71,13 @@ func TestClientsThatWaitAreHardlyDelayed(t *testing.T) {
 		if _, delay := batchModel(t, arrivals, true); delay > modelCommitTime/20 {
 			t.Errorf("%d clients: delayed by %v", clients, delay)
 		}
+	}
+}
+
+// A deadline that nothing clears would keep the event loop spinning.
+func TestEmptySubmitSetsNoDeadline(t *testing.T) {
+	var b proposalBatcher
+	if b.add(nil, time.Second); b.deadline != 0 {
+		t.Errorf("the deadline is %v", b.deadline)
 	}
 }

@@ -91,6 +91,8 @@ func (f immutableFile) ReadAt(b []byte, offset int64) (int, error) {
 	n, err := f.File.ReadAt(b, offset)
 	if n < len(b) && errors.Is(err, io.EOF) {
 		err = f.fault.report(fmt.Errorf("%w: %s is truncated", ErrDamaged, f.name))
+	} else if errors.Is(err, fs.ErrNotExist) { // See idleTable.
+		err = f.fault.report(fmt.Errorf("%w: %s is missing", ErrDamaged, f.name))
 	}
 	return n, err
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -36,7 +37,7 @@ func (p *SparingFS) Unwrap() vfs.FS { return p.FS }
 // Lock implements vfs.FS.
 func (p *SparingFS) Lock(name string) (io.Closer, error) {
 	if _, held := p.locked.LoadOrStore(name, nil); held {
-		return nil, fmt.Errorf("lock %s: this process already holds it", name)
+		return nil, fmt.Errorf("%s: lock held by current process", name)
 	}
 	lock, err := p.FS.Lock(name)
 	if err == nil {
@@ -93,6 +94,17 @@ func (p *SparingFS) Open(name string, options ...vfs.OpenOption) (vfs.File, erro
 	return t, nil
 }
 
+// reopen waits up to ten seconds for a free descriptor. Pebble takes the file to be open, so the error would be fatal.
+func reopen(open func() (vfs.File, error)) (vfs.File, error) {
+	for try := 0; ; try++ {
+		f, err := open()
+		if try == 100 || !errors.Is(err, syscall.EMFILE) && !errors.Is(err, syscall.ENFILE) {
+			return f, err
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
 // A closedFile has been closed, but its user does not know. Operations that its wrappers do not replace fail.
 type closedFile struct{ vfs.File }
 
@@ -112,7 +124,14 @@ type closedDir struct {
 	name string
 }
 
-func (d closedDir) Sync() error     { return syncDir(d.fs, d.name) }
+func (d closedDir) Sync() error {
+	f, err := reopen(func() (vfs.File, error) { return d.fs.OpenDir(d.name) })
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
 func (d closedDir) SyncData() error { return d.Sync() }
 
 // An emptyLog discards the trailer that Pebble writes to its WAL even if that is disabled.
@@ -159,7 +178,7 @@ func (t *idleTable) open(pin bool) error {
 	if t.pinned = t.pinned || pin; t.File != nil {
 		return nil
 	}
-	f, err := t.reopen()
+	f, err := reopen(t.reopen)
 	if err == nil {
 		t.File = f
 		t.timer.Reset(idleTableInterval)

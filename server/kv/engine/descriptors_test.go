@@ -1,8 +1,10 @@
 package engine
 
 import (
+	"errors"
 	"log/slog"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,7 +16,8 @@ import (
 // A descriptorCounter counts the files and directories that are open.
 type descriptorCounter struct {
 	vfs.FS
-	open atomic.Int64
+	open      atomic.Int64
+	exhausted atomic.Int64 // so many directories fail to open
 }
 
 type countedDescriptor struct {
@@ -36,6 +39,9 @@ func (c *descriptorCounter) count(f vfs.File, err error) (vfs.File, error) {
 }
 
 func (c *descriptorCounter) OpenDir(name string) (vfs.File, error) {
+	if c.exhausted.Add(-1) >= 0 {
+		return nil, syscall.EMFILE
+	}
 	return c.count(c.FS.OpenDir(name))
 }
 
@@ -70,9 +76,11 @@ func TestIdleStateHoldsOneDescriptor(t *testing.T) {
 		defer c.Cache.Unref()
 		s, err := Open(c, "/state")
 		check(err)
-		if _, err := Open(c, "/state"); err == nil {
-			t.Fatal("the state was opened twice")
+		c.Existing = true
+		if _, err := Open(c, "/state"); err == nil || errors.Is(err, ErrDamaged) {
+			t.Fatalf("a second Open: %v", err)
 		}
+		counter.exhausted.Store(3)
 		check(s.DB().Set([]byte("k"), make([]byte, separateBytes), pebble.NoSync))
 		check(s.Sync())
 		for range 2 {
@@ -87,11 +95,32 @@ func TestIdleStateHoldsOneDescriptor(t *testing.T) {
 		if check(s.Wait()); counter.open.Load() != 0 {
 			t.Errorf("%d descriptors are open at the end", counter.open.Load())
 		}
-		c.FS, c.Existing = NewSparingFS(crashed), true
+		c.FS = NewSparingFS(crashed)
 		s, err = Open(c, "/state")
 		check(err)
 		read(s)
 		s.Release()
 		check(s.Wait())
+	})
+}
+
+func TestLossOfAnIdleTableIsDamage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk, name := vfs.NewMem(), "000001.sst"
+		if _, err := closed(disk.Create(name, "")); err != nil {
+			t.Fatal(err)
+		}
+		f, err := corruptionGuard{NewSparingFS(disk), NewFault()}.Open(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		time.Sleep(3 * idleTableInterval)
+		if err := disk.Remove(name); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := f.ReadAt(nil, 0); !errors.Is(err, ErrDamaged) {
+			t.Errorf("got %v", err)
+		}
 	})
 }

@@ -237,13 +237,13 @@ type gossip struct {
 	// At are the peer URLs that the sender was started with, if the table has others.
 	At []string `json:"at,omitempty"`
 	// Leases means that the sender serves reads under a lease when it leads. Releases up to 0.2 do not report it.
-	Leases bool `json:"leases,omitempty"`
+	Leases *bool `json:"leases,omitempty"`
 }
 
 func (p *Peers) gossip() []byte {
 	p.self.mu.Lock()
 	defer p.self.mu.Unlock()
-	b, err := json.Marshal(gossip{p.self.id.AddressTable, p.o.LowDisk(), p.unlistedURLs(), p.leases})
+	b, err := json.Marshal(gossip{p.self.id.AddressTable, p.o.LowDisk(), p.unlistedURLs(), &p.leases})
 	if err != nil {
 		panic(err) // Numbers and strings always encode.
 	}
@@ -262,7 +262,7 @@ func (p *Peers) onGossip(from process.ID, b []byte) {
 		p.o.Log.Warn("a member reported invalid addresses", "peer", from, "error", err)
 		return
 	}
-	p.peerLeases.Store(from, g.Leases)
+	p.peerLeases.Store(from, g.Leases == nil || *g.Leases)
 	p.o.OnLowDisk(from, g.Low)
 	p.onMove(from, g.At)
 	if !p.o.DistrustAddresses {
