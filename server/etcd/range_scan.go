@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// largeRangeBytes is the size from which a range response is not built in memory. Its keys are then read twice: once
-	// for the size, which precedes a gRPC message, and once while they are sent, at the client's pace.
+	// largeRangeBytes is the size from which a range response is not built in memory. Its keys are then read twice:
+	// once for the size, which precedes a gRPC message, and once while they are sent, at the client's pace.
 	largeRangeBytes = 1 << 20
 	// Up to maxLargePages responses at a time may have largePageBytes instead. That fits a page of a Kubernetes list.
 	maxLargePages  = 8

@@ -54,11 +54,14 @@ type usage struct {
 }
 
 func measure() usage {
-	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/total:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
+	s := []metrics.Sample{
+		{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/total:bytes"}, {Name: "/gc/heap/allocs:bytes"},
+	}
 	metrics.Read(s)
 	var r syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &r) // Without it, the heap gets the most headroom.
-	return usage{time.Duration(r.Utime.Nano() + r.Stime.Nano()), s[0].Value.Uint64(), s[1].Value.Uint64(), s[2].Value.Uint64()}
+	cpu := time.Duration(r.Utime.Nano() + r.Stime.Nano())
+	return usage{cpu, s[0].Value.Uint64(), s[1].Value.Uint64(), s[2].Value.Uint64()}
 }
 
 func afterEachCollection(before usage) {
