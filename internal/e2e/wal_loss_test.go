@@ -12,18 +12,31 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-const doomedValue = "the value whose record is damaged"
+const doomedValue, lastValue = "the value whose record is damaged", "the value of the last write"
 
 // writeDoomed writes three keys, and then enough others that only the WAL's own record has doomedValue.
 func writeDoomed(t *testing.T, cl *clientv3.Client) {
 	t.Helper()
-	for _, kv := range [][2]string{{"before", "v"}, {"doomed", doomedValue}, {"after", "v"}, {"x", ""}, {"y", ""}} {
+	for _, kv := range [][2]string{
+		{"before", "v"}, {"doomed", doomedValue}, {"after", "v"}, {"x", ""}, {"y", lastValue},
+	} {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		_, err := cl.Put(ctx, kv[0], kv[1])
 		if cancel(); err != nil {
 			t.Fatal(err)
 		}
 	}
+}
+
+// lacksInWAL returns "" if the WAL of a member contains value, and otherwise says so.
+func (c *cluster) lacksInWAL(i int, value string) string {
+	names, _ := filepath.Glob(filepath.Join(c.dir(i), "wal", "*.log"))
+	for _, name := range names {
+		if b, _ := os.ReadFile(name); bytes.Contains(b, []byte(value)) {
+			return ""
+		}
+	}
+	return "the WAL lacks " + value
 }
 
 // flipDoomed kills a member, and flips a bit in every copy of doomedValue in its WAL.
@@ -147,13 +160,21 @@ func TestForceNewClusterWithLostEntry(t *testing.T) {
 }
 
 func forceNewClusterWithLostEntry(t *testing.T, c *cluster) {
-	writeDoomed(t, c.client())
 	first := c.clientAt(0, "", "")
+	// A replica that starts late gets the first writes in a snapshot, or in one batch with the damaged record.
+	const firstValue = "the value of the first write"
+	eventually(t, func(ctx context.Context) string {
+		if _, err := first.Put(ctx, "before", firstValue); err != nil {
+			return err.Error()
+		}
+		return c.lacksInWAL(0, firstValue)
+	})
+	writeDoomed(t, c.client())
 	eventually(t, func(ctx context.Context) string {
 		if r, err := first.Get(ctx, "", clientv3.WithPrefix()); err != nil || r.Count != 5 {
 			return "member 0 lacks the last writes"
 		}
-		return ""
+		return c.lacksInWAL(0, lastValue) // In a sharded cluster, the range's leader has answered the read.
 	})
 	c.members[1].kill()
 	c.members[2].kill()
