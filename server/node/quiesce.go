@@ -123,6 +123,8 @@ func (g *Group) idle() (idle bool) {
 }
 
 func (g *Group) quiesce() {
+	g.published.at = g.now - tick // The progress must be current, because it is not published again.
+	g.publish()
 	g.quiet.since = g.now
 	g.n.beats.watch(g.quiet.peers, g.now)
 }

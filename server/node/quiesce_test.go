@@ -237,3 +237,23 @@ func TestQuiescentReplicaRestartsOrLeaves(t *testing.T) {
 		c.expectReplaced(leader, 2*virtualElection+virtualBeat/2)
 	})
 }
+
+// The placement of ranges reads the leader's Progress, which a quiescent group does not update.
+func TestQuiescentLeaderReportsAFollowerThatCameBack(t *testing.T) {
+	inVirtualCluster(t, nil, func(c *virtualCluster, leader process.ID) {
+		follower := leader%3 + 1
+		for _, down := range []time.Duration{2000, 2030, 2060, 2090} {
+			heal := c.network.Cut(hostOf(follower), hostOf(leader))
+			c.network.Reset(hostOf(follower))
+			time.Sleep(down * time.Millisecond)
+			heal()
+			if !c.quiescent() {
+				c.t.Fatal("the group does not quiesce")
+			}
+			p := c.members[leader].Group(idleGroup).Progress()
+			if len(p) != 2 || (p[0].Heard-p[1].Heard).Abs() > virtualBeat {
+				c.t.Errorf("after %d ms: %+v", down, p)
+			}
+		}
+	})
+}

@@ -196,10 +196,14 @@ func (r *Reader) CatchUp(ctx context.Context) (given []Delivery, gone []*Watcher
 // stepBytes returns how much of the log one CatchUp reads. Every lagging watcher may get all of it, so many watchers
 // take small steps. That bounds their queues, and the time for which one of them waits for the others.
 func (r *Reader) stepBytes() int {
-	const allWatchersBytes, minStepBytes = 32 << 20, 16 << 10
+	const (
+		allWatchersBytes = 32 << 20
+		minStepBytes     = 16 << 10
+		maxStepBytes     = 256 << 10 // A stream whose client has stalled holds three copies of a step.
+	)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return min(batchBytes, max(minStepBytes, allWatchersBytes/max(r.lag, 1)))
+	return min(maxStepBytes, max(minStepBytes, allWatchersBytes/max(r.lag, 1)))
 }
 
 // nextBehind returns the watcher that is behind and waited longest for CatchUp.
