@@ -3,11 +3,8 @@ package api
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"runtime/debug"
-	"strconv"
 	"strings"
 	"time"
 
@@ -66,27 +63,12 @@ func (o *Options) wants(load string) bool { return o.Loads == nil || o.Loads.Mat
 func Measure(ctx context.Context, servers []Server, o Options) (rows []result.Row, err error) {
 	// The clients share the machine with the servers: as little of it as can be.
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
-	dir, err := os.MkdirTemp(o.Dir, "api-")
-	if err != nil {
-		return nil, fmt.Errorf("make a directory: %w", err)
-	}
-	defer os.RemoveAll(dir)
-	var clusters []*Cluster
-	defer func() {
-		for _, c := range clusters {
-			if e := c.Stop(); e != nil && err == nil {
-				err = fmt.Errorf("stop %s: %w", c.name, e)
-			}
-		}
-	}()
-	for i, s := range servers {
-		s.Profiled = s.Profiled && o.Profile != ""
-		c, err := Start(ctx, s, filepath.Join(dir, strconv.Itoa(i)))
-		if err != nil {
-			return nil, err
-		}
-		clusters = append(clusters, c)
-	}
+	return withClusters(ctx, servers, o, func(clusters []*Cluster) ([]result.Row, error) {
+		return measureLoads(ctx, clusters, o)
+	})
+}
+
+func measureLoads(ctx context.Context, clusters []*Cluster, o Options) (rows []result.Row, err error) {
 	for _, l := range Loads {
 		if !o.wants(l.Name) {
 			continue

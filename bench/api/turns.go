@@ -32,7 +32,7 @@ func withClusters(ctx context.Context, servers []Server, o Options,
 		}
 	}()
 	for i, s := range servers {
-		s.Profiled = false
+		s.Profiled = s.Profiled && o.Profile != ""
 		c, err := Start(ctx, s, filepath.Join(dir, strconv.Itoa(i)))
 		if err != nil {
 			return nil, err
