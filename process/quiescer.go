@@ -12,7 +12,7 @@ type Quiescer interface {
 	Idle(b []ID) (peers []ID, idle bool)
 
 	// Resume stands for the heartbeats that were left out: a peer that Idle has named was still idle and reachable at
-	// the given time. The host calls it before the first Step after a suspension, once for each peer, and takes out as
-	// that of a Step. The times do not run back, like Input.Now. Resume must not confirm a read or extend a lease.
+	// the given time. The host calls it before the first Step after a suspension, once for each peer, and runs the
+	// effects in out. The times are monotonic, like Input.Now. Resume must not confirm a read or extend a lease.
 	Resume(peer ID, heard time.Duration, out *Output)
 }

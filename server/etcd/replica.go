@@ -160,7 +160,7 @@ func (r *replica) waitRecovered(ctx context.Context) error {
 var errStale = status.Error(codes.FailedPrecondition, "etcdserver: this member was restarted and has found no "+
 	"leader yet, so its data may be out of date: ask another member")
 
-// pauseGrid is the interval to whose multiples the ends of pauses are rounded, if that keeps their mean length.
+// pauseGrid aligns periodic timers: a pause that is a multiple of it also ends on a multiple of it.
 const pauseGrid = 100 * time.Millisecond
 
 // pause sleeps for about d. It returns false if ctx ends first.

@@ -75,7 +75,7 @@ func (v *recentVersions) put(kv *KeyValue) {
 	v.evictBorrowed()
 }
 
-// copyVersion returns kv in memory of its own. The original may lie in a large buffer, with all that came beside it.
+// copyVersion returns a deep copy of kv. The original may point into a large network buffer, and would pin it.
 func copyVersion(kv *KeyValue) *recentVersion {
 	b, n := make([]byte, len(kv.Key)+len(kv.Value)), len(kv.Key)
 	copy(b, kv.Key)
