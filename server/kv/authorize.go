@@ -164,7 +164,7 @@ func (w *applyBatch) onChangeAccess(c *auth.Change) error {
 	if err != nil {
 		return err
 	}
-	w.s.meta.access = next
+	w.setAccess(next)
 	must(writeAuth(next, diff, func(k, record []byte) error {
 		w.replace(k, record)
 		return nil

@@ -213,6 +213,32 @@ func (w *Builder) Leases(ls []Lease) error {
 	return errors.Join(err, w.write())
 }
 
+// AttachedLeases calls f with the lease of each key that has one so far.
+func (w *Builder) AttachedLeases(f func(id int64)) error {
+	if err := w.write(); err != nil {
+		return err
+	}
+	return eachOf(w.e.DB(), tableAttach, func(k, _ []byte) error {
+		f(int64(binary.BigEndian.Uint64(k[1:])))
+		return nil
+	})
+}
+
+// Keys calls f with each key so far, in order. The state must be compacted at its revision.
+func (w *Builder) Keys(f func(*KeyValue) error) error {
+	assert(w.meta.compacted == w.meta.rev, "a state with history has several versions of a key")
+	if err := w.write(); err != nil {
+		return err
+	}
+	return eachOf(w.e.DB(), tableData, func(k, v []byte) error {
+		e, err := storedEvent(k, v)
+		if err != nil {
+			return err
+		}
+		return f(&e.KV)
+	})
+}
+
 // Access adds users and roles. Tokens that the old cluster gave out are worth nothing in the new one.
 func (w *Builder) Access(t *auth.Table) error {
 	w.meta.access = t.WithoutSecret()

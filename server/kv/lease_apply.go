@@ -47,6 +47,7 @@ func (w *applyBatch) onGrant(c *LeaseGrant) (Reply, error) {
 		return nil, ErrLeaseExists
 	}
 	w.setLease(Lease{ID: c.ID, TTL: c.TTL, Granted: w.index})
+	w.s.journal.lease(c.ID, c.TTL)
 	w.s.opts.Metrics.Granted.Inc()
 	w.s.opts.Metrics.TTLs.Observe(float64(c.TTL))
 	return &LeaseReply{ID: c.ID, TTL: c.TTL}, nil
@@ -123,6 +124,7 @@ func (w *applyBatch) dropLease(id int64) {
 	delete(w.s.leases, id)
 	w.s.mu.Unlock()
 	w.s.lessor.Revoked(id)
+	w.s.journal.lease(id, 0)
 	w.stats.Deletes += len(keys)
 }
 

@@ -76,6 +76,22 @@ func (s *Store) Events(from, to int64, maxBytes int) (cs []Change, next int64, e
 	return cs, cs[len(cs)-1].Revision + 1, nil
 }
 
+// RecentEvents is Events, but it also returns changes below the compaction revision if they are still in memory.
+func (s *Store) RecentEvents(from, to int64, maxBytes int) (cs []Change, next int64, err error) {
+	cs, next, err = s.Events(from, to, maxBytes)
+	if !errors.Is(err, ErrCompacted) {
+		return cs, next, err
+	}
+	cs, whole := s.ring.within(from, to, maxBytes)
+	switch {
+	case !whole:
+		return nil, from, err
+	case len(cs) == 0: // A Raise has skipped these revisions.
+		return nil, to + 1, nil
+	}
+	return cs, cs[len(cs)-1].Revision + 1, nil
+}
+
 var errStopIteration = errors.New("enough")
 
 // events reads changes from the event log. The log has keys alone: values are
