@@ -30,7 +30,8 @@ var levels = map[string]int{
 	"server/node/stall": 2, "server/kv/auth": 2, "server/kv": 3, "server/gateway": 3, "server/doctor": 3,
 	"server/etcd/concurrency": 2, "server/etcd/bftstream": 2, "server/etcd": 4,
 	"server/objects": 4, "server/ranges": 4, "server/dashboard": 4, "server/discovery": 1,
-	"server/member/core": 4, "server/member": 5, "server/bftproxy": 5, "server/consortium/api": 5,
+	"server/archive/blob": 1, "server/archive": 5,
+	"server/member/core": 4, "server/member": 6, "server/bftproxy": 5, "server/consortium/api": 5,
 	"server/consortium/client": 6,
 	// Deployment modes. A new one needs no entry.
 	"server/mode/internal": 6, "server/mode/bft": 6, "server/mode": 7,

@@ -38,6 +38,9 @@ type Keyspace interface {
 	WatchRevision(ctx context.Context) (int64, error)
 	// Events returns the source of events for one watch stream.
 	Events() eventSource
+	// Changes returns the changes of all keys from one revision on, up to another or a size limit, and the revision to
+	// ask for next. It fails with kv.ErrCompacted if they are gone.
+	Changes(ctx context.Context, from, to int64) (cs []kv.Change, next int64, err error)
 
 	// CheckRaise returns an error if Raise could stop a member that is down now.
 	CheckRaise() error
@@ -134,6 +137,14 @@ func (k *keyspaceRouter) Read(ctx context.Context, op kv.Op) (kv.Reply, error) {
 		return k.sharded.Read(ctx, op)
 	}
 	return reply, err
+}
+
+func (k *keyspaceRouter) Changes(ctx context.Context, from, to int64) ([]kv.Change, int64, error) {
+	cs, next, err := k.single.Changes(ctx, from, to)
+	if errors.Is(err, kv.ErrSharded) {
+		return k.sharded.Changes(ctx, from, to)
+	}
+	return cs, next, err
 }
 
 func (k *keyspaceRouter) Raise(ctx context.Context, revision int64) (*kv.Result, error) {

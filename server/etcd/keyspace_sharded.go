@@ -169,6 +169,9 @@ func (k *shardedKeyspace) compact(ctx context.Context, revision int64) (*kv.Resu
 	if revision > present {
 		return nil, clientError(ctx, kv.ErrFutureRev)
 	}
+	if k.HasChangeFeed && !pause(ctx, shardedCompactionDelay) {
+		return nil, clientError(ctx, ctx.Err())
+	}
 	return k.commit(ctx, kv.Encode(&kv.Trim{Revision: revision}))
 }
 
@@ -237,6 +240,10 @@ func (k *shardedKeyspace) WatchRevision(ctx context.Context) (int64, error) {
 
 func (k *shardedKeyspace) Events() eventSource {
 	return eventSource{reader: k.hubs.NewReaders(k.WatchBytes)}
+}
+
+func (k *shardedKeyspace) Changes(ctx context.Context, from, to int64) ([]kv.Change, int64, error) {
+	return k.Ranges.Source(ctx, kv.AllKeys, false).Events(from, to, changeBatchBytes)
 }
 
 // CheckRaise never fails, because ranges raise the revision with commands that release 0.2 knows.

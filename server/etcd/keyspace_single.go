@@ -83,6 +83,13 @@ func (k *singleKeyspace) Events() eventSource {
 	return eventSource{reader: k.hub.NewReader(k.WatchBytes), history: k.Store, moved: k.moved}
 }
 
+// changeBatchBytes is about how much one call of Changes returns.
+const changeBatchBytes = 1 << 20
+
+func (k *singleKeyspace) Changes(_ context.Context, from, to int64) ([]kv.Change, int64, error) {
+	return k.Store.RecentEvents(from, to, changeBatchBytes)
+}
+
 func (k *singleKeyspace) CheckRaise() error { return k.requireVersionsKnown() }
 
 func (k *singleKeyspace) Raise(ctx context.Context, revision int64) (*kv.Result, error) {

@@ -54,6 +54,8 @@ type Options struct {
 	Byzantine bool
 	// RollsBack says that the protocol may undo applied writes, so that members can differ for a while at one revision.
 	RollsBack bool
+	// HasChangeFeed says that some member reads a ChangeFeed.
+	HasChangeFeed bool
 
 	// WireVersions returns the wire versions of the other members, as far as they are known: see transport.Peer. If it
 	// is nil, all members are taken to run this release.
