@@ -230,24 +230,15 @@ func (w *walk) rollingRestart() {
 	w.settled()
 }
 
-// backUp saves what restore reads. The doctor may recommend backups only where they have the data.
+// backUp saves what restore reads.
 func (w *walk) backUp() {
 	w.backedUp = w.ledger.snapshot()
 	at := w.other()
 	w.verify(w.backedUp, at) // A backup is as new as its member.
 	w.must("etcdctl snapshot save BACKUP --endpoints="+at.clientURL(), values{"BACKUP": w.backup})
-	stdout, stderr, err := w.try("althing snapshot status BACKUP", values{"BACKUP": w.backup})
-	w.check(err)
-	advice := w.awaitFinding(at, "backups")
-	switch w.mode.Cells[capability.Backup] {
-	case capability.Export:
-		w.must("althing tx export --url="+at.clientURL()+" > BACKUP.tx.jsonl", values{"BACKUP": w.backup})
-	case capability.NoData:
-		if strings.Contains(advice, "--backup-dir") || !strings.Contains(stdout+stderr, w.mode.Protocol) {
-			w.t.Errorf("the backup lacks the store's data, but doctor says %q, and snapshot status %q", advice,
-				stdout+stderr)
-		}
-		w.backedUp = acknowledged{etcdAPI: w.backedUp[etcdAPI]}
+	w.must("althing snapshot status BACKUP", values{"BACKUP": w.backup})
+	if advice := w.awaitFinding(at, "backups"); !strings.Contains(advice, "--backup-dir") {
+		w.t.Errorf("the doctor does not recommend backups: %s", advice)
 	}
 }
 
@@ -402,7 +393,7 @@ func (w *walk) rangesNotOn(h *host) []admin.Range {
 
 // restore creates a cluster from the backup, unless the loss of the quorum has led to that already.
 func (w *walk) restore() {
-	if w.mode.Supports(capability.ForceNewCluster) || w.mode.Cells[capability.Restore] == capability.Export {
+	if w.mode.Supports(capability.ForceNewCluster) || w.mode.Protocol == "pnyx" {
 		w.restoreAsAdvised(w.mode.LostAll())
 	}
 }

@@ -74,41 +74,23 @@ func (m Mode) LostQuorum(t Target) string {
 			"try another member, or " + m.LostAll()
 	case m.Supports(ForceNewCluster):
 		return "restart one remaining member with --force-new-cluster"
-	case m.Cells[Backup] == Export:
-		return "create a new cluster from the latest backup and a remaining member's data: run " + export(t) +
-			"then " + restoreEach + withExport
+	case m.Protocol == "pnyx": // A member without a quorum may refuse a backup, but it always exports its data.
+		return "create a new cluster from the latest backup and a remaining member's data: run `althing tx export " +
+			"--url=" + t.endpoint() + " > EXPORT`, then " + restoreEach + ", and start it with --initial-data=EXPORT"
 	}
 	return m.LostAll()
 }
 
 // LostAll says what to do when no member has the data any more.
-func (m Mode) LostAll() string {
-	const restore = "restore the latest backup to a new cluster: " + restoreEach
-	switch m.Cells[Restore] {
-	case NoData:
-		return "the store's data are in no backup; for users and bucket properties alone, " + restore
-	case Export:
-		return restore + ", and start it with --initial-data=BACKUP.tx.jsonl"
-	}
-	return restore
-}
+func (m Mode) LostAll() string { return "restore the latest backup to a new cluster: " + restoreEach }
 
 const restoreEach = "for each member run `althing restore BACKUP --name=NAME --data-dir=DIR " +
 	"--initial-cluster=NEW_MEMBERS`"
 
-// withExport follows restoreEach for a consortium, whose data are not in the backup.
-const withExport = ", and start it with --initial-data=EXPORT"
-
-func export(t Target) string { return "`althing tx export --url=" + t.endpoint() + " > EXPORT`, " }
-
 // newCluster says how the data of a running cluster get into a new one.
 func (m Mode) newCluster(t Target) string {
-	save := "create a new cluster: stop the clients, run `etcdctl snapshot save BACKUP --endpoints=" +
-		t.endpoint() + "`"
-	if m.Cells[Backup] == Export {
-		return save + " and " + export(t) + "then " + restoreEach + withExport
-	}
-	return save + ", then " + restoreEach
+	return "create a new cluster: stop the clients, run `etcdctl snapshot save BACKUP --endpoints=" + t.endpoint() +
+		"`, then " + restoreEach
 }
 
 // Refusal says that a procedure does not work in this mode, and what does. It is empty if the procedure works.

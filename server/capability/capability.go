@@ -36,8 +36,6 @@ const (
 	No      Support = iota // refused, with a message that names the alternative
 	Yes                    // works as docs/operating/operations.md describes
 	Signed                 // works through a proxy that has an operator's key
-	Export                 // covers the etcd API's data; the store's data need althing tx export
-	NoData                 // covers the etcd API's data, and none of the store's
 	Partial                // keeps only the store's keys that the remaining member holds
 	Vouched                // takes a snapshot only if enough members vouch for it
 	Ranged                 // keeps the ranges that the remaining member holds, and gives up others only with consent
@@ -71,11 +69,11 @@ var Modes = []Mode{
 	row("pbft", Signed, Signed, Signed, Signed, Yes, Yes, Yes, No, Yes, Vouched),
 	row("hotstuff", Signed, Signed, Signed, Signed, Yes, Yes, Yes, No, Yes, Vouched),
 	row("tendermint", Signed, Signed, Signed, Signed, Yes, Yes, Yes, No, Yes, Vouched),
-	row("pnyx", No, No, No, Signed, Yes, Export, Export, No, Yes, Vouched),
+	row("pnyx", No, No, No, Signed, Yes, Yes, Yes, No, Yes, Vouched),
 	row("nakamoto", No, No, No, No, Yes, Yes, Yes, No, Yes, Vouched),
-	row("dynamo", Yes, Yes, Yes, Yes, Yes, NoData, NoData, Partial, Yes, Yes),
-	row("multileader", Yes, Yes, Yes, Yes, Yes, NoData, NoData, Yes, Yes, Yes),
-	row("multileader-lww", Yes, Yes, Yes, Yes, Yes, NoData, NoData, Yes, Yes, Yes),
+	row("dynamo", Yes, Yes, Yes, Yes, Yes, Yes, Yes, Partial, Yes, Yes),
+	row("multileader", Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes),
+	row("multileader-lww", Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes),
 }
 
 func row(protocol string, cells ...Support) Mode {
@@ -100,3 +98,8 @@ func Of(protocol string, sharded bool) Mode {
 
 // Supports reports whether a procedure works in this mode, in any form.
 func (m Mode) Supports(p Procedure) bool { return m.Cells[p] != No }
+
+// Leaderless reports whether the data are in a store that accepts writes without a quorum of the members.
+func (m Mode) Leaderless() bool {
+	return m.Protocol == "dynamo" || m.Protocol == "multileader" || m.Protocol == "multileader-lww"
+}

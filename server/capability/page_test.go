@@ -45,10 +45,6 @@ var cells = []struct {
 	{capability.Yes, "yes", "works"},
 	{capability.Signed, "signed", "works through [a proxy with an operator's key]" +
 		"(../operating/byzantine.md#change-the-membership)"},
-	{capability.Export, "+ export", "covers users and the etcd API's keys; the consortium's data needs " +
-		"[`althing tx export`](../operating/consortium.md#back-up-and-change-members-or-policies)"},
-	{capability.NoData, "no data", "covers users, bucket properties and the etcd API's keys, and **none of the " +
-		"store's data**"},
 	{capability.Partial, "partial", "keeps only the store's keys of which the remaining member has a replica"},
 	{capability.Ranged, "own ranges", "keeps the ranges of which the remaining member has a replica; if others are " +
 		"missing, it [names them and needs a further flag](../operating/sharding.md#recover-from-quorum-loss)"},
@@ -117,8 +113,8 @@ func TestRows(t *testing.T) {
 		if (m.Cells[capability.StoreRepair] == capability.Vouched) != (p.Facts.Faults == process.Byzantine) {
 			t.Errorf("%s: a snapshot must be certified exactly if the protocol is Byzantine", p.Name)
 		}
-		if (m.Cells[capability.Backup] != capability.Yes) != p.Facts.Stores {
-			t.Errorf("%s: a backup has all data exactly if they are in the log", p.Name)
+		if m.Leaderless() != (p.Facts.Stores && p.Facts.Faults == process.Crash) {
+			t.Errorf("%s: a mode is leaderless exactly if it has a crash fault-tolerant store", p.Name)
 		}
 	}
 }

@@ -23,7 +23,7 @@ func checkSize(c *Cluster) (all []Finding) {
 		}
 	}
 	spare := c.spare(n)
-	lost := down > spare || c.leaderless() && 2*down >= n // Beside the store, Raft agrees on the members.
+	lost := down > spare || c.mode().Leaderless() && 2*down >= n // Beside the store, Raft agrees on the members.
 	for _, m := range c.Members {
 		if m.Error == "" {
 			continue
@@ -44,7 +44,7 @@ func checkSize(c *Cluster) (all []Finding) {
 	restart := "Start them again. If they are permanently lost, " + c.mode().LostQuorum(c.target(nil)) + "."
 	switch {
 	case down == n: // then nothing is known
-	case lost && c.leaderless():
+	case lost && c.mode().Leaderless():
 		all = append(all, finds(Critical, "majority-lost", restart, "%d of %d members do not answer: the store "+
 			"accepts writes, but members, users and bucket properties cannot change", down, n))
 	case lost:
@@ -71,7 +71,7 @@ func checkLeader(c *Cluster) (all []Finding) {
 			fix := "A quorum of the voters must run and reach one another. `althing why " + m.URL +
 				"` says what it waits for."
 			text := "%s knows no leader and accepts no writes"
-			if c.leaderless() {
+			if c.mode().Leaderless() {
 				text = "%s knows no leader: its store still accepts writes, and may hold their only replicas"
 			}
 			all = append(all, m.finds(Critical, "no-leader", fix, text, m.Name))
@@ -197,11 +197,6 @@ func checkVersions(c *Cluster) []Finding {
 const maxBackupAge = 25 * time.Hour
 
 func checkBackups(c *Cluster) []Finding {
-	if c.leaderless() {
-		return []Finding{finds(Advice, "backups", "Replicas protect the data from lost disks, but not from deletion. "+
-			"Read what you cannot lose through the Redis or Riak API, and keep it elsewhere.",
-			"with %s, backups contain users and bucket properties, but none of the store's data", c.protocol())}
-	}
 	const (
 		last = "althing_backup_last_success_timestamp_seconds"
 		fix  = "Schedule backups on a member: --backup-dir=DIR --backup-interval=1h"

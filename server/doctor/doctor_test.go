@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -211,7 +212,7 @@ func TestHabits(t *testing.T) {
 	}{
 		{"raft", []string{changes, "", ""}, "elections", "new cluster"},
 		{"tendermint", []string{changes, "", ""}, "[]", "elections"},
-		{"pnyx", []string{changes, "", "down"}, "tx export", "member replace"},
+		{"pnyx", []string{changes, "", "down"}, "etcdctl snapshot save", "member replace"},
 		{"nakamoto", []string{"", "", "down", "down", "down"}, "no-spare-member", "majority-lost"},
 		{"nakamoto", []string{""}, "althing restore", "member add"},
 		{"chain", []string{"", "", "down"}, "etcdctl snapshot save", "member replace"},
@@ -220,7 +221,8 @@ func TestHabits(t *testing.T) {
 		{"raft", []string{"", "down", "down"}, "--force-new-cluster", "member replace"},
 		{"raft", []string{"althing_ranges 4\n", "down", "down"}, "lacks a replica of some", "member replace"},
 		{"dynamo", []string{"", "", "etcd_server_has_leader 0\n"}, "only replicas", "accepts no writes"},
-		{"dynamo", []string{"", "", ""}, "none of the store's data", "--backup-dir"},
+		{"dynamo", slices.Repeat([]string{"althing_backup_last_success_timestamp_seconds 0\n"}, 3), "--backup-dir",
+			"none of the store's data"},
 	} {
 		cluster := of(t, c.beside...)
 		cluster.Members[0].Protocol = c.protocol

@@ -54,9 +54,6 @@ func (c *Cluster) lostData(m *Member) string {
 	return c.mode().LostData(c.target(m))
 }
 
-// leaderless reports whether the data are in a store that needs no quorum of the members.
-func (c *Cluster) leaderless() bool { return c.mode().Cells[capability.Backup] == capability.NoData }
-
 // spare returns how many of n members may stop while the others take writes.
 func (c *Cluster) spare(n int) int {
 	if HabitsOf(c.protocol()).Mines {

@@ -9,7 +9,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"althing/internal/terminal"
-	"althing/server/capability"
 	"althing/server/member"
 	"althing/server/mode/dynamo"
 )
@@ -46,7 +45,7 @@ func (r *removeCommand) Run(to *terminal.Output) error {
 // checkHandoff refuses to remove a running member of a leaderless store that the leader cannot reach. The leader would
 // take it for lost and skip the handoff, although it may hold the only replicas of acknowledged writes.
 func (c *memberClient) checkHandoff(ctx context.Context, old *pb.Member) error {
-	if c.mode.Cells[capability.Backup] != capability.NoData || old.Name == "" {
+	if !c.mode.Leaderless() || old.Name == "" {
 		return nil
 	}
 	client, err := c.HTTP(listTimeout)
