@@ -83,6 +83,8 @@ type Replica struct {
 	rebuild rebuild // likewise
 	audit   audit   // only before the start
 
+	retainUntil time.Duration // see retainsRestored
+
 	// What is forgotten in a crash.
 	clock   hlc.Clock
 	born    bool   // the disk has the number of this life, so questions may overtake it

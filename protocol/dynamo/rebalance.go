@@ -30,6 +30,9 @@ func (r *Replica) hasten() {
 // handedOff notes that an owner has everything that this former owner holds of a place. Once all owners do, the records
 // and what the place has seen are erased together.
 func (r *Replica) handedOff(h *holding, owner process.ID, out *process.Output) {
+	if r.retainsRestored() {
+		return
+	}
 	h.left = roster.Union(h.left, []process.ID{owner})
 	for _, id := range r.ring.owners(h.place) {
 		if !slices.Contains(h.left, id) {

@@ -13,6 +13,7 @@ import (
 
 	"althing/process"
 	"althing/server/capability"
+	"althing/server/etcd/backup"
 	"althing/server/etcd/token"
 	"althing/server/kv"
 	"althing/server/node"
@@ -97,6 +98,8 @@ type Options struct {
 	// CompareEvery is the interval of the leader's corruption check. Zero disables the check.
 	CompareEvery time.Duration
 	Scratch      string // directory for temporary files; default: the system's
+	// BackupStore, if set, adds to each backup the data that the etcd API does not reach.
+	BackupStore backup.Store
 
 	Limits
 }

@@ -128,8 +128,7 @@ func (Command) FlagHelp() map[string]string {
 		"auto-compaction-mode": "Unit of --auto-compaction-retention: periodic (time) or revision.",
 		"auto-compaction-retention": "How much history the leader keeps: hours, a duration such as 30m, or a number " +
 			"of revisions; 0 keeps all.",
-		"backup-dir": "Write backups to this directory regularly. One member that does so is enough. With dynamo " +
-			"and multileader, backups contain none of the Riak and Redis data.",
+		"backup-dir":      "Write backups to this directory regularly. One member that does so is enough.",
 		"backup-interval": "Time between two backups.",
 		"backup-keep":     "Number of this member's backups to keep; 0 keeps all.",
 		"disk-check-time": "Interval between scrubs, which slowly read all of the store's files to detect " +
