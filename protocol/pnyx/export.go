@@ -3,6 +3,7 @@ package pnyx
 import (
 	"fmt"
 	"maps"
+	"strings"
 
 	"althing/process"
 )
@@ -23,6 +24,12 @@ func (r *Replica) Items() []Item {
 	return all
 }
 
+// foundedMark precedes the digest of the initial data in a Variant.
+const foundedMark = " data "
+
+// IsFounded reports whether p is a result of Founded.
+func IsFounded(p process.Protocol) bool { return strings.Contains(p.Variant, foundedMark) }
+
 // Founded returns p, which is Protocol or a result of Under, for a group that begins with data. All replicas need the
 // same data, so their digest becomes a part of the Variant.
 func Founded(p process.Protocol, items []Item) (process.Protocol, error) {
@@ -35,7 +42,7 @@ func Founded(p process.Protocol, items []Item) (process.Protocol, error) {
 		data[x.Key] = item{x.Value, x.Version}
 	}
 	blank, sum := p.New, (&Image{Data: data}).digest()
-	p.Variant += fmt.Sprintf(" data %x", sum[:])
+	p.Variant += fmt.Sprintf("%s%x", foundedMark, sum[:])
 	p.New = func(c process.Config) process.Process {
 		r := blank(c).(*Replica)
 		r.data = maps.Clone(data) // a replica that has run before replaces them with its Snapshot

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/codes"
@@ -16,6 +17,9 @@ import (
 
 // blobBytes is the payload of one snapshot message. It is large enough that the cost per message is negligible.
 const blobBytes = 256 << 10
+
+// progressEvery is the time between two log lines about a backup that is being written.
+const progressEvery = 10 * time.Second
 
 // Snapshot implements pb.MaintenanceServer: see package backup for the format. The file is written to the member's own
 // disk first, so that a slow client blocks nothing.
@@ -30,9 +34,6 @@ func (s *maintenanceService) Snapshot(_ *pb.SnapshotRequest, to pb.Maintenance_S
 		return err
 	}
 	s.Log.Info("sending a snapshot", "revision", revision, "bytes", info.Size())
-	if what := backup.Omits(s.protocol()); what != "" {
-		s.Log.Warn("a client saves a snapshot, which contains " + what)
-	}
 	for left := info.Size(); left > 0; {
 		blob := make([]byte, min(left, blobBytes))
 		if _, err := io.ReadFull(f, blob); err != nil {
@@ -65,6 +66,10 @@ func (s *maintenanceService) snapshotFile(ctx context.Context) (f *os.File, revi
 	if errors.Is(err, backup.ErrNoRoom) {
 		err = status.Errorf(codes.ResourceExhausted, "etcdserver: %v", err)
 	}
+	if errors.Is(err, backup.ErrIncomplete) {
+		s.Log.Warn("refused a snapshot", "error", err)
+		err = status.Errorf(codes.FailedPrecondition, "etcdserver: %v", err)
+	}
 	return nil, 0, clientError(ctx, err)
 }
 
@@ -95,7 +100,29 @@ func (w *backupWriter) write(ctx context.Context, name string) (revision int64, 
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, b.Close()) }()
-	return b.Revision, backup.Write(ctx, name, w.protocol(), b)
+	source := backup.Source{Protocol: w.protocol(), Wrote: w.logProgress()}
+	if w.BackupStore != nil {
+		source.Store = func(ctx context.Context, put func([]byte) error) (backup.StoreInfo, error) {
+			info, err := w.BackupStore(ctx, put)
+			if err == nil && info.Caveat != "" {
+				w.Log.Warn(info.Caveat)
+			}
+			return info, err
+		}
+	}
+	return b.Revision, source.Write(ctx, name, b)
+}
+
+// logProgress returns a function that logs how much of one backup is written, every progressEvery.
+func (w *backupWriter) logProgress() func(bytes int64) {
+	began := w.Stopwatch()
+	logged := began
+	return func(bytes int64) {
+		if now := w.Stopwatch(); now-logged >= progressEvery {
+			logged = now
+			w.Log.Info("writing a backup", "megabytes", bytes>>20, "elapsed", (now - began).Round(time.Second))
+		}
+	}
 }
 
 // checkNotStale returns an error if the store may lack writes that were acknowledged before this member started. A

@@ -37,7 +37,6 @@ const (
 type backupScheduler struct {
 	Backups
 	host *deploy.Host
-	mode deploy.Operations
 }
 
 // run makes backups until ctx ends. A failure is logged when it begins, when its cause
@@ -46,9 +45,6 @@ func (s *backupScheduler) run(ctx context.Context) {
 	h := s.host
 	if s.Dir == "" {
 		return
-	}
-	if what := s.mode.BackupOmits(); what != "" {
-		h.Log.Warn("the backups in --backup-dir contain " + what)
 	}
 	select {
 	case <-h.Server.CaughtUp():
@@ -149,9 +145,6 @@ func (s *backupScheduler) backUpOnce(ctx context.Context, now time.Time) (name s
 		return "", err
 	}
 	name = filepath.Join(dir, s.backupName(now))
-	if err := s.mode.Backup(name); err != nil {
-		return "", err
-	}
 	if err := os.Rename(unfinished, name); err != nil {
 		return "", err
 	}

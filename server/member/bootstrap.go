@@ -138,6 +138,9 @@ func foundRestored(
 // resume checks the settings of a member that has a store, and completes the identity of a restored one at its first
 // start.
 func (b *bootstrap) resume(id *core.Identity, o kv.Options) error {
+	if err := checkRestoredProtocol(id, b.config); err != nil {
+		return err
+	}
 	founders := b.config.Founders
 	if from := id.Origin; from != nil && !id.Started {
 		if err := b.bind(id, o); err != nil {

@@ -171,6 +171,9 @@ func (m *run) openNode(ctx context.Context) (err error) {
 	if err := h.Self.MarkStarted(); err != nil {
 		return err
 	}
+	if err := c.FS.RemoveAll(h.Dir.Join(deploy.RestoredFile)); err != nil { // The mode has loaded it.
+		return err
+	}
 	switch {
 	case h.Node.DamagedAtOpen()[kv.MetaGroup].State: // The log does not continue the store.
 		return h.Repairs.Outdated(storeDir)
@@ -232,7 +235,7 @@ func (m *run) serve() {
 	c, h := &m.config, m.host
 	removal := &removalDetector{host: h, cluster: clusterClient{h, &c.ClientTLS}, advice: m.advice, mode: m.mode,
 		refusals: m.refusals}
-	backups := &backupScheduler{Backups: c.Backups, host: h, mode: m.mode}
+	backups := &backupScheduler{Backups: c.Backups, host: h}
 	scrub := &scrubber{host: h, every: c.CheckDiskEvery, stores: m.mode.Stores, lowDisk: m.space.low.Load,
 		advice: m.advice}
 	failOn := func(task func(context.Context) error) func(context.Context) {

@@ -44,6 +44,8 @@ type Restoration struct {
 	MinRevision int64
 	// WithoutUsers leaves out users and roles: the new cluster accepts every client.
 	WithoutUsers bool
+	// Progress, if set, is told how much of File has been read.
+	Progress backup.Progress
 }
 
 // A Restored is the result of a Restoration.
@@ -55,7 +57,9 @@ type Restored struct {
 	Revision        int64    // where the cluster begins
 	Was             int64    // revision of the backup
 	Leases          int
-	Omits           string // see backup.Omits; set only if it is certain
+	Protocol        string            // of the old cluster, if the backup names it
+	Store           *backup.StoreInfo // nil: the backup has no data outside the etcd API
+	Omits           string            // see backup.Omits; set only if it is certain
 	Warnings        []string
 }
 
@@ -70,7 +74,7 @@ const restoringFile = "restoring"
 
 // ownFiles are all that a member creates in its directory.
 var ownFiles = append([]string{core.IdentityFile, core.IdentityCopy, core.IdentityDamaged, storeDir, logDir, scratchDir,
-	deploy.DataDir, deploy.RangesDir, deploy.RepairHistoryFile, evidence.Dir, node.CommitFile},
+	deploy.DataDir, deploy.RangesDir, deploy.RepairHistoryFile, deploy.RestoredFile, evidence.Dir, node.CommitFile},
 	append(deploy.RepairFiles(storeDir), deploy.RepairFiles(deploy.DataDir)...)...)
 
 // Run makes the directory of one founder. If it fails, it leaves nothing behind.
@@ -81,7 +85,7 @@ func (r *Restoration) Run() (done *Restored, err error) {
 	if err := dir.Create(); err != nil {
 		return nil, err
 	}
-	name, o := r.File, backup.Options{SkipDigest: r.SkipDigest}
+	name, o := r.File, backup.Options{SkipDigest: r.SkipDigest, Progress: r.Progress}
 	if r.SkipDigest && sameFile(r.File, backup.Database(r.Dir)) {
 		name, o.IgnoreWAL = r.Dir, true
 	}
@@ -125,7 +129,7 @@ func sameFile(a, b string) bool {
 
 // removeRestored removes what a restore writes. The identity goes first, so that an interruption leaves no member.
 func removeRestored(dir core.Dir) (err error) {
-	for _, part := range []string{core.IdentityCopy, core.IdentityFile, storeDir, scratchDir} {
+	for _, part := range []string{core.IdentityCopy, core.IdentityFile, storeDir, deploy.RestoredFile, scratchDir} {
 		err = errors.Join(err, dir.FS.RemoveAll(dir.Join(part)))
 	}
 	return err
@@ -138,7 +142,7 @@ func unfinished(dir core.Dir) error {
 		return nil
 	}
 	return fmt.Errorf("a restore to %s was interrupted, or is still running. If it has ended, remove %s, and restore "+
-		"again", dir.Path, ownPaths(dir.Path, storeDir, scratchDir))
+		"again", dir.Path, ownPaths(dir.Path, storeDir, deploy.RestoredFile, scratchDir))
 }
 
 // makeRoom returns ErrNotEmpty if the directory has something that a restore would overwrite or hide. In place, the
@@ -208,7 +212,7 @@ func (r *Restoration) revisions(f *backup.File) (revision, compacted int64, err 
 
 // build writes the store, and then the identity, without which the directory is refused.
 func (r *Restoration) build(f *backup.File, inPlace bool, scratch string) (_ *Restored, err error) {
-	done := &Restored{Name: r.Name, Was: f.Revision, Leases: len(f.Leases)}
+	done := &Restored{Name: r.Name, Was: f.Revision, Leases: len(f.Leases), Protocol: f.Protocol, Store: f.Store}
 	from, founder := &core.Origin{Token: r.Token, Unbound: r.DefaultFounders}, r.Name
 	founders := r.Founders
 	if f.Directory != nil && (inPlace || r.DefaultFounders) {
@@ -234,6 +238,9 @@ func (r *Restoration) build(f *backup.File, inPlace bool, scratch string) (_ *Re
 	}
 	var id *core.Identity
 	if from.Digest, err = r.fill(w, f, done.Converted); err == nil {
+		err = r.saveStore(f, from, revision)
+	}
+	if err == nil {
 		id, err = foundRestored(from, founder, founders, w.Finish)
 	}
 	if err = errors.Join(err, w.Close()); err != nil {
@@ -255,6 +262,9 @@ func (done *Restored) warnOf(f *backup.File) error {
 	if f.Directory != nil && !done.Converted && len(f.Members) > 1 {
 		done.Warnings = append(done.Warnings, fmt.Sprintf("etcd's cluster has %d members, and --initial-cluster "+
 			"replaces them: it must be the same for every member, or they form separate clusters", len(f.Members)))
+	}
+	if f.Store != nil && f.Store.Caveat != "" {
+		done.Warnings = append(done.Warnings, f.Store.Caveat)
 	}
 	what, certain, err := f.Omits()
 	if certain {

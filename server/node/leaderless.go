@@ -108,6 +108,7 @@ type LeaderlessReplica struct {
 	pending atomic.Int64
 	rpc     peerRPC
 	app     atomic.Pointer[Answerer] // of the application
+	backup  atomic.Pointer[Answerer]
 
 	dateSource atomic.Pointer[func() time.Duration] // see SetDate
 }
@@ -233,7 +234,7 @@ const (
 	forwardFailed
 )
 
-// forApp is the first byte of an application's question. Any other first byte is the kind of a forwarded request.
+// forApp is the first byte of an application's question. Any other but forBackup is the kind of a forwarded request.
 const forApp = 0xff
 
 // Answer installs f as the handler for questions from other members.
@@ -277,8 +278,12 @@ func (s *LeaderlessReplica) answer(ctx context.Context, from process.ID, questio
 	if len(question) == 0 {
 		return nil
 	}
-	if question[0] == forApp {
-		if f := s.app.Load(); f != nil {
+	if question[0] == forApp || question[0] == forBackup {
+		handler := &s.app
+		if question[0] == forBackup {
+			handler = &s.backup
+		}
+		if f := handler.Load(); f != nil {
 			return (*f)(ctx, from, question[1:])
 		}
 		return nil
@@ -330,6 +335,10 @@ func (s *LeaderlessReplica) Scan(ctx context.Context, r process.Range) ([]proces
 	if err := s.Inspect(func(process.Process) { s.scan(r, func(x scanResult) { c <- x }) }); err != nil {
 		return nil, process.Range{}, err
 	}
+	return s.awaitScan(ctx, c)
+}
+
+func (s *LeaderlessReplica) awaitScan(ctx context.Context, c chan scanResult) ([]process.Record, process.Range, error) {
 	select {
 	case x := <-c:
 		return x.records, x.rest, nil

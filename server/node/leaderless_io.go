@@ -30,6 +30,7 @@ type ioTask struct {
 	lsn    uint64
 	change Change
 	scan   func()
+	exact  bool // the scan sees no later changes either
 	sync   bool
 }
 
@@ -94,15 +95,20 @@ func (h *recordIO) read(keys []string) {
 
 // scan reads the records of a range, including all earlier writes.
 func (s *LeaderlessReplica) scan(r process.Range, then func(scanResult)) {
-	s.records.submit(ioTask{lsn: s.lsn, scan: func() {
+	s.records.submit(ioTask{lsn: s.lsn, scan: s.scanner(r, then)})
+	s.wake()
+}
+
+// scanner returns the scan of an ioTask.
+func (s *LeaderlessReplica) scanner(r process.Range, then func(scanResult)) func() {
+	return func() {
 		records, rest, err := s.o.Records.Scan(r)
 		if err != nil {
 			s.n.fail(fmt.Errorf("store %d: read its records: %w", s.id, err))
 			return
 		}
 		then(scanResult{records, rest})
-	}})
-	s.wake()
+	}
 }
 
 // runWriter executes the released tasks in order, and batches consecutive changes.
@@ -140,6 +146,8 @@ func (h *recordIO) runWriter() {
 				h.s.wake()
 			}
 			switch {
+			case t.exact:
+				t.scan()
 			case t.scan != nil:
 				h.work.Go(t.scan)
 			case t.sync:

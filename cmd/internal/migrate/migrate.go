@@ -160,6 +160,7 @@ func (o *Options) begin(ctx context.Context, t *target, r *Result, resume bool) 
 	defer func() { err = errors.Join(err, f.Close(), os.Remove(name)) }()
 	f.Protocol = cmp.Or(f.Protocol, o.Protocol)
 	r.Users = len(f.Access.Users())
+	f.Store = nil // Only the keys of the etcd API are copied.
 	what, certain, err := f.Omits()
 	if certain || f.Revision == 1 { // A source whose etcd API was never written to has its data elsewhere, if any.
 		r.Omits = what

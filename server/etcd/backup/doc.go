@@ -11,6 +11,8 @@
 //	meta            consistent_index, term            of the last entry applied
 //	                scheduled-, finishedCompactRev    the last compaction
 //	                althingProtocol                   the protocol of the cluster
+//	                althingStore                      JSON: StoreInfo
+//	althingStore    number                            a chunk of the data of dynamo, multileader or pnyx
 //	lease           ID                                leasepb.Lease
 //	members         ID                                JSON
 //	alarm           etcdserverpb.AlarmMember

@@ -39,6 +39,7 @@ type File struct {
 	Size      int64       // without a digest
 	Index     uint64      // of the last log entry in it
 	Protocol  string      // of the cluster; empty in files of etcd, and of releases 0.1 and 0.2
+	Store     *StoreInfo  // nil: the file has only what the etcd API reaches
 	Directory *Directory  // nil for a file
 
 	file    *os.File
@@ -47,6 +48,9 @@ type File struct {
 	ofEtcd  bool     // etcd wrote it: only etcd records a cluster version
 	tree    *tree    // nil: see earlier
 	keys    *bucket
+	chunks  *bucket // of Store; nil if it has none
+	meter   meter   // reads file
+	scratch string
 	before  *earlier
 }
 
@@ -58,6 +62,8 @@ type Options struct {
 	IgnoreWAL bool
 	// Scratch is a directory for temporary files, which Close removes.
 	Scratch string
+	// Progress, if set, follows Open and the methods that read the whole file.
+	Progress Progress
 }
 
 // Open opens a backup, and checks its digest; or the data directory of a member of etcd that has stopped. The
@@ -70,7 +76,7 @@ func Open(name string, o Options) (f *File, err error) {
 	if err != nil {
 		return nil, err
 	}
-	f = &File{file: file}
+	f = &File{file: file, meter: meter{from: file, report: o.Progress}, scratch: o.Scratch}
 	defer func() {
 		if err != nil {
 			err = errors.Join(fmt.Errorf("%s: %w", name, err), f.Close())
@@ -95,7 +101,7 @@ func Open(name string, o Options) (f *File, err error) {
 	if isEarlier(file) {
 		return f, f.openEarlier(body, o)
 	}
-	if f.tree, err = openTree(file, body); err != nil {
+	if f.tree, err = openTree(&f.meter, body); err != nil {
 		return f, fmt.Errorf("%w: %w", ErrFile, err)
 	}
 	f.Size = int64(f.tree.pages) * f.tree.page
@@ -105,7 +111,8 @@ func Open(name string, o Options) (f *File, err error) {
 				"etcd's "+
 				"member/snap/db", ErrFile)
 		}
-		if err := checkDigest(file, body); err != nil {
+		f.meter.begin("checking the file's hash", body)
+		if err := checkDigest(&f.meter, body); err != nil {
 			return f, err
 		}
 	}
@@ -159,6 +166,9 @@ func (f *File) read() error {
 			rev, _, err := cutRevision(last)
 			f.Revision = max(f.Revision, rev)
 			return err
+		case name == bucketStore:
+			f.chunks = b
+			return nil
 		case take == nil:
 			return nil
 		}
@@ -193,6 +203,8 @@ func (f *File) meta(k, v []byte) error {
 		f.Version = string(v)
 	case keyProtocol:
 		f.Protocol = string(v)
+	case keyStore:
+		return f.storeInfo(v)
 	}
 	return nil
 }
@@ -256,6 +268,11 @@ func (f *File) Changes(do func(*kv.Change) error) error {
 	if f.before != nil {
 		return f.before.backup.Changes(context.Background(), f.before.dir, do)
 	}
+	size := f.Size
+	if f.Store != nil {
+		size -= f.Store.Bytes
+	}
+	f.meter.begin("reading the etcd API's keys", size)
 	c := &kv.Change{}
 	hand := func() error {
 		if len(c.Events) == 0 {
@@ -298,28 +315,13 @@ func (f *File) Changes(do func(*kv.Change) error) error {
 	return hand()
 }
 
-// Keys counts the keys that exist at the last revision.
-func (f *File) Keys() (int, error) {
-	seen := make(map[string]struct{})
-	err := f.Changes(func(c *kv.Change) error {
-		for i := range c.Events {
-			if k := string(c.Events[i].KV.Key); c.Events[i].Delete {
-				delete(seen, k)
-			} else {
-				seen[k] = struct{}{}
-			}
-		}
-		return nil
-	})
-	return len(seen), err
-}
-
 // Hash is what `etcdutl snapshot status` calls the hash of a file: CRC-32C of all buckets. It
 // is 0 for a file that etcd cannot read.
 func (f *File) Hash() (uint32, error) {
 	if f.tree == nil {
 		return 0, nil
 	}
+	f.meter.begin("computing etcd's hash", f.Size)
 	sum := uint32(0)
 	err := f.tree.buckets(func(name string, b *bucket) error {
 		sum = crc32.Update(sum, castagnoli, []byte(name))

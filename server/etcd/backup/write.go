@@ -54,10 +54,22 @@ const (
 // ErrNoRoom says that a disk has no room for a backup.
 var ErrNoRoom = errors.New("no room for a backup")
 
+// A Source is the cluster of which backups are written.
+type Source struct {
+	Protocol string
+	Store    Store             // nil: the etcd API reaches all data
+	Wrote    func(bytes int64) // if set, is told now and then how much of the file has been written
+}
+
+// Write is Source.Write for a cluster without a Store.
+func Write(ctx context.Context, name, protocol string, b *kv.Backup) error {
+	return Source{Protocol: protocol}.Write(ctx, name, b)
+}
+
 // Write writes a backup to a new file. What it needs in memory does not depend on the size of
 // the store; sorting may take a temporary file beside the new one. If it fails, nothing is
-// left behind. The file records the protocol of the cluster: see Omits.
-func Write(ctx context.Context, name, protocol string, b *kv.Backup) (err error) {
+// left behind.
+func (s Source) Write(ctx context.Context, name string, b *kv.Backup) (err error) {
 	dir := filepath.Dir(name)
 	// The file itself, and as much for sorting.
 	if err := Room(dir, 2*uint64(b.Bytes)+spareBytes); err != nil {
@@ -68,7 +80,7 @@ func Write(ctx context.Context, name, protocol string, b *kv.Backup) (err error)
 	if err != nil {
 		return fmt.Errorf("create a backup file: %w", noRoom(dir, err))
 	}
-	w := &writer{ctx: ctx, dir: dir, db: db, protocol: protocol}
+	w := &writer{ctx: ctx, dir: dir, db: db, source: s}
 	err = w.write(b)
 	err = errors.Join(err, w.end(), db.Close())
 	if err == nil {
@@ -119,19 +131,25 @@ func seal(name string, size int64) (err error) {
 
 // A writer fills the database of a backup.
 type writer struct {
-	ctx      context.Context
-	dir      string
-	protocol string
-	db       *bbolt.DB
-	tx       *bbolt.Tx // nil: none is under way
-	keys     *bbolt.Bucket
-	bytes    int   // in tx
-	size     int64 // of the database
+	ctx     context.Context
+	dir     string
+	source  Source
+	written int64 // bytes in earlier transactions
+	db      *bbolt.DB
+	tx      *bbolt.Tx // nil: none is under way
+	keys    *bbolt.Bucket
+	bytes   int   // in tx
+	size    int64 // of the database
 }
 
 func (w *writer) write(b *kv.Backup) error {
 	if err := w.begin(); err != nil {
 		return err
+	}
+	if w.source.Store != nil { // It comes first, because it may find that members are missing.
+		if err := w.store(w.source.Store); err != nil {
+			return err
+		}
 	}
 	last := int64(1)
 	err := b.Changes(w.ctx, w.dir, func(c *kv.Change) error {
@@ -201,11 +219,19 @@ func (w *writer) put(key []byte, record *mvccpb.KeyValue) error {
 	if err := w.keys.Put(key, value); err != nil {
 		return err
 	}
-	if w.bytes += len(key) + len(value); w.bytes < writeBytes {
+	return w.added(len(key) + len(value))
+}
+
+// added counts the bytes of a record, and begins the next transaction when this one is full.
+func (w *writer) added(bytes int) error {
+	if w.bytes += bytes; w.bytes < writeBytes {
 		return nil
 	}
 	if err := w.commit(); err != nil {
 		return err
+	}
+	if w.written += int64(w.bytes); w.source.Wrote != nil {
+		w.source.Wrote(w.written)
 	}
 	return w.begin()
 }
@@ -238,7 +264,7 @@ func (w *writer) rest(b *kv.Backup) error {
 	}
 	err := errors.Join(set(bucketMeta, keyIndex, binary.BigEndian.AppendUint64(nil, b.Index)),
 		set(bucketMeta, keyTerm, binary.BigEndian.AppendUint64(nil, b.Epoch)),
-		set(bucketMeta, keyProtocol, []byte(w.protocol)))
+		set(bucketMeta, keyProtocol, []byte(w.source.Protocol)))
 	if b.Compacted > 0 {
 		at := revisionKey(b.Compacted, 0, false)
 		err = errors.Join(err, set(bucketMeta, keyScheduled, at), set(bucketMeta, keyFinished, at))

@@ -86,6 +86,16 @@ type Origin struct {
 	Unbound bool `json:"unbound,omitempty"`
 	// Etcd is set if the data were converted from a directory of etcd.
 	Etcd *EtcdState `json:"etcd,omitempty"`
+	// Store is set if the backup had data outside the etcd API.
+	Store *StoreOrigin `json:"store,omitempty"`
+}
+
+// A StoreOrigin describes the restored data of a leaderless store, which the member's first start loads.
+type StoreOrigin struct {
+	Protocol string `json:"protocol"`
+	Digest   string `json:"digest"` // of the file that has them until then
+	Bytes    int64  `json:"bytes"`
+	Revision int64  `json:"revision"` // at which the new cluster begins
 }
 
 // An EtcdState describes a data directory of etcd at the time of its conversion.

@@ -122,9 +122,3 @@ func (Base) Stores() []*kv.Store { return nil }
 
 // Sample does nothing.
 func (Base) Sample(*telemetry.Sample) {}
-
-// Backup does nothing.
-func (Base) Backup(string) error { return nil }
-
-// BackupOmits returns "": the store has all data.
-func (Base) BackupOmits() string { return "" }

@@ -98,10 +98,6 @@ type Operations interface {
 	Stores() []*kv.Store
 	// Sample adds the mode's metrics to a scrape.
 	Sample(*telemetry.Sample)
-	// Backup saves the mode's data as path + backup.ExportSuffix, before the backup appears at path.
-	Backup(path string) error
-	// BackupOmits describes the data that periodic backups lack, or returns "".
-	BackupOmits() string
 }
 
 // Endpoints are the servers that a mode can extend.

@@ -4,17 +4,14 @@
 package consortium
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"net/http"
 	"sync"
 
 	"althing/process"
-	"althing/protocol/pnyx"
 	"althing/protocol/tendermint"
 	"althing/server/consortium/api"
-	"althing/server/etcd/backup"
 	"althing/server/member/core"
 	"althing/server/member/deploy"
 	"althing/server/mode/bft"
@@ -28,6 +25,7 @@ type Mode struct {
 	*bft.Mode
 	storage *leaderless.Storage
 	replica *node.LeaderlessReplica // its process is a pnyx.Replica; nil before Start
+	peers   *leaderless.Peers       // likewise
 }
 
 // Runs reports whether p is a leaderless store that tolerates Byzantine members.
@@ -63,7 +61,11 @@ func (m *Mode) ConfigureNode(o *node.Options) error {
 		}
 		return logKeys(group)
 	}
-	return m.storage.Open(o, m.Host.Protocol, process.Config{Heartbeat: m.Host.Heartbeat})
+	p, err := m.storeProtocol()
+	if err != nil {
+		return err
+	}
+	return m.storage.Open(o, p, process.Config{Heartbeat: m.Host.Heartbeat})
 }
 
 // Start makes Run collect the store's evidence too.
@@ -72,10 +74,7 @@ func (m *Mode) Start() {
 	m.Mode.Start()
 	m.replica = h.Node.Leaderless(leaderless.Group)
 	m.CollectEvidence(leaderless.Group, m.accusations)
-	if h.Self.Identity().JustRestored() {
-		h.Log.Warn("the restored file has the data of the etcd API alone: those of the consortium are there only " +
-			"if all members begin with --initial-data=BACKUP" + backup.ExportSuffix)
-	}
+	m.peers = leaderless.NewPeers(h, m.replica, leaderless.AnswerFrontier(m.replica))
 }
 
 func (m *Mode) accusations() []process.Proof {
@@ -115,17 +114,4 @@ func (m *Mode) Run(ctx context.Context) {
 	tasks.Go(func() { m.storage.Watch(ctx) })
 	m.Mode.Run(ctx)
 	tasks.Wait()
-}
-
-// Backup exports the consortium's data, for which etcd's snapshot format has no place.
-func (m *Mode) Backup(path string) error {
-	var items []pnyx.Item
-	if err := m.replica.Inspect(func(p process.Process) { items = p.(*pnyx.Replica).Items() }); err != nil {
-		return err
-	}
-	var b bytes.Buffer
-	if err := api.WriteExport(&b, items); err != nil {
-		return err
-	}
-	return core.OS{}.WriteFile(path+backup.ExportSuffix, b.Bytes())
 }

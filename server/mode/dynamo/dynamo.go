@@ -16,8 +16,6 @@ import (
 	"althing/process"
 	protocol "althing/protocol/dynamo"
 	"althing/protocol/raft"
-	"althing/server/etcd/backup"
-	"althing/server/member/core"
 	"althing/server/member/deploy"
 	"althing/server/mode/internal/leaderless"
 	"althing/server/node"
@@ -45,6 +43,7 @@ type Mode struct {
 	replica *node.LeaderlessReplica
 	objects *objects.Local
 	buckets *objects.Agreed
+	peers   *leaderless.Peers
 
 	// ClientHandler sets these.
 	gate  *leaderless.ListingGate
@@ -62,17 +61,6 @@ func New(h *deploy.Host, cacheBytes int64) *Mode {
 // LogProtocol returns Raft.
 func (m *Mode) LogProtocol() process.Protocol { return raft.Protocol }
 
-// Resume warns a restored member of what the backup lacks.
-func (m *Mode) Resume(id *core.Identity, _ map[string][]string) error {
-	if what := m.BackupOmits(); what != "" && !id.Started {
-		m.Host.Log.Warn("the restored backup contains " + what)
-	}
-	return nil
-}
-
-// BackupOmits says that backups have none of the store's data.
-func (m *Mode) BackupOmits() string { return backup.Omits(m.Host.Protocol.Name) }
-
 // ConfigureNode adds the store.
 func (m *Mode) ConfigureNode(o *node.Options) error {
 	p, config := m.Host.Protocol, process.Config{}
@@ -81,7 +69,14 @@ func (m *Mode) ConfigureNode(o *node.Options) error {
 		p.New = protocol.Salted(1 + rand.N[uint16](protocol.MaxSalt)).New
 		m.storage.Spans = protocol.PartitionRanges()
 	}
-	return m.storage.Open(o, p, config)
+	if err := m.storage.Open(o, p, config); err != nil || m.Host.RestoredStore() == nil {
+		return err
+	}
+	store := o.Leaderless[leaderless.Group]
+	var err error
+	store.Protocol, err = m.loadRestored(p)
+	o.Leaderless[leaderless.Group] = store
+	return err
 }
 
 // Start creates the object layer that both APIs use.
@@ -101,6 +96,7 @@ func (m *Mode) Start() {
 	m.objects.OnServed(leaderless.CountRequests(h))
 	m.objects.Full, m.objects.WritesLost = m.diskFull, m.hasLoss
 	m.buckets = objects.NewAgreed(h.Group, h.Store, m.objects)
+	m.serveBackups()
 	h.Metrics.Registry().MustRegister(m.objects.Collector())
 }
 

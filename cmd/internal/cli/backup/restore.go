@@ -40,7 +40,7 @@ type RestoreCommand struct {
 func (RestoreCommand) FlagHelp() map[string]string {
 	return map[string]string{
 		"file": "A backup written by etcdctl snapshot save, from Althing or etcd. Or the data directory of a " +
-			"stopped etcd. A backup contains none of the data of dynamo, multileader and pnyx.",
+			"stopped etcd.",
 		"name": "Name of this member (default: its name in etcd's data directory, or else at its first start).",
 		"data-dir": "Directory to create for this member's data; it must be empty, missing, or the directory of " +
 			"etcd that is converted (default NAME.althing).",
@@ -69,7 +69,10 @@ func (r *RestoreCommand) Run(to *terminal.Output) error {
 	if err != nil {
 		return err
 	}
+	progress := to.Progress()
+	c.Progress = progress.Report
 	done, err := c.Run()
+	progress.End()
 	switch {
 	case errors.Is(err, member.ErrNotEmpty):
 		return terminal.Wrong("data-dir", c.Dir, "%v", err)
@@ -112,11 +115,15 @@ func afterRestore(c *member.Restoration, done *member.Restored) string {
 	if done.Converted {
 		source = "etcd's data"
 	}
+	if done.Store != nil {
+		text = fmt.Sprintf("The first start loads the store's %d keys, and needs --protocol=%s.\n", done.Store.Keys,
+			done.Protocol)
+	}
 	if c.MinRevision == 0 {
-		text = "If a cluster was restored from " + source + " before, and served clients, its revisions " +
+		text += "If a cluster was restored from " + source + " before, and served clients, its revisions " +
 			"would be used again: then restore with --min-revision well above the last one that it reached.\n"
 	} else if len(done.Founders) > 1 {
-		text = fmt.Sprintf("Every member needs --min-revision=%d.\n", c.MinRevision)
+		text += fmt.Sprintf("Every member needs --min-revision=%d.\n", c.MinRevision)
 	}
 	switch {
 	case done.Converted && len(done.Founders) > 1:

@@ -9,6 +9,7 @@ import (
 	"althing/internal/terminal"
 	"althing/server/etcd/backup"
 	"althing/server/kv"
+	"althing/server/mode"
 )
 
 // SnapshotCommands are the subcommands of "althing snapshot".
@@ -25,8 +26,7 @@ type snapshotStatus struct {
 // FlagHelp implements terminal.FlagHelper.
 func (snapshotStatus) FlagHelp() map[string]string {
 	return map[string]string{
-		"file": "A backup written by etcdctl snapshot save, from Althing or etcd. A backup contains none of the " +
-			"data of dynamo, multileader and pnyx.",
+		"file": "A backup written by etcdctl snapshot save, from Althing or etcd.",
 	}
 }
 
@@ -43,13 +43,15 @@ type Summary struct {
 	Alarms    []string `json:"alarms"`
 	Users     bool     `json:"authEnabled"`
 	Protocol  string   `json:"protocol,omitempty"`
+	StoreKeys *int64   `json:"storeKeys,omitempty"` // of dynamo, multileader or pnyx
 	Warning   string   `json:"warning,omitempty"`
 }
 
 // Run prints the summary.
 func (s *snapshotStatus) Run(to *terminal.Output) error {
-	c, err := s.read()
-	if err != nil {
+	progress := to.Progress()
+	c, err := s.read(progress.Report)
+	if progress.End(); err != nil {
 		return badFile(err)
 	}
 	if s.Output == "json" {
@@ -72,6 +74,9 @@ func (s *snapshotStatus) Run(to *terminal.Output) error {
 	if c.Protocol != "" {
 		text += fmt.Sprintf("protocol    %s\n", c.Protocol)
 	}
+	if c.StoreKeys != nil {
+		text += fmt.Sprintf("store keys  %d\n", *c.StoreKeys)
+	}
 	if c.Warning != "" {
 		text += fmt.Sprintf("warning     %s\n", c.Warning)
 	}
@@ -79,13 +84,13 @@ func (s *snapshotStatus) Run(to *terminal.Output) error {
 	return err
 }
 
-func (s *snapshotStatus) read() (c *Summary, err error) {
+func (s *snapshotStatus) read(progress backup.Progress) (c *Summary, err error) {
 	scratch, err := os.MkdirTemp("", "althing-*")
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(scratch)) }()
-	f, err := backup.Open(s.File, backup.Options{SkipDigest: s.SkipHashCheck, Scratch: scratch})
+	f, err := backup.Open(s.File, backup.Options{SkipDigest: s.SkipHashCheck, Scratch: scratch, Progress: progress})
 	if err != nil {
 		return nil, err
 	}
@@ -108,6 +113,13 @@ func (s *snapshotStatus) read() (c *Summary, err error) {
 	}
 	if what != "" {
 		c.Warning = "the backup contains " + what
+	}
+	if f.Store != nil {
+		keys, err := mode.CheckBackup(f)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", s.File, err)
+		}
+		c.StoreKeys, c.Warning = &keys, f.Store.Caveat
 	}
 	c.Hash, err = f.Hash()
 	return c, err

@@ -1,0 +1,66 @@
+package pnyx
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"althing/internal/wire"
+)
+
+// chunkBytes is the size at which a chunk of a backup ends.
+const chunkBytes = 256 << 10
+
+// Frontier describes the transactions that this replica has finished, for Reached of another. It leaves out those that
+// follow an unfinished one of their submitter.
+func (r *Replica) Frontier() []byte {
+	b := wire.AppendUints(nil, uint64(len(r.lines)))
+	for i := range r.lines {
+		b = wire.AppendUints(b, uint64(r.lines[i].by), r.lines[i].upto)
+	}
+	return b
+}
+
+// Reached reports whether this replica has finished all transactions of a Frontier.
+func (r *Replica) Reached(frontier []byte) bool {
+	d := &wire.Decoder{B: frontier}
+	for range d.Count(2) {
+		by, upto := d.Uint(), d.Uint()
+		d.Require(upto == 0 || slices.ContainsFunc(r.lines, func(l line) bool {
+			return uint64(l.by) == by && l.upto >= upto
+		}))
+	}
+	return d.Done()
+}
+
+// Chunks sorts the items, and calls put with each chunk of their backup: the key, value and version of some items.
+func Chunks(items []Item, put func(chunk []byte) error) error {
+	slices.SortFunc(items, func(a, b Item) int { return strings.Compare(a.Key, b.Key) })
+	var chunk []byte
+	for i, x := range items {
+		chunk = wire.AppendUints(wire.AppendBytes(wire.AppendString(chunk, x.Key), x.Value), x.Version)
+		if len(chunk) < chunkBytes && i < len(items)-1 {
+			continue
+		}
+		if err := put(chunk); err != nil {
+			return err
+		}
+		chunk = nil
+	}
+	return nil
+}
+
+// A ChunkReader reads what Chunks wrote. The zero value is ready for the first chunk.
+type ChunkReader struct{ last string }
+
+// Read returns the items of the next chunk, which they share.
+func (c *ChunkReader) Read(chunk []byte) (items []Item, err error) {
+	for d := (&wire.Decoder{B: chunk}); len(d.B) > 0; {
+		x := Item{string(d.Bytes()), d.Bytes(), d.Uint()}
+		if d.Bad || x.Key <= c.last || len(x.Key) > maxKey || x.Version == 0 {
+			return nil, errors.New("pnyx: a chunk of the backup is malformed")
+		}
+		items, c.last = append(items, x), x.Key
+	}
+	return items, nil
+}
