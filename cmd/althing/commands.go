@@ -55,8 +55,9 @@ type operateCommands struct {
 	Doctor   cluster.DoctorCommand   `cmd:"" help:"Diagnose a cluster, and recommend fixes."`
 	Why      cluster.WhyCommand      `cmd:"" help:"Ask members why nothing commits."`
 	Diff     diff.Command            `cmd:"" help:"Find the keys on which the members of an etcd or Althing cluster differ."`
+	Backup   backup.Commands         `cmd:"" help:"List or verify a continuous backup, or create its key."`
 	Snapshot backup.SnapshotCommands `cmd:"" help:"Inspect a backup."`
-	Restore  backup.RestoreCommand   `cmd:"" help:"Create a member's data directory from a backup, for a new cluster."`
+	Restore  backup.RestoreCommand   `cmd:"" help:"Restore a backup: as a member of a new cluster, or one key prefix."`
 	Migrate  backup.MigrateCommand   `cmd:"" help:"Copy a running etcd or Althing cluster to another one."`
 	Bench    bench.Command           `cmd:"" help:"Measure the throughput and latency of any server of the etcd API."`
 }

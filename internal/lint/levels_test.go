@@ -31,7 +31,8 @@ var levels = map[string]int{
 	"server/etcd/concurrency": 2, "server/etcd/bftstream": 2, "server/etcd": 4,
 	"server/objects": 4, "server/ranges": 4, "server/dashboard": 4, "server/discovery": 1,
 	"server/archive/blob": 1, "server/archive": 5,
-	"server/member/core": 4, "server/member": 6, "server/bftproxy": 5, "server/consortium/api": 5,
+	"server/member/core": 4, "server/member/deploy": 5, "server/member": 6,
+	"server/bftproxy": 5, "server/consortium/api": 5,
 	"server/consortium/client": 6,
 	// Deployment modes. A new one needs no entry.
 	"server/mode/internal": 6, "server/mode/bft": 6, "server/mode": 7,
@@ -51,7 +52,7 @@ var levels = map[string]int{
 	"cmd/internal/flagutil": 6, "cmd/internal/faultinject": 6, "cmd/internal/etcdcompat": 6, "cmd/internal/listen": 7,
 	"cmd/internal/instance": 8, "cmd/internal/localcluster": 9, "cmd/internal/cli/pow": 10,
 	"cmd/internal/cli/serve": 10, "cmd/internal/cli": 11,
-	"cmd/internal/memory":  0,
+	"cmd/internal/memory": 0, "cmd/internal/prefixrestore": 5,
 	"cmd/internal/keyscan": 4, "cmd/internal/clustertest/testfile": 5, "cmd/internal/clustertest/sandbox": 5,
 	"cmd/internal/clustertest/*": 6, "cmd/internal/clustertest/workload": 7, "cmd/internal/clustertest/report": 8,
 	"cmd/internal/clustertest": 9,

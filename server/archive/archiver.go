@@ -12,12 +12,8 @@ import (
 	"althing/server/member/core"
 )
 
-// The defaults of Settings.
-const (
-	DefaultFlush       = 2 * time.Second
-	DefaultRetention   = 7 * 24 * time.Hour
-	DefaultBufferBytes = 64 << 20
-)
+// DefaultBufferBytes is the default of Settings.BufferBytes, which a memory limit lowers.
+const DefaultBufferBytes = 64 << 20
 
 // stopTimeout is how long a member that shuts down waits for its last upload.
 const stopTimeout = 2 * time.Second

@@ -15,8 +15,6 @@ type Recovery struct {
 	Point Position
 	// Progress, if it is not nil, is called with the bytes that are downloaded so far, and their total.
 	Progress func(done, total int64)
-	// Warnings are about damaged objects that the recovery does not need.
-	Warnings []string
 
 	catalog *Catalog
 	goal    Goal
@@ -58,7 +56,6 @@ func (r *Recovery) forget(err error) bool {
 	d, ok := errors.AsType[*DamageError](err)
 	if ok {
 		r.Generation.forget(d)
-		r.Warnings = append(r.Warnings, d.Error())
 	}
 	return ok
 }
@@ -121,6 +118,25 @@ func (r *Recovery) Flags() string {
 		return fmt.Sprintf("--generation=%s --to-revision=%d", r.Generation.Name, r.goal.Revision)
 	}
 	return fmt.Sprintf("--generation=%s --to-time=%s", r.Generation.Name, r.Point.Time().Format(time.RFC3339Nano))
+}
+
+// Warnings names what an operator may not expect: damage that the recovery does not need, a later generation that
+// cannot be restored, and a point that is much earlier than the goal.
+func (r *Recovery) Warnings() (all []string) {
+	if n := len(r.Generation.Problems()); n > 0 {
+		all = append(all, fmt.Sprintf("generation %d has missing or damaged objects, which this point does not need%s",
+			r.Generation.Number, problemsOf([]*Generation{r.Generation})))
+	}
+	last := r.catalog.Generations[len(r.catalog.Generations)-1]
+	if r.goal == (Goal{}) && last.highest() > r.Point.Revision && last != r.Generation {
+		all = append(all, fmt.Sprintf("the cluster had reached revision %d in generation %d, which has no base backup",
+			last.highest(), last.Number))
+	}
+	if early := r.goal.Time.Sub(r.Point.Time()); !r.Generation.Continuous() && early > time.Second {
+		all = append(all, fmt.Sprintf("%s has only full backups, and the last one before that time is %v older",
+			r.Generation.Head.Protocol, early.Round(time.Second)))
+	}
+	return all
 }
 
 // HighestRevision is [Catalog.HighestRevision].

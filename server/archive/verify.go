@@ -10,13 +10,13 @@ import (
 
 // Verify downloads every object of the generations that a name or a number selects, or of all. It checks their
 // checksums, and the records of the segments. Generation.Problems and Generation.Spans then reflect the damage.
-// A generation that the key does not open is skipped, with an error in the result.
+// A generation that the key does not open is skipped.
 func (c *Catalog) Verify(
 	ctx context.Context, generation string, progress func(done, total int64),
-) (skipped []error, err error) {
+) (checked []*Generation, skipped []error, err error) {
 	all, err := c.selected(generation)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrNotRestorable, err)
+		return nil, nil, fmt.Errorf("%w: %w", ErrNotRestorable, err)
 	}
 	var done, total int64
 	for _, g := range all {
@@ -28,11 +28,13 @@ func (c *Catalog) Verify(
 		if err := c.Key.opens(g.Head.Key); err != nil && g.Head != (Head{}) {
 			skipped = append(skipped, fmt.Errorf("generation %d: %w", g.Number, err))
 		} else if err := c.verify(ctx, g, func(n int64) { progress(done+n, total) }); err != nil {
-			return nil, err
+			return nil, nil, err
+		} else {
+			checked = append(checked, g)
 		}
 		done += bytes
 	}
-	return skipped, nil
+	return checked, skipped, nil
 }
 
 func (c *Catalog) verify(ctx context.Context, g *Generation, progress func(done int64)) error {

@@ -199,13 +199,16 @@ const maxBackupAge = 25 * time.Hour
 func checkBackups(c *Cluster) []Finding {
 	const (
 		last = "althing_backup_last_success_timestamp_seconds"
-		fix  = "Schedule backups on a member: --backup-dir=DIR --backup-interval=1h"
+		fix  = "Give all members --backup-url=URL, or schedule backups on one: --backup-dir=DIR --backup-interval=1h"
 	)
 	members := c.answering()
 	var newest, now time.Time
 	for _, m := range members {
 		if m.value("althing_backups_total") > 0 && m.value(last) == 0 {
 			return []Finding{m.finds(Warning, "backups", "Its log says why.", "%s cannot write its backups", m.Name)}
+		}
+		if m.backsUpContinuously() {
+			return nil
 		}
 		if at := m.value(last); at > 0 && moment(at).After(newest) {
 			newest, now = moment(at), m.now()

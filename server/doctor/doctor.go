@@ -39,6 +39,7 @@ func Examine(c *Cluster) (all []Finding) {
 	for _, check := range []func(*Cluster) []Finding{
 		checkSize, checkLeader, checkLinks, checkElections, checkClocks, checkVersions, checkBackups, checkLocks,
 		checkClusterVersion,
+		checkContinuousBackup,
 	} {
 		all = append(all, check(c)...)
 	}

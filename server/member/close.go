@@ -10,6 +10,9 @@ import (
 // close stops the run: first the client servers, then the node, then the store.
 func (m *run) close() error {
 	m.closing.Store(true)
+	if m.archiver != nil { // Its last upload needs the store and the ranges.
+		m.archiver.Close()
+	}
 	return m.life.Close(func() error {
 		if m.observer != nil && m.observer.recorder != nil {
 			m.observer.recorder.Close()

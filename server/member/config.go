@@ -9,6 +9,7 @@ import (
 
 	"althing/internal/tlsconfig"
 	"althing/process"
+	"althing/server/archive"
 	"althing/server/etcd"
 	"althing/server/etcd/token"
 	"althing/server/gateway"
@@ -84,6 +85,8 @@ type Config struct {
 	etcd.Limits
 	Compaction etcd.Compaction
 	Backups    Backups
+	// ContinuousBackup is off if it has no Store.
+	ContinuousBackup archive.Settings
 
 	CompareEvery   time.Duration // see etcd.Options
 	SlowCall       time.Duration // calls that take at least this long are logged; 0: none

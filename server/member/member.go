@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"althing/process"
+	"althing/server/archive"
 	"althing/server/etcd"
 	"althing/server/kv"
 	"althing/server/member/core"
@@ -46,6 +47,7 @@ type run struct {
 	members  *membership
 	observer *observer
 	refusals *core.Refusals
+	archiver *archive.Archiver // also nil without continuous backup
 }
 
 // start opens the parts and starts serving. If it fails, the caller releases what it has opened.
@@ -208,6 +210,7 @@ func (m *run) openServer(context.Context) error {
 		Stopwatch: c.Stopwatch(), Date: c.Clock.Date, Dial: c.Dial, CheckDisk: m.stalls.Check,
 		Tokens: c.Tokens, PasswordCost: c.PasswordCost, NamedByCertificate: c.ClientTLS.ClientAuth,
 		Rebuilding: func() bool { return h.Repairs.Pending(storeDir) }, Unrepaired: h.Repairs.Unfinished,
+		HasChangeFeed: c.ContinuousBackup.Store != nil,
 	}
 	m.mode.ConfigureServer(&o)
 	if o.ClientTLS, err = c.ClientTLS.Client(); err != nil {
@@ -255,6 +258,7 @@ func (m *run) serve() {
 	} {
 		m.life.Go(task)
 	}
+	m.archiver = startArchiver(h, c.ContinuousBackup)
 	m.front.serve(m.life, m.mode)
 }
 

@@ -2,6 +2,7 @@ package member
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"althing/server/archive"
 	"althing/server/etcd/backup"
 	"althing/server/evidence"
 	"althing/server/kv"
@@ -26,6 +28,11 @@ import (
 type Restoration struct {
 	File       string // or the data directory of a member of etcd, which may be Dir
 	SkipDigest bool   // see backup.Options
+	// Recovery, if set, is a point of a continuous backup, which File then only names in messages. It has no history,
+	// and any Bump but 0 is added to the highest revision in the repository.
+	Recovery *archive.Recovery
+	// Check, if set, is called with the backup before anything is built from it.
+	Check func(*backup.File) error
 
 	Dir      string  // of the member; must be empty or absent
 	FS       core.FS // has Dir, but never File; nil: the operating system's
@@ -57,6 +64,7 @@ type Restored struct {
 	Revision        int64    // where the cluster begins
 	Was             int64    // revision of the backup
 	Leases          int
+	Keys            int64             // counted only with a Recovery
 	Protocol        string            // of the old cluster, if the backup names it
 	Store           *backup.StoreInfo // nil: the backup has no data outside the etcd API
 	Omits           string            // see backup.Omits; set only if it is certain
@@ -78,7 +86,10 @@ var ownFiles = append([]string{core.IdentityFile, core.IdentityCopy, core.Identi
 	append(deploy.RepairFiles(storeDir), deploy.RepairFiles(deploy.DataDir)...)...)
 
 // Run makes the directory of one founder. If it fails, it leaves nothing behind.
-func (r *Restoration) Run() (done *Restored, err error) {
+func (r *Restoration) Run() (*Restored, error) { return r.RunContext(context.Background()) }
+
+// RunContext is Run with a context that ends a Recovery.
+func (r *Restoration) RunContext(ctx context.Context) (done *Restored, err error) {
 	dir := r.dir()
 	_, err = dir.FS.Stat(r.Dir)
 	fresh := errors.Is(err, fs.ErrNotExist)
@@ -89,7 +100,8 @@ func (r *Restoration) Run() (done *Restored, err error) {
 	if r.SkipDigest && sameFile(r.File, backup.Database(r.Dir)) {
 		name, o.IgnoreWAL = r.Dir, true
 	}
-	if err := r.makeRoom(sameFile(name, r.Dir) || sameFile(name, backup.Database(r.Dir))); err != nil {
+	inPlace := sameFile(name, r.Dir) || sameFile(name, backup.Database(r.Dir))
+	if err := r.makeRoom(inPlace && r.Recovery == nil); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -106,11 +118,21 @@ func (r *Restoration) Run() (done *Restored, err error) {
 	if err := dir.FS.WriteFile(filepath.Join(r.Dir, scratchDir, restoringFile), nil); err != nil {
 		return nil, err
 	}
+	if r.Recovery != nil {
+		if name, err = r.download(ctx, o.Scratch); err != nil {
+			return nil, err
+		}
+	}
 	f, err := backup.Open(name, o)
 	if err != nil {
 		return nil, err
 	}
-	done, err = r.build(f, sameFile(name, r.Dir), o.Scratch)
+	if r.Check != nil {
+		err = r.Check(f)
+	}
+	if err == nil {
+		done, err = r.build(ctx, f, sameFile(name, r.Dir), o.Scratch)
+	}
 	return done, errors.Join(err, f.Close(), dir.FS.RemoveAll(dir.Join(scratchDir)))
 }
 
@@ -196,23 +218,27 @@ func ownPaths(dir string, names ...string) string {
 
 // revisions returns the revision at which the new cluster begins, and that of its last compaction.
 func (r *Restoration) revisions(f *backup.File) (revision, compacted int64, err error) {
-	bump := uint64(backup.DefaultBump(f.Revision))
+	_, from := r.origin(f)
+	bump := uint64(backup.DefaultBump(from))
 	if r.Bump != nil {
 		bump = *r.Bump
 	}
-	if f.Revision > kv.MaxRevision || bump > uint64(kv.MaxRevision-f.Revision) || r.MinRevision > kv.MaxRevision {
+	if from > kv.MaxRevision || bump > uint64(kv.MaxRevision-from) || r.MinRevision > kv.MaxRevision {
 		return 0, 0, fmt.Errorf("%s is at revision %d: it cannot be raised beyond %d: choose a lower --bump-revision "+
-			"or --min-revision", r.File, f.Revision, int64(kv.MaxRevision))
+			"or --min-revision", r.File, from, int64(kv.MaxRevision))
 	}
-	if revision = max(f.Revision+int64(bump), r.MinRevision); revision == f.Revision {
+	if revision = max(from+int64(bump), r.MinRevision); revision == from && r.Recovery == nil {
 		return revision, f.Compacted, nil
 	}
 	return revision, revision, nil
 }
 
 // build writes the store, and then the identity, without which the directory is refused.
-func (r *Restoration) build(f *backup.File, inPlace bool, scratch string) (_ *Restored, err error) {
-	done := &Restored{Name: r.Name, Was: f.Revision, Leases: len(f.Leases), Protocol: f.Protocol, Store: f.Store}
+func (r *Restoration) build(
+	ctx context.Context, f *backup.File, inPlace bool, scratch string,
+) (_ *Restored, err error) {
+	done := &Restored{Name: r.Name, Leases: len(f.Leases), Protocol: f.Protocol, Store: f.Store}
+	done.Was, _ = r.origin(f)
 	from, founder := &core.Origin{Token: r.Token, Unbound: r.DefaultFounders}, r.Name
 	founders := r.Founders
 	if f.Directory != nil && (inPlace || r.DefaultFounders) {
@@ -237,7 +263,7 @@ func (r *Restoration) build(f *backup.File, inPlace bool, scratch string) (_ *Re
 		return nil, err
 	}
 	var id *core.Identity
-	if from.Digest, err = r.fill(w, f, done.Converted); err == nil {
+	if from.Digest, err = r.fill(ctx, w, f, done); err == nil {
 		err = r.saveStore(f, from, revision)
 	}
 	if err == nil {
@@ -277,8 +303,8 @@ func (done *Restored) warnOf(f *backup.File) error {
 }
 
 // fill adds the contents of a file, and returns their digest.
-func (r *Restoration) fill(w *kv.Builder, f *backup.File, converted bool) (string, error) {
-	if err := f.Changes(w.Add); err != nil {
+func (r *Restoration) fill(ctx context.Context, w *kv.Builder, f *backup.File, done *Restored) (string, error) {
+	if err := r.addKeys(ctx, w, f, done); err != nil {
 		return "", err
 	}
 	if err := w.Leases(f.Leases); err != nil {
@@ -296,7 +322,7 @@ func (r *Restoration) fill(w *kv.Builder, f *backup.File, converted bool) (strin
 	for _, name := range users.Users() {
 		u := users.User(name)
 		state = fmt.Appendf(state, "%q %q %t", name, u.Roles, u.NoPassword)
-		if !converted { // Otherwise the auth revision stands for the passwords: see convert.
+		if !done.Converted { // Otherwise the auth revision stands for the passwords: see convert.
 			state = append(state, u.Hash...)
 		}
 	}

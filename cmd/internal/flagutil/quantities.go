@@ -20,7 +20,8 @@ var (
 	shares = []string{"attacker", "chance", "down", "drift", "eclipsed", "gamma", "loss", "reads", "region-down",
 		"risk"}
 	rates = []string{"applied", "capacity", "split-rate", "writes"}
-	sizes = []string{"history-size", "key-size", "max-request-bytes", "memory-limit", "quota-backend-bytes",
+	sizes = []string{"backup-buffer-bytes",
+		"history-size", "key-size", "max-request-bytes", "memory-limit", "quota-backend-bytes",
 		"split-bytes", "value-size"}
 )
 

@@ -1,8 +1,10 @@
-// Package backup implements the commands that bring data into a new cluster: restore, snapshot and migrate.
+// Package backup implements the commands that bring data into a new cluster: restore, backup, snapshot and
+// migrate.
 package backup
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,16 +13,18 @@ import (
 
 	"althing/cmd/internal/flagutil"
 	"althing/cmd/internal/instance"
+	"althing/internal/connect"
 	"althing/internal/terminal"
 	"althing/server/etcd/backup"
 	"althing/server/kv"
 	"althing/server/member"
 )
 
-// RestoreCommand is "althing restore", which creates the data directory of a founding member from a backup. Its flags
-// are those of "etcdutl snapshot restore".
+// RestoreCommand is "althing restore", which creates the data directory of a founding member from a backup, with the
+// flags of "etcdutl snapshot restore". With --prefix, it writes keys into a running cluster instead.
 type RestoreCommand struct {
 	File string `arg:""`
+	PointFlags
 
 	Name                     string   `placeholder:"NAME"`
 	DataDir                  string   `placeholder:"DIR"`
@@ -34,14 +38,23 @@ type RestoreCommand struct {
 	MarkCompacted bool
 	WithoutUsers  bool
 	Output        string `short:"o" enum:"text,json" default:"text"`
+
+	Prefix    *string `placeholder:"KEY"`
+	Prune     bool
+	Endpoints []string `env:"ALTHING_ENDPOINTS" placeholder:"URL"`
+	connect.Flags
 }
 
 // FlagHelp implements terminal.FlagHelper.
 func (RestoreCommand) FlagHelp() map[string]string {
 	return map[string]string{
-		"file": "A backup written by etcdctl snapshot save, from Althing or etcd. Or the data directory of a " +
-			"stopped etcd.",
-		"name": "Name of this member (default: its name in etcd's data directory, or else at its first start).",
+		"file": "A backup written by etcdctl snapshot save, from Althing or etcd; the --backup-url of a " +
+			"cluster; or the data directory of a stopped etcd.",
+		"prefix": "Create no member, but write the keys with this prefix into the running cluster at --endpoints, as " +
+			"new writes and not atomically.",
+		"prune":     "With --prefix, also delete the keys of the prefix that the backup does not have.",
+		"endpoints": "Client URLs of the running cluster, for --prefix.",
+		"name":      "Name of this member (default: its name in etcd's data directory, or else at its first start).",
 		"data-dir": "Directory to create for this member's data; it must be empty, missing, or the directory of " +
 			"etcd that is converted (default NAME.althing).",
 		"initial-cluster": "Peer URLs of all founding members of the new cluster (default: the members in etcd's " +
@@ -66,12 +79,29 @@ func (RestoreCommand) FlagHelp() map[string]string {
 // Run restores one member.
 func (r *RestoreCommand) Run(to *terminal.Output) error {
 	c, err := r.restoration()
-	if err != nil {
+	if err = cmp.Or(r.checkPrefixFlags(), err); err != nil {
 		return err
 	}
+	ctx := context.Background()
+	continuous := r.isContinuous(ctx, r.File)
+	if continuous || r.Prefix != nil { // These clean up after a signal.
+		var stop context.CancelFunc
+		ctx, stop = terminal.Interrupted()
+		defer stop()
+	}
+	if continuous {
+		if c.Recovery, err = r.plan(ctx, r.File); err != nil {
+			return err
+		}
+	}
+	if r.Prefix != nil {
+		return r.restorePrefix(ctx, to, c.Recovery)
+	}
 	progress := to.Progress()
-	c.Progress = progress.Report
-	done, err := c.Run()
+	if c.Progress = progress.Report; continuous {
+		showProgress(c.Recovery, progress)
+	}
+	done, err := c.RunContext(ctx)
 	progress.End()
 	switch {
 	case errors.Is(err, member.ErrNotEmpty):
@@ -79,6 +109,11 @@ func (r *RestoreCommand) Run(to *terminal.Output) error {
 	case err != nil:
 		return badFile(err)
 	}
+	return r.report(to, c, done)
+}
+
+// report prints the result, and what to do next.
+func (r *RestoreCommand) report(to *terminal.Output, c *member.Restoration, done *member.Restored) (err error) {
 	if now := backup.ClockRevision(done.Was, time.Now().Add(24*time.Hour)); c.Bump == nil && done.Revision < now {
 		done.Warnings = append(done.Warnings, fmt.Sprintf("the old cluster took its revisions from clocks, which are "+
 			"ahead of the restored revision: restore all members again with --min-revision=%d", now))
@@ -96,7 +131,13 @@ func (r *RestoreCommand) Run(to *terminal.Output) error {
 			Leases       int      `json:"leases"`
 			Founders     []string `json:"founders"`
 			Omits        string   `json:"omits,omitempty"`
-		}{c.Dir, done.Cluster, done.Member, done.Revision, done.Was, done.Leases, done.Founders, done.Omits})
+			*restoredPoint
+		}{c.Dir, done.Cluster, done.Member, done.Revision, done.Was, done.Leases, done.Founders, done.Omits,
+			restoredPointOf(c.Recovery, done)})
+	}
+	if c.Recovery != nil {
+		_, err = fmt.Fprint(to.Out, afterRecovery(c, done))
+		return err
 	}
 	what := r.File
 	if done.Omits != "" {

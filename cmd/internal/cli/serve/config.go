@@ -39,7 +39,7 @@ func (s *Command) Config() (*instance.Config, error) {
 	}
 	for _, configure := range []func(*instance.Config) error{
 		s.configureLogging, s.configureLimits, s.configureMemory, s.configureCompaction, s.configureURLs,
-		s.configureTLS,
+		s.configureTLS, s.configureBackups,
 		s.configureClientAPI, s.configureAuth, s.configureDiscovery, s.configureBootstrap, s.configureSigning,
 		s.configurePolicies, s.configureMining, s.configureSharding,
 	} {
@@ -98,11 +98,7 @@ func (s *Command) configureLimits(cfg *instance.Config) error {
 			"expected at least 5 times --heartbeat-interval=%d, "+
 				"or a few lost heartbeats would cause an election", s.HeartbeatInterval)
 	}
-	if s.BackupInterval < time.Second {
-		return terminal.Wrong("backup-interval", s.BackupInterval, "expected at least 1s, such as 30m")
-	}
 	c := &cfg.Member
-	c.Backups = member.Backups{Dir: s.BackupDir, Every: s.BackupInterval, Keep: s.BackupKeep}
 	c.Heartbeat = time.Duration(s.HeartbeatInterval) * time.Millisecond
 	c.Election = time.Duration(s.ElectionTimeout) * time.Millisecond
 	c.LeaseReads, c.CompactEvery, c.Profiles = s.LeaseReads, s.SnapshotCount, s.EnablePprof

@@ -64,6 +64,12 @@ type Command struct {
 	BackupKeep     int           `default:"24" placeholder:"N"`
 	DiskCheckTime  time.Duration `default:"168h"`
 
+	BackupURL           string        `name:"backup-url" placeholder:"URL"`
+	BackupKeyFile       string        `placeholder:"FILE"`
+	BackupRetention     time.Duration `default:"168h"`
+	BackupFlushInterval time.Duration `default:"2s"`
+	BackupBufferBytes   int64         `default:"67108864"`
+
 	EnablePprof bool
 
 	LogLevel  string `default:"info"`
@@ -129,8 +135,15 @@ func (Command) FlagHelp() map[string]string {
 		"auto-compaction-retention": "How much history the leader keeps: hours, a duration such as 30m, or a number " +
 			"of revisions; 0 keeps all.",
 		"backup-dir":      "Write backups to this directory regularly. One member that does so is enough.",
-		"backup-interval": "Time between two backups.",
-		"backup-keep":     "Number of this member's backups to keep; 0 keeps all.",
+		"backup-interval": "Time between two backups in --backup-dir, and between two base backups at --backup-url.",
+		"backup-keep":     "Number of this member's backups to keep in --backup-dir; 0 keeps all.",
+		"backup-url": "Back up continuously to a directory or to s3://BUCKET/PREFIX, for point-in-time restore. " +
+			"Give all members the same.",
+		"backup-key-file":       "Encrypt the backup at --backup-url with this key, from althing backup keygen.",
+		"backup-retention":      "How far back --backup-url can restore; 0 keeps all.",
+		"backup-flush-interval": "Time between two uploads of changes to --backup-url.",
+		"backup-buffer-bytes": "Memory for changes while --backup-url is unavailable. When it is full, the backup " +
+			"has a gap.",
 		"disk-check-time": "Interval between scrubs, which slowly read all of the store's files to detect " +
 			"corruption; 0: never.",
 		"enable-pprof": "Serve profiles of this process at /debug/pprof/, on the metrics URLs.",

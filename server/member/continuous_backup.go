@@ -1,0 +1,28 @@
+package member
+
+import (
+	"slices"
+
+	"althing/server/archive"
+	"althing/server/kv"
+	"althing/server/member/deploy"
+	"althing/server/telemetry"
+)
+
+// startArchiver starts this member's part in continuous backup. It returns nil if there is none.
+func startArchiver(h *deploy.Host, s archive.Settings) *archive.Archiver {
+	if s.Store == nil {
+		return nil
+	}
+	server := h.Server
+	a := archive.Start(archive.Options{
+		Settings: s, Env: h.Env, Log: h.Log, Cluster: h.Self.Cluster(), Member: h.Self.Member(),
+		Protocol: h.Protocol.Name, Continuous: !server.RollsBack && server.BackupStore == nil,
+		Feed: server.ChangeFeed(), Metadata: h.Store, Scratch: server.Scratch, Ready: server.CaughtUp(),
+		Rank: func() int {
+			return max(0, slices.IndexFunc(h.Store.Members(), func(m kv.Member) bool { return m.ID == server.Member }))
+		},
+	})
+	h.Metrics.WatchContinuousBackup(func() telemetry.BackupSample { return telemetry.BackupSample(a.Status()) })
+	return a
+}
