@@ -153,35 +153,41 @@ type Span struct {
 	log   []storedSegment // by their ends; it may have forks
 }
 
-// Spans returns what can be restored, the oldest first. Without a log, each base backup is a span.
+// Spans returns what can be restored, the oldest first. A base backup that no log continues is a span by itself.
 func (g *Generation) Spans() (spans []Span) {
 	runs := connect(g.segments)
 	last := -1 // the run of the last span
 	for _, b := range g.bases {
 		i := slices.IndexFunc(runs, func(run []storedSegment) bool {
-			return run[0].from.compare(b.from) <= 0 && b.from.compare(run[len(run)-1].to) <= 0
+			end := run[len(run)-1].to
+			return run[0].from.compare(b.from) <= 0 && b.from.compare(end) <= 0 &&
+				b.at.Revision <= g.reach(run).Revision
 		})
-		if i < 0 || i != last {
+		switch {
+		case i < 0:
 			spans = append(spans, Span{First: b.at, Last: b.at})
+		case i != last:
+			reach := g.reach(runs[i])
+			spans = append(spans, Span{First: b.at, Last: Position{reach.Revision, max(reach.Nanos, b.at.Nanos)},
+				log: runs[i]})
 		}
 		s := &spans[len(spans)-1]
-		if s.bases, last = append(s.bases, b), i; i >= 0 {
-			s.log = runs[i]
-			s.extend(runs[i][len(runs[i])-1].to)
-		}
-		s.extend(b.at)
-		if tail, ok := parseSegment(g.Head.Tail); ok && (tail.to == b.from || s.ends(tail.to)) {
-			s.extend(Position{Revision: g.Head.Revision})
-			if !g.Head.Through.IsZero() {
-				s.extend(Position{Nanos: g.Head.Through.UnixNano()})
-			}
-		}
+		s.bases, last = append(s.bases, b), i
 	}
 	return spans
 }
 
-func (s *Span) extend(to Position) {
-	s.Last = Position{max(s.Last.Revision, to.Revision), max(s.Last.Nanos, to.Nanos)}
+// reach returns the revision and the time up to which a run has all changes. The head may know that none has followed.
+func (g *Generation) reach(run []storedSegment) Position {
+	end := run[len(run)-1].to
+	tail, _ := parseSegment(g.Head.Tail)
+	if _, found := endingAt(run, tail.to); !found {
+		return end
+	}
+	if !g.Head.Through.IsZero() {
+		end.Nanos = max(end.Nanos, g.Head.Through.UnixNano())
+	}
+	return Position{max(end.Revision, g.Head.Revision), end.Nanos}
 }
 
 // ends reports whether a segment of the span ends at a position.

@@ -97,7 +97,7 @@ func findLatest(all []place, generations []*Generation) (place, error) {
 	p := all[len(all)-1]
 	from := slices.Index(generations, p.Generation)
 	base := p.Span.bases[len(p.Span.bases)-1]
-	complete := p.ends(p.last) || p.last.compare(base.from) <= 0
+	complete := p.ends(p.last) || p.last.compare(base.from) <= 0 || p.last.Revision < base.at.Revision
 	if newest, ok := parseBase(p.Head.Base); !p.Continuous() {
 		complete = !ok || base.compare(newest) >= 0
 	}

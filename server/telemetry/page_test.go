@@ -19,6 +19,7 @@ func TestMetricsPage(t *testing.T) {
 	// A metric with labels has no series until its first use.
 	m.Cluster("3.6")
 	m.WatchRepairs(func() RepairSample { return RepairSample{} })
+	m.WatchContinuousBackup(func() BackupSample { return BackupSample{} })
 	m.Expires("peer.crt", time.Time{}, time.Time{})
 	m.RoundTrips(peers)
 	m.Serve([]Method{{Service: "etcdserverpb.KV", Name: "Range"}})
