@@ -150,12 +150,16 @@ type Span struct {
 	First, Last Position
 
 	bases []storedBase
-	log   []storedSegment // by their ends; it may have forks
+	log   []storedSegment // each continues the one before
 }
 
 // Spans returns what can be restored, the oldest first. A base backup that no log continues is a span by itself.
 func (g *Generation) Spans() (spans []Span) {
 	runs := connect(g.segments)
+	tail, _ := parseSegment(g.Head.Tail)
+	for i := range runs {
+		runs[i] = mainBranch(runs[i], tail.to)
+	}
 	last := -1 // the run of the last span
 	for _, b := range g.bases {
 		i := slices.IndexFunc(runs, func(run []storedSegment) bool {
@@ -190,10 +194,22 @@ func (g *Generation) reach(run []storedSegment) Position {
 	return Position{max(end.Revision, g.Head.Revision), end.Nanos}
 }
 
-// ends reports whether a segment of the span ends at a position.
-func (s *Span) ends(p Position) bool {
-	_, found := endingAt(s.log, p)
-	return found
+// reaches reports whether the span has everything up to the last position of its generation.
+func (s *Span) reaches(g *Generation) bool {
+	base := s.bases[len(s.bases)-1]
+	if !g.Continuous() {
+		newest, ok := parseBase(g.Head.Base)
+		return !ok || base.compare(newest) >= 0
+	}
+	if g.last.compare(base.from) <= 0 || g.last.Revision < base.at.Revision {
+		return true
+	}
+	for _, run := range connect(g.segments) { // The last position may be on another branch of the span's run.
+		if _, found := endingAt(run, g.last); found && len(s.log) > 0 {
+			return run[0] == s.log[0]
+		}
+	}
+	return false
 }
 
 func endingAt(log []storedSegment, p Position) (int, bool) {
@@ -212,6 +228,28 @@ func connect(segments []storedSegment) (runs [][]storedSegment) {
 		runs[runOf[i]] = append(runs[runOf[i]], s)
 	}
 	return runs
+}
+
+// mainBranch returns the branch of a run that has the highest revision. Among equals it prefers that of the head's
+// tail, because a writer that was replaced may have later times, and yet older leases and users.
+func mainBranch(run []storedSegment, tail Position) (branch []storedSegment) {
+	last := len(run) - 1
+	if i, found := endingAt(run, tail); found {
+		descends := map[Position]bool{tail: true}
+		for j := i + 1; j < len(run); j++ {
+			if descends[run[j].from] {
+				descends[run[j].to], i = true, j
+			}
+		}
+		if run[i].to.Revision == run[last].to.Revision {
+			last = i
+		}
+	}
+	for found := true; found; last, found = endingAt(run, run[last].from) {
+		branch = append(branch, run[last])
+	}
+	slices.Reverse(branch)
+	return branch
 }
 
 // Problems describes each missing or damaged object that is known, with the last restorable point before it.

@@ -112,6 +112,19 @@ func TestALogBehindABaseBackupDoesNotReachIt(t *testing.T) {
 	}
 }
 
+func TestTheBranchOfAReplacedWriterIsNotTheLatest(t *testing.T) {
+	link := func(from, to Position) storedSegment { return storedSegment{segmentID: segmentID{from, to}} }
+	fork, tail, after, stale := Position{5, 1}, Position{9, 2}, Position{9, 3}, Position{9, 4}
+	run := []storedSegment{link(Position{}, fork), link(fork, tail), link(tail, after), link(fork, stale)}
+	if got := mainBranch(run, tail); !slices.Equal(got, run[:3]) {
+		t.Errorf("got %v", got)
+	}
+	run[3].to.Revision++ // Keys count first.
+	if got := mainBranch(run, tail); !slices.Equal(got, []storedSegment{run[0], run[3]}) {
+		t.Errorf("got %v", got)
+	}
+}
+
 func FuzzSegment(f *testing.F) {
 	to := Position{3, 9}
 	f.Add(appendMark(appendLeases(appendLease(nil, 1, 5), []int64{1}), to))

@@ -26,7 +26,7 @@
 //  3. A writer that finds another name in the head, or a later generation, stands by.
 //
 // Safety does not depend on this, and needs no conditional writes. Two writers upload the same committed history under
-// different names, so the log forks into branches that are both correct. A recovery follows one of them backwards.
+// different names, so the log forks into branches that are both correct. A recovery follows the longest.
 //
 // # Gaps
 //

@@ -96,12 +96,8 @@ func (c *Catalog) selected(generation string) ([]*Generation, error) {
 func findLatest(all []place, generations []*Generation) (place, error) {
 	p := all[len(all)-1]
 	from := slices.Index(generations, p.Generation)
-	base := p.Span.bases[len(p.Span.bases)-1]
-	complete := p.ends(p.last) || p.last.compare(base.from) <= 0 || p.last.Revision < base.at.Revision
-	if newest, ok := parseBase(p.Head.Base); !p.Continuous() {
-		complete = !ok || base.compare(newest) >= 0
-	}
-	if !complete || slices.ContainsFunc(generations[from+1:], func(g *Generation) bool { return g.Head.Base != "" }) {
+	hadBase := func(g *Generation) bool { return g.Head.Base != "" }
+	if !p.reaches(p.Generation) || slices.ContainsFunc(generations[from+1:], hadBase) {
 		return p, fmt.Errorf("the backup is incomplete%s\nThe last restorable point is %v: restore it with %s",
 			problemsOf(generations[from:]), p.Last, p.flags())
 	}

@@ -68,10 +68,11 @@ func (r *Recovery) planIn(ctx context.Context, s *Span) error {
 	}
 	r.base = s.bases[max(0, lastIndex(s.bases, func(b storedBase) bool { return !r.goal.excludes(b.at) }))]
 	r.path, r.bytes = nil, r.base.size
-	for ok := last >= 0; ok && s.log[last].to.compare(r.base.from) > 0; last, ok = endingAt(s.log, s.log[last].from) {
-		r.path, r.bytes = append(r.path, s.log[last]), r.bytes+s.log[last].size
+	for _, x := range s.log[:last+1] {
+		if x.to.compare(r.base.from) > 0 {
+			r.path, r.bytes = append(r.path, x), r.bytes+x.size
+		}
 	}
-	slices.Reverse(r.path)
 
 	reached, err := r.lastMark(ctx)
 	if r.end = reached; r.goal.Revision != 0 {
