@@ -270,6 +270,18 @@ groups:
           summary: "{{ $labels.job }}: {{ $labels.instance }} cannot write its backups"
           description: Its log says why. The directory is that of --backup-dir.
 
+      - alert: AlthingBackupLags
+        expr: |
+          min by (job) (
+            althing_continuous_backup_lag_seconds{job=~".*althing.*"}
+              - 2 * althing_continuous_backup_period_seconds{job=~".*althing.*"}
+          ) > 30
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: the continuous backup is behind, and a restore would lose recent writes"
+          description: The members' logs say why. Check that they reach --backup-url, and may write there.
+
       - alert: AlthingCertificateExpires
         expr: time() > althing_certificate_renewal_timestamp_seconds{job=~".*althing.*"}
         for: 1h
