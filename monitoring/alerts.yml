@@ -282,6 +282,14 @@ groups:
           summary: "{{ $labels.job }}: the continuous backup is behind, and a restore would lose recent writes"
           description: The members' logs say why. Check that they reach --backup-url, and may write there.
 
+      - alert: AlthingBaseBackupsFail
+        expr: max by (job) (max_over_time(althing_continuous_backup_base_failing{job=~".*althing.*"}[5m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: base backups fail, so the continuous backup grows and takes longer to restore"
+          description: The members' logs say why.
+
       - alert: AlthingCertificateExpires
         expr: time() > althing_certificate_renewal_timestamp_seconds{job=~".*althing.*"}
         for: 1h

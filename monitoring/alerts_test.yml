@@ -23,6 +23,7 @@ tests:
       - {series: 'althing_backups_total{job="althing", instance="a", result="failure"}', values: '0x60 1x60'}
       - {series: 'althing_backups_total{job="althing", instance="a", result="success"}', values: '0+1x120'}
       - {series: 'althing_continuous_backup_lag_seconds{job="althing", instance="a"}', values: '2x60 50 2x60'}
+      - {series: 'althing_continuous_backup_base_failing{job="althing", instance="a"}', values: '0x60 1 0x60'}
       - {series: 'althing_continuous_backup_period_seconds{job="althing", instance="a"}', values: '2x120'}
       - {series: 'althing_certificate_renewal_timestamp_seconds{job="althing", instance="a"}', values: '100000x120'}
       - {series: 'althing_objects_members_down{job="althing", instance="a"}', values: '0x60 1x3 0x60'}
@@ -68,6 +69,7 @@ tests:
       - {series: 'althing_backups_total{job="althing-2", instance="a", result="failure"}', values: '0+1x120'}
       - {series: 'althing_backups_total{job="althing-2", instance="a", result="success"}', values: '3x120'}
       - {series: 'althing_continuous_backup_lag_seconds{job="althing-2", instance="a"}', values: '0+60x120'}
+      - {series: 'althing_continuous_backup_base_failing{job="althing-2", instance="a"}', values: '1x120'}
       - {series: 'althing_continuous_backup_period_seconds{job="althing-2", instance="a"}', values: '2x120'}
       - {series: 'althing_certificate_renewal_timestamp_seconds{job="althing-2", instance="a"}', values: '60x120'}
       - {series: 'althing_repairs_total{job="althing-2", instance="a", part="store"}', values: '0x90 3x30'}
@@ -115,6 +117,7 @@ tests:
           - {labels: '{job="althing-2", alertname="AlthingRangeWithoutLeader"}', value: 1}
           - {labels: '{job="althing-2", alertname="AlthingBackupsFail"}', value: 1}
           - {labels: '{job="althing-2", alertname="AlthingBackupLags"}', value: 1}
+          - {labels: '{job="althing-2", alertname="AlthingBaseBackupsFail"}', value: 1}
           - {labels: '{job="althing-2", alertname="AlthingCertificateExpires"}', value: 1}
           - {labels: '{job="althing-2", alertname="AlthingFewFilesLeft"}', value: 1}
           - {labels: '{job="althing-2", alertname="AlthingStoreMembersDown"}', value: 1}

@@ -52,6 +52,7 @@ type Options struct {
 	Cluster, Member uint64
 	Protocol        string
 	Continuous      bool       // Feed.Changes has all data, and never takes a change back
+	NeedsQuorum     bool       // a base backup is current only after Feed.Barrier
 	Rank            func() int // of this member among all, from 0; the lowest takes over first
 	Feed            Feed
 	Metadata        Metadata
@@ -65,9 +66,10 @@ type Status struct {
 	// Lag is the age of the latest restorable point, or the time since the start if none is known.
 	Lag time.Duration
 	// Period is how long Lag grows in normal operation.
-	Period   time.Duration
-	Base     time.Time // of the last base backup; zero if none is known
-	Buffered int64     // bytes
+	Period      time.Duration
+	Base        time.Time // of the last base backup; zero if none is known
+	BaseFailing bool      // this member is the writer, and its last base backup has failed
+	Buffered    int64     // bytes
 	// Since the start of this member:
 	Gaps, Failures int64
 }

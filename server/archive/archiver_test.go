@@ -3,6 +3,7 @@ package archive
 import (
 	"bytes"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -30,6 +31,7 @@ func TestTheLossOfAllDisksCostsSeconds(t *testing.T) {
 func TestAnotherMemberTakesOverWithoutAGap(t *testing.T) {
 	for name, fail := range map[string]func(*member){
 		"crash": (*member).crash, "stop": (*member).stop, "isolation": func(m *member) { m.isolated.Store(true) },
+		"unreadable changes": func(m *member) { m.blind.Store(true) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, 3)
@@ -41,6 +43,7 @@ func TestAnotherMemberTakesOverWithoutAGap(t *testing.T) {
 				during = time.Now().Add(3 * time.Second)
 				c.write(12 * time.Second)
 				old.isolated.Store(false)
+				old.blind.Store(false)
 				old.start()
 				time.Sleep(15 * time.Second)
 				if w := c.writer(); w == old || old.archiver.Status().Lag > maxLoss {
@@ -118,15 +121,85 @@ func TestAFullBufferMakesAGap(t *testing.T) {
 func TestACompactionWithoutAWriterMakesAGap(t *testing.T) {
 	c := newCluster(t, 1)
 	c.run(func() {
+		c.do(&kv.LeaseGrant{ID: 1, TTL: 100})
 		c.write(3 * time.Second)
 		c.crashAll()
 		c.write(time.Second)
 		c.do(&kv.Compact{Revision: c.last().revision})
+		time.Sleep(time.Second)
 		c.startAll()
 		time.Sleep(time.Second)
 	})
 	c.reasons(ReasonFirst, ReasonCompacted)
 	c.check(Goal{Revision: c.last().revision})
+	c.refused(Goal{Time: c.last().time}, "does not cover")
+}
+
+// A restored store is at a revision that no change has made.
+func TestABackupStartsBeforeTheFirstWriteAfterARestore(t *testing.T) {
+	c := newCluster(t, 1)
+	c.run(func() {
+		c.crashAll()
+		c.do(&kv.Raise{Revision: 1000})
+		c.startAll()
+		time.Sleep(time.Second)
+	})
+	c.check(Goal{Revision: 1000})
+}
+
+func TestChangesWithoutARecordedTime(t *testing.T) {
+	c := newCluster(t, 1)
+	var during state
+	c.run(func() {
+		c.write(3 * time.Second)
+		c.crashAll()
+		c.write(10 * time.Second)
+		during = c.last()
+		c.write(time.Second)
+		c.startAll()
+		time.Sleep(time.Minute)
+		c.write(time.Second)
+		time.Sleep(5 * time.Second)
+	})
+	c.reasons(ReasonFirst)
+	c.refused(Goal{Time: during.time}, "no member recorded when", "--to-revision")
+	c.check(Goal{Revision: during.revision})
+	c.check(Goal{Time: during.time.Add(30 * time.Second)}) // Here the cluster is known to have been idle.
+}
+
+func TestAClockFarAheadDeletesNothing(t *testing.T) {
+	for _, full := range []bool{false, true} {
+		c := newCluster(t, 1)
+		c.full, c.settings.BaseEvery, c.settings.Retention = full, 5*time.Second, time.Hour
+		c.run(func() {
+			for _, ahead := range []time.Duration{1000 * time.Hour, 0} {
+				c.write(6 * time.Second)
+				c.members[0].stop()
+				c.members[0].ahead = ahead
+				c.startAll()
+			}
+			c.write(time.Second)
+			time.Sleep(6 * time.Second)
+		})
+		if got, _ := c.check(Goal{}); got.revision != c.last().revision {
+			t.Errorf("restored revision %d of %d", got.revision, c.last().revision)
+		}
+		c.check(Goal{Time: c.history[10].time})
+	}
+}
+
+func TestAnIsolatedMemberUploadsNoFullBackup(t *testing.T) {
+	c := newCluster(t, 2)
+	c.full, c.settings.BaseEvery = true, 10*time.Second
+	c.run(func() {
+		time.Sleep(time.Second)
+		c.writer().isolated.Store(true)
+		c.write(time.Second)
+		time.Sleep(2 * time.Minute)
+	})
+	if got, _ := c.check(Goal{}); got.revision != c.last().revision {
+		t.Errorf("restored revision %d of %d", got.revision, c.last().revision)
+	}
 }
 
 // A cluster that is started again without its data has the same ID.
@@ -146,8 +219,8 @@ func TestAnotherHistoryIsNeverAppended(t *testing.T) {
 			})
 			c.reasons(ReasonFirst, ReasonDiverged)
 			c.check(Goal{Generation: "2"})
+			c.refused(Goal{}, "choose one with --generation")
 			if name == "behind" {
-				c.refused(Goal{}, "choose one with --generation")
 				c.refused(Goal{Revision: c.last().revision}, "different histories")
 			}
 			c.history = first
@@ -240,6 +313,10 @@ func TestEncryption(t *testing.T) {
 		}
 	})
 	c.reasons(ReasonFirst, ReasonKey, ReasonKey)
+	keyless := &Archiver{Options: Options{Settings: Settings{Repository: Repository{Store: c.target}}, Cluster: 8}}
+	if _, err := keyless.startGeneration(context.Background(), Head{}, ReasonFirst); !errors.Is(err, errNoKey) {
+		t.Errorf("a restored cluster without the key: %v", err)
+	}
 	for name, data := range c.target.Objects() {
 		if name[:8] != "00000001" && !bytes.HasPrefix(data, []byte("age-")) && !bytes.HasPrefix(data, []byte("{")) {
 			t.Errorf("%s is not encrypted", name)
@@ -325,7 +402,9 @@ func TestEveryPointUnderFaults(t *testing.T) {
 			for range 6 {
 				s := c.history[r.IntN(len(c.history))]
 				c.check(Goal{Revision: s.revision})
-				c.check(Goal{Time: s.time})
+				if _, err := c.restore(Goal{Time: s.time}); !errors.Is(err, errUntimed) { // All members were down.
+					c.check(Goal{Time: s.time})
+				}
 			}
 		})
 	}

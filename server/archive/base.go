@@ -30,6 +30,8 @@ func (s *baseScheduler) run(ctx context.Context) error {
 	for pause := time.Duration(0); s.Sleep(ctx, pause); {
 		var err error
 		pause, err = s.step(ctx)
+		s.report.update(func(status *Status) { status.BaseFailing = err != nil })
+		s.applyRetention(ctx) // A failure may be that of a full target.
 		switch {
 		case ctx.Err() != nil:
 		case s.report.result("write a base backup", err):
@@ -59,7 +61,11 @@ func (s *baseScheduler) step(ctx context.Context) (time.Duration, error) {
 	age := s.Clock.Date().Sub(last.at.Time())
 	idle := s.Continuous && last.from == tail.to
 	if len(bases) == 0 || age.Abs() >= s.BaseEvery && !idle {
-		if last, err = s.upload(ctx, tail.to); err != nil {
+		from := tail.to
+		if !s.Continuous { // Without a log, a counter orders the base backups.
+			from.Revision = last.from.Revision + 1
+		}
+		if last, err = s.upload(ctx, from); err != nil {
 			return 0, err
 		}
 		age, s.expired = 0, time.Time{}
@@ -67,13 +73,21 @@ func (s *baseScheduler) step(ctx context.Context) (time.Duration, error) {
 	if last.name() != s.current().Base {
 		s.update(func(h *Head) { h.Base = last.name() })
 	}
-	if s.Retention > 0 && (s.expired.IsZero() || s.Since(s.expired) >= s.BaseEvery) {
-		err := s.expire(ctx, s.Cluster, s.generation, s.Clock.Date().Add(-s.Retention))
-		if s.report.result("delete expired backups", err) {
-			s.expired = s.Clock.Now()
-		}
-	}
 	return min(max(s.BaseEvery-age, s.Flush), baseCheck), nil
+}
+
+// applyRetention runs after each base backup, and once per interval without one.
+func (s *baseScheduler) applyRetention(ctx context.Context) {
+	if s.Retention == 0 || !s.expired.IsZero() && s.Since(s.expired) < s.BaseEvery {
+		return
+	}
+	now, err := s.earlierClock(ctx, s.generation, s.Clock.Date())
+	if err == nil {
+		err = s.expire(ctx, s.Cluster, s.generation, now.Add(-s.Retention))
+	}
+	if s.report.result("delete expired backups", err) {
+		s.expired = s.Clock.Now()
+	}
 }
 
 // upload takes a base backup, which has everything that the log has up to a position.
@@ -110,7 +124,7 @@ func (s *baseScheduler) upload(ctx context.Context, from Position) (id baseID, e
 
 // take writes a backup to a temporary file, which the caller must remove.
 func (s *baseScheduler) take(ctx context.Context) (f *os.File, revision int64, err error) {
-	if s.Continuous { // The log may have come from a member that is ahead of this one.
+	if s.NeedsQuorum {
 		if err := s.Feed.Barrier(ctx); err != nil {
 			return nil, 0, fmt.Errorf("reach a quorum: %w", err)
 		}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"althing/server/kv"
@@ -20,6 +21,7 @@ const segmentBytes = 4 << 20
 type sample struct {
 	revision int64
 	time     time.Time
+	until    time.Time   // when it was last seen at the revision
 	access   *auth.Table // only in the samples of a standby
 }
 
@@ -29,9 +31,11 @@ type capture struct {
 	generation string
 	encoder    *encoder
 	out        *uploadQueue
+	failing    atomic.Bool // the last poll has failed; any goroutine may read it
 
 	cursor  int64     // all changes up to this revision are captured
 	now     time.Time // all captured changes happened before
+	quiet   time.Time // the last mark was current until then
 	through time.Time // all writes that were acknowledged before are captured
 	backlog []sample  // to be passed before the present
 
@@ -51,7 +55,8 @@ type capture struct {
 
 func newCapture(a *Archiver, generation string, at Position, last witness) *capture {
 	return &capture{Archiver: a, generation: generation, encoder: newEncoder(a.Key), cursor: at.Revision,
-		now: at.Time(), from: at, marked: at, witness: last, ending: map[int64]bool{}, ended: map[int64]bool{}}
+		now: at.Time(), quiet: at.Time(), from: at, marked: at, witness: last,
+		ending: map[int64]bool{}, ended: map[int64]bool{}}
 }
 
 // run captures until running ends, and then once more. It ends a segment after each barrier, whose start time it
@@ -74,6 +79,7 @@ func (c *capture) run(life, running context.Context, barriers <-chan time.Time) 
 			_ = c.flush(running) // What was captured is valid, if there is room for it.
 			return err
 		}
+		c.failing.Store(err != nil)
 		if c.report.result("read the changes", err) && !barrier.IsZero() {
 			c.through = barrier
 		}
@@ -101,14 +107,15 @@ func (c *capture) poll(ctx context.Context) error {
 		return err
 	}
 	c.takeMetadata()
-	present := sample{revision: revision, time: c.Clock.Date()}
+	now := c.Clock.Date()
+	present := sample{revision: revision, time: now, until: now}
 	for ; len(c.backlog) > 0; c.backlog = c.backlog[1:] {
 		if s := c.backlog[0]; s.revision >= c.cursor && s.revision <= revision {
 			if err := c.advance(ctx, s); err != nil {
 				return err
 			}
 			c.logAccess(s.access)
-			c.markIfChanged()
+			c.reached(s)
 		}
 	}
 	if err := c.advance(ctx, present); err != nil {
@@ -116,8 +123,15 @@ func (c *capture) poll(ctx context.Context) error {
 	}
 	c.logAccessBefore(c.cursor + 1)
 	c.logEndedLeases()
-	c.markIfChanged()
+	c.reached(present)
 	return nil
+}
+
+// reached marks a sample that is captured completely.
+func (c *capture) reached(s sample) {
+	c.now = s.time
+	c.markIfChanged()
+	c.quiet = s.until
 }
 
 // takeMetadata logs new leases at once, and holds back the rest.
@@ -183,7 +197,6 @@ func (c *capture) logAccess(t *auth.Table) {
 
 // advance captures the changes up to a sample.
 func (c *capture) advance(ctx context.Context, to sample) error {
-	c.now = to.time
 	for c.cursor < to.revision {
 		changes, next, err := c.Feed.Changes(ctx, c.cursor+1, to.revision)
 		if err != nil {
@@ -195,7 +208,7 @@ func (c *capture) advance(ctx context.Context, to sample) error {
 		for i := range changes {
 			c.logAccessBefore(changes[i].Revision)
 			c.add(appendChange(c.records, &changes[i]))
-			if c.cursor, c.last = changes[i].Revision, &changes[i]; len(c.records) < segmentBytes {
+			if c.cursor, c.now, c.last = changes[i].Revision, to.time, &changes[i]; len(c.records) < segmentBytes {
 				continue
 			}
 			if err := c.flush(ctx); err != nil {
@@ -217,7 +230,7 @@ func (c *capture) markIfChanged() {
 
 func (c *capture) mark() {
 	c.marked = c.marked.next(c.cursor, c.now)
-	c.records, c.unmarked = appendMark(c.records, c.marked), false
+	c.records, c.unmarked = appendMark(c.records, c.marked, c.quiet.UnixNano()), false
 }
 
 // flush queues the open segment, or only the progress if it is empty.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"path"
 	"slices"
 	"time"
 )
@@ -97,13 +98,12 @@ func (g *Generation) measure() {
 // forget removes a damaged object from the listing.
 func (g *Generation) forget(err *DamageError) {
 	d := damage{err: err}
-	g.bases = slices.DeleteFunc(slices.Clone(g.bases), func(b storedBase) bool { return b.path(g.Name) == err.Object })
-	g.segments = slices.DeleteFunc(slices.Clone(g.segments), func(s storedSegment) bool {
-		if s.path(g.Name) == err.Object {
-			d.segment = s.segmentID
-		}
-		return s.segmentID == d.segment
-	})
+	if id, ok := parseSegment(path.Base(err.Object)); ok {
+		d.segment = id
+		g.segments = slices.DeleteFunc(g.segments, func(s storedSegment) bool { return s.segmentID == id })
+	} else if id, ok := parseBase(path.Base(err.Object)); ok {
+		g.bases = slices.DeleteFunc(g.bases, func(b storedBase) bool { return b.baseID == id })
+	}
 	g.damage = append(g.damage, d)
 }
 

@@ -62,6 +62,8 @@ type member struct {
 	archiver *Archiver // nil: down
 	applied  int
 	isolated atomic.Bool
+	blind    atomic.Bool   // it cannot read changes
+	ahead    time.Duration // of its clock
 }
 
 func newCluster(t *testing.T, size int) *cluster {
@@ -134,11 +136,20 @@ func (m *member) start() {
 	}
 	ready := make(chan struct{})
 	close(ready)
-	m.archiver = Start(Options{Settings: m.settings, Env: core.Env{}.WithDefaults(), Cluster: 7, Member: m.id,
+	env := core.Env{}.WithDefaults()
+	env.Clock = wrongClock{env.Clock, m.ahead}
+	m.archiver = Start(Options{Settings: m.settings, Env: env, NeedsQuorum: true, Cluster: 7, Member: m.id,
 		Log:      slog.New(slog.NewTextHandler(m.t.Output(), nil)).With("member", m.id),
 		Protocol: "raft", Continuous: !m.full, Rank: func() int { return int(m.id - 1) }, Feed: m, Metadata: m.store,
 		Scratch: m.t.TempDir(), Ready: ready})
 }
+
+type wrongClock struct {
+	core.Clock
+	ahead time.Duration
+}
+
+func (c wrongClock) Date() time.Time { return time.Now().Add(c.ahead) }
 
 func (m *member) crash() {
 	if m.archiver != nil {
@@ -238,9 +249,14 @@ func (m *member) Revision(context.Context) (int64, error) {
 
 func (m *member) PollInterval() time.Duration { return 50 * time.Millisecond }
 
-// Changes has no changes below the compaction revision, like a sharded cluster.
 func (m *member) Changes(_ context.Context, from, to int64) (cs []kv.Change, next int64, err error) {
-	m.outside(func() { cs, next, err = m.store.Events(from, to, 200) })
+	if m.blind.Load() {
+		return nil, from, errors.New("no range answers")
+	}
+	if _, compacted := m.store.Revisions(); from < compacted { // A sharded cluster keeps nothing in memory.
+		return nil, from, kv.ErrCompacted
+	}
+	m.outside(func() { cs, next, err = m.store.RecentEvents(from, to, 200) })
 	return cs, next, err
 }
 

@@ -127,8 +127,8 @@ func TestTheBranchOfAReplacedWriterIsNotTheLatest(t *testing.T) {
 
 func FuzzSegment(f *testing.F) {
 	to := Position{3, 9}
-	f.Add(appendMark(appendLeases(appendLease(nil, 1, 5), []int64{1}), to))
-	f.Add(appendMark([]byte{recordChange, 2, 1, 1, 'k', 1, 0, 0, 1, 'v', recordAccess, 1, 2, 0, 0}, to))
+	f.Add(appendMark(appendLeases(appendLease(nil, 1, 5), []int64{1}), to, 0))
+	f.Add(appendMark([]byte{recordChange, 2, 1, 1, 'k', 1, 0, 0, 1, 'v', recordAccess, 1, 2, 0, 0}, to, 0))
 	f.Fuzz(func(t *testing.T, records []byte) {
 		s := &segment{records: records}
 		s.from, s.to = Position{1, 1}, to

@@ -37,6 +37,6 @@
 //
 // They have no revisions, so the log has them in the order of their arrival. A lease appears before the first key that
 // it may have, and ends after the last. A recovery may so have a lease without keys that the cluster had just granted
-// or ended, which then expires. Users are exact in a single group; in a sharded cluster, a change appears up to one
-// poll interval early.
+// or ended, which then expires. Users are exact in a single group. In a sharded cluster, a change appears up to one
+// poll interval early; and one that was made without a writer appears when a standby has first seen it.
 package archive

@@ -12,6 +12,9 @@ import (
 // ErrNotRestorable says that the repository does not have the requested point, or has more than one.
 var ErrNotRestorable = errors.New("cannot restore")
 
+// ErrAmbiguous says that the latest generation may not be the one that the operator wants.
+var ErrAmbiguous = errors.New("there are several histories")
+
 // A Goal selects a point. At most one of Revision and Time is set; without either, it is the latest point.
 type Goal struct {
 	Revision   int64
@@ -99,20 +102,26 @@ func findLatest(all []place, generations []*Generation) (place, error) {
 	hadBase := func(g *Generation) bool { return g.Head.Base != "" }
 	if !p.reaches(p.Generation) || slices.ContainsFunc(generations[from+1:], hadBase) {
 		return p, fmt.Errorf("the backup is incomplete%s\nThe last restorable point is %v: restore it with %s",
-			problemsOf(generations[from:]), p.Last, p.flags())
+			problemsOf(generations[from:]), p.Last, p.flags(p.Last))
 	}
-	for _, other := range all {
-		if other.Generation != p.Generation && other.Last.Revision > p.Last.Revision && !p.continues(other, all) {
-			return p, fmt.Errorf("generation %d is the latest and ends at %v, but generation %d of another history "+
-				"had reached %v: choose one with --generation", p.Number, p.Last, other.Number, other.Last)
+	for _, other := range slices.Backward(all) {
+		// A cluster that has come back empty has the same ID, and revisions from clocks are higher all the same.
+		diverged := other.Cluster == p.Cluster && !p.continues(other, all)
+		if other.Generation != p.Generation && (diverged || other.Last.Revision > p.Last.Revision) {
+			return p, fmt.Errorf("%w: generation %d is the latest and ends at %v, but it does not continue generation "+
+				"%d, which ends at %v: choose one with --generation", ErrAmbiguous, p.Number, p.Last, other.Number,
+				other.Last)
 		}
 	}
 	return p, nil
 }
 
-// flags returns the flags that select the end of the span.
-func (p place) flags() string {
-	return fmt.Sprintf("--generation=%d --to-time=%s", p.Number, formatTime(p.Last.Time()))
+// flags returns the flags that select a point. A revision does so even if a clock was wrong.
+func (g *Generation) flags(p Position) string {
+	if g.Continuous() {
+		return fmt.Sprintf("--generation=%s --to-revision=%d", g.Name, p.Revision)
+	}
+	return fmt.Sprintf("--generation=%s --to-time=%s", g.Name, p.Time().Format(time.RFC3339Nano))
 }
 
 // continues reports whether an earlier place has the same history.

@@ -8,10 +8,15 @@ import (
 	"time"
 )
 
+// maxUntimed is how many seconds of writes a recovery to a time may lack, because their own times are unknown.
+const maxUntimed = 5 * time.Second
+
+var errUntimed = errors.New("no member recorded when")
+
 // A Recovery is the plan for restoring one point: a base backup, and the segments after it.
 type Recovery struct {
 	Generation *Generation
-	// Point is the revision that is restored, and a time that selects the same state.
+	// Point is the revision that is restored, and a time at which the cluster had it.
 	Point Position
 	// Progress, if it is not nil, is called with the bytes that are downloaded so far, and their total.
 	Progress func(done, total int64)
@@ -100,25 +105,33 @@ func (r *Recovery) lastMark(ctx context.Context) (Position, error) {
 	if err != nil {
 		return Position{}, err
 	}
-	reached := last.from
+	reached, next := last.from, new(record)
 	err = s.each(func(x *record) bool {
 		if x.kind != recordMark {
 			return true
 		}
-		if !r.goal.excludes(x.mark) {
-			reached = x.mark
+		if r.goal.excludes(x.mark) {
+			next = x
+			return false
 		}
-		return reached == x.mark
+		reached = x.mark
+		return true
 	})
+	// A base backup may know of a later time than the log.
+	quiet := Position{max(reached.Revision, r.base.at.Revision), max(next.quiet, r.base.at.Nanos)}
+	if err == nil && next.mark.Revision > quiet.Revision && r.goal.Time.Sub(quiet.Time()) > maxUntimed {
+		err = fmt.Errorf("%w %v: %w the changes between %v and %v were made: choose one of these revisions, or any "+
+			"between them, with --to-revision", ErrNotRestorable, r.goal, errUntimed, quiet, next.mark)
+	}
 	return reached, err
 }
 
 // Flags returns the flags of althing restore that select this point, however the repository grows.
 func (r *Recovery) Flags() string {
-	if r.goal.Revision != 0 {
-		return fmt.Sprintf("--generation=%s --to-revision=%d", r.Generation.Name, r.goal.Revision)
+	if !r.goal.Time.IsZero() {
+		return fmt.Sprintf("--generation=%s --to-time=%s", r.Generation.Name, r.goal.Time.UTC().Format(time.RFC3339Nano))
 	}
-	return fmt.Sprintf("--generation=%s --to-time=%s", r.Generation.Name, r.Point.Time().Format(time.RFC3339Nano))
+	return r.Generation.flags(r.Point)
 }
 
 // Warnings names what an operator may not expect: damage that the recovery does not need, a later generation that

@@ -4,7 +4,23 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"althing/server/archive/blob"
 )
+
+// earlierClock returns now, or the time at which the store says that a head was last written, if that is earlier. So
+// a single clock that is ahead expires nothing.
+func (r *Repository) earlierClock(ctx context.Context, generation string, now time.Time) (time.Time, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	err := r.Store.List(ctx, generation, func(e blob.Entry) bool {
+		if e.Name == headName && e.Modified.Before(now) {
+			now = e.Modified
+		}
+		return true
+	})
+	return now, err
+}
 
 // expire deletes what a cluster needs for no restore to the cutoff or later.
 //

@@ -19,7 +19,7 @@ const (
 	recordLease             // a lease was granted, or has ended if its TTL is 0
 	recordLeases            // the IDs of all leases; any others have ended
 	recordAccess            // all users and roles
-	recordMark              // a Position; every segment ends with one
+	recordMark              // a Position, and until when the previous one was current; it ends every segment
 )
 
 // maxSegmentBytes bounds a decompressed segment. Only a single huge revision makes one exceed segmentBytes by much.
@@ -35,6 +35,7 @@ type record struct {
 	leases []int64
 	access *auth.Table
 	mark   Position
+	quiet  int64 // of a mark, in Unix time
 }
 
 // A witness identifies the last archived change. A store that has another change at its revision has another history.
@@ -103,8 +104,8 @@ func appendAccess(b []byte, t *auth.Table) []byte {
 	return b
 }
 
-func appendMark(b []byte, p Position) []byte {
-	return wire.AppendUints(append(b, recordMark), uint64(p.Revision), uint64(p.Nanos))
+func appendMark(b []byte, p Position, quiet int64) []byte {
+	return wire.AppendUints(append(b, recordMark), uint64(p.Revision), uint64(p.Nanos), uint64(quiet))
 }
 
 // A segment is the contents of an object in the log.
@@ -187,7 +188,7 @@ func cutRecord(d *wire.Decoder) *record {
 	case recordAccess:
 		r.access = cutAccess(d)
 	case recordMark:
-		r.mark = Position{int64(d.Uint()), int64(d.Uint())}
+		r.mark, r.quiet = Position{int64(d.Uint()), int64(d.Uint())}, int64(d.Uint())
 	default:
 		d.Require(false)
 	}

@@ -55,7 +55,7 @@ func (s *standby) await(ctx context.Context) *writer {
 			pause = min(pause, left)
 			continue
 		}
-		if s.Continuous && s.Feed.Barrier(ctx) != nil {
+		if s.NeedsQuorum && s.Feed.Barrier(ctx) != nil {
 			continue
 		}
 		if w, err := s.takeOver(ctx); s.report.result("take over", err) && w != nil {
@@ -96,7 +96,7 @@ func (s *standby) poll(ctx context.Context) (err error) {
 	if generation != s.generation || head != s.head {
 		s.generation, s.head, s.changed = generation, head, s.Clock.Now()
 		s.samples = slices.DeleteFunc(s.samples, func(x sample) bool {
-			return x.revision < head.Revision || x.revision == head.Revision && !x.time.After(head.Through)
+			return x.revision < head.Revision || x.revision == head.Revision && !x.until.After(head.Through)
 		})
 		s.report.observe(head)
 	}
@@ -114,7 +114,9 @@ func (s *standby) takeSample(ctx context.Context) {
 		return
 	}
 	x := sample{revision: revision, access: s.Metadata.Auth(), time: s.Clock.Date()}
+	x.until = x.time
 	if n := len(s.samples); n > 0 && s.samples[n-1].revision == x.revision && s.samples[n-1].access == x.access {
+		s.samples[n-1].until = x.time
 		return
 	}
 	if len(s.samples) == maxSamples {
@@ -138,8 +140,6 @@ func (s *standby) takeOver(ctx context.Context) (*writer, error) {
 		return s.startGeneration(ctx, h, ReasonFirst)
 	case h == Head{}:
 		return s.startGeneration(ctx, h, ReasonDamaged)
-	case h.Key != "" && s.Key == nil:
-		return nil, errors.New("the backup is encrypted, and this member has no --backup-key-file")
 	case h.Key != s.Key.ID():
 		return s.startGeneration(ctx, h, ReasonKey)
 	case h.Protocol != s.Protocol || h.Continuous != s.Continuous:
@@ -155,6 +155,10 @@ func (s *standby) takeOver(ctx context.Context) (*writer, error) {
 // continueGeneration returns a gapError unless the store continues the history of the generation.
 func (s *standby) continueGeneration(ctx context.Context) (*writer, error) {
 	if !s.Continuous {
+		last, _ := parseBase(s.head.Base)
+		if revision, err := s.Feed.Revision(ctx); err == nil && revision < last.at.Revision {
+			return nil, gapError{ReasonDiverged}
+		}
 		return s.claim(ctx, s.generation, s.head, nil)
 	}
 	id, ok := parseSegment(s.head.Tail)
@@ -183,7 +187,9 @@ func (s *standby) continueGeneration(ctx context.Context) (*writer, error) {
 		return nil, gapError{ReasonDiverged}
 	}
 	c := newCapture(s.Archiver, s.generation, id.to, tail.witness)
-	c.cursor, c.backlog = s.head.Revision, s.samples
+	if c.cursor, c.backlog = s.head.Revision, s.samples; s.head.Through.After(c.quiet) {
+		c.quiet = s.head.Through
+	}
 	return s.claim(ctx, s.generation, s.head, c)
 }
 
@@ -213,6 +219,9 @@ func (a *Archiver) startGeneration(ctx context.Context, previous Head, reason Re
 	if err != nil {
 		return nil, err
 	}
+	if err := a.requireKey(ctx, all); err != nil {
+		return nil, err
+	}
 	id := generationID{number: 1, cluster: a.Cluster, member: a.Member}
 	if len(all) > 0 {
 		id.number = all[len(all)-1].number + 1
@@ -234,6 +243,23 @@ func (a *Archiver) startGeneration(ctx context.Context, previous Head, reason Re
 			"generation", id.number, "cause", string(reason))
 	}
 	return w, err
+}
+
+var errNoKey = errors.New("the backup is encrypted: start this member with --backup-key-file, or use another URL")
+
+// requireKey keeps a member whose operator has forgotten the key from writing in clear text.
+func (a *Archiver) requireKey(ctx context.Context, generations []generationID) error {
+	if a.Key != nil {
+		return nil
+	}
+	for _, g := range slices.Backward(generations) {
+		if h, err := a.head(ctx, g.name()); h.Key != "" {
+			return errNoKey
+		} else if !isDamage(err) {
+			return err
+		}
+	}
+	return nil
 }
 
 // beginLog uploads an empty first segment, so that the head always has a tail.

@@ -67,7 +67,7 @@ func (w *writer) update(f func(*Head)) {
 func (w *writer) run(life, running context.Context) error {
 	w.report.log.Info("writing the continuous backup", "generation", w.generation)
 	w.report.update(func(s *Status) { s.Writer = true })
-	defer w.report.update(func(s *Status) { s.Writer, s.Buffered = false, 0 })
+	defer w.report.update(func(s *Status) { s.Writer, s.BaseFailing, s.Buffered = false, false, 0 })
 	session, end := context.WithCancelCause(life)
 	working, stop := context.WithCancel(session)
 	defer stop()
@@ -176,7 +176,7 @@ func (w *writer) heartbeat(ctx context.Context) error {
 func (w *writer) isolated() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.Continuous && w.Since(w.contact) > w.Flush*3/2
+	return w.Continuous && (w.Since(w.contact) > w.Flush*3/2 || w.capture.failing.Load())
 }
 
 // beat publishes the head, unless this member is no longer its writer.

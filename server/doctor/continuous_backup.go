@@ -26,6 +26,9 @@ func checkContinuousBackup(c *Cluster) (all []Finding) {
 			without = append(without, m.Name)
 			continue
 		}
+		if m.value(backupMetric+"base_failing") > 0 {
+			all = append(all, m.finds(Warning, "backups", "Its log says why.", "%s cannot write a base backup", m.Name))
+		}
 		gaps += m.value(backupMetric + "gaps_total")
 		lag := m.backupSeconds("lag_seconds")
 		if best == nil || lag < best.backupSeconds("lag_seconds") {

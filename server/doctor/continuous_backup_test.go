@@ -15,6 +15,7 @@ func TestContinuousBackup(t *testing.T) {
 		"[critical backup-lag]":    {behind(35), behind(900), behind(36)},
 		"[warning backup-standby]": {behind(1), behind(900), behind(1)},
 		"[advice backup-standby]":  {behind(1), "", ""},
+		"[warning backups]":        {behind(1), behind(1), behind(1) + backupMetric + "base_failing 1\n"},
 		"[advice backup-gap]":      {behind(1), behind(1), behind(1) + backupMetric + "gaps_total 1\n"},
 	} {
 		var got []string

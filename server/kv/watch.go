@@ -79,6 +79,9 @@ func (s *Store) Events(from, to int64, maxBytes int) (cs []Change, next int64, e
 // RecentEvents is Events, but it also returns changes below the compaction revision if they are still in memory.
 func (s *Store) RecentEvents(from, to int64, maxBytes int) (cs []Change, next int64, err error) {
 	cs, next, err = s.Events(from, to, maxBytes)
+	if _, compacted := s.Revisions(); err == nil && len(cs) == 0 && from <= min(to, compacted) {
+		return nil, from + 1, nil // A restore or a Raise has compacted at a revision that nothing made.
+	}
 	if !errors.Is(err, ErrCompacted) {
 		return cs, next, err
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"althing/server/archive"
+	"althing/server/capability"
 	"althing/server/kv"
 	"althing/server/member/deploy"
 	"althing/server/telemetry"
@@ -18,7 +19,8 @@ func startArchiver(h *deploy.Host, s archive.Settings) *archive.Archiver {
 	a := archive.Start(archive.Options{
 		Settings: s, Env: h.Env, Log: h.Log, Cluster: h.Self.Cluster(), Member: h.Self.Member(),
 		Protocol: h.Protocol.Name, Continuous: !server.RollsBack && server.BackupStore == nil,
-		Feed: server.ChangeFeed(), Metadata: h.Store, Scratch: server.Scratch, Ready: server.CaughtUp(),
+		NeedsQuorum: !h.Protocol.Facts.Seals && !capability.Of(h.Protocol.Name, false).Leaderless(),
+		Feed:        server.ChangeFeed(), Metadata: h.Store, Scratch: server.Scratch, Ready: server.CaughtUp(),
 		Rank: func() int {
 			return max(0, slices.IndexFunc(h.Store.Members(), func(m kv.Member) bool { return m.ID == server.Member }))
 		},

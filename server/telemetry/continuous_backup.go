@@ -11,6 +11,7 @@ type BackupSample struct {
 	Writer         bool
 	Lag, Period    time.Duration
 	Base           time.Time
+	BaseFailing    bool
 	Buffered       int64
 	Gaps, Failures int64
 }
@@ -34,12 +35,11 @@ func (m *Metrics) WatchContinuousBackup(sample func() BackupSample) {
 		func(s BackupSample) float64 { return float64(s.Buffered) })
 	gauge("base_timestamp_seconds", "Time of the last base backup; 0 if none is known.",
 		func(s BackupSample) float64 { return float64(max(0, s.Base.Unix())) })
-	gauge("writer", "1 on the member that uploads, and 0 on those that stand by.", func(s BackupSample) float64 {
-		if s.Writer {
-			return 1
-		}
-		return 0
-	})
+	number := map[bool]float64{true: 1}
+	gauge("writer", "1 on the member that uploads, and 0 on those that stand by.",
+		func(s BackupSample) float64 { return number[s.Writer] })
+	gauge("base_failing", "1 if this member is the writer, and its last attempt at a base backup has failed.",
+		func(s BackupSample) float64 { return number[s.BaseFailing] })
 	counter("gaps_total", "Generations that this member has started because the previous one could not continue.",
 		func(s BackupSample) int64 { return s.Gaps })
 	counter("failures_total", "Failed attempts of this member to access the target or to read the cluster's data.",

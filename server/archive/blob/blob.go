@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"path/filepath"
 	"strings"
+	"time"
 )
 
 // A Store holds objects. Their names are paths with slashes. Any goroutine may call its methods, which return when
@@ -30,7 +31,9 @@ type Store interface {
 // An Entry is an object or a folder.
 type Entry struct {
 	Name string // within its folder
-	Size int64  // 0 for a folder
+	// Only of an object:
+	Size     int64
+	Modified time.Time // by the clock of the store
 }
 
 // IsURL reports whether a location has a scheme, and so is not a plain path.

@@ -52,7 +52,10 @@ func conform(t *testing.T, s blob.Store) {
 	wantList := func(folder string, want ...blob.Entry) {
 		t.Helper()
 		var got []blob.Entry
-		must(t, s.List(ctx, folder, func(e blob.Entry) bool { got = append(got, e); return true }))
+		must(t, s.List(ctx, folder, func(e blob.Entry) bool {
+			got = append(got, blob.Entry{Name: e.Name, Size: e.Size})
+			return e.Size == 0 || !e.Modified.IsZero()
+		}))
 		if !slices.Equal(got, want) {
 			t.Fatalf("folder %q has %v, want %v", folder, got, want)
 		}

@@ -112,7 +112,18 @@ func syncFolder(path string) error {
 }
 
 func (d *dir) Get(ctx context.Context, name string) (io.ReadCloser, error) {
-	return abandonable(ctx, d, func() (io.ReadCloser, error) { return os.Open(d.path(name)) })
+	f, err := abandonable(ctx, d, func() (*os.File, error) { return os.Open(d.path(name)) })
+	if err != nil {
+		return nil, err
+	}
+	r, w := io.Pipe() // It lets the reader abandon the file.
+	stop := context.AfterFunc(ctx, func() { w.CloseWithError(ctx.Err()) })
+	go func() {
+		defer stop()
+		_, err := io.Copy(w, f)
+		w.CloseWithError(errors.Join(err, f.Close()))
+	}()
+	return r, nil
 }
 
 func (d *dir) List(ctx context.Context, folder string, f func(Entry) bool) error {
@@ -146,7 +157,7 @@ func readFolder(path string) (all []Entry, _ error) {
 		case file.IsDir():
 			all = append(all, Entry{Name: file.Name()})
 		default:
-			all = append(all, Entry{Name: file.Name(), Size: info.Size()})
+			all = append(all, Entry{Name: file.Name(), Size: info.Size(), Modified: info.ModTime()})
 		}
 	}
 	return all, nil

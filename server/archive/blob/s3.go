@@ -115,7 +115,7 @@ func (b *bucket) List(ctx context.Context, folder string, f func(Entry) bool) er
 			return b.fail("list", folder, o.Err)
 		}
 		name := strings.TrimSuffix(strings.TrimPrefix(o.Key, prefix), "/")
-		if name != "" && !f(Entry{Name: name, Size: o.Size}) {
+		if name != "" && !f(Entry{Name: name, Size: o.Size, Modified: o.LastModified}) {
 			return nil
 		}
 	}

@@ -89,6 +89,10 @@ func tryRestore(
 	ctx context.Context, c *archive.Catalog, goal archive.Goal, progress *terminal.Progress,
 ) (_ *trial, err error) {
 	r, err := c.Plan(ctx, goal)
+	if errors.Is(err, archive.ErrAmbiguous) { // A trial does no harm, and the latest is what the cluster writes.
+		goal.Generation = c.Generations[len(c.Generations)-1].Name
+		r, err = c.Plan(ctx, goal)
+	}
 	if err != nil {
 		return nil, err
 	}

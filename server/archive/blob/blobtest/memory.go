@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"althing/server/archive/blob"
 )
@@ -23,6 +24,7 @@ var ErrDown = errors.New("the object store is down")
 type Memory struct {
 	mu      sync.Mutex
 	objects map[string][]byte
+	written time.Time // the last Put, which stands for the time of every object
 	down    bool
 }
 
@@ -66,7 +68,7 @@ func (m *Memory) Put(ctx context.Context, name string, r io.Reader, _ int64) err
 	if err != nil {
 		return err
 	}
-	return m.locked(ctx, func() { m.objects[name] = data })
+	return m.locked(ctx, func() { m.objects[name], m.written = data, time.Now() })
 }
 
 // Get implements blob.Store.
@@ -88,7 +90,9 @@ func (m *Memory) List(ctx context.Context, folder string, f func(blob.Entry) boo
 		folder += "/"
 	}
 	sizes := make(map[string]int64)
+	var modified time.Time
 	err := m.locked(ctx, func() {
+		modified = m.written
 		for name, data := range m.objects {
 			if rest, ok := strings.CutPrefix(name, folder); ok {
 				first, _, nested := strings.Cut(rest, "/")
@@ -99,7 +103,7 @@ func (m *Memory) List(ctx context.Context, folder string, f func(blob.Entry) boo
 		}
 	})
 	for _, name := range slices.Sorted(maps.Keys(sizes)) {
-		if !f(blob.Entry{Name: name, Size: sizes[name]}) {
+		if !f(blob.Entry{Name: name, Size: sizes[name], Modified: modified}) {
 			break
 		}
 	}
