@@ -129,7 +129,7 @@ func (r *Recovery) lastMark(ctx context.Context) (Position, error) {
 // Flags returns the flags of althing restore that select this point, however the repository grows.
 func (r *Recovery) Flags() string {
 	if !r.goal.Time.IsZero() {
-		return fmt.Sprintf("--generation=%s --to-time=%s", r.Generation.Name, r.goal.Time.UTC().Format(time.RFC3339Nano))
+		return "--generation=" + r.Generation.Name + " --to-time=" + r.goal.Time.UTC().Format(time.RFC3339Nano)
 	}
 	return r.Generation.flags(r.Point)
 }

@@ -138,8 +138,8 @@ func afterRecovery(c *member.Restoration, done *member.Restored) string {
 	}
 	if c.DefaultFounders || len(done.Founders) > 1 {
 		text += "Restore any other members with the following flags in place of those for the point and the " +
-			"revisions. They must print the same cluster ID.\n  " + strings.Join(restoredPointOf(r, done).SameFlags, " ") +
-			"\n"
+			"revisions. They must print the same cluster ID.\n  " +
+			strings.Join(restoredPointOf(r, done).SameFlags, " ") + "\n"
 	}
 	if c.DefaultFounders {
 		return text + "Then start althing serve with this --data-dir. Its --name and --initial-cluster decide the " +
