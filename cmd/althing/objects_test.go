@@ -258,12 +258,16 @@ func TestStoreContinuesAlone(t *testing.T) {
 	}
 }
 
-// TestStoreBeginsWithABackup: it has the properties of buckets and none of the data, and takes writes.
+// TestStoreBeginsWithABackup: it has the properties of buckets and the data.
 func TestStoreBeginsWithABackup(t *testing.T) {
 	f := newFleet(t, 1, local)
 	f.begin(t)
 	const props = "/buckets/views/props"
 	if code, _, _ := f.do(0, "PUT", props, "", `{"props":{"n_val":2}}`); code != http.StatusNoContent {
+		t.Fatal(code)
+	}
+	const key = "/buckets/views/keys/k"
+	if code, _, _ := f.do(0, "PUT", key, "", "saved"); code != http.StatusNoContent {
 		t.Fatal(code)
 	}
 	s, err := dial(t, f.clients[0]).Snapshot(t.Context())
@@ -298,6 +302,9 @@ func TestStoreBeginsWithABackup(t *testing.T) {
 	f.begin(t)
 	if _, values, _ := f.do(0, "GET", props, "", ""); !strings.Contains(strings.Join(values, ""), `"n_val":2`) {
 		t.Error(values)
+	}
+	if code, values, _ := f.do(0, "GET", key, "", ""); !slices.Equal(values, []string{"saved"}) {
+		t.Error(code, values)
 	}
 }
 

@@ -120,7 +120,8 @@ func txSays(t *testing.T, want string, args ...string) string {
 	return out
 }
 
-// A consortium with TLS and users shows nobody the keys of others, and its backups found a cluster of other members.
+// A consortium with TLS and users shows nobody the keys of others, backs up its data, and its export founds a
+// cluster of other members.
 func TestSecuredConsortium(t *testing.T) {
 	t.Parallel()
 	backups := t.TempDir()
@@ -148,12 +149,12 @@ func TestSecuredConsortium(t *testing.T) {
 
 	export, file := s.tx(t, root, "secret", "export"), filepath.Join(t.TempDir(), "data.jsonl")
 	eventually(t, "a backup has the data", func() bool {
-		names, _ := filepath.Glob(filepath.Join(backups, "*.db.tx.jsonl"))
+		names, _ := filepath.Glob(filepath.Join(backups, "*.db"))
 		if len(names) == 0 {
 			return false
 		}
-		b, _ := os.ReadFile(names[len(names)-1])
-		return string(b) == export
+		_, status, _ := command("snapshot", "status", names[len(names)-1])
+		return strings.Contains(status, fmt.Sprintf("store keys  %d\n", strings.Count(export, "\n")-1))
 	})
 	for _, m := range s.members[1:] {
 		m.stop(t, syscall.SIGKILL)

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/bbolt"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -145,15 +146,24 @@ func TestRestoreClockRevisions(t *testing.T) {
 	continuesAbove(t, ctx, c.client(), seen)
 }
 
-// TestCopiesOfDynamo: every tool says that it has none of the store's data.
+// TestCopiesOfDynamo: each tool says so if a copy, or a backup of an earlier release, has none of the store's data.
 func TestCopiesOfDynamo(t *testing.T) {
 	from, to, ctx := newCluster(t, 1, "--protocol=dynamo"), newCluster(t, 1), minutes(t)
 	sure(from.client().Put(ctx, "k", "v"))
 	to.leader(to.client())
 	file := saveSnapshot(t, ctx, from.client())
+	if out := printed(t, sure(binary()), "snapshot", "status", file); strings.Contains(out, "warning") {
+		t.Errorf("of a complete backup: %s", out)
+	}
+	db := sure(bbolt.Open(file, 0o600, nil))
+	if err := errors.Join(db.Update(func(tx *bbolt.Tx) error {
+		return tx.Bucket([]byte("meta")).Delete([]byte("althingStore"))
+	}), db.Close()); err != nil {
+		t.Fatal(err)
+	}
 	for _, args := range [][]string{
-		{"snapshot", "status", file},
-		{"restore", file, "--data-dir=" + t.TempDir()},
+		{"snapshot", "status", file, "--skip-hash-check"},
+		{"restore", file, "--skip-hash-check", "--data-dir=" + t.TempDir()},
 		{"migrate", "--once", "--from", from.clients[0], "--to", to.clients[0]},
 	} {
 		out, err := exec.Command(sure(binary()), args...).CombinedOutput()

@@ -11,12 +11,12 @@ import (
 // chunkBytes is the size at which a chunk of a backup ends.
 const chunkBytes = 256 << 10
 
-// Frontier describes the transactions that this replica has finished, for Reached of another. It leaves out those that
-// follow an unfinished one of their submitter.
+// Frontier describes the transactions that this replica has finished, for Reached of another.
 func (r *Replica) Frontier() []byte {
 	b := wire.AppendUints(nil, uint64(len(r.lines)))
 	for i := range r.lines {
-		b = wire.AppendUints(b, uint64(r.lines[i].by), r.lines[i].upto)
+		l := &r.lines[i]
+		b = wire.AppendUints(wire.AppendUints(b, uint64(l.by), l.upto, uint64(len(l.beyond))), l.beyond...)
 	}
 	return b
 }
@@ -24,11 +24,15 @@ func (r *Replica) Frontier() []byte {
 // Reached reports whether this replica has finished all transactions of a Frontier.
 func (r *Replica) Reached(frontier []byte) bool {
 	d := &wire.Decoder{B: frontier}
-	for range d.Count(2) {
-		by, upto := d.Uint(), d.Uint()
-		d.Require(upto == 0 || slices.ContainsFunc(r.lines, func(l line) bool {
-			return uint64(l.by) == by && l.upto >= upto
-		}))
+	for range d.Count(3) {
+		by, own := d.Uint(), &line{}
+		if i := slices.IndexFunc(r.lines, func(l line) bool { return uint64(l.by) == by }); i >= 0 {
+			own = &r.lines[i]
+		}
+		d.Require(d.Uint() <= own.upto)
+		for range d.Count(1) {
+			d.Require(own.outcome(d.Uint()) != unfinished)
+		}
 	}
 	return d.Done()
 }

@@ -1,18 +1,12 @@
 package wholecluster
 
 import (
-	"context"
-	"fmt"
-	"os"
-	"sync/atomic"
 	"time"
 
 	"althing/internal/signing"
 	"althing/policy"
 	"althing/process"
 	"althing/protocol/pnyx"
-	"althing/server/consortium/api"
-	"althing/server/etcd/backup"
 	"althing/server/member"
 	"althing/server/mode"
 	"althing/sim/rng"
@@ -48,12 +42,8 @@ func planConsortium(s *rig.Scenario, r *rng.Source) {
 		}
 		s.Protocol = pnyx.Under(pnyx.Policed(rules))
 	}
-	var restored atomic.Pointer[process.Protocol] // with --initial-data
 	barrierEvery := uint64(r.Scale(8, 256))
 	s.Configure = append(s.Configure, func(_ *rig.Machine, c *member.Config, _ *mode.Settings) {
-		if p := restored.Load(); p != nil {
-			c.Protocol = *p
-		}
 		c.Protocol = observed(c.Protocol, barrierEvery, func(self process.ID, m process.Msg) {
 			if state, ok := m.(*pnyx.State); ok && state.By != self {
 				s.Reach(consortiumStateTransfer)
@@ -62,34 +52,7 @@ func planConsortium(s *rig.Scenario, r *rng.Source) {
 			}
 		})
 	})
-	s.Export = func(ctx context.Context, file string) error {
-		export, err := w.Export(ctx)
-		if err != nil {
-			return err
-		}
-		return os.WriteFile(file+backup.ExportSuffix, export, 0o600)
-	}
-	s.Import = func(file string) func(context.Context) error {
-		p, items, err := withInitialData(s.Protocol, file+backup.ExportSuffix)
-		if err != nil {
-			return func(context.Context) error { return fmt.Errorf("read the initial data: %w", err) }
-		}
-		restored.Store(&p)
-		return func(ctx context.Context) error { return w.VerifyRestored(ctx, items) }
-	}
+	s.BeforeBackup, s.BeforeRestore = w.BeforeBackup, w.BeforeRestore
 	s.Workloads = append(s.Workloads, w)
 	addCommon(s, r)
-}
-
-// withInitialData does what althing serve does for --initial-data.
-func withInitialData(p process.Protocol, file string) (process.Protocol, []pnyx.Item, error) {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return p, nil, err
-	}
-	items, err := api.ParseExport(text)
-	if err == nil {
-		p, err = pnyx.Founded(p, items)
-	}
-	return p, items, err
 }

@@ -39,6 +39,8 @@ func planDynamo(s *rig.Scenario, r *rng.Source) {
 	s.Workloads = append(s.Workloads, objects)
 	operator := &ringOperator{cluster: s.Cluster, objects: objects, random: s.Random("ring operator")}
 	s.BeforeRemove, s.Rebalanced = operator.beforeRemove, operator.rebalanced
+	s.BeforeBackup = objects.BeforeBackup
+	s.BeforeRestore = func(context.Context) (func(context.Context) error, error) { return objects.VerifyRestored, nil }
 	powerLoss := powerLossAfterWrite(s.Cluster, objects)
 	s.Procedures = append(s.Procedures, powerLoss, powerLoss)
 	if s.Row.Protocol == "dynamo" {

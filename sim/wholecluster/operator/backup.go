@@ -14,6 +14,7 @@ import (
 	"althing/server/etcd/backup"
 	"althing/server/kv"
 	"althing/server/member"
+	"althing/server/mode"
 	"althing/sim/rng"
 	"althing/sim/wholecluster/workload"
 )
@@ -22,12 +23,12 @@ import (
 const backupInterval = 20 * time.Second
 
 func (x *matrix) backUp(ctx context.Context, r *rng.Source) error {
-	writes := x.ledger.Acknowledged()
+	check := x.beforeBackup()
 	file, err := x.saveSnapshot(ctx, r)
 	if err != nil {
 		return err
 	}
-	return x.checkBackup(file, writes)
+	return check(file)
 }
 
 // saveSnapshot does what etcdctl snapshot save does, at a member that has all writes that were acknowledged before.
@@ -54,7 +55,7 @@ func (x *matrix) saveSnapshot(ctx context.Context, r *rng.Source) (file string, 
 
 // scheduleBackup restarts a member with --backup-dir, and checks the first file that appears there.
 func (x *matrix) scheduleBackup(ctx context.Context, r *rng.Source) error {
-	m, dir, writes := x.Pick(r), x.TempDir(), x.ledger.Acknowledged()
+	m, dir, check := x.Pick(r), x.TempDir(), x.beforeBackup()
 	x.Logf("restart %s with --backup-dir", m)
 	defer x.restartWith(m, func(c *member.Config) { c.Backups = member.Backups{Dir: dir, Every: backupInterval} })()
 	if err := x.Retry(ctx, func(context.Context) error {
@@ -62,7 +63,7 @@ func (x *matrix) scheduleBackup(ctx context.Context, r *rng.Source) error {
 		if len(files) == 0 {
 			return fmt.Errorf("%s writes no backup", m)
 		}
-		if err := x.checkBackup(files[0], writes); err != nil {
+		if err := check(files[0]); err != nil {
 			x.Abortf("the scheduled backup of %s: %v", m, err)
 		}
 		return nil
@@ -72,9 +73,18 @@ func (x *matrix) scheduleBackup(ctx context.Context, r *rng.Source) error {
 	return x.AwaitReady(ctx, m)
 }
 
+// beforeBackup returns the check of a backup that begins now.
+func (x *matrix) beforeBackup() func(file string) error {
+	writes, checkMode := x.ledger.Acknowledged(), func(*backup.File) error { return nil }
+	if x.BeforeBackup != nil {
+		checkMode = x.BeforeBackup()
+	}
+	return func(file string) error { return x.checkBackup(file, writes, checkMode) }
+}
+
 // checkBackup returns an error unless a backup is intact. It reports a missing write with Failf, because a rollback
 // may explain that.
-func (x *matrix) checkBackup(file string, writes []workload.Write) error {
+func (x *matrix) checkBackup(file string, writes []workload.Write, checkMode func(*backup.File) error) error {
 	f, err := backup.Open(file, backup.Options{Scratch: x.TempDir()})
 	if err != nil {
 		return fmt.Errorf("open the backup: %w", err)
@@ -86,7 +96,8 @@ func (x *matrix) checkBackup(file string, writes []workload.Write) error {
 		}
 		return nil
 	})
-	if err = errors.Join(err, f.Close()); err != nil {
+	_, damage := mode.CheckBackup(f)
+	if err = errors.Join(err, damage, checkMode(f), f.Close()); err != nil {
 		return fmt.Errorf("read the backup: %w", err)
 	}
 	for _, w := range writes {

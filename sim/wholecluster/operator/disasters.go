@@ -38,10 +38,14 @@ func (x *matrix) requireRevisionAbove(ctx context.Context, r *rng.Source, last i
 // restore takes a backup, loses all machines after a further write, and creates a new cluster from the backup.
 func (x *matrix) restore(ctx context.Context, r *rng.Source) error {
 	writes := x.ledger.Acknowledged()
-	file, err := x.saveSnapshot(ctx, r)
-	if err == nil && x.Export != nil {
-		err = x.Export(ctx, file)
+	verifyMode := func(context.Context) error { return nil }
+	if x.BeforeRestore != nil {
+		var err error
+		if verifyMode, err = x.BeforeRestore(ctx); err != nil {
+			return err
+		}
 	}
+	file, err := x.saveSnapshot(ctx, r)
 	if err != nil {
 		return fmt.Errorf("back up: %w", err)
 	}
@@ -52,10 +56,6 @@ func (x *matrix) restore(ctx context.Context, r *rng.Source) error {
 	rig.Sleep(ctx, r.Between(0, 5*time.Second)) // This lets the faults fall on any step.
 	for _, m := range x.Machines() {
 		m.Down(rig.PowerLoss)
-	}
-	verifyImport := func(context.Context) error { return nil }
-	if x.Import != nil {
-		verifyImport = x.Import(file)
 	}
 	founders := x.Plan("r")
 	for _, m := range founders {
@@ -74,7 +74,7 @@ func (x *matrix) restore(ctx context.Context, r *rng.Source) error {
 			return err
 		}
 	}
-	if err := verifyImport(ctx); err != nil {
+	if err := verifyMode(ctx); err != nil {
 		return err
 	}
 	return x.requireRevisionAbove(ctx, r, last)

@@ -6,6 +6,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"althing/server/etcd/backup"
 	"althing/sim/diskfault"
 	"althing/sim/rng"
 )
@@ -44,10 +45,11 @@ type Hooks struct {
 	BeforeRemove func(ctx context.Context, m *Machine, destroyed bool) error
 	// Rebalanced waits until the data are where they belong after a membership change.
 	Rebalanced func(ctx context.Context) error
-	// Export saves what a backup file lacks. Import is called before the members that were restored from that file
-	// start, and its result checks their data once they are ready.
-	Export func(ctx context.Context, backup string) error
-	Import func(backup string) (verify func(context.Context) error)
+	// BeforeBackup is called before a backup begins. Its result checks the mode's data in the file.
+	BeforeBackup func() (check func(*backup.File) error)
+	// BeforeRestore is called before the backup that is restored, when the workloads have stopped. Its result checks
+	// the mode's data once the restored members are ready.
+	BeforeRestore func(context.Context) (verify func(context.Context) error, err error)
 }
 
 // A Scenario is what happens to a cluster in one run.

@@ -3,6 +3,7 @@ package workload
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"althing/protocol/pnyx"
 	"althing/server/consortium/api"
 	"althing/server/consortium/client"
+	"althing/server/etcd/backup"
 	"althing/sim/rng"
 	"althing/sim/wholecluster/rig"
 )
@@ -90,7 +92,7 @@ func (w *Consortium) Run(ctx context.Context) {
 	clients(ctx, w.cluster, "consortium", 4, time.Second, func(ctx context.Context, _ int, r *rng.Source) {
 		m := w.cluster.Pick(r)
 		if r.Below(10) == 0 {
-			_, _ = w.export(ctx, m) // Faults make requests fail.
+			_ = w.export(ctx, m) // Faults make requests fail.
 			w.countDropped(ctx, m)
 		} else if t, err := w.draw(ctx, m, r); err == nil {
 			if id, err := w.submit(ctx, w.at(m), t); err == nil && r.Below(4) == 0 {
@@ -187,12 +189,12 @@ func (w *Consortium) countDropped(ctx context.Context, m *rig.Machine) {
 	}
 }
 
-// export returns a member's data, and checks them against the history so far.
-func (w *Consortium) export(ctx context.Context, m *rig.Machine) ([]byte, error) {
+// export checks a member's data against the history so far.
+func (w *Consortium) export(ctx context.Context, m *rig.Machine) error {
 	began := w.cluster.Elapsed()
 	text, err := w.at(m).Export(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("export the data of %s: %w", m, err)
+		return fmt.Errorf("export the data of %s: %w", m, err)
 	}
 	items, _ := api.ParseExport(text) // The client has parsed it.
 	w.mu.Lock()
@@ -203,19 +205,34 @@ func (w *Consortium) export(ctx context.Context, m *rig.Machine) ([]byte, error)
 		w.cluster.Failf("the export of %s: %v", m, err)
 	}
 	w.exports = append(w.exports, items)
-	return text, nil
+	return nil
 }
 
-// Export returns the data of any member, for a backup.
-func (w *Consortium) Export(ctx context.Context) (text []byte, err error) {
-	turn := 0
-	err = w.cluster.Retry(ctx, func(ctx context.Context) (err error) {
-		all := w.cluster.Machines()
-		turn++
-		text, err = w.export(ctx, all[turn%len(all)])
-		return err
-	})
-	return text, err
+// BeforeBackup returns the check of a backup that begins now: the history must explain its data.
+func (w *Consortium) BeforeBackup() func(*backup.File) error {
+	return func(f *backup.File) error {
+		if f.Store == nil {
+			return errors.New("the backup has none of the consortium's data")
+		}
+		var reader pnyx.ChunkReader
+		var items []pnyx.Item
+		if err := f.Chunks(func(chunk []byte) error {
+			more, err := reader.Read(chunk)
+			items = append(items, more...)
+			return err
+		}); err != nil {
+			return err
+		}
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		return w.history.explains(items, func(*transaction) bool { return false })
+	}
+}
+
+// BeforeRestore returns the check of a cluster that is restored from a backup of the present data.
+func (w *Consortium) BeforeRestore(ctx context.Context) (func(context.Context) error, error) {
+	items, err := w.converged(ctx)
+	return func(ctx context.Context) error { return w.verifyRestored(ctx, items) }, err
 }
 
 // converged waits until all members export the same bytes, and returns their data.
@@ -284,9 +301,9 @@ func (w *Consortium) awaitDecided(ctx context.Context) error {
 	})
 }
 
-// VerifyRestored returns an error unless all members of a new cluster have its initial data, and commit transactions
+// verifyRestored returns an error unless all members of a new cluster have its initial data, and commit transactions
 // that require them.
-func (w *Consortium) VerifyRestored(ctx context.Context, initial []pnyx.Item) error {
+func (w *Consortium) verifyRestored(ctx context.Context, initial []pnyx.Item) error {
 	items, err := w.converged(ctx)
 	if err != nil {
 		return err
