@@ -26,6 +26,7 @@
 //	kv/           the store
 //	ranges/       the stores of the range replicas, in a sharded cluster
 //	data/         the records of a leaderless store
+//	restored      the data of a leaderless store, from a restore until the first start
 //	evidence/     equivocation evidence, if there is any
 //	tmp/          files that are being sent to clients; emptied at each start
 //

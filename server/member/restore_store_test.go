@@ -39,7 +39,7 @@ func (c *storeCluster) start(t *testing.T, p process.Protocol) error {
 	var starting sync.WaitGroup
 	for i, s := range c.seats {
 		starting.Go(func() {
-			c.members[i], errs[i] = s.start(t, func(config *Config) { config.Protocol, config.Founders = p, c.founders })
+			c.members[i], errs[i] = s.start(t, func(to *Config) { to.Protocol, to.Founders = p, c.founders })
 		})
 	}
 	starting.Wait()

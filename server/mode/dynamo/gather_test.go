@@ -266,7 +266,8 @@ func TestBackupWithAbsentMembers(t *testing.T) {
 	}
 	refused := func(bucket, want string) {
 		t.Helper()
-		if _, _, err := r.backUp(bucket); !errors.Is(err, backup.ErrIncomplete) || !strings.Contains(err.Error(), want) {
+		_, _, err := r.backUp(bucket)
+		if !errors.Is(err, backup.ErrIncomplete) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}

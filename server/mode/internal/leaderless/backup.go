@@ -152,7 +152,7 @@ func (p *Peers) CatchUp(ctx context.Context, liars int) (Absences, error) {
 	}
 	for began = p.Host.Clock.Now(); ; {
 		if err := p.Replica.Inspect(func(s process.Process) {
-			maps.DeleteFunc(ahead, func(_ process.ID, frontier []byte) bool { return s.(FullReplica).Reached(frontier) })
+			maps.DeleteFunc(ahead, func(_ process.ID, theirs []byte) bool { return s.(FullReplica).Reached(theirs) })
 		}); err != nil {
 			return nil, err
 		}
