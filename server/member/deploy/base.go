@@ -14,6 +14,7 @@ import (
 	"althing/server/member/core"
 	"althing/server/node"
 	"althing/server/telemetry"
+	"althing/server/zones"
 )
 
 // Base is a Mode that adds nothing: all data are in one replicated log, and members trust each other.
@@ -119,6 +120,9 @@ func (Base) HandOver(context.Context) {}
 
 // Stores returns none.
 func (Base) Stores() []*kv.Store { return nil }
+
+// ReplicaSets returns none.
+func (Base) ReplicaSets() []zones.Set { return nil }
 
 // Sample does nothing.
 func (Base) Sample(*telemetry.Sample) {}

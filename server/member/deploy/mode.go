@@ -17,6 +17,7 @@ import (
 	"althing/server/member/core"
 	"althing/server/node"
 	"althing/server/telemetry"
+	"althing/server/zones"
 )
 
 // A Mode is what distinguishes one kind of cluster from the others. A value serves one member, from its start until it
@@ -96,6 +97,8 @@ type Operations interface {
 	HandOver(context.Context)
 	// Stores returns the mode's further stores, for the disk check. Any of them may be closed meanwhile.
 	Stores() []*kv.Store
+	// ReplicaSets returns the replica sets of the data outside the member's log, for the report on zone losses.
+	ReplicaSets() []zones.Set
 	// Sample adds the mode's metrics to a scrape.
 	Sample(*telemetry.Sample)
 	// Backup saves the mode's data as path + backup.ExportSuffix, before the backup appears at path.
