@@ -19,6 +19,7 @@ var errVersionPending = status.Error(codes.FailedPrecondition, "etcdserver: this
 func (t *byzantineTrust) voteOnVersionAndClock() {
 	for was := t.Store.ClusterVersion(); pause(t.life, upkeepInterval); {
 		t.voteForVersion()
+		t.voteForLabels()
 		if vote := t.Store.ClockVote(t.Self, t.Date()); vote != nil {
 			t.cast(vote)
 		}

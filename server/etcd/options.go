@@ -18,6 +18,7 @@ import (
 	"althing/server/node"
 	"althing/server/node/transport"
 	"althing/server/telemetry"
+	"althing/server/zones"
 )
 
 // APIVersion is the etcd version that clients are told by default. They choose their features by it, so it is the
@@ -37,6 +38,10 @@ type Options struct {
 	Name       string      // published to the other members and to clients
 	ClientURLs []string    // where clients reach this server; also published
 	ClientTLS  *tls.Config // for calls to other members' https ClientURLs
+
+	// Zone and Priority are published once all members support labels.
+	Zone     string
+	Priority zones.Priority
 
 	// Admits says that the protocol itself promotes members that have caught up and drops those that fail: see
 	// process.Facts.Shrinks.

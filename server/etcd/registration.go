@@ -20,6 +20,9 @@ type registrar struct {
 	trust   Trust
 	propose proposeFunc
 	removed chan struct{} // see Server.Removed
+
+	labelsBlocked time.Time // since when the labels wait for other members; zero: they do not
+	labelsWarned  bool
 }
 
 func newRegistrar(r *replica, trust Trust, propose proposeFunc) *registrar {
@@ -27,8 +30,9 @@ func newRegistrar(r *replica, trust Trust, propose proposeFunc) *registrar {
 }
 
 func (r *registrar) run() {
-	r.publish()
-	for pause(r.life, upkeepInterval) {
+	// The labels go first, so that replicas are rarely placed on a member whose zone is not known yet.
+	for ok := true; ok; ok = pause(r.life, upkeepInterval) {
+		r.publishLabels()
 		r.publish()
 	}
 }

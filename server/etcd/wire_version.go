@@ -19,6 +19,9 @@ const versionAuth = 2
 // versionBatches is the first wire version that has kv.Batch.
 const versionBatches = 4
 
+// VersionLabels is the first wire version that has kv.LabelMember.
+const VersionLabels = 9
+
 // requireVersion returns an error for clients that names a member whose wire version is too low for a feature. A member
 // that is down has no known version and does not count, because it may be about to be replaced.
 func (r *replica) requireVersion(level int, feature, instead string) error {

@@ -199,31 +199,6 @@ func (w *applyBatch) markSessionDirty(client uint64) {
 	w.dirtySessions[client] = true
 }
 
-// onMembers applies a Members entry. The new configuration takes effect even if the rest is invalid, because the
-// protocol has already committed it.
-func (w *applyBatch) onMembers(r *process.Request) error {
-	g, c, err := DecodeMembers(r.Cmd)
-	assert(g.Valid(), "a Members entry must begin with a group")
-	panicIfNewer(err)
-	w.s.meta.setGroup(g)
-	if once := w.deduplicate(r); err == nil {
-		err = once
-	}
-	if err == nil && c.Upsert != nil && c.Upsert.ID == 0 {
-		err = ErrMemberNotFound
-	}
-	if err != nil {
-		return err
-	}
-	if c.Upsert != nil {
-		w.setMember(*c.Upsert)
-	}
-	if c.Remove != 0 {
-		w.removeMember(c.Remove)
-	}
-	return nil
-}
-
 func (w *applyBatch) command(cmd []byte, r *resultSlot) (Reply, error) {
 	var p Put
 	if !w.s.meta.access.On && w.s.meta.desc == nil && DecodePut(cmd, &p) { // nearly always
@@ -298,6 +273,8 @@ func (w *applyBatch) do(c Command, r *resultSlot) (Reply, error) {
 		return w.onAlarm(c), nil
 	case *UpdateMember:
 		return nil, w.onUpdateMember(c)
+	case *LabelMember:
+		return nil, w.onLabelMember(c)
 	case *LeasePromote:
 		w.onPromote()
 		return nil, nil

@@ -79,6 +79,9 @@ func (s *Store) Sensible(reqs []process.Request) bool {
 		if s.opts.Byzantine && raises(c) && !s.pinned.Load() {
 			return false
 		}
+		if _, labels := c.(*LabelMember); labels && s.opts.Byzantine && !s.labelled.Load() { // Likewise.
+			return false
+		}
 		if c, ok := c.(*Signed); ok {
 			if _, err := c.inner(); err != nil {
 				return false

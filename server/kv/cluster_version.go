@@ -10,13 +10,14 @@ import (
 	"althing/process"
 )
 
-// ClusterVersion is the highest cluster version that this release supports. The cluster version selects the rules of
+// ClusterVersion is the cluster version for which every member votes unasked. The cluster version selects the rules of
 // Apply in a Byzantine fault-tolerant group; other groups stay at 0. It is part of the meta record, and so of the
 // digest and of snapshots. It never decreases.
 //
 //	0  the rules of release 0.2, with their faults, so that its logs replay to the same state
 //	1  a refused signer leaves no trace in memory; each member has a bounded share of the signers and the
 //	   attestations; votes of removed members do not count; no single member can change users and roles
+//	2  members can have labels; see LabelsVersion
 //
 // The version rises at the entry with which the last member votes for it. A Byzantine member therefore cannot raise it
 // while an honest member runs an earlier release. It can withhold its vote, as a dead member does, until the operator
@@ -103,10 +104,12 @@ func (w *applyBatch) raiseVersion() {
 	if !w.s.opts.Byzantine || next <= m.version {
 		return
 	}
-	if next > ClusterVersion {
+	if next > LabelsVersion {
 		panic(fmt.Errorf("the log moves to cluster version %d: %w", next, ErrNewer))
 	}
-	must(w.s.Pin())
+	if must(w.s.Pin()); next >= LabelsVersion {
+		must(w.s.PinLabels())
+	}
 	m.version = next
 	for k, v := range w.s.attestations {
 		if isBallot(k) {

@@ -5,6 +5,7 @@ import (
 
 	"althing/internal/signing"
 	"althing/server/kv/auth"
+	"althing/server/zones"
 )
 
 // A Command is the payload of a log entry of kind Command. Encode and Decode convert it to and from bytes.
@@ -256,6 +257,10 @@ type Member struct {
 	PeerURLs   []string
 	ClientURLs []string
 	Learner    bool
+
+	// The labels are set by LabelMember.
+	Zone     string // empty: none
+	Priority zones.Priority
 }
 
 // UpdateMember sets the name and the client URLs of a member that has started.

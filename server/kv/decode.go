@@ -114,6 +114,9 @@ func cutTagged(d *wire.Decoder, tag byte, depth int) Command {
 		return c
 	case tagUpdateMember:
 		return &UpdateMember{ID: d.Uint(), Name: string(d.Bytes()), ClientURLs: d.Strings()}
+	case tagLabelMember:
+		d.Require(depth == 0)
+		return cutLabelMember(d)
 	case tagAs:
 		d.Require(depth == 0)
 		c := &As{Who: auth.Identity{User: string(d.Bytes()), Revision: d.Uint()}}

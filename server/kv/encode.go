@@ -44,6 +44,7 @@ const (
 	tagRegisterLeaseSpan
 	tagLeaseGone
 	tagRaise
+	tagLabelMember
 )
 
 // The flags of commands that have some.
@@ -230,7 +231,7 @@ func (c *As) append(b []byte) []byte {
 
 func (c *ChangeAuth) append(b []byte) []byte { return c.Append(append(b, tagChangeAccess)) }
 
-// AppendMember appends a member record: what CutMember reads.
+// AppendMember appends a member record without its labels: what CutMember reads.
 func AppendMember(b []byte, m *Member) []byte {
 	b = append(b, wire.Flag(m.Learner, 1))
 	b = binary.AppendUvarint(b, uint64(m.Replica))

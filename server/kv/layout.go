@@ -55,6 +55,9 @@ const (
 	// pinnedVersion is that of the meta record of a store with a cluster version, and of the directory of a store that
 	// may get one: see Store.Pin.
 	pinnedVersion = 5
+	// labelledVersion is that of the directory of a store that has had member labels, or may get some: see
+	// Store.PinLabels.
+	labelledVersion = 6
 	// suffixSize is what a data key ends with: revision and tombstone flag.
 	suffixSize = 9
 	// versionOverhead approximates the size of a version without its key and value: the suffix, the numbers before the
@@ -327,7 +330,7 @@ func cutMeta(b []byte) (meta, error) {
 		m.desc = cutRangeDescriptor(&d)
 	}
 	if version == pinnedVersion {
-		if m.version, m.clock = d.Uint(), d.Uint(); m.version > ClusterVersion {
+		if m.version, m.clock = d.Uint(), d.Uint(); m.version > LabelsVersion {
 			return meta{}, fmt.Errorf("store of cluster version %d: %w", m.version, ErrFormat)
 		}
 		d.Require(m.version > 0)
@@ -393,6 +396,10 @@ func cutLease(id int64, b []byte) (Lease, error) {
 func cutMember(id uint64, b []byte) (Member, error) {
 	d := wire.Decoder{B: b}
 	m := CutMember(&d)
+	if len(d.B) > 0 {
+		m.Zone, m.Priority = cutLabels(&d)
+		d.Require(m.Labelled())
+	}
 	if !d.Done() || m.ID != id || id == 0 {
 		return Member{}, errMalformed
 	}

@@ -53,6 +53,33 @@ func (w *applyBatch) onAlarm(c *SetAlarm) Reply {
 	return &AlarmReply{Changed: []Alarm{c.Alarm}}
 }
 
+// onMembers applies a Members entry. The new configuration takes effect even if the rest is invalid, because the
+// protocol has already committed it.
+func (w *applyBatch) onMembers(r *process.Request) error {
+	g, c, err := DecodeMembers(r.Cmd)
+	assert(g.Valid(), "a Members entry must begin with a group")
+	panicIfNewer(err)
+	w.s.meta.setGroup(g)
+	if once := w.deduplicate(r); err == nil {
+		err = once
+	}
+	if err == nil && c.Upsert != nil && c.Upsert.ID == 0 {
+		err = ErrMemberNotFound
+	}
+	if err != nil {
+		return err
+	}
+	if c.Upsert != nil {
+		m, old := *c.Upsert, w.s.members[c.Upsert.ID]
+		m.Zone, m.Priority = old.Zone, old.Priority
+		w.setMember(m)
+	}
+	if c.Remove != 0 {
+		w.removeMember(c.Remove)
+	}
+	return nil
+}
+
 // maxListingBytes bounds a member's name and client URLs from cluster version 1 on: every client reads them.
 const maxListingBytes = 16 << 10
 
@@ -70,7 +97,7 @@ func (w *applyBatch) onUpdateMember(c *UpdateMember) error {
 }
 
 func (w *applyBatch) setMember(m Member) {
-	w.replace(id64(tableMember, m.ID), AppendMember(nil, &m))
+	w.replace(id64(tableMember, m.ID), appendStoredMember(nil, &m))
 	w.s.mu.Lock()
 	w.s.members[m.ID] = m
 	w.s.mu.Unlock()

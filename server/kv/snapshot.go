@@ -211,7 +211,13 @@ func (s *Store) Load() error {
 	if s.staged == nil {
 		return errors.New("load: no snapshot is staged")
 	}
-	if s.staged.in.meta.desc != nil { // so that an earlier release says why it cannot open the store
+	// The version makes an earlier release say why it cannot open the store.
+	if s.staged.in.usesLabels() {
+		if err := s.PinLabels(); err != nil {
+			return err
+		}
+	}
+	if s.staged.in.meta.desc != nil && !s.pinned.Load() {
 		if err := s.dir.SetVersion(shardedVersion); err != nil {
 			return err
 		}

@@ -48,7 +48,7 @@ func touch(c Command, add func(string)) {
 		add("(compaction)")
 	case *SetAlarm:
 		add("(alarm)")
-	case *UpdateMember:
+	case *UpdateMember, *LabelMember:
 		add("(member)")
 	case *As:
 		touch(c.Command, add)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"althing/server/member/core"
 	"althing/server/member/deploy"
 	"althing/server/telemetry"
+	"althing/server/zones"
 )
 
 const (
@@ -66,6 +68,9 @@ type Config struct {
 	PeerURLs   []string // where the other members reach Peer
 	ClientURLs []string // where clients reach Clients
 
+	Zone           string // the member's failure domain; empty: none
+	LeaderPriority zones.Priority
+
 	ClientTLS, PeerTLS TLS
 
 	// Tokens and PasswordCost are those of etcd.Options. The client certificates that ClientTLS
@@ -115,6 +120,9 @@ func (c *Config) validate() error {
 		return errors.New("a member needs its client and peer URLs")
 	case c.Protocol.New == nil || c.Mode == nil:
 		return errors.New("a member needs a protocol and a mode")
+	}
+	if err := zones.CheckName(c.Zone); err != nil {
+		return fmt.Errorf("zone %q: %w", c.Zone, err)
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 type diagnostics struct {
 	config *Config
 	host   *deploy.Host
+	mode   deploy.Mode
 	sample func() telemetry.Sample
 }
 

@@ -199,6 +199,7 @@ func (m *run) openServer(context.Context) error {
 	o := etcd.Options{
 		Store: h.Store, Group: h.Group, Cluster: h.Self.Cluster(), Member: h.Self.Member(), Self: h.Self.Replica(),
 		Name: c.Name, ClientURLs: c.ClientURLs, Election: 2 * c.Election, Space: m.space.State,
+		Zone: c.Zone, Priority: c.LeaderPriority,
 		Admits: facts.Shrinks, Log: h.Log, Observe: m.front.onCall, Metrics: h.Metrics,
 		Limits: c.Limits, Compaction: c.Compaction, CompareEvery: c.CompareEvery, RollsBack: facts.Loses || facts.Seals,
 		WireVersions: h.WireVersions, BeforeRemoval: m.mode.BeforeRemove, Mode: m.advice.capabilities,
@@ -216,7 +217,7 @@ func (m *run) openServer(context.Context) error {
 	if h.Server, err = etcd.New(o); err != nil {
 		return err
 	}
-	return m.front.open(serverTLS, m.mode, &diagnostics{config: c, host: h, sample: m.observer.sample})
+	return m.front.open(serverTLS, m.mode, &diagnostics{config: c, host: h, mode: m.mode, sample: m.observer.sample})
 }
 
 // compareData fails if the member's data differ from those of the others, and Config.CompareAtStart is set.

@@ -31,7 +31,10 @@ func (s storedMembers) Members() (all []core.Record) {
 func (s storedMembers) LastReplica() process.ID { return s.host.Store.LastReplica() }
 
 func (s storedMembers) ClusterVersion() (version, minWireVersion int) {
-	if version = int(s.host.Store.ClusterVersion()); version == 0 {
+	switch version = int(s.host.Store.ClusterVersion()); {
+	case s.host.Store.UsesLabels():
+		return version, etcd.VersionLabels
+	case version == 0:
 		return 0, 0
 	}
 	return version, etcd.LevelClusterVersion

@@ -14,6 +14,7 @@ import (
 	"althing/process"
 	"althing/server/evidence"
 	"althing/server/member/deploy"
+	"althing/server/zones"
 )
 
 // WhyPath is the route at which a member reports what it is waiting for, as a Waiting in JSON.
@@ -35,6 +36,8 @@ type Waiting struct {
 
 	Time    time.Time `json:"time"`    // by its clock
 	Members []Contact `json:"members"` // all of the cluster
+
+	Zones *zones.Report `json:"zones,omitempty"` // nil if no member has a zone
 
 	Repairs           []deploy.Repair `json:"repairs,omitempty"` // the recent ones
 	UnfinishedRepairs []string        `json:"unfinishedRepairs,omitempty"`
@@ -97,6 +100,7 @@ func (d *diagnostics) waiting(ctx context.Context) *Waiting {
 	for _, r := range h.Store.Members() {
 		w.Members = append(w.Members, Contact{names[process.ID(r.Replica)], r.ClientURLs})
 	}
+	w.Zones = surveyZones(h, d.mode)
 	why, err := h.Group.Explain(ctx)
 	if why = evidence.Named(why, names); err != nil {
 		why = fmt.Sprintf("the member is too busy to say what it waits for: %v", err)

@@ -75,6 +75,7 @@ type Command struct {
 	signingFlags
 	powFlags
 	rangeFlags
+	zoneFlags
 	etcdFlags
 	etcdcompat.IgnoredFlags
 

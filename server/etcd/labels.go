@@ -1,0 +1,73 @@
+package etcd
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"althing/server/kv"
+)
+
+// labelsPatience is how long labels may wait for other members before that is logged. It covers a normal start.
+const labelsPatience = 10 * time.Second
+
+var errLabelsVote = errors.New("not all members have voted to allow labels: upgrade and start all members, or remove " +
+	"those that stay down")
+
+// labelsStale reports whether this member's record has other labels than its configuration.
+func (r *replica) labelsStale() bool {
+	return slices.ContainsFunc(r.Store.Members(), func(m kv.Member) bool {
+		return m.ID == r.Member && (m.Zone != r.Zone || m.Priority != r.Priority)
+	})
+}
+
+// requireLabelSupport returns an error unless all members are known to run a release that has labels.
+func (r *replica) requireLabelSupport() error {
+	return cmp.Or(r.requireVersionsKnown(), r.requireVersion(VersionLabels, "zones and leader priorities", ""))
+}
+
+// labelsObstacle returns why no labels may be put into the log yet, or nil.
+func (r *replica) labelsObstacle() error {
+	switch {
+	case r.Store.UsesLabels():
+		return nil
+	case r.Byzantine:
+		return cmp.Or(r.requireLabelSupport(), errLabelsVote)
+	}
+	return r.requireLabelSupport()
+}
+
+// publishLabels brings the zone and the leader priority in this member's record up to date.
+func (r *registrar) publishLabels() {
+	if !r.labelsStale() {
+		return
+	}
+	if err := r.labelsObstacle(); err != nil {
+		if r.labelsBlocked.IsZero() {
+			r.labelsBlocked = time.Now()
+		} else if !r.labelsWarned && time.Since(r.labelsBlocked) > labelsPatience {
+			r.Log.Warn("--zone and --leader-priority have no effect yet", "reason", err)
+			r.labelsWarned = true
+		}
+		return
+	}
+	c := &kv.LabelMember{ID: r.Member, Zone: r.Zone, Priority: r.Priority}
+	if _, err := r.propose(r.life, c); err != nil && r.life.Err() == nil {
+		r.Log.Warn("could not publish the zone and leader priority of this member", "error", err)
+	}
+}
+
+// voteForLabels votes for kv.LabelsVersion if some member has labels to publish. Like voteForVersion, it waits until all
+// members appear to be upgraded.
+func (t *byzantineTrust) voteForLabels() {
+	vote := t.Store.LabelsVote(t.Self, t.labelsStale())
+	if vote == nil || t.requireLabelSupport() != nil {
+		return
+	}
+	if err := t.Store.PinLabels(); err != nil {
+		t.Log.Error("could not vote for the cluster version: trying again", "error", err)
+		return
+	}
+	t.cast(vote)
+}

@@ -1,0 +1,116 @@
+package kv
+
+import (
+	"fmt"
+	"slices"
+
+	"althing/internal/wire"
+	"althing/process"
+	"althing/server/zones"
+)
+
+// LabelsVersion is the cluster version from which the members of a Byzantine fault-tolerant group can have labels. The
+// members vote for it only once one of them has a label to publish, so that other clusters can still be downgraded.
+const LabelsVersion = 2
+
+// LabelMember sets the zone and the leader priority of a member. Nothing else changes them: the record in a
+// MemberChange has no labels, and keeps those of the record that it replaces.
+type LabelMember struct {
+	ID       uint64
+	Zone     string
+	Priority zones.Priority
+}
+
+func (c *LabelMember) append(b []byte) []byte {
+	return appendLabels(wire.AppendUints(append(b, tagLabelMember), c.ID), c.Zone, c.Priority)
+}
+
+func cutLabelMember(d *wire.Decoder) *LabelMember {
+	c := &LabelMember{ID: d.Uint()}
+	c.Zone, c.Priority = cutLabels(d)
+	return c
+}
+
+func appendLabels(b []byte, zone string, p zones.Priority) []byte {
+	return append(wire.AppendString(b, zone), byte(p.Level()))
+}
+
+func cutLabels(d *wire.Decoder) (string, zones.Priority) {
+	zone := string(d.Bytes())
+	p, err := zones.ParsePriority(int(d.Byte()))
+	d.Require(err == nil && zones.CheckName(zone) == nil)
+	return zone, p
+}
+
+// Labelled reports whether the member has a zone, or another leader priority than the default.
+func (m Member) Labelled() bool { return m.Zone != "" || m.Priority != 0 }
+
+// appendStoredMember appends the value of a member's record in the store. Without labels, earlier releases can read it.
+func appendStoredMember(b []byte, m *Member) []byte {
+	if b = AppendMember(b, m); m.Labelled() {
+		b = appendLabels(b, m.Zone, m.Priority)
+	}
+	return b
+}
+
+func (w *applyBatch) onLabelMember(c *LabelMember) error {
+	m, ok := w.s.members[c.ID]
+	switch {
+	case w.s.opts.Byzantine && w.s.meta.version < LabelsVersion:
+		return ErrCommand
+	case !ok || !w.speaksFor(c.ID):
+		return ErrMemberNotFound
+	}
+	must(w.s.PinLabels())
+	m.Zone, m.Priority = c.Zone, c.Priority
+	w.setMember(m)
+	return nil
+}
+
+// PinLabels makes the releases without labels refuse the directory. It includes Pin. A member must call it before it
+// votes for LabelsVersion.
+func (s *Store) PinLabels() error {
+	if s.labelled.Load() {
+		return nil
+	}
+	if err := s.dir.SetVersion(labelledVersion); err != nil {
+		return fmt.Errorf("mark the store as having member labels: %w", err)
+	}
+	s.pinned.Store(true)
+	s.labelled.Store(true)
+	return nil
+}
+
+// UsesLabels reports whether the cluster has labels now, or has agreed to allow them. All members then support them.
+func (s *Store) UsesLabels() bool {
+	return s.ClusterVersion() >= LabelsVersion || slices.ContainsFunc(s.Members(), Member.Labelled)
+}
+
+func (in *loadedState) usesLabels() bool {
+	for _, m := range in.members {
+		if m.Labelled() {
+			return true
+		}
+	}
+	return in.meta.version >= LabelsVersion
+}
+
+// LabelsVote returns the vote for LabelsVersion that a member has to submit, or nil. It is due if the member wants to
+// publish labels, or if another member has voted.
+func (s *Store) LabelsVote(self process.ID, wanted bool) Command {
+	p := s.pub.Load()
+	if p == nil || p.meta.version != LabelsVersion-1 || !p.meta.state.Group.Has(self) {
+		return nil
+	}
+	s.clients.RLock()
+	defer s.clients.RUnlock()
+	ballot, group := s.attestations[versionBallot], &p.meta.state.Group
+	// After the removal of the last member without a vote, any vote completes the ballot.
+	if ballot.voteOf(self) >= LabelsVersion && ballot.supported(group) < LabelsVersion {
+		return nil
+	}
+	if !wanted && ballot.tally(group.Members())[0] < LabelsVersion {
+		return nil
+	}
+	return vote(versionBallot, LabelsVersion)
+}
