@@ -25,7 +25,7 @@ var levels = map[string]int{
 	"oracle/attack": 1, "oracle/attest": 1, "oracle/beacon": 1, "oracle/reputation": 1, "oracle/reveal": 1,
 	"oracle/twap": 1, "oracle/vrf": 1, "oracle/optimistic": 2,
 	// A running member.
-	"server/zones":      1,
+	"server/zones":      2,
 	"server/capability": 1, "server/grpcserver": 2, "server/telemetry": 2, "server/evidence": 2,
 	"server/node/wal": 2, "server/node/transport": 2, "server/node": 3, "server/node/recorddb": 4,
 	"server/node/stall": 2, "server/kv/auth": 2, "server/kv": 3, "server/gateway": 3, "server/doctor": 3,

@@ -114,3 +114,24 @@ func (s *Store) LabelsVote(self process.ID, wanted bool) Command {
 	}
 	return vote(versionBallot, LabelsVersion)
 }
+
+// Labels returns the zones and the leader priorities of the members. A map is nil if no member has such a label.
+func (s *Store) Labels() (z zones.Map, p zones.Priorities) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for _, m := range s.members {
+		if m.Zone != "" {
+			if z == nil {
+				z = make(zones.Map)
+			}
+			z[process.ID(m.Replica)] = m.Zone
+		}
+		if m.Priority != 0 {
+			if p == nil {
+				p = make(zones.Priorities)
+			}
+			p[process.ID(m.Replica)] = m.Priority
+		}
+	}
+	return z, p
+}

@@ -1,5 +1,5 @@
-// Package zones reasons about failure domains. It is pure: it has the labels of members, and computes which zone losses
-// a placement survives.
+// Package zones reasons about failure domains. It is pure: it has the labels of members, spreads replicas over zones
+// ([Map]), chooses leaders by priority ([Priorities], [Damper]), and computes which zone losses a placement survives.
 //
 // A zone is a set of members that may fail together, such as a rack, an availability zone or a region. A member without
 // a label is taken to fail alone.

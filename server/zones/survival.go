@@ -1,8 +1,10 @@
 package zones
 
 import (
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"althing/process"
 )
@@ -91,4 +93,33 @@ func (s *Set) survivors(zoneOf map[process.ID]string, lost string) (n int) {
 // Fatal returns the losses that are not survived.
 func (r *Report) Fatal() []Loss {
 	return slices.DeleteFunc(slices.Clone(r.Zones), func(l Loss) bool { return l.Survived })
+}
+
+// Consequence says what has no quorum after a loss that is not survived.
+func (l *Loss) Consequence() string {
+	text := "there is no quorum for " + strings.Join(l.Examples, ", ")
+	if more := l.Broken - len(l.Examples); more > 0 {
+		text += fmt.Sprintf(" and %d more", more)
+	}
+	return text
+}
+
+// Summary says in one sentence which losses are survived.
+func (r *Report) Summary() string {
+	var survived, fatal []string
+	for _, l := range r.Zones {
+		if l.Survived {
+			survived = append(survived, l.Zone)
+		} else {
+			fatal = append(fatal, l.Zone)
+		}
+	}
+	switch {
+	case len(fatal) == 0:
+		return "The placement survives the loss of any one zone: " + strings.Join(survived, ", ") + "."
+	case len(survived) == 0:
+		return "The placement does not survive the loss of any zone: " + strings.Join(fatal, ", ") + "."
+	}
+	return "The placement survives the loss of zone " + strings.Join(survived, " or ") + ", but not of " +
+		strings.Join(fatal, " or ") + "."
 }

@@ -2,8 +2,10 @@ package zones
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"althing/process"
 )
@@ -48,5 +50,27 @@ func TestSurvey(t *testing.T) {
 	}
 	if r := Survey(members[4:], nil); r != nil {
 		t.Errorf("without zones: %+v", r)
+	}
+}
+
+func TestDamper(t *testing.T) {
+	d, now, ready := NewDamper(time.Second), time.Duration(0), true
+	// wait returns after how many seconds member 1 is steady.
+	wait := func() (seconds int) {
+		for {
+			if d.Observe(now, []process.ID{1}, func(process.ID) bool { return ready }); d.Steady(now, 1) {
+				return seconds
+			}
+			now, seconds, ready = now+time.Second, seconds+1, true
+		}
+	}
+	var waits []int
+	for range 7 {
+		waits = append(waits, wait())
+		d.Transferred(now, 1)
+	}
+	now, ready = now+forgetAfter*time.Second, false
+	if waits = append(waits, wait()); !slices.Equal(waits, []int{3, 6, 12, 24, 48, 48, 48, 4}) {
+		t.Errorf("the hold-down times are %v", waits)
 	}
 }
