@@ -10,6 +10,7 @@ import (
 	"althing/partition"
 	"althing/process"
 	"althing/server/kv"
+	"althing/server/zones"
 )
 
 // A Report is the state of a group, which its leader broadcasts to all members.
@@ -33,13 +34,17 @@ type Survey struct {
 	Healthy []process.ID // those of them that are heard from, and may lead
 	Full    []process.ID // those of them whose disks are nearly full
 	Reports map[uint32]Report
+
+	Zones      zones.Map
+	Priorities zones.Priorities
 }
 
 // Settled reports whether every group has its leader, and no change is in progress or due.
 func (s *Survey) Settled(d *Directory) bool {
 	for i := range d.Groups {
 		r, report := &d.Groups[i], s.Reports[d.Groups[i].Group]
-		heir := report.Leader != r.Leader && slices.Contains(s.Healthy, r.Leader)
+		heir := report.Leader != r.Leader && slices.Contains(s.Healthy, r.Leader) ||
+			!r.Placed && s.Priorities.Successor(report.Leader, s.healthyOf(r)) != 0
 		searches := i > 0 && report.Bytes > 0 && d.halves(r, report.Bytes) && report.Middle == nil &&
 			!report.Indivisible
 		if r.Moving || r.SplitTo != 0 || report.Leader == 0 || report.Epoch != r.Epoch || report.Bytes < 0 || heir ||
@@ -48,6 +53,11 @@ func (s *Survey) Settled(d *Directory) bool {
 		}
 	}
 	return len(d.Cuts) == 0 && Balance(d, s) == nil
+}
+
+// healthyOf returns the healthy members that are to have a group.
+func (s *Survey) healthyOf(r *Range) []process.ID {
+	return slices.DeleteFunc(r.Nodes(), func(id process.ID) bool { return !slices.Contains(s.Healthy, id) })
 }
 
 // halves reports whether there is reason to split a range of some size in the middle.
@@ -59,7 +69,8 @@ func (d *Directory) halves(r *Range, size int64) bool {
 const maxMoves = 2
 
 // Balance returns the next directory, or nil if nothing needs to change. It completes the changes that leaders report
-// as done, and starts splits and moves. It balances replicas and leaders by count.
+// as done, and starts splits and moves. It spreads the replicas of each group over the zones, gives the leaders to the
+// highest priorities, and within those limits balances replicas and leaders by count.
 func Balance(d *Directory, s *Survey) *Directory {
 	b := balancer{Directory: d.Clone(), Survey: s}
 	b.Draining = slices.DeleteFunc(b.Draining, func(id process.ID) bool { return !slices.Contains(s.Members, id) })
@@ -69,6 +80,7 @@ func Balance(d *Directory, s *Survey) *Directory {
 	b.complete()
 	b.repair()
 	b.evacuateFullDisks()
+	b.spreadZones()
 	b.split()
 	b.spreadReplicas()
 	b.spreadLeaders()
@@ -169,10 +181,24 @@ func (b *balancer) repair() {
 		if len(nodes) == len(had) && len(nodes) > want && !slices.Contains(b.Healthy, nodes[want-1]) {
 			continue // Nothing would replace a kept replica that is down, so the group waits for healthy ones.
 		}
-		if nodes = append(nodes, b.byLoad(nodes)...); len(nodes) > 0 {
-			_ = r.assign(nodes[:min(want, len(nodes))]) // without a number for the replica the group stays as it is
+		if nodes = b.choose(nodes, want); len(nodes) > 0 {
+			_ = r.assign(nodes) // Without an ID for the replica, the group stays as it is.
 		}
 	}
+}
+
+// choose returns up to n members for a group, spread over the zones. It prefers those that have a replica, which are
+// ordered by rank.
+func (b *balancer) choose(holders []process.ID, n int) []process.ID {
+	up := slices.IndexFunc(holders, func(id process.ID) bool { return !slices.Contains(b.Healthy, id) })
+	if up < 0 {
+		up = len(holders)
+	}
+	var chosen []process.ID
+	for _, candidates := range [][]process.ID{holders[:up], holders[up:], b.byLoad(holders)} {
+		chosen = b.Zones.Extend(chosen, candidates, n)
+	}
+	return chosen
 }
 
 // evacuateFullDisks moves a replica off a full disk if its group cannot commit without such a one. Other replicas stay:
@@ -186,22 +212,26 @@ func (b *balancer) evacuateFullDisks() {
 		nodes := r.Nodes()
 		at := slices.IndexFunc(nodes, func(id process.ID) bool { return slices.Contains(b.Full, id) })
 		if spare := b.byLoad(nodes); at >= 0 && len(spare) > 0 {
-			nodes[at] = spare[0]
-			_ = r.assign(nodes) // Without an ID for the replica, the group stays as it is.
+			// Without an ID for the replica, the group stays as it is.
+			_ = r.assign(b.Zones.Extend(slices.Delete(nodes, at, at+1), spare, len(r.Replicas)))
 		}
 	}
 }
 
 // rank orders the members that have a replica: the last ones lose it first. A group that Shard has just made keeps its
-// leader and the members that follow it on a ring, which spreads the replicas as evenly as the leaders.
+// leader and the members that follow it on a ring, which spreads the replicas as evenly as the leaders. Zones make
+// it skip members of the ring, so then the load counts first.
 func (b *balancer) rank(r *Range, node process.ID) int {
+	distance := (int(node) - int(r.Leader) + incarnationStep) % incarnationStep
 	switch {
 	case !slices.Contains(b.Healthy, node):
 		return math.MaxInt
-	case r.Epoch == 1:
-		return (int(node) - int(r.Leader) + incarnationStep) % incarnationStep
+	case r.Epoch > 1:
+		return b.load(node)
+	case len(b.Zones) > 0 && node != r.Leader:
+		return b.load(node)*incarnationStep + distance
 	}
-	return b.load(node)
+	return distance
 }
 
 // split begins the splits that an operator, the size or the load asks for.
@@ -238,51 +268,65 @@ func (b *balancer) beginSplit(r *Range, at []byte) {
 	}
 }
 
-// spreadReplicas moves a replica from the member with the most to the one with the fewest.
+// spreadReplicas moves a replica between the two members whose numbers of replicas differ most, by at least two. The
+// group must stay as well spread over the zones as it is.
 func (b *balancer) spreadReplicas() {
 	nodes := b.byLoad(nil)
-	if len(nodes) < 2 || b.moves() >= maxMoves {
+	if len(nodes) < 2 || b.moves() >= maxMoves || b.load(nodes[len(nodes)-1])-b.load(nodes[0]) < 2 {
 		return
 	}
-	to, from := nodes[0], nodes[len(nodes)-1]
-	if b.load(from)-b.load(to) < 2 {
-		return
+	loads := make(map[process.ID]int, len(nodes))
+	for _, id := range nodes {
+		loads[id] = b.load(id)
 	}
+	best, most := relocation{}, 1
 	for i := range b.Groups {
 		r := &b.Groups[i]
-		on := r.Nodes()
-		at := slices.Index(on, from)
-		unhealthy := slices.ContainsFunc(on, func(id process.ID) bool { return !slices.Contains(b.Healthy, id) })
-		if at < 0 || slices.Contains(on, to) || r.Placed || unhealthy || !b.idle(r) {
+		on := b.healthyOf(r)
+		if r.Placed || len(on) < len(r.Replicas) || !b.idle(r) {
 			continue
 		}
-		if on[at] = to; r.assign(on) == nil {
-			return
+		for _, from := range on {
+			for _, to := range nodes {
+				if loads[from]-loads[to] <= most {
+					break
+				}
+				if !slices.Contains(on, to) && b.Zones.Gain(on, from, to) >= 0 && r.canAdd(to) {
+					best, most = relocation{r, from, to}, loads[from]-loads[to]
+				}
+			}
 		}
+	}
+	if best.r != nil {
+		best.begin()
 	}
 }
 
-// spreadLeaders gives the lead of a group to a replica whose member leads at least two groups fewer. A single range is
-// the sequencer's only writer, so one member leads both.
+// spreadLeaders gives the lead of a group to a replica whose member has a higher priority, or has the same and leads at
+// least two groups fewer. A single range is the sequencer's only writer, so one member leads both.
 func (b *balancer) spreadLeaders() {
-	if s, node := &b.Groups[0], b.Groups[1].Leader; b.count() == 1 && !s.Placed && s.On(node) != 0 {
-		if b.idle(s) && slices.Contains(b.Healthy, node) {
-			s.Leader = node
-		}
-		return
-	}
+	s := &b.Groups[0]
+	colocate := b.count() == 1 && !s.Placed && s.On(b.Groups[1].Leader) != 0
 	leads := make(map[process.ID]int)
 	for i := range b.Groups {
 		leads[b.Groups[i].Leader]++
 	}
 	for i := range b.Groups {
 		r := &b.Groups[i]
-		for _, node := range r.Nodes() {
-			if b.idle(r) && !r.Placed && slices.Contains(b.Healthy, node) && leads[node]+2 <= leads[r.Leader] {
+		if !b.idle(r) || r.Placed {
+			continue
+		}
+		for _, node := range b.healthyOf(r) {
+			order := cmp.Compare(b.Priorities[node], b.Priorities[r.Leader])
+			if order > 0 || order == 0 && !colocate && leads[node]+2 <= leads[r.Leader] {
 				leads[r.Leader]--
 				leads[node]++
 				r.Leader = node
 			}
 		}
+	}
+	node := b.Groups[1].Leader
+	if colocate && b.idle(s) && slices.Contains(b.healthyOf(s), node) && b.Priorities[node] >= b.Priorities[s.Leader] {
+		s.Leader = node
 	}
 }

@@ -97,6 +97,11 @@ func (d *Directory) Move(group uint32, nodes []process.ID) error {
 	return nil
 }
 
+// canAdd reports whether there is an ID for another replica on a member.
+func (r *Range) canAdd(node process.ID) bool {
+	return node <= MaxNode && replicaOn(r.Used, node) <= math.MaxUint16-incarnationStep
+}
+
 // assign begins a move to some members. It replaces a move that is in progress.
 func (r *Range) assign(nodes []process.ID) error {
 	var replicas []process.ID
@@ -105,7 +110,7 @@ func (r *Range) assign(nodes []process.ID) error {
 		id := r.On(node)
 		if id == 0 {
 			last := replicaOn(used, node)
-			if node > MaxNode || last > math.MaxUint16-incarnationStep {
+			if !r.canAdd(node) {
 				return fmt.Errorf("range %d has been on this member too often, or %d members were added before it: "+
 					"choose another", r.Group, MaxNode)
 			}

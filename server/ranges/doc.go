@@ -80,6 +80,12 @@
 // A replica that receives a snapshot instead of a split makes no store for the new group, and gets that by a snapshot
 // too. Until then the new group has fewer copies, and only one if all other replicas have skipped the split.
 //
+// # Zones and leader priorities
+//
+// Balance spreads the replicas of each group as evenly over the zones as the members allow, and balances the load only
+// among such placements. In a cluster with zones, a move swaps the old and the new voter by joint consensus, so a group
+// survives the loss of a zone throughout. Among the healthy replicas of a group, one with the highest priority leads.
+//
 // # Partial partitions and full disks
 //
 // Members tell each other which of their links work. A packet for a member without a working link is relayed by a

@@ -136,6 +136,14 @@ func (l *leader) reconfigure(r *Range, rep Replica) {
 	case missing >= 0:
 		g.Learners = slices.Sorted(slices.Values(append(g.Learners, rep.Wanted[missing])))
 	case promotable >= 0:
+		replaced := l.n.voterToReplace(&g, rep, caughtUp, g.Learners[promotable])
+		if targets := l.n.transferTargets(rep, caughtUp, unavailable); replaced == rep.ID && len(targets) > 0 {
+			l.transfer(targets[0]) // The successor replaces this replica.
+			return
+		}
+		if replaced != rep.ID {
+			g.Voters = slices.DeleteFunc(g.Voters, func(id process.ID) bool { return id == replaced })
+		}
 		g.Voters = slices.Sorted(slices.Values(append(g.Voters, g.Learners[promotable])))
 		g.Learners = slices.Delete(g.Learners, promotable, promotable+1)
 	case extra != 0:
@@ -145,6 +153,30 @@ func (l *leader) reconfigure(r *Range, rep Replica) {
 		return
 	}
 	l.submit(process.Members, kv.EncodeMembers(g, kv.MemberChange{}))
+}
+
+// voterToReplace returns the unwanted voter that leaves in the same change in which a learner is promoted, or 0. That
+// change uses joint consensus. Two separate changes would pass through a group with one more voter, of which one zone may
+// have half. Without zones it returns 0.
+func (n *Node) voterToReplace(g *process.Group, rep Replica, caughtUp []process.ID, learner process.ID) process.ID {
+	if len(n.meta.Zones) == 0 {
+		return 0
+	}
+	nodes := []process.ID{NodeOf(learner)}
+	for _, v := range g.Voters {
+		nodes = append(nodes, NodeOf(v))
+	}
+	replaced, most := process.ID(0), -1
+	for _, v := range g.Voters {
+		switch neighbors := n.meta.Zones.Neighbors(NodeOf(v), nodes); {
+		case slices.Contains(rep.Wanted, v):
+		case !slices.Contains(caughtUp, v):
+			return v
+		case neighbors > most:
+			replaced, most = v, neighbors
+		}
+	}
+	return replaced // The learner is healthy, so the group keeps its number of healthy voters.
 }
 
 // voterToRemove returns an unwanted voter other than the leader whose removal leaves a healthy quorum, or 0. New
@@ -169,18 +201,20 @@ func voterToRemove(g *process.Group, rep Replica, caughtUp []process.ID) (id pro
 	return id
 }
 
-// transferIfNeeded transfers the leadership to the member that the directory names, or to any member if this replica is
-// being removed.
+// transferIfNeeded transfers the leadership to the preferred member, or to any member if this replica is being removed.
 func (l *leader) transferIfNeeded(r *Range, rep Replica, caughtUp []process.ID) {
 	targets := l.n.transferTargets(rep, caughtUp, unavailable)
-	to := replicaOn(targets, r.Leader)
-	if !l.n.isHealthy(r.Leader) {
-		to = 0
-	}
+	to := l.n.preferredLeader(r, targets)
 	if to == 0 && len(targets) > 0 && len(rep.Members.Learners) == 0 && !slices.Contains(rep.Wanted, rep.ID) {
 		to = targets[0]
 	}
-	if to != 0 && !l.splitting && l.n.now >= l.nextTransferAt {
+	if to != 0 {
+		l.transfer(to)
+	}
+}
+
+func (l *leader) transfer(to process.ID) {
+	if !l.splitting && l.n.now >= l.nextTransferAt {
 		l.nextTransferAt = l.n.now + 5*l.n.ElectionTimeout // a transfer that fails stops the writes for a while
 		l.submit(process.Transfer, binary.AppendUvarint(nil, uint64(to)))
 	}

@@ -69,9 +69,41 @@ func (n *Node) transferTargets(rep Replica, caughtUp []process.ID, below health)
 			n.healthOf(NodeOf(id)) >= below
 	})
 	slices.SortStableFunc(targets, func(a, b process.ID) int {
-		return cmp.Compare(n.healthOf(NodeOf(a)), n.healthOf(NodeOf(b)))
+		a, b = NodeOf(a), NodeOf(b)
+		return cmp.Or(cmp.Compare(n.healthOf(a), n.healthOf(b)), cmp.Compare(n.meta.Priorities[b], n.meta.Priorities[a]))
 	})
 	return targets
+}
+
+// preferredLeader returns the replica among some targets that should take over a group from this member, or 0. That is
+// the one that the directory names. But the directory keeps naming a member that is down, and lags behind a change of
+// priorities, so a higher priority overrules it unless an operator has placed the group.
+func (n *Node) preferredLeader(r *Range, targets []process.ID) process.ID {
+	priorities := n.meta.Priorities
+	var candidates []process.ID
+	for _, id := range targets {
+		node := NodeOf(id)
+		switch {
+		case !n.isHealthy(node):
+		case node == r.Leader && r.Placed:
+			return id
+		case priorities[node] > priorities[n.Self] && !n.placement.damper.Steady(n.now, node):
+		case node == r.Leader:
+			candidates = slices.Insert(candidates, 0, node)
+		default:
+			candidates = append(candidates, node)
+		}
+	}
+	if r.Placed && r.Leader == n.Self {
+		return 0
+	}
+	if node := priorities.Successor(n.Self, candidates); node != 0 {
+		return replicaOn(targets, node)
+	}
+	if slices.Contains(candidates, r.Leader) && priorities[r.Leader] == priorities[n.Self] {
+		return replicaOn(targets, r.Leader)
+	}
+	return 0
 }
 
 // transferLeadership hands a group to a healthier member, if there is one. It needs neither a leader epoch nor the

@@ -9,6 +9,7 @@ import (
 
 	"althing/process"
 	"althing/server/kv"
+	"althing/server/zones"
 )
 
 // Errors of operations, beside those of package kv.
@@ -65,6 +66,9 @@ type MetaGroup struct {
 	Leader    process.ID      // 0: unknown
 	Members   []process.ID    // that vote, ascending
 	Ending    []kv.LeaseSpans // only if this member is the leader
+
+	Zones      zones.Map
+	Priorities zones.Priorities
 }
 
 // A Replica is the state of a replica.
@@ -139,7 +143,7 @@ type outgoing struct {
 // New returns the node of a member whose cluster is sharded.
 func New(c Config, h Host, now time.Duration) *Node {
 	n := &Node{Config: c, host: h, now: now, serial: c.Incarnation >> 1}
-	n.placement.begin()
+	n.placement.begin(c.ElectionTimeout)
 	n.links.metaLeaderSeenAt = now
 	n.Refresh()
 	return n

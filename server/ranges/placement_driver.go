@@ -6,6 +6,7 @@ import (
 
 	"althing/process"
 	"althing/server/kv"
+	"althing/server/zones"
 )
 
 // A placementDriver collects the reports of all groups. On the leader of the meta group, it also updates the directory
@@ -15,6 +16,7 @@ type placementDriver struct {
 	members  map[process.ID]memberStatus
 	full     []process.ID // members whose disks are nearly full
 	reportAt time.Duration
+	damper   *zones.Damper // delays transfers to members with a higher priority
 
 	health  health // of this member
 	retired bool   // the member is shutting down
@@ -33,7 +35,8 @@ type memberStatus struct {
 	until  time.Duration
 }
 
-func (k *placementDriver) begin() {
+func (k *placementDriver) begin(electionTimeout time.Duration) {
+	k.damper = zones.NewDamper(electionTimeout)
 	k.reports, k.members = make(map[uint32]receivedReport), make(map[process.ID]memberStatus)
 	k.ending = make(map[int64]bool)
 }
@@ -54,6 +57,9 @@ func (n *Node) updateHealth() bool {
 	changed := n.surveyLinks()
 	if h := n.ownHealth(); changed || h != k.health {
 		k.health, k.reportAt, changed = h, n.now, true
+	}
+	if len(n.meta.Priorities) > 0 {
+		k.damper.Observe(n.now, n.meta.Members, n.isHealthy)
 	}
 	wasFull := k.full
 	k.full = nil
@@ -94,7 +100,8 @@ func (n *Node) receiveReports(from process.ID, p *Packet) {
 
 // Survey returns the recent reports and the health of all members.
 func (n *Node) Survey() *Survey {
-	s := &Survey{Members: n.meta.Members, Full: n.placement.full, Reports: make(map[uint32]Report)}
+	s := &Survey{Members: n.meta.Members, Full: n.placement.full, Reports: make(map[uint32]Report),
+		Zones: n.meta.Zones, Priorities: n.meta.Priorities}
 	s.Healthy = slices.DeleteFunc(slices.Clone(s.Members), func(id process.ID) bool { return !n.isHealthy(id) })
 	for group, r := range n.placement.reports {
 		if r.until > n.now {

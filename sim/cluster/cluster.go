@@ -15,6 +15,7 @@ import (
 	"althing/process"
 	"althing/server/kv"
 	"althing/server/ranges"
+	"althing/server/zones"
 	"althing/sim/eventqueue"
 	"althing/sim/fault"
 	"althing/sim/rng"
@@ -36,6 +37,9 @@ type Shape struct {
 	Uncertainty, Error time.Duration
 	// Lost is a member that does not know the uncertainty of its clock; 0: none.
 	Lost process.ID
+	// Zones, if it is not 0, deals the members to so many zones in turn. Those of LeaderZone, from 1, have a higher
+	// leader priority.
+	Zones, LeaderZone int
 }
 
 func (s *Shape) check() error {
@@ -44,6 +48,9 @@ func (s *Shape) check() error {
 		return fmt.Errorf("%d members: expected from 1 to %d", s.Nodes, MaxNodes)
 	case s.Delay < 0 || s.Delay > time.Second || s.Uncertainty < 0 || s.Uncertainty > time.Second || s.Error < 0:
 		return errors.New("expected a delay and an uncertainty from 0 to 1s")
+	case s.Zones < 0 || s.Zones > s.Nodes || s.LeaderZone < 0 || s.LeaderZone > s.Zones:
+		return fmt.Errorf("%d zones: expected at most one for each of the %d members, and the leaders' zone among them",
+			s.Zones, s.Nodes)
 	}
 	return s.settings().Check()
 }
@@ -63,6 +70,9 @@ type world struct {
 	faults   fault.Set // that happen now
 	corrupts bool      // fault.Corrupt damages disks, and the protocol repairs them
 	rate     int       // of each fault of a message, in a million
+
+	zones      zones.Map
+	priorities zones.Priorities
 
 	now     time.Duration
 	queue   eventqueue.Queue
@@ -92,6 +102,7 @@ func newWorld(p process.Protocol, s Shape) *world {
 	w := &world{Shape: s, protocol: p, rand: rng.New(s.Seed, 0), cut: make(map[[2]process.ID]bool),
 		arrival: make(map[[2]process.ID]time.Duration),
 		config:  process.Config{Heartbeat: beat, Election: process.Span{Min: 5 * beat, Max: 10 * beat}, Trailing: 8}}
+	w.zones, w.priorities = s.labels()
 	for id := range process.ID(s.Nodes) {
 		w.members = append(w.members, newMember(w, id+1))
 	}

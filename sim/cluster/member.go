@@ -273,7 +273,7 @@ func (m *member) Home() ranges.MetaGroup {
 	r := m.replicas[kv.MetaGroup]
 	s := r.store.RangeState()
 	return ranges.MetaGroup{Directory: m.directory, Compacted: s.Compacted, Leader: r.leader,
-		Members: s.Members.Voters, Ending: r.store.Ending()}
+		Members: s.Members.Voters, Ending: r.store.Ending(), Zones: m.w.zones, Priorities: m.w.priorities}
 }
 
 func (m *member) Replica(group uint32) (ranges.Replica, bool) {

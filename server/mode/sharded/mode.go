@@ -16,6 +16,7 @@ import (
 	"althing/server/node"
 	"althing/server/ranges"
 	"althing/server/telemetry"
+	"althing/server/zones"
 )
 
 const (
@@ -161,7 +162,15 @@ func (m *Mode) Stores() []*kv.Store { return m.ranges.Stores() }
 // Sample adds the number of ranges, and of those without a leader.
 func (m *Mode) Sample(s *telemetry.Sample) { s.Ranges, s.Leaderless = m.ranges.Count() }
 
-// mayDivide returns why the store cannot be sharded now. A member of an earlier release would stop at the entry.
+// ReplicaSets returns the ranges and the sequencer.
+func (m *Mode) ReplicaSets() []zones.Set {
+	if d := m.Directory(); d != nil {
+		return d.ReplicaSets()
+	}
+	return nil
+}
+
+// mayShard returns why the store cannot be sharded now. A member of an earlier release would stop at the entry.
 func (m *Mode) mayShard() error {
 	h := m.Host
 	versions := h.WireVersions()
@@ -209,5 +218,21 @@ func (m *Mode) tryShard(ctx context.Context, s *ranges.Settings) error {
 	if _, err := h.Group.Barrier(ctx); err != nil || m.Directory() != nil {
 		return err
 	}
+	if m.mayShard() == nil {
+		m.awaitZones(ctx)
+	}
 	return m.ranges.Shard(ctx, *s)
+}
+
+// awaitZones gives the members of a cluster with zones a moment to publish theirs. Otherwise the first ranges would be
+// placed without them, and then moved.
+func (m *Mode) awaitZones(ctx context.Context) {
+	h := m.Host
+	ctx, cancel := context.WithTimeout(ctx, 4*h.Election)
+	defer cancel()
+	for range h.NowAndEvery(ctx, h.Heartbeat/2) {
+		if known, _ := h.Store.Labels(); len(known) == len(h.Store.Members()) || len(known) == 0 && h.Server.Zone == "" {
+			return
+		}
+	}
 }

@@ -151,7 +151,11 @@ func (r *Ranges) apply(q *admin.Request, d *ranges.Directory) error {
 	case admin.Unpin:
 		return d.Unpin(q.Key)
 	case admin.Move:
-		return d.Move(q.Range, nodes)
+		if err := d.Move(q.Range, nodes); err != nil || q.IgnoreZones {
+			return err
+		}
+		z, _ := r.meta.Labels()
+		return d.CheckSpread(nodes, r.meta.State().Group.Voters, z)
 	case admin.Drain, admin.Keep:
 		for _, id := range nodes {
 			d.Drain(id, q.Verb == admin.Drain)
@@ -211,6 +215,14 @@ func (r *Ranges) list(ctx context.Context) (*admin.Listing, error) {
 		x := admin.Range{Range: of.Group, Sequencer: i == 0, First: of.Span.First, End: of.Span.End,
 			Members: r.names(of.Nodes()), Leaving: r.names(of.Leaving), Bytes: max(report.Bytes, 0), Rate: report.Rate,
 			Pinned: d.Pinned(of), Placed: of.Placed, Moving: of.Moving, SplitAt: of.SplitAt}
+		for _, id := range of.Nodes() {
+			if len(s.Zones) > 0 {
+				x.Zones = append(x.Zones, s.Zones[id])
+			}
+		}
+		if x.FatalZone = s.Zones.Fatal(of.Nodes()); i == 0 && d.Clock { // No request needs the sequencer.
+			x.FatalZone = ""
+		}
 		if report.Leader != 0 {
 			x.Leader = r.names([]process.ID{report.Leader})[0]
 		}

@@ -236,6 +236,7 @@ func (h *host) Home() ranges.MetaGroup {
 	status, _ := h.node.Group(kv.MetaGroup).Status()
 	home := ranges.MetaGroup{Directory: (*Ranges)(h).Directory(), Compacted: state.Compacted, Leader: status.Leader,
 		Members: state.Members.Voters}
+	home.Zones, home.Priorities = h.meta.Labels()
 	if home.Leader == h.Self {
 		home.Ending = h.meta.Ending()
 	}

@@ -2,6 +2,7 @@
 package ranges
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -135,20 +136,23 @@ func (c *unpinCommand) Run(to *terminal.Output, at *Commands) error {
 }
 
 type moveCommand struct {
-	Range   uint32   `arg:""`
-	Members []string `arg:"" optional:""`
+	Range       uint32   `arg:""`
+	Members     []string `arg:"" optional:""`
+	IgnoreZones bool
 }
 
 // FlagHelp implements terminal.FlagHelper.
 func (moveCommand) FlagHelp() map[string]string {
 	return map[string]string{
-		"range":   "Number of the range, as althing ranges shows it.",
-		"members": "Names of its members; the first leads. Without any, placement is automatic again.",
+		"range":        "Number of the range, as althing ranges shows it.",
+		"members":      "Names of its members; the first leads. Without any, placement is automatic again.",
+		"ignore-zones": "Allow members on which the range does not survive the loss of a zone.",
 	}
 }
 
 func (c *moveCommand) Run(to *terminal.Output, at *Commands) error {
-	return at.do(to, &admin.Request{Verb: admin.Move, Range: c.Range, Members: names(c.Members)})
+	return at.do(to, &admin.Request{Verb: admin.Move, Range: c.Range, Members: names(c.Members),
+		IgnoreZones: c.IgnoreZones})
 }
 
 type drainCommand struct {
@@ -251,7 +255,12 @@ func open(l *admin.Listing) string {
 func show(out io.Writer, l *admin.Listing) error {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "RANGE\tFROM\tLEADER\tMEMBERS\tSIZE\tREQUESTS/S\t")
+	zoned := slices.ContainsFunc(l.Ranges, func(r admin.Range) bool { return len(r.Zones) > 0 })
+	heading := "MEMBERS"
+	if zoned {
+		heading += "\tZONES"
+	}
+	fmt.Fprintf(w, "RANGE\tFROM\tLEADER\t%s\tSIZE\tREQUESTS/S\t\n", heading)
 	for _, r := range l.Ranges {
 		from, size, rate, leader := fmt.Sprintf("%q", r.First), size(r.Bytes), fmt.Sprint(r.Rate), r.Leader
 		if r.Sequencer {
@@ -260,8 +269,7 @@ func show(out io.Writer, l *admin.Listing) error {
 		if leader == "" {
 			leader, size, rate = "(none)", "", ""
 		}
-		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%s\n", r.Range, from, leader, strings.Join(r.Members, " "), size, rate,
-			notes(&r))
+		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%s\n", r.Range, from, leader, members(&r), size, rate, notes(&r))
 	}
 	if err := w.Flush(); err != nil {
 		return err
@@ -287,6 +295,15 @@ func show(out io.Writer, l *admin.Listing) error {
 	return nil
 }
 
+// members returns the cell with the members of a range, and that with their zones if there are any.
+func members(r *admin.Range) string {
+	text, separator := strings.Join(r.Members, " "), "\t"
+	for _, zone := range r.Zones {
+		text, separator = text+separator+cmp.Or(zone, "-"), " "
+	}
+	return text
+}
+
 // showShortfalls says where a cluster has settled for less than its settings ask for.
 func showShortfalls(out io.Writer, l *admin.Listing) {
 	short := func(r admin.Range) bool { return !r.Placed && len(r.Members) < l.Settings.Copies }
@@ -310,6 +327,7 @@ func notes(r *admin.Range) string {
 		{r.Pinned, "pinned"}, {r.Placed, "placed"}, {r.Moving && len(r.Leaving) == 0, "moving"},
 		{len(r.Leaving) > 0, "moving from " + strings.Join(r.Leaving, " ")},
 		{r.SplitAt != nil, fmt.Sprintf("splitting at %q", r.SplitAt)},
+		{r.FatalZone != "", "needs zone " + r.FatalZone},
 	} {
 		if note.holds {
 			all = append(all, note.text)

@@ -3,6 +3,7 @@ package ranges
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"text/tabwriter"
 	"time"
 
@@ -22,12 +23,15 @@ type Sim struct {
 	Nodes       int           `placeholder:"N" help:"Number of members (default: 3 to 5, by the seed)."`
 	Ranges      int           `placeholder:"N" help:"Number of ranges at the start (default: 1 to 4, by the seed)."`
 	Copies      int           `placeholder:"N" help:"Replicas of each range (default 3)."`
+	Zones       int           `placeholder:"N" help:"Deal the members to this many zones in turn."`
+	LeaderZone  int           `placeholder:"N" help:"With --zones: the zone, from 1, with a higher leader priority."`
 	Faults      string        `default:"all" placeholder:"LIST"`
 	Duration    time.Duration `default:"3s" help:"Simulated time with faults."`
 	Delay       time.Duration `placeholder:"TIME" help:"How long a message takes (default 100µs; with --orders 30ms)."`
 	Uncertainty time.Duration `placeholder:"TIME"`
 	ClockError  time.Duration `placeholder:"TIME"`
 	Growth      bool          `xor:"table"`
+	LoseZones   bool          `xor:"table" help:"With --zones: stop each zone in turn, and print those that writes need."`
 	Orders      bool          `xor:"table" help:"Print how long operations take with the sequencer, and with clocks."`
 }
 
@@ -53,8 +57,11 @@ func (s *Sim) Run(to *terminal.Output) error {
 		return terminal.Wrong("duration", s.Duration, "expected more than 0, and at most 1h")
 	case s.ClockError != 0 && s.Uncertainty == 0:
 		return terminal.Wrong("clock-error", s.ClockError, "needs --uncertainty: the sequencer reads no clock")
-	case (s.Growth || s.Orders) && (s.Seeds > 1 || s.Part.Divided() || s.Ranges+s.Copies != 0 || s.Uncertainty != 0):
+	case (s.Growth || s.Orders) && (s.Seeds > 1 || s.Part.Divided() || s.Ranges+s.Copies+s.Zones != 0 ||
+		s.Uncertainty != 0):
 		return terminal.Usage(errors.New("a table takes --seed, --delay and --nodes only"))
+	case s.LoseZones:
+		err = s.loseZones(to)
 	case s.Growth:
 		err = s.growth(to)
 	case s.Orders:
@@ -64,6 +71,26 @@ func (s *Sim) Run(to *terminal.Output) error {
 	}
 	if errors.Is(err, cluster.ErrOptions) {
 		return terminal.Usage(err)
+	}
+	return err
+}
+
+func (s *Sim) shape(seed uint64) cluster.Shape {
+	return cluster.Shape{Seed: seed, Nodes: s.Nodes, Ranges: s.Ranges, Copies: s.Copies, Delay: s.Delay,
+		Uncertainty: s.Uncertainty, Error: s.ClockError, Zones: s.Zones, LeaderZone: s.LeaderZone}
+}
+
+func (s *Sim) loseZones(to *terminal.Output) error {
+	if s.Nodes == 0 || s.Ranges == 0 || s.Seeds > 1 {
+		return terminal.Usage(errors.New("--lose-zones runs one seed, and needs --nodes, --ranges and --zones"))
+	}
+	fatal, err := cluster.LoseZones(raft.Protocol, s.shape(s.Seed))
+	for zone := 1; zone <= s.Zones && err == nil; zone++ {
+		result := "every range and the meta group take writes"
+		if slices.Contains(fatal, zone) {
+			result = "some writes fail"
+		}
+		fmt.Fprintf(to.Out, "Without zone %d, %s.\n", zone, result)
 	}
 	return err
 }
@@ -80,10 +107,7 @@ func (s *Sim) swarm(faults fault.Set, to *terminal.Output) error {
 	first, share := s.Part.Share(uint64(s.Seeds))
 	began, show, done := time.Now(), terminal.Interactive(to.Err), 0
 	parallel.InOrder(int(share), func(i int) outcome {
-		o := cluster.Options{Faults: faults, Duration: s.Duration,
-			Shape: cluster.Shape{Seed: s.Seed + first + uint64(i),
-				Nodes: s.Nodes, Ranges: s.Ranges, Copies: s.Copies, Delay: s.Delay, Uncertainty: s.Uncertainty,
-				Error: s.ClockError}}
+		o := cluster.Options{Faults: faults, Duration: s.Duration, Shape: s.shape(s.Seed + first + uint64(i))}
 		r, err := cluster.Run(raft.Protocol, o)
 		return outcome{r, o.Seed, err}
 	}, func(o outcome) bool {

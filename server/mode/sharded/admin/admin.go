@@ -28,7 +28,7 @@ const (
 	Split = "split" // Key
 	Pin   = "pin"   // Key: a prefix
 	Unpin = "unpin" // Key
-	Move  = "move"  // Range, Members
+	Move  = "move"  // Range, Members, IgnoreZones
 	Drain = "drain" // Members
 	Keep  = "keep"  // Members
 )
@@ -40,6 +40,8 @@ type Request struct {
 	Range    uint32   `json:"range,omitempty"`
 	Members  []string `json:"members,omitempty"` // names, or IDs as etcdctl prints them
 	Settings Settings `json:"settings,omitzero"`
+	// IgnoreZones allows a placement that does not survive the loss of a zone.
+	IgnoreZones bool `json:"ignoreZones,omitempty"`
 }
 
 // Settings are settings to change; zeros change nothing.
@@ -79,6 +81,9 @@ type Range struct {
 	Placed    bool     `json:"placed,omitempty"`
 	Moving    bool     `json:"moving,omitempty"`
 	SplitAt   []byte   `json:"splitAt,omitempty"`
+
+	Zones     []string `json:"zones,omitempty"`     // of Members, if any member of the cluster has one
+	FatalZone string   `json:"fatalZone,omitempty"` // a zone without which the range has no quorum
 }
 
 // A Handler serves requests.
