@@ -15,6 +15,7 @@ import (
 
 	"althing/server/doctor"
 	"althing/server/telemetry"
+	"althing/server/zones"
 )
 
 // maxAnswer bounds the answer of a member, in bytes: an hour is some 100 KB.
@@ -44,6 +45,8 @@ type Report struct {
 	Watches  int      `json:"watches"`
 	Alarms   []string `json:"alarms"` // of this member
 
+	Zones *zones.Report `json:"zones,omitempty"` // nil if no member has a zone
+
 	Behind map[string]telemetry.Lag `json:"behind"` // of its followers, if it leads
 	Notes  []telemetry.Note         `json:"notes"`
 	Points []telemetry.Point        `json:"points,omitempty"`
@@ -69,6 +72,41 @@ type State struct {
 	Findings []doctor.Finding `json:"findings"` // null: not yet known
 	Notes    []telemetry.Note `json:"notes"`    // of all members, the newest first
 	Control  *Condition       `json:"control"`
+	Zones    *Zones           `json:"zones"` // null: no member has a zone
+}
+
+// Zones says which zone losses the placement survives.
+type Zones struct {
+	Summary string    `json:"summary"`
+	Rows    []ZoneRow `json:"rows"`
+}
+
+// A ZoneRow is the loss of one zone.
+type ZoneRow struct {
+	zones.Loss
+	Text string `json:"text,omitempty"` // the consequence, unless it is survived
+}
+
+// zonesOf returns the view of the member that is furthest ahead.
+func zonesOf(all []Answer) *Zones {
+	newest := new(Report)
+	for _, m := range all {
+		if m.Report != nil && m.Applied >= newest.Applied {
+			newest = m.Report
+		}
+	}
+	if newest.Zones == nil {
+		return nil
+	}
+	z := &Zones{Summary: newest.Zones.Summary()}
+	for _, loss := range newest.Zones.Zones {
+		row := ZoneRow{Loss: loss}
+		if !loss.Survived {
+			row.Text = loss.Consequence()
+		}
+		z.Rows = append(z.Rows, row)
+	}
+	return z
 }
 
 // ask asks all members at the same time.
@@ -128,7 +166,7 @@ func (p *Page) askOne(ctx context.Context, at string, past bool) (*Report, error
 }
 
 func (p *Page) state(all []Answer) *State {
-	s := &State{Time: time.Now(), Members: all, Notes: notesOf(p.noted(all))}
+	s := &State{Time: time.Now(), Members: all, Notes: notesOf(p.noted(all)), Zones: zonesOf(all)}
 	s.Level, s.Summary = p.summary(all)
 	s.Leader, _ = leaderOf(all)
 	for i := range all {

@@ -38,7 +38,7 @@ type Cluster struct {
 func Examine(c *Cluster) (all []Finding) {
 	for _, check := range []func(*Cluster) []Finding{
 		checkSize, checkLeader, checkLinks, checkElections, checkClocks, checkVersions, checkBackups, checkLocks,
-		checkClusterVersion,
+		checkClusterVersion, checkZones,
 	} {
 		all = append(all, check(c)...)
 	}

@@ -16,6 +16,8 @@ import (
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
+
+	"althing/server/zones"
 )
 
 // A Member is the status that one member reports.
@@ -27,6 +29,7 @@ type Member struct {
 	Protocol string        `json:"protocol,omitempty"`
 	Leader   string        `json:"leader,omitempty"` // that it follows
 	Applied  uint64        `json:"applied,omitempty"`
+	Zone     string        `json:"zone,omitempty"`
 	Ahead    time.Duration `json:"-"` // its clock, before that of this machine
 	Doubt    time.Duration `json:"-"` // by how much Ahead may be wrong, either way
 
@@ -34,11 +37,15 @@ type Member struct {
 	metrics map[string]*dto.MetricFamily
 	others  []contact
 	repairs repairs
+
+	zones         *zones.Report
+	labelsPending string
 }
 
 type contact struct {
 	Member     string   `json:"member"`
 	ClientURLs []string `json:"clientURLs"`
+	Zone       string   `json:"zone"`
 }
 
 // An explanation is what a member answers at whyPath.
@@ -50,6 +57,9 @@ type explanation struct {
 	Time     time.Time `json:"time"`
 	Members  []contact `json:"members"`
 	repairs
+
+	Zones         *zones.Report `json:"zones"`
+	LabelsPending string        `json:"labelsPending"`
 }
 
 const (
@@ -98,8 +108,24 @@ func Ask(ctx context.Context, client *http.Client, urls []string) []*Member {
 	}
 	askAll(ctx, client, more)
 	all = append(all, more...)
+	learnZones(all)
 	slices.SortStableFunc(all, func(a, b *Member) int { return strings.Compare(a.Name, b.Name) })
 	return all
+}
+
+// learnZones takes the zones from the member lists, which also have the members that do not answer.
+func learnZones(all []*Member) {
+	zoneOf := make(map[string]string)
+	for _, m := range all {
+		for _, o := range m.others {
+			if o.Member == m.Name || zoneOf[o.Member] == "" {
+				zoneOf[o.Member] = o.Zone
+			}
+		}
+	}
+	for _, m := range all {
+		m.Zone = zoneOf[m.Name]
+	}
 }
 
 func askAll(ctx context.Context, client *http.Client, all []*Member) {
@@ -131,6 +157,7 @@ func (m *Member) ask(ctx context.Context, client *http.Client) error {
 	m.Name, m.Protocol, m.Leader, m.Applied, m.others = said.Member, said.Protocol, said.Leader, said.Applied,
 		said.Members
 	m.Doubt, m.repairs = took/2, said.repairs
+	m.zones, m.labelsPending = said.Zones, said.LabelsPending
 	if said.Time.IsZero() { // a member of an earlier release
 		if said.Time, err = http.ParseTime(header.Get("Date")); err != nil {
 			return fmt.Errorf("read its clock: %w", err)

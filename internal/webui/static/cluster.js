@@ -108,6 +108,19 @@ function showFindings(state) {
 }
 
 /** @param {State} state */
+function showZones(state) {
+	find('zones').hidden = !state.zones
+	if (!state.zones) {
+		return
+	}
+	fill(find('zones-body'), h('p', null, state.zones.summary),
+		h('ul', { class: 'findings' }, ...state.zones.rows.map((z) => h('li', null,
+			h('span', { class: `tag ${z.survived ? 'good' : 'warn'}` }, z.survived ? 'survived' : 'fatal'),
+			h('div', null, h('p', null, `${z.zone}: ${z.members.join(', ')}`),
+				h('p', { class: 'quiet' }, z.text ? `Without it, ${z.text}.` : ''))))))
+}
+
+/** @param {State} state */
 function showNotes(state) {
 	if (state.notes.length === 0) {
 		fill(find('notes'), h('li', { class: 'quiet' }, 'Nothing yet.'))
@@ -129,6 +142,7 @@ function show(state) {
 	document.title = state.level === 'good' ? 'Althing' : `${state.level === 'bad' ? 'Down' : 'Warning'} · Althing`
 	showControl(state.control)
 	showMembers(state)
+	showZones(state)
 	showFindings(state)
 	showNotes(state)
 }

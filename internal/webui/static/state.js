@@ -35,6 +35,8 @@
  * @property {Record<string, {state: string, actions: string[]}>} members
  * @property {{on: boolean, seconds: {done: number, failed: number}[] | null, error: string}} load
  *
+ * @typedef {{zone: string, members: string[], survived: boolean, text?: string}} ZoneRow
+ *
  * @typedef {object} State
  * @property {string} time
  * @property {string} level
@@ -44,6 +46,7 @@
  * @property {Finding[] | null} findings
  * @property {Note[]} notes
  * @property {Condition | null} control
+ * @property {{summary: string, rows: ZoneRow[]} | null} zones
  *
  * @typedef {Record<string, Point[] | null>} Past
  * @typedef {{server: string, keys: string}} About

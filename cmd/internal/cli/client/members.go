@@ -7,10 +7,14 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
+	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"althing/internal/terminal"
+	"althing/server/member"
+	"althing/server/zones"
 )
 
 // A listedMember is an entry of the cluster's member list.
@@ -20,6 +24,9 @@ type listedMember struct {
 	Learner    bool     `json:"learner"`
 	PeerURLs   []string `json:"peerURLs"`
 	ClientURLs []string `json:"clientURLs"`
+
+	Zone           string `json:"zone,omitempty"`
+	LeaderPriority *int   `json:"leaderPriority,omitempty"` // nil: the default
 }
 
 // members returns the member list by name. It is one member's copy, so that it is available without a quorum.
@@ -35,8 +42,33 @@ func (f *clusterFlags) members() ([]listedMember, error) {
 		list[i] = listedMember{Name: m.Name, ID: fmt.Sprintf("%x", m.ID), Learner: m.IsLearner, PeerURLs: m.PeerURLs,
 			ClientURLs: append([]string{}, m.ClientURLs...)}
 	}
+	if i := slices.IndexFunc(r.Members, func(m *pb.Member) bool { return m.ID == r.Header.GetMemberId() }); i >= 0 {
+		f.addLabels(list, r.Members[i])
+	}
 	slices.SortStableFunc(list, func(a, b listedMember) int { return cmp.Compare(a.Name, b.Name) })
 	return list, nil
+}
+
+// labelsTimeout bounds the question for the labels, without which a member list is still useful.
+const labelsTimeout = time.Second
+
+// addLabels asks a member over HTTP for the zones and leader priorities, which etcd's member list has no fields for. It
+// leaves them out if that fails, as it does with etcd itself.
+func (f *clusterFlags) addLabels(list []listedMember, from *pb.Member) {
+	client, err := f.HTTP(min(f.Timeout, labelsTimeout))
+	if err != nil || len(from.ClientURLs) == 0 {
+		return
+	}
+	defer client.CloseIdleConnections()
+	w, err := member.AskWhy(context.Background(), client, from.ClientURLs[0])
+	if err != nil || w.Member != from.Name {
+		return
+	}
+	for _, c := range w.Members {
+		if i := slices.IndexFunc(list, func(m listedMember) bool { return m.Name == c.Member }); i >= 0 {
+			list[i].Zone, list[i].LeaderPriority = c.Zone, c.LeaderPriority
+		}
+	}
 }
 
 // MemberList is the command althing member list.
@@ -52,13 +84,21 @@ func (l *MemberList) Run(to *terminal.Output) error {
 		return to.JSON(map[string]any{"members": list})
 	}
 	rows := [][]string{{"NAME", "ID", "ROLE", "PEER URLS", "CLIENT URLS"}}
+	labelled := slices.ContainsFunc(list, func(m listedMember) bool { return m.Zone != "" || m.LeaderPriority != nil })
+	if labelled {
+		rows[0] = append(rows[0], "ZONE", "PRIORITY")
+	}
 	for _, m := range list {
 		role := "voter"
 		if m.Learner {
 			role = "learner"
 		}
 		peers, clients := strings.Join(m.PeerURLs, ","), strings.Join(m.ClientURLs, ",")
-		rows = append(rows, []string{m.Name, m.ID, role, peers, clients})
+		row := []string{m.Name, m.ID, role, peers, clients}
+		if labelled {
+			row = append(row, m.Zone, fmt.Sprint(*cmp.Or(m.LeaderPriority, new(zones.Priority(0).Level()))))
+		}
+		rows = append(rows, row)
 	}
 	return printTable(to, rows)
 }

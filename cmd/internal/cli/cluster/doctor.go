@@ -16,6 +16,7 @@ import (
 	"althing/protocol"
 	"althing/server/dashboard"
 	"althing/server/doctor"
+	"althing/server/zones"
 )
 
 // DoctorCommand is "althing doctor".
@@ -37,7 +38,7 @@ func (DoctorCommand) FlagHelp() map[string]string {
 func (DoctorCommand) Help() string {
 	return `It asks all members, including unlisted ones, and checks what they report: the size of the group, members
 that do not answer or do not reach each other, leaders that change and why, clocks, disks, space, certificates,
-versions, backups and locks.
+versions, backups, locks, and the zones whose loss the placement survives.
 
   $ althing doctor --endpoints=http://10.0.0.1:2379
   2 of 3 members answer.
@@ -52,6 +53,7 @@ It exits with 1 if anything is critical or a warning, with 0 if there is only ad
 type Diagnosis struct {
 	Members  []*doctor.Member `json:"members"`
 	Findings []doctor.Finding `json:"findings"`
+	Zones    *zones.Report    `json:"zones,omitempty"` // nil if no member has a zone
 }
 
 var errUnhealthy = errors.New("something is wrong with the cluster")
@@ -82,7 +84,8 @@ func (c *DoctorCommand) Run(to *terminal.Output) error {
 			answered++
 		}
 	}
-	d.Findings = append([]doctor.Finding{}, doctor.Examine(&doctor.Cluster{Members: d.Members, Survives: tolerated})...)
+	cluster := &doctor.Cluster{Members: d.Members, Survives: tolerated}
+	d.Findings, d.Zones = append([]doctor.Finding{}, doctor.Examine(cluster)...), cluster.Zones()
 	for i := range d.Findings {
 		d.Findings[i].Fix = c.withFlags(d.Findings[i].Fix)
 	}
@@ -90,6 +93,9 @@ func (c *DoctorCommand) Run(to *terminal.Output) error {
 		err = to.JSON(&d)
 	} else {
 		fmt.Fprintf(to.Out, "%d of %d members answer.\n", answered, len(d.Members))
+		if d.Zones != nil {
+			fmt.Fprintln(to.Out, printable.String(d.Zones.Summary()))
+		}
 		err = printFindings(to.Out, d.Findings)
 	}
 	if answered == 0 {

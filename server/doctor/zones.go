@@ -1,0 +1,70 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"althing/server/zones"
+)
+
+// Zones returns which zone losses the cluster survives, according to the member that is furthest ahead; nil if no member
+// has a zone.
+func (c *Cluster) Zones() *zones.Report {
+	var newest *Member
+	for _, m := range c.answering() {
+		if newest == nil || m.Applied > newest.Applied {
+			newest = m
+		}
+	}
+	if newest == nil {
+		return nil
+	}
+	return newest.zones
+}
+
+// checkZones finds labels that are missing or have no effect, and zones without which something has no quorum.
+func checkZones(c *Cluster) (all []Finding) {
+	for _, m := range c.answering() {
+		if m.labelsPending != "" {
+			all = append(all, m.finds(Warning, "labels-pending", "Upgrade and start all members, or remove those that "+
+				"stay down.", "--zone and --leader-priority of %s have no effect yet: %s", m.Name, m.labelsPending))
+		}
+	}
+	r := c.Zones()
+	if r == nil {
+		return all
+	}
+	if len(r.Unlabelled) > 0 {
+		all = append(all, finds(Warning, "zone-missing", "Restart them with --zone.", "some members have no zone, so "+
+			"each is assumed to fail alone: %s", strings.Join(r.Unlabelled, ", ")))
+	}
+	// With fewer zones, no placement survives the loss of each. The operator may have accepted that.
+	enough := 3
+	for c.spare(enough) == 0 && enough <= len(c.Members) {
+		enough++
+	}
+	for _, loss := range r.Fatal() {
+		how, fix := Warning, c.spreadAdvice(&loss)
+		if len(r.Zones) < enough {
+			how, fix = Advice, fmt.Sprintf("To survive the loss of any zone, run members in at least %d.", enough)
+		}
+		all = append(all, finds(how, "zone-fatal", fix, "without zone %s (%s), %s", loss.Zone,
+			strings.Join(loss.Members, ", "), loss.Consequence()))
+	}
+	return all
+}
+
+func (c *Cluster) spreadAdvice(loss *zones.Loss) string {
+	n := len(c.voters())
+	switch {
+	case slices.Contains(loss.Examples, zones.SingleGroup), slices.Contains(loss.Examples, zones.MetaGroup):
+		return fmt.Sprintf("All members vote in that group, so a zone may have at most %d of the %d. Add members in "+
+			"other zones, or remove some in this one.", c.spare(n), n)
+	case len(c.mode().Flags) > 0:
+		return "`althing ranges --wait --endpoints=" + c.target(nil).Endpoint + "` waits for the replicas to spread, and " +
+			"marks the ranges that still need a zone. Those have fewer than 3 copies, were placed by hand, or have no " +
+			"member in another zone that is up and not drained."
+	}
+	return "Give the zones about the same number of members, and wait until the data are rebalanced."
+}
