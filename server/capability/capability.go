@@ -5,6 +5,8 @@
 // checks every cell on real clusters.
 package capability
 
+import "slices"
+
 // A Procedure is something that an operator does to a cluster.
 type Procedure int
 
@@ -96,6 +98,13 @@ func Of(protocol string, sharded bool) Mode {
 		}
 	}
 	return Mode{Name: protocol, Protocol: protocol}
+}
+
+// TransfersLeadership reports whether a leader can hand over to a chosen member, which leader priorities need. In the
+// other modes leaders rotate, are replaced only by a view change, or do not exist.
+func (m Mode) TransfersLeadership() bool {
+	return !slices.Contains([]string{"fastpaxos", "fastpaxos-uncoordinated", "pbft", "hotstuff", "tendermint", "pnyx",
+		"nakamoto"}, m.Protocol)
 }
 
 // Supports reports whether a procedure works in this mode, in any form.

@@ -4,7 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"strings"
 	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"althing/server/kv"
 )
@@ -36,6 +40,14 @@ func (r *replica) labelsObstacle() error {
 		return cmp.Or(r.requireLabelSupport(), errLabelsVote)
 	}
 	return r.requireLabelSupport()
+}
+
+// LabelsPending says why this member's zone and leader priority cannot be published yet, or returns "".
+func (s *Server) LabelsPending() string {
+	if !s.registrar.labelsStale() {
+		return ""
+	}
+	return strings.TrimPrefix(status.Convert(s.registrar.labelsObstacle()).Message(), "etcdserver: ")
 }
 
 // publishLabels brings the zone and the leader priority in this member's record up to date.
@@ -70,4 +82,16 @@ func (t *byzantineTrust) voteForLabels() {
 		return
 	}
 	t.cast(vote)
+}
+
+// checkPriority refuses to move the leadership to a member with a lower priority than this one's, which would soon hand
+// it back.
+func (r *replica) checkPriority(target *kv.Member) error {
+	_, priorities := r.Store.Labels()
+	if own := priorities[r.Self]; target.Priority < own {
+		return status.Errorf(codes.FailedPrecondition, "etcdserver: member %s has the leader priority %d, so the "+
+			"leadership would return to this member, which has %d: stop this member, which hands over first, or "+
+			"restart it with a lower --leader-priority", target.Name, target.Priority.Level(), own.Level())
+	}
+	return nil
 }

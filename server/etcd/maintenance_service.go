@@ -154,6 +154,9 @@ func (s *maintenanceService) MoveLeader(
 	if target == s.Self {
 		return &pb.MoveLeaderResponse{Header: s.headerNow()}, nil
 	}
+	if err := s.checkPriority(&members[i]); err != nil {
+		return nil, err
+	}
 	s.trust.CheckpointLeases(ctx)
 	bounded, cancel := s.withTimeout(ctx)
 	defer cancel()

@@ -51,7 +51,8 @@ func (r *registrar) awaitListed(ctx context.Context) bool {
 // awaitRecord implements Server.AwaitRecord.
 func (r *registrar) awaitRecord(ctx context.Context) bool {
 	for {
-		if _, current := r.ownRecord(); current {
+		// Labels that wait for other members do not keep this one from being ready.
+		if _, current := r.ownRecord(); current && (!r.labelsStale() || r.labelsObstacle() != nil) {
 			return true
 		}
 		if r.life.Err() != nil || !pause(ctx, listingPoll) {

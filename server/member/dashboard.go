@@ -98,6 +98,7 @@ func (d *diagnostics) report(ctx context.Context, past bool) *dashboard.Report {
 	why, st, s := d.waiting(ctx), d.sample(), dashboard.Report{}
 	s.Name, s.ID, s.Version, s.Protocol = h.Name, core.Hex(h.Self.Member()), d.config.Version, h.Protocol.Name
 	s.Leader, s.Learner, s.Term, s.Applied = why.Leader, st.Learner, st.Term, st.Applied
+	s.Zones = why.Zones
 	if why.Waits {
 		s.Waits = why.Text
 	}

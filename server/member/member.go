@@ -249,7 +249,7 @@ func (m *run) serve() {
 		func(ctx context.Context) { watchCertificates(ctx, h, &c.ClientTLS, &c.PeerTLS) },
 		failOn(m.finishStoreRepair),
 		func(ctx context.Context) { m.logRepairs.Run(ctx, h.Env, c.Election) },
-		scrub.run, m.mode.Run, m.observer.recordHistory, m.advice.watchFounders, m.refusals.Run,
+		scrub.run, m.mode.Run, m.observer.recordHistory, m.advice.watchFounders, m.refusals.Run, h.FollowPriorities,
 	} {
 		m.life.Go(task)
 	}

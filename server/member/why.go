@@ -38,15 +38,19 @@ type Waiting struct {
 	Members []Contact `json:"members"` // all of the cluster
 
 	Zones *zones.Report `json:"zones,omitempty"` // nil if no member has a zone
+	// LabelsPending says why this member cannot publish its zone and leader priority yet.
+	LabelsPending string `json:"labelsPending,omitempty"`
 
 	Repairs           []deploy.Repair `json:"repairs,omitempty"` // the recent ones
 	UnfinishedRepairs []string        `json:"unfinishedRepairs,omitempty"`
 }
 
-// A Contact says where clients reach a member.
+// A Contact says where clients reach a member, and has its labels.
 type Contact struct {
-	Member     string   `json:"member"`
-	ClientURLs []string `json:"clientURLs"`
+	Member         string   `json:"member"`
+	ClientURLs     []string `json:"clientURLs"`
+	Zone           string   `json:"zone,omitempty"`
+	LeaderPriority *int     `json:"leaderPriority,omitempty"` // nil: the default
 }
 
 // maxWhy bounds an answer at WhyPath, in bytes.
@@ -98,9 +102,13 @@ func (d *diagnostics) waiting(ctx context.Context) *Waiting {
 	w := &Waiting{Member: h.Name, Protocol: h.Protocol.Name, Leader: names[st.Leader], Applied: h.Group.Applied()}
 	w.PeerURLs, w.Repairs, w.UnfinishedRepairs = h.PeerURLs, h.Repairs.Recent(), h.Repairs.Unfinished()
 	for _, r := range h.Store.Members() {
-		w.Members = append(w.Members, Contact{names[process.ID(r.Replica)], r.ClientURLs})
+		c := Contact{Member: names[process.ID(r.Replica)], ClientURLs: r.ClientURLs, Zone: r.Zone}
+		if r.Priority != 0 {
+			c.LeaderPriority = new(r.Priority.Level())
+		}
+		w.Members = append(w.Members, c)
 	}
-	w.Zones = surveyZones(h, d.mode)
+	w.Zones, w.LabelsPending = surveyZones(h, d.mode), h.Server.LabelsPending()
 	why, err := h.Group.Explain(ctx)
 	if why = evidence.Named(why, names); err != nil {
 		why = fmt.Sprintf("the member is too busy to say what it waits for: %v", err)

@@ -17,10 +17,18 @@ func surveyZones(h *deploy.Host, mode deploy.Mode) *zones.Report {
 		members = append(members, zones.Member{ID: process.ID(m.Replica), Name: h.NameOf(&m), Zone: m.Zone})
 	}
 	voters, data := h.Store.State().Group.Voters, mode.ReplicaSets()
-	log := zones.Set{Name: zones.SingleGroup, Replicas: voters,
-		Quorum: max(mode.Quorum(len(voters)), len(voters)-dashboard.Survives(mode.LogProtocol().Facts, len(voters)))}
+	log := zones.Set{Name: zones.SingleGroup, Replicas: voters, Quorum: votersNeeded(mode, len(voters))}
 	if len(data) > 0 {
 		log.Name = zones.MetaGroup
 	}
 	return zones.Survey(members, append([]zones.Set{log}, data...))
+}
+
+// votersNeeded returns how many voters must survive for the log to continue, after an election if need be.
+func votersNeeded(mode deploy.Mode, voters int) int {
+	facts := mode.LogProtocol().Facts
+	if facts.Seals { // Any two miners confirm each other's blocks.
+		return min(voters, 2)
+	}
+	return max(mode.Quorum(voters), voters-dashboard.Survives(facts, voters))
 }

@@ -69,6 +69,15 @@ func (s *StallMonitor) Unfit(id process.ID) bool {
 	return valid && !r.Fit()
 }
 
+// CanLead reports whether a peer has recently said that it is fit, and is not worse connected than this member: it
+// needs this member for a majority only if this member needs it too.
+func (s *StallMonitor) CanLead(id process.ID) bool {
+	voters := s.o.Voters()
+	peers := s.reportsOf(voters)
+	r, valid := peers[id]
+	return valid && r.Fit() && (!r.NeedsRecipient || peers.Needs(id, len(voters)))
+}
+
 // Heard reports whether a peer has sent a report within the last election timeout.
 func (s *StallMonitor) Heard(id process.ID) bool {
 	_, valid := s.reportOf(id)
@@ -86,6 +95,16 @@ func (s *StallMonitor) reportOf(id process.ID) (r stall.Report, valid bool) {
 	return last.Report, found && s.o.Since(last.received) <= s.detector.ReportLifetime()
 }
 
+func (s *StallMonitor) reportsOf(voters []process.ID) stall.Reports {
+	peers := make(stall.Reports)
+	for _, id := range voters {
+		if report, valid := s.reportOf(id); valid {
+			peers[id] = report
+		}
+	}
+	return peers
+}
+
 // Check returns an error while the member is stalled.
 func (s *StallMonitor) Check() error {
 	if v := s.verdict.Load(); v.Stalled {
@@ -101,12 +120,7 @@ func (s *StallMonitor) Run(ctx context.Context, r Replica) {
 			return
 		}
 		voters := s.o.Voters()
-		peers := make(stall.Reports)
-		for _, id := range voters {
-			if report, valid := s.reportOf(id); valid {
-				peers[id] = report
-			}
-		}
+		peers := s.reportsOf(voters)
 		v := s.detector.Step(r.Node.MeasureStalls(), slices.Collect(maps.Values(peers)), len(voters))
 		v.Abstains = r.Group.Abstains()
 		was := s.verdict.Swap(&v)

@@ -3,6 +3,7 @@ package serve
 import (
 	"althing/cmd/internal/instance"
 	"althing/internal/terminal"
+	"althing/server/capability"
 	"althing/server/zones"
 )
 
@@ -30,6 +31,10 @@ func (s *Command) configureZone(cfg *instance.Config) (err error) {
 	c.Zone = s.Zone
 	if c.LeaderPriority, err = zones.ParsePriority(s.LeaderPriority); err != nil {
 		return terminal.Wrong("leader-priority", s.LeaderPriority, "%v", err)
+	}
+	if c.LeaderPriority != 0 && !capability.Of(c.Protocol.Name, false).TransfersLeadership() {
+		return terminal.Wrong("leader-priority", s.LeaderPriority, "protocol %s cannot transfer the leadership to a "+
+			"chosen member: remove the flag, or use a protocol such as raft", c.Protocol.Name)
 	}
 	return nil
 }
