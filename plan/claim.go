@@ -72,6 +72,8 @@ func (p *Plan) answers(scenario string) Answers {
 		return GoOn
 	case scenario == RegionLoss && !p.FaultTolerance.AnyRegion && c.Election > 0 && p.system.Kind == ledMajority:
 		return Either // a leader that is left may have the quorum of a command
+	case scenario == RegionLoss && !p.FaultTolerance.AnyRegion && p.system.Ranged:
+		return Either // Some ranges may keep their quorum.
 	case scenario == MajorityPartition && p.system.Kind == ledMajority && 2*c.Quorum <= c.Voters:
 		return Either // a part without a majority may have the quorum of a command
 	case p.system.Key == endorsed && (scenario == MajorityPartition ||

@@ -89,7 +89,7 @@ const maxReplicas = 15
 // write on two, so that no single failure takes what was acknowledged, unless
 // that is acceptable; and so many replicas that writes go on when as many have
 // failed as were asked for, but three at least, as stores of this kind do. If a region may be
-// lost, and a few replicas more are enough, no region has all of a key, wherever the ring puts them.
+// lost, a ring that knows no zones gets enough replicas that no region has all of a key, if a few more will do.
 func (p *Plan) replicas() {
 	r := p.request
 	if p.Row != stored && p.system.Key != "causal-ring" {
@@ -103,7 +103,7 @@ func (p *Plan) replicas() {
 	}
 	n := max(3, or(r.Cluster.Tolerance, 1)+w)
 	formula := "W = 2 unless loss is acceptable, R = 1, N = max(3, failure_tolerance + W)"
-	if apart := r.mostInRegion() + 1; r.Cluster.SurviveRegion && n < apart && apart <= partVoters {
+	if apart := r.mostInRegion() + 1; p.Row != stored && r.Cluster.SurviveRegion && n < apart && apart <= partVoters {
 		n = apart
 		formula += ", and more than any region has nodes"
 	}
@@ -170,7 +170,7 @@ func (p *Plan) tolerances() {
 		}
 	}
 	if t.AnyRegion && p.system.Kind != partial {
-		then := n - r.spread(n)[0] - p.needed()
+		then := p.spareWithout(0)
 		t.Then = &then
 	}
 	p.tolerated()

@@ -2,7 +2,10 @@ package plan
 
 import (
 	"fmt"
+	"slices"
 	"time"
+
+	"althing/region"
 )
 
 // maxRanges is the most ranges that a cluster of "althing serve" has.
@@ -15,21 +18,31 @@ const MaxMembers = 100
 // A Division says how a cluster of "althing serve" is divided into ranges for a plan.
 type Division struct {
 	Members, Ranges, Copies int
+	// Regions is how many regions the members are dealt to in turn; 0 if there are not several. LeaderRegion is the one
+	// with the leaders, counted from 1.
+	Regions, LeaderRegion int
 	// Clock says that revisions come from clocks that are within Uncertainty of the true time.
 	Clock       bool
 	Uncertainty time.Duration
 	Promised    bool // the requirements state the uncertainty; otherwise it is assumed
 }
 
-// Division returns how the cluster is divided; nil if it is one group. Each member leads one range at first.
+// Division returns how the cluster is divided; nil if it is one group. It has one range for each member at first.
 func (p *Plan) Division() *Division {
 	if !p.system.Ranged {
 		return nil
 	}
 	r := p.request
-	return &Division{Members: r.Cluster.Nodes, Ranges: min(r.Cluster.Nodes, maxRanges), Copies: p.Configuration.Voters,
+	d := &Division{Members: r.Cluster.Nodes, Ranges: min(r.Cluster.Nodes, maxRanges), Copies: p.Configuration.Voters,
 		Clock: p.system.Key == "2pc", Uncertainty: max(r.Uncertainty(), time.Microsecond),
 		Promised: r.Environment.ClockUncertaintyMS != nil}
+	if r.inhabited() > 1 {
+		d.Regions = r.inhabited()
+	}
+	if d.Regions > 0 && p.Placement != nil {
+		d.LeaderRegion = slices.Index(r.Cluster.Regions, region.Region(p.Placement.Leader)) + 1
+	}
+	return d
 }
 
 // noteRanges says how to start the cluster, and where that differs from the plan.
@@ -50,9 +63,11 @@ func (p *Plan) noteRanges() {
 	if d.Clock && !d.Promised {
 		text += " Each host needs chrony or ntpd, which tell how far its clock is off; or plan with --uncertainty."
 	}
-	if len(p.request.Cluster.Regions) > 1 {
-		text += " It spreads copies over the members without looking at regions: put each range where this plan " +
-			"says, with althing ranges move."
+	if d.Regions > 0 {
+		text += " Each region is a zone, and the copies of a range are spread over the zones."
+	}
+	if d.Regions > d.Copies {
+		text += " A range without a copy in the leader's region is led from another one, at another latency."
 	}
 	p.note(text)
 }

@@ -18,12 +18,23 @@ func (p *Plan) needed() int {
 	return quorum.Majority(c.Voters)
 }
 
+// spareWithout returns how many more nodes may fail after a region is lost; less than 0 if writes stop already.
+func (p *Plan) spareWithout(region int) int {
+	r, n := p.request, p.Configuration.Voters
+	if !p.system.Ranged {
+		return n - r.spread(n)[region] - p.needed()
+	}
+	// All members vote in the meta group. The copies of a range are spread evenly, and any region may get an odd one.
+	all, regions := r.Cluster.Nodes, r.inhabited()
+	here := r.spread(all)[region]
+	return min(all-here-quorum.Majority(all), n-min(here, (n+regions-1)/regions)-p.needed())
+}
+
 // criticalRegions returns the regions without which too few voters are left for writes.
 func (p *Plan) criticalRegions() (names []string) {
-	r, n := p.request, p.Configuration.Voters
-	for i, voters := range r.spread(n) {
-		if n-voters < p.needed() {
-			names = append(names, string(r.Cluster.Regions[i]))
+	for i, name := range p.request.Cluster.Regions {
+		if p.spareWithout(i) < 0 {
+			names = append(names, string(name))
 		}
 	}
 	return names

@@ -27,10 +27,11 @@ func (r *Request) mostInRegion() int {
 	return r.spread(r.Cluster.Nodes)[0]
 }
 
-// apart finds whether each key has replicas in several regions. The ring does not know them.
+// apart finds whether each key has replicas in several regions. The store spreads them over its zones, but the
+// ring of another system does not know regions.
 func (p *Plan) apart() {
 	r, n := p.request, p.NRW.N
-	if r.inhabited() < 2 || n > r.mostInRegion() {
+	if p.Row == stored || r.inhabited() < 2 || n > r.mostInRegion() {
 		return
 	}
 	p.FaultTolerance.AnyRegion = false

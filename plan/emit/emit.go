@@ -52,6 +52,7 @@ var parsed = template.Must(template.New("").Funcs(template.FuncMap{"join": strin
 type node struct {
 	Name, Host, Region    string
 	Client, Peer, Metrics int
+	Site                  *site
 }
 
 // A cluster is what the templates are given.
@@ -63,12 +64,11 @@ type cluster struct {
 	Founders string   // of --initial-cluster
 	Lost     int      // members that may be away
 	Others   int      // hosts that need no member
-	Spread   string   // the label of what must not be lost as one
-	Regions  int      // 0: one, or none are named
-	Leader   string   // the region where it is best, if there are several
-	Signs    bool     // members sign, and need keys
-	Bucket   string   // where a store has the properties of a bucket; "": it is no store
-	Props    string   // what the plan says of them
+	Sites    []*site
+	Leader   string // the region whose members have a higher leader priority, if any
+	Signs    bool   // members sign, and need keys
+	Bucket   string // where a store has the properties of a bucket; "": it is no store
+	Props    string // what the plan says of them
 }
 
 // Published is the port of the machine by which clients reach node i of a Compose file.
@@ -116,8 +116,7 @@ func clusterOf(p *plan.Plan, form string, o Options) (*cluster, error) {
 	if d := p.Division(); d != nil {
 		n = d.Members
 	}
-	c := &cluster{Plan: p, Image: o.Image, Options: options(p), Lost: p.FaultTolerance.Crashes,
-		Spread: "topology.kubernetes.io/zone"}
+	c := &cluster{Plan: p, Image: o.Image, Options: options(p), Lost: p.FaultTolerance.Crashes}
 	if c.Image == "" {
 		c.Image = DefaultImage
 	}
@@ -133,14 +132,14 @@ func clusterOf(p *plan.Plan, form string, o Options) (*cluster, error) {
 	case len(o.Hosts) > 0 && len(o.Hosts) != n:
 		return nil, fmt.Errorf("emit: %d hosts for %d nodes", len(o.Hosts), n)
 	}
-	if p.Placement != nil && len(p.Placement.Replicas) > 1 {
-		c.Spread, c.Regions = "topology.kubernetes.io/region", len(p.Placement.Replicas)
-		c.Leader = p.Placement.Leader
+	c.Sites = sitesOf(p, n)
+	if i := slices.IndexFunc(c.Sites, func(s *site) bool { return s.Leads }); i >= 0 {
+		c.Leader = c.Sites[i].Region
 	}
 	c.Bucket, c.Props = p.Bucket()
 	var founders []string
 	for i := range n {
-		m, err := member(i, p, form, o)
+		m, err := c.member(i, form, o)
 		if err != nil {
 			return nil, err
 		}
@@ -151,11 +150,11 @@ func clusterOf(p *plan.Plan, form string, o Options) (*cluster, error) {
 	return c, nil
 }
 
-func member(i int, p *plan.Plan, form string, o Options) (node, error) {
-	m := node{Name: fmt.Sprint("n", i+1), Region: p.Region(i)}
+func (c *cluster) member(i int, form string, o Options) (node, error) {
+	m := node{Name: fmt.Sprint("n", i+1), Region: c.Plan.Region(i), Site: c.Sites[i%len(c.Sites)]}
 	m.Host = m.Name
-	if form == "kubernetes" { // as a StatefulSet called althing calls them
-		m.Name = fmt.Sprint("althing-", i)
+	if form == "kubernetes" { // as its StatefulSet calls it
+		m.Name = fmt.Sprint(m.Site.Name, "-", i/len(c.Sites))
 		m.Host = m.Name + ".althing"
 	}
 	m.Client = clientPort

@@ -141,6 +141,7 @@ type manifest struct {
 			Metadata struct{ Labels map[string]string }
 			Spec     struct {
 				Affinity struct {
+					NodeAffinity    any `yaml:"nodeAffinity"`
 					PodAntiAffinity struct {
 						Required []struct {
 							TopologyKey string `yaml:"topologyKey"`
@@ -151,7 +152,6 @@ type manifest struct {
 					TopologyKey string `yaml:"topologyKey"`
 					MaxSkew     int    `yaml:"maxSkew"`
 					When        string `yaml:"whenUnsatisfiable"`
-					MinDomains  int    `yaml:"minDomains"`
 				} `yaml:"topologySpreadConstraints"`
 				Containers []struct {
 					Image     string
@@ -190,10 +190,13 @@ func manifests(t *testing.T, text string) map[string]manifest {
 }
 
 // Manifests have as many members as the plan, with its numbers; a budget of what it
-// bears; members apart, by region if there are several; and probes.
+// bears; members apart; and probes.
 func TestKubernetes(t *testing.T) {
 	for _, context := range served {
 		p := made(t, context)
+		if p.Placement != nil {
+			continue // See TestRegions.
+		}
 		all := manifests(t, written(t, p, "kubernetes", emit.Options{}))
 		if len(all) != 4 {
 			t.Errorf("%d manifests", len(all))
@@ -213,13 +216,9 @@ func TestKubernetes(t *testing.T) {
 		if r := pod.Affinity.PodAntiAffinity.Required; len(r) != 1 || r[0].TopologyKey != "kubernetes.io/hostname" {
 			t.Errorf("apart by %+v", r)
 		}
-		spread, key, domains := pod.Spread, "topology.kubernetes.io/zone", 0
-		if p.Placement != nil {
-			key, domains = "topology.kubernetes.io/region", len(p.Placement.Replicas)
-		}
-		if len(spread) != 1 || spread[0].TopologyKey != key || spread[0].MinDomains != domains ||
-			(spread[0].When == "DoNotSchedule") != (domains > 0) {
-			t.Errorf("spread by %+v", spread)
+		if spread := pod.Spread; len(spread) != 1 || spread[0].TopologyKey != "topology.kubernetes.io/zone" ||
+			spread[0].When != "ScheduleAnyway" || pod.Affinity.NodeAffinity != nil {
+			t.Errorf("spread by %+v, with the affinity %v", spread, pod.Affinity.NodeAffinity)
 		}
 		c := pod.Containers[0]
 		if c.Liveness.HTTPGet.Path != "/livez" || c.Readiness.HTTPGet.Path != "/readyz" ||
@@ -231,6 +230,36 @@ func TestKubernetes(t *testing.T) {
 			founders += fmt.Sprintf("althing-%[1]d=http://althing-%[1]d.althing:2380,", i)
 		}
 		lacks(t, "a pod", c.Args, append(flags(p), "--name=$(POD_NAME)", strings.TrimSuffix(founders, ",")))
+	}
+}
+
+// Each region is a zone, and in Kubernetes a StatefulSet that is bound to it. The leader's region has a priority.
+func TestRegions(t *testing.T) {
+	p := made(t, "{problem_type: consensus, consistency_requirement: linearizable, "+
+		"cluster_config: {nodes: 5, regions: [us-east-1a, us-west-2, São Paulo]}}")
+	all := manifests(t, written(t, p, "kubernetes", emit.Options{}))
+	for i, want := range []struct {
+		zone, label string
+		members     int
+	}{{"us-east-1a", "zone", 2}, {"us-west-2", "region", 2}, {"S-o-Paulo", "region", 1}} {
+		name := fmt.Sprint("althing-r", i+1)
+		s := all["StatefulSet "+name].Spec
+		affinity, args := fmt.Sprint(s.Template.Spec.Affinity.NodeAffinity), s.Template.Spec.Containers[0].Args
+		if s.Replicas != want.members || s.Template.Metadata.Labels["site"] != name || !strings.Contains(affinity,
+			fmt.Sprintf("key:topology.kubernetes.io/%s operator:In values:[%s]", want.label, want.zone)) {
+			t.Errorf("%s: %+v", name, s)
+		}
+		lacks(t, name, args, append(flags(p), "--zone="+want.zone))
+		last := fmt.Sprintf("%s-%d=http://%[1]s-%[2]d.althing:2380", name, want.members-1)
+		if slices.Contains(args, "--leader-priority=10") != (p.Region(i) == p.Placement.Leader) ||
+			!strings.Contains(args[len(args)-1], last) {
+			t.Errorf("%s has the flags %q", name, args)
+		}
+		for _, form := range []string{"serve", "compose"} {
+			if text := written(t, p, form, emit.Options{}); strings.Count(text, "--zone="+want.zone) != want.members {
+				t.Errorf("%s lacks zone %s:\n%s", form, want.zone, text)
+			}
+		}
 	}
 }
 

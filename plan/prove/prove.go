@@ -108,9 +108,14 @@ func Prove(ctx context.Context, p *plan.Plan, o Options, progress func(done, tot
 		unsimulated(p)
 	} else {
 		p.Evidence = append(p.Evidence, expected(runs[:len(plan.Scenarios)]))
-		if p.Division() != nil {
-			e := wholeCluster(p, first.protocol, o.Seed)
-			p.Evidence, contradicted = append(p.Evidence, e), contradicted || e.Verdict == plan.Contradicted
+		if d := p.Division(); d != nil {
+			found := []plan.Evidence{wholeCluster(p, first.protocol, o.Seed)}
+			if d.Regions > 0 {
+				found = append(found, regionLosses(p, first.protocol, o.Seed))
+			}
+			for _, e := range found {
+				p.Evidence, contradicted = append(p.Evidence, e), contradicted || e.Verdict == plan.Contradicted
+			}
 		} else if part := p.Part(); part != "" {
 			p.Notes = append(p.Notes, fmt.Sprintf("For %s, the simulator ran only a part: %s.", p.Protocol.Name, part))
 		}
