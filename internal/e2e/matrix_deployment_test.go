@@ -106,6 +106,7 @@ type host struct {
 	key           string // public signing key
 	binary        string // of an earlier release; empty: the current one
 	memberKeys    string
+	zone          string
 	bootstrap     []string // flags that say which cluster it belongs to
 	*program               // nil before the first start
 }
@@ -230,6 +231,9 @@ func (d *deployment) localFlags(h *host) []string {
 		"--listen-metrics-urls=http://" + h.address(metricsPort), "--client-cert-auth", "--cert-file=" + cert,
 		"--key-file=" + key, "--trusted-ca-file=" + cert, "--peer-client-cert-auth", "--peer-cert-file=" + cert,
 		"--peer-key-file=" + key, "--peer-trusted-ca-file=" + cert})
+	if h.zone != "" {
+		args = append(args, "--zone="+h.zone)
+	}
 	if d.signs {
 		if h.memberKeys == "" { // A member keeps the flags of its first start.
 			h.memberKeys = d.list(func(h *host) string { return h.name + "=" + h.key })

@@ -94,7 +94,8 @@ func (w *walk) run() {
 		do func()
 	}{
 		{capability.FullDisk, w.fullDisk}, {capability.Add, w.add}, {capability.Remove, w.remove},
-		{capability.Move, w.move}, {capability.RollingRestart, w.rollingRestart}, {capability.Backup, w.backUp},
+		{capability.Move, w.move}, {capability.RollingRestart, w.rollingRestart},
+		{capability.ZoneLoss, w.zoneLoss}, {capability.Backup, w.backUp},
 		{capability.StoreRepair, w.storeRepair}, {capability.Replace, w.replace},
 		{capability.ForceNewCluster, w.forceNewCluster}, {capability.Restore, w.restore},
 	}
@@ -217,8 +218,10 @@ func (w *walk) move() {
 	w.settled()
 }
 
+// rollingRestart also gives the members their zones, so the steps before it run without labels, and the others with.
 func (w *walk) rollingRestart() {
-	for _, h := range w.hostsNow() {
+	for i, h := range w.hostsNow() {
+		h.zone = w.zoneOf(i)
 		w.interrupt(func() {
 			if code := h.stop(); code != 0 {
 				w.t.Fatalf("%s exited with %d", h.name, code)
@@ -333,6 +336,9 @@ func (w *walk) replaceAsAdvised(h *host, advice string) {
 	w.wipe(h, "")
 	h.memberKeys = ""
 	printed := strings.Fields(strings.ReplaceAll(w.follow(advice, h), "\\\n", " "))
+	if !slices.Contains(printed, "--zone="+h.zone) {
+		w.t.Errorf("the command for the new member lacks its zone: %q", printed)
+	}
 	w.launch(h, slices.Concat(printed[1:], w.localFlags(h)))
 	h.bootstrap = nil
 	w.awaitReady(h)

@@ -22,11 +22,12 @@ const (
 	ForceNewCluster
 	FullDisk
 	StoreRepair
+	ZoneLoss
 	Procedures // the number of procedures
 )
 
 var procedureNames = [Procedures]string{"add", "remove", "replace", "move", "rolling restart", "backup", "restore",
-	"force-new-cluster", "full disk", "store repair"}
+	"force-new-cluster", "full disk", "store repair", "zone loss"}
 
 // String returns the name of the procedure.
 func (p Procedure) String() string { return procedureNames[p] }
@@ -35,14 +36,15 @@ func (p Procedure) String() string { return procedureNames[p] }
 type Support int
 
 const (
-	No      Support = iota // refused, with a message that names the alternative
-	Yes                    // works as docs/operating/operations.md describes
-	Signed                 // works through a proxy that has an operator's key
-	Export                 // covers the etcd API's data; the store's data need althing tx export
-	NoData                 // covers the etcd API's data, and none of the store's
-	Partial                // keeps only the store's keys that the remaining member holds
-	Vouched                // takes a snapshot only if enough members vouch for it
-	Ranged                 // keeps the ranges that the remaining member holds, and gives up others only with consent
+	No        Support = iota // refused, with a message that names the alternative
+	Yes                      // works as docs/operating/operations.md describes
+	Signed                   // works through a proxy that has an operator's key
+	Export                   // covers the etcd API's data; the store's data need althing tx export
+	NoData                   // covers the etcd API's data, and none of the store's
+	Partial                  // keeps only the store's keys that the remaining member holds
+	Vouched                  // takes a snapshot only if enough members vouch for it
+	Ranged                   // keeps the ranges that the remaining member holds, and gives up others only with consent
+	FourZones                // works if the zone has less than a third of the members, which takes four zones
 )
 
 // A Mode is a deployment mode, and a row of the matrix.
@@ -80,8 +82,16 @@ var Modes = []Mode{
 	row("multileader-lww", Yes, Yes, Yes, Yes, Yes, NoData, NoData, Yes, Yes, Yes),
 }
 
+// byzantineQuorums are the protocols that need more than two thirds of the members.
+var byzantineQuorums = []string{"pbft", "hotstuff", "tendermint", "pnyx"}
+
+// row adds the cell for the loss of a zone, which follows from the quorums.
 func row(protocol string, cells ...Support) Mode {
-	return Mode{Name: protocol, Protocol: protocol, Cells: [Procedures]Support(cells)}
+	zoneLoss := Yes
+	if slices.Contains(byzantineQuorums, protocol) {
+		zoneLoss = FourZones
+	}
+	return Mode{Name: protocol, Protocol: protocol, Cells: [Procedures]Support(append(cells, zoneLoss))}
 }
 
 func sharded(name string, flags ...string) Mode {
@@ -103,8 +113,8 @@ func Of(protocol string, sharded bool) Mode {
 // TransfersLeadership reports whether a leader can hand over to a chosen member, which leader priorities need. In the
 // other modes leaders rotate, are replaced only by a view change, or do not exist.
 func (m Mode) TransfersLeadership() bool {
-	return !slices.Contains([]string{"fastpaxos", "fastpaxos-uncoordinated", "pbft", "hotstuff", "tendermint", "pnyx",
-		"nakamoto"}, m.Protocol)
+	return !slices.Contains(byzantineQuorums, m.Protocol) &&
+		!slices.Contains([]string{"fastpaxos", "fastpaxos-uncoordinated", "nakamoto"}, m.Protocol)
 }
 
 // Supports reports whether a procedure works in this mode, in any form.
