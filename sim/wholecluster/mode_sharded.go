@@ -21,7 +21,7 @@ var shardedMode = Mode{
 	Name: "sharded", Rows: []string{"raft", "ranges", "ranges-clock", "ranges"}, plan: planSharded,
 	Required: []string{"snapshot transfer", "range split", "replica moved", "coordinator recovery", "relaying",
 		"leaving a full disk", "leaving a partitioned member", "sharded online", "sharded by a restart",
-		"quiescent ranges resumed",
+		"quiescent ranges resumed", operator.ZoneLost, "labels added online",
 		operator.Repaired("wal"), operator.Repaired("store"), operator.Repaired("identity"), operator.AllDamaged},
 }
 

@@ -13,7 +13,6 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"althing/process"
 	"althing/server/capability"
 	"althing/server/member"
 	"althing/server/mode"
@@ -66,8 +65,8 @@ func AddMatrix(s *rig.Scenario, ledger *workload.Ledger) {
 		}
 	}
 	x.addDiskDamage()
-	// The leaders of Fast Paxos and of the Byzantine protocols cannot be chosen.
-	if s.Protocol.Facts.Faults == process.Crash && !strings.HasPrefix(s.Protocol.Name, "fastpaxos") {
+	addZones(s)
+	if s.Row.TransfersLeadership() {
 		s.Procedures = append(s.Procedures, rig.Procedure{Name: "leadership transfer", Run: x.transferLeadership})
 	}
 }
@@ -121,6 +120,10 @@ func (x *matrix) transferLeadership(ctx context.Context, r *rng.Source) error {
 		}
 		return x.at(leader, func(c *clientv3.Client) error {
 			_, err := c.MoveLeader(ctx, id)
+			if err != nil && strings.Contains(err.Error(), "has the leader priority") {
+				x.Reach("leadership transfer refused for a priority")
+				return nil
+			}
 			return err
 		})
 	})

@@ -157,7 +157,8 @@ func (o Ranges) move(ctx context.Context, r *rng.Source) error {
 	}
 	x := rng.Pick(r, listing.Ranges)
 	if r.Below(2) == 0 {
-		first := admin.Request{Verb: admin.Move, Range: x.Range, Members: someNames(r, names, len(x.Members))}
+		first := admin.Request{Verb: admin.Move, Range: x.Range, Members: someNames(r, names, len(x.Members)),
+			IgnoreZones: true}
 		if _, err := o.request(ctx, first); err != nil {
 			return err
 		}
@@ -182,7 +183,8 @@ func (o Ranges) transfer(ctx context.Context, r *rng.Source) error {
 
 // place waits until a group is on some members and the first leads it. Then it may restore automatic placement.
 func (o Ranges) place(ctx context.Context, r *rng.Source, group uint32, members []string) error {
-	if _, err := o.request(ctx, admin.Request{Verb: admin.Move, Range: group, Members: members}); err != nil {
+	move := admin.Request{Verb: admin.Move, Range: group, Members: members, IgnoreZones: true}
+	if _, err := o.request(ctx, move); err != nil {
 		return err
 	}
 	_, err := o.Layout.Await(ctx, func(l *admin.Listing) error {

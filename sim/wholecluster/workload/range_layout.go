@@ -221,7 +221,7 @@ func (l *RangeLayout) Check(ctx context.Context) error {
 	return l.Rebalanced(ctx)
 }
 
-// Rebalanced waits until every range has its number of replicas, all of them on members.
+// Rebalanced waits until every range has its number of replicas, all of them on members, and spread over the zones.
 func (l *RangeLayout) Rebalanced(ctx context.Context) error {
 	_, err := l.Await(ctx, func(listing *admin.Listing) error {
 		machines := l.cluster.Machines()
@@ -235,8 +235,18 @@ func (l *RangeLayout) Rebalanced(ctx context.Context) error {
 			if !r.Placed && len(r.Members) != copies {
 				return fmt.Errorf("range %d has %d replicas, not %d", r.Range, len(r.Members), copies)
 			}
+			if r.FatalZone != "" && !r.Placed && spreadable(listing) {
+				return fmt.Errorf("range %d needs zone %s", r.Range, r.FatalZone)
+			}
 		}
 		return nil
 	})
 	return err
+}
+
+// spreadable reports whether some range with the default number of replicas needs no zone, so that all can.
+func spreadable(listing *admin.Listing) bool {
+	return slices.ContainsFunc(listing.Ranges[1:], func(r admin.Range) bool {
+		return r.FatalZone == "" && len(r.Members) == listing.Settings.Copies
+	})
 }
