@@ -8,8 +8,8 @@ import (
 	"althing/server/zones"
 )
 
-// Zones returns which zone losses the cluster survives, according to the member that is furthest ahead; nil if no member
-// has a zone.
+// Zones returns which zone losses the cluster survives, according to the member that is furthest ahead; nil if no
+// member has a zone.
 func (c *Cluster) Zones() *zones.Report {
 	var newest *Member
 	for _, m := range c.answering() {
@@ -62,9 +62,9 @@ func (c *Cluster) spreadAdvice(loss *zones.Loss) string {
 		return fmt.Sprintf("All members vote in that group, so a zone may have at most %d of the %d. Add members in "+
 			"other zones, or remove some in this one.", c.spare(n), n)
 	case len(c.mode().Flags) > 0:
-		return "`althing ranges --wait --endpoints=" + c.target(nil).Endpoint + "` waits for the replicas to spread, and " +
-			"marks the ranges that still need a zone. Those have fewer than 3 copies, were placed by hand, or have no " +
-			"member in another zone that is up and not drained."
+		return "`althing ranges --endpoints=" + c.target(nil).Endpoint + "` marks the ranges that need a zone. They " +
+			"spread by themselves, unless they have fewer than 3 copies, were placed by hand, or the members of the " +
+			"other zones are down or drained."
 	}
 	return "Give the zones about the same number of members, and wait until the data are rebalanced."
 }

@@ -70,8 +70,8 @@ func (r *registrar) publishLabels() {
 	}
 }
 
-// voteForLabels votes for kv.LabelsVersion if some member has labels to publish. Like voteForVersion, it waits until all
-// members appear to be upgraded.
+// voteForLabels votes for kv.LabelsVersion if some member has labels to publish. Like voteForVersion, it waits until
+// all members appear to be upgraded.
 func (t *byzantineTrust) voteForLabels() {
 	vote := t.Store.LabelsVote(t.Self, t.labelsStale())
 	if vote == nil || t.requireLabelSupport() != nil {

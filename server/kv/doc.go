@@ -110,6 +110,11 @@
 // In a Byzantine fault-tolerant group, a change to the rules of Apply takes effect at the entry with which the last
 // member votes for it; see ClusterVersion. The directory of a member that has voted has version 5.
 //
+// # Labels
+//
+// A member's zone and leader priority follow its record in the store, unless it has neither. The directory of a store
+// that has had a label, or has voted for LabelsVersion, has version 6.
+//
 // # Snapshots
 //
 // Image writes a consistent, checksummed stream of the records. Stage validates each record and writes it to a second

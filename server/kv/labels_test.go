@@ -41,7 +41,8 @@ func (s *bftRig) opensWithoutLabels() bool {
 
 func TestLabelsSurviveChangesOfTheRecord(t *testing.T) {
 	s := newCrashRig(t)
-	if m := s.Members()[0]; !s.opensWithoutLabels() || !bytes.Equal(appendStoredMember(nil, &m), AppendMember(nil, &m)) {
+	m := s.Members()[0]
+	if !s.opensWithoutLabels() || !bytes.Equal(appendStoredMember(nil, &m), AppendMember(nil, &m)) {
 		t.Fatal("a store without labels has a new format")
 	}
 	s.check(s.by(0, &LabelMember{ID: 1, Zone: "east", Priority: zones.LastResort}, &UpdateMember{ID: 1, Name: "a"}))

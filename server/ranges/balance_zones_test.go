@@ -10,7 +10,8 @@ import (
 	"althing/server/zones"
 )
 
-// balanced runs Balance to its end, with leaders that do at once what the directory says. It calls step for each change.
+// balanced runs Balance to its end, with leaders that do at once what the directory says. It calls step for each
+// change.
 func balanced(t *testing.T, d *Directory, s Survey, step func(was, is *Directory)) *Directory {
 	t.Helper()
 	for range 2000 {
@@ -76,8 +77,8 @@ func TestPlacementIsAsSpreadAsPossible(t *testing.T) {
 			for _, g := range d.Groups {
 				if len(g.Replicas) != d.Copies || largestShare(s.Zones, g.Nodes()) != least ||
 					s.Priorities.Successor(g.Leader, g.Nodes()) != 0 {
-					t.Fatalf("seed %d: group %d is on %v, led by %d, with %v and %v", seed, g.Group, g.Nodes(), g.Leader,
-						s.Zones, s.Priorities)
+					t.Fatalf("seed %d: group %d is on %v, led by %d, with %v and %v", seed, g.Group, g.Nodes(),
+						g.Leader, s.Zones, s.Priorities)
 				}
 			}
 		}
@@ -121,7 +122,8 @@ func TestFirstPlacementNeedsNoMoves(t *testing.T) {
 }
 
 func TestNothingMovesWhileAZoneIsDown(t *testing.T) {
-	s := Survey{Members: members(6), Healthy: members(6), Zones: zones.Map{1: "a", 2: "a", 3: "b", 4: "b", 5: "c", 6: "c"}}
+	s := Survey{Members: members(6), Healthy: members(6),
+		Zones: zones.Map{1: "a", 2: "a", 3: "b", 4: "b", 5: "c", 6: "c"}}
 	d := balanced(t, founded(t, 7, 6), s, func(_, _ *Directory) {})
 	s.Healthy = members(4)
 	for i, g := range balanced(t, d, s, func(_, _ *Directory) {}).Groups {

@@ -156,8 +156,8 @@ func (l *leader) reconfigure(r *Range, rep Replica) {
 }
 
 // voterToReplace returns the unwanted voter that leaves in the same change in which a learner is promoted, or 0. That
-// change uses joint consensus. Two separate changes would pass through a group with one more voter, of which one zone may
-// have half. Without zones it returns 0.
+// change uses joint consensus. Two separate changes would pass through a group with one more voter, of which one zone
+// may have half. Without zones it returns 0.
 func (n *Node) voterToReplace(g *process.Group, rep Replica, caughtUp []process.ID, learner process.ID) process.ID {
 	if len(n.meta.Zones) == 0 {
 		return 0

@@ -70,7 +70,8 @@ func (n *Node) transferTargets(rep Replica, caughtUp []process.ID, below health)
 	})
 	slices.SortStableFunc(targets, func(a, b process.ID) int {
 		a, b = NodeOf(a), NodeOf(b)
-		return cmp.Or(cmp.Compare(n.healthOf(a), n.healthOf(b)), cmp.Compare(n.meta.Priorities[b], n.meta.Priorities[a]))
+		return cmp.Or(cmp.Compare(n.healthOf(a), n.healthOf(b)),
+			cmp.Compare(n.meta.Priorities[b], n.meta.Priorities[a]))
 	})
 	return targets
 }

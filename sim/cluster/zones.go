@@ -48,8 +48,8 @@ func (w *world) stopZone(zone string) (stopped []*member) {
 	return stopped
 }
 
-// LoseZones starts a cluster, lets it place its ranges, and then stops each zone in turn. It returns the zones, numbered
-// from 1, without which some range or the meta group took no write.
+// LoseZones starts a cluster, lets it place its ranges, and then stops each zone in turn. It returns the zones,
+// numbered from 1, without which some range or the meta group took no write.
 func LoseZones(p process.Protocol, s Shape) (fatal []int, err error) {
 	if err = s.check(); err == nil && s.Zones < 2 {
 		err = errors.New("expected at least 2 zones")
@@ -94,6 +94,7 @@ func (w *world) takesWrites() bool {
 		return !succeeds(func(done func(bool)) { m.node.Write(put, func(r *kv.Result) { done(r.Err == nil) }) })
 	}
 	return !slices.ContainsFunc(m.directory.WithKeys(), refuses) && succeeds(func(done func(bool)) {
-		m.Propose(kv.MetaGroup, process.Command, kv.Encode(&kv.Trim{}), func(_ *kv.Result, err error) { done(err == nil) })
+		m.Propose(kv.MetaGroup, process.Command, kv.Encode(&kv.Trim{}),
+			func(_ *kv.Result, err error) { done(err == nil) })
 	})
 }

@@ -59,7 +59,8 @@ func TestMovesNeverExposeAGroup(t *testing.T) {
 	w.awaitBalance()
 	n := &nemesis{w: w}
 	n.propose(n.change(func(d *ranges.Directory) error { d.Drain(1, true); return nil }))
-	if !w.until(100*w.electionTimeout(), func() bool { return w.exposed() != "" || w.members[1].directory.Holds(1) == 0 }) {
+	over := func() bool { return w.exposed() != "" || w.members[1].directory.Holds(1) == 0 }
+	if !w.until(100*w.electionTimeout(), over) {
 		t.Fatal("the member keeps its replicas")
 	}
 	if what := w.exposed(); what != "" {

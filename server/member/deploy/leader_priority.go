@@ -24,7 +24,8 @@ func (h *Host) FollowPriorities(ctx context.Context) {
 			continue
 		}
 		now, ready := h.Clock.Since(origin), h.readySuccessors()
-		damper.Observe(now, h.Store.State().Group.Voters, func(id process.ID) bool { return slices.Contains(ready, id) })
+		voters := h.Store.State().Group.Voters
+		damper.Observe(now, voters, func(id process.ID) bool { return slices.Contains(ready, id) })
 		steady := slices.DeleteFunc(ready, func(id process.ID) bool { return !damper.Steady(now, id) })
 		to := priorities.Successor(h.Self.Replica(), steady)
 		if to == 0 {
@@ -38,8 +39,8 @@ func (h *Host) FollowPriorities(ctx context.Context) {
 	}
 }
 
-// readySuccessors returns the voters that could take over now, the most up-to-date first; none unless this member leads.
-// None of them would give the leadership away again for its disk, or lacks links to a quorum.
+// readySuccessors returns the voters that could take over now, the most up-to-date first; none unless this member
+// leads. None of them would give the leadership away again for its disk, or lacks links to a quorum.
 func (h *Host) readySuccessors() (ready []process.ID) {
 	st, _ := h.Group.Status()
 	if st.Leader != h.Self.Replica() {
@@ -57,8 +58,8 @@ func (h *Host) readySuccessors() (ready []process.ID) {
 	return ready
 }
 
-// preferredSuccessor returns the eligible ready voter with the highest priority; 0 if there is none, or if no member has
-// a priority.
+// preferredSuccessor returns the eligible ready voter with the highest priority; 0 if there is none, or if no member
+// has a priority.
 func (h *Host) preferredSuccessor(eligible func(process.ID) bool) process.ID {
 	_, priorities := h.Store.Labels()
 	if len(priorities) == 0 {

@@ -231,7 +231,8 @@ func (m *Mode) awaitZones(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 4*h.Election)
 	defer cancel()
 	for range h.NowAndEvery(ctx, h.Heartbeat/2) {
-		if known, _ := h.Store.Labels(); len(known) == len(h.Store.Members()) || len(known) == 0 && h.Server.Zone == "" {
+		known, _ := h.Store.Labels()
+		if len(known) == len(h.Store.Members()) || len(known) == 0 && h.Server.Zone == "" {
 			return
 		}
 	}

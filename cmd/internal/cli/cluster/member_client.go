@@ -19,6 +19,7 @@ import (
 	"althing/internal/terminal"
 	"althing/server/capability"
 	"althing/server/member"
+	"althing/server/zones"
 )
 
 const (
@@ -40,8 +41,9 @@ type memberFlags struct {
 type memberClient struct {
 	*memberFlags
 	client   *clientv3.Client
-	members  []*pb.Member    // before the change
-	mode     capability.Mode // zero if no member tells its protocol
+	members  []*pb.Member     // before the change
+	mode     capability.Mode  // zero if no member tells its protocol
+	contacts []member.Contact // with the members' labels, likewise
 	progress io.Writer
 }
 
@@ -68,25 +70,39 @@ func (f *memberFlags) run(
 		return fmt.Errorf("read the member list: %w", f.Explain(f.Endpoints, err))
 	}
 	c := &memberClient{memberFlags: f, client: client, members: list.Members, progress: to.Err}
-	c.mode = c.askMode(ctx)
+	c.askMode(ctx)
 	return change(ctx, c)
 }
 
-// askMode returns the mode as the first member to answer reports it. Sharding makes no difference to the callers.
-func (c *memberClient) askMode(ctx context.Context) capability.Mode {
+// askMode learns the mode and the labels from the first member to answer. Sharding makes no difference to the callers.
+func (c *memberClient) askMode(ctx context.Context) {
 	client, err := c.HTTP(memberTimeout)
 	if err != nil {
-		return capability.Mode{}
+		return
 	}
 	defer client.CloseIdleConnections()
 	for _, m := range c.members {
 		for _, u := range m.ClientURLs {
 			if w, err := member.AskWhy(ctx, client, u); err == nil {
-				return capability.Of(printable.String(w.Protocol), false)
+				c.mode, c.contacts = capability.Of(printable.String(w.Protocol), false), w.Members
+				return
 			}
 		}
 	}
-	return capability.Mode{}
+}
+
+// labelFlags returns the flags that give a new member the labels of an old one. They are printed for a shell, so a zone
+// that is not valid is left out.
+func (c *memberClient) labelFlags(name string) (flags []string) {
+	for _, m := range c.contacts {
+		if m.Member == name && m.Zone != "" && zones.CheckName(m.Zone) == nil {
+			flags = append(flags, "--zone="+m.Zone)
+		}
+		if m.Member == name && m.LeaderPriority != nil {
+			flags = append(flags, fmt.Sprint("--leader-priority=", *m.LeaderPriority))
+		}
+	}
+	return flags
 }
 
 // answers returns the URL at which a member answers, or "". It logs in at the member itself, because a token from

@@ -109,7 +109,7 @@ func (r *replaceCommand) replace(ctx context.Context, c *memberClient) (*Replace
 			r.Member, err, r.Member, strings.Join(urls, ","), strings.Join(r.Endpoints, ","), r.Args())
 	}
 	done.Added = fmt.Sprintf("%x", added.Member.ID)
-	done.Start = r.start(old, added.Member, added.Members)
+	done.Start = append(r.start(old, added.Member, added.Members), c.labelFlags(old.Name)...)
 	if c.mode.Protocol != "" && c.mode.Protocol != "raft" {
 		done.Start = append(done.Start, "--protocol="+c.mode.Protocol)
 	}
