@@ -81,6 +81,7 @@ type Command struct {
 	signingFlags
 	powFlags
 	rangeFlags
+	zoneFlags
 	etcdFlags
 	etcdcompat.IgnoredFlags
 
