@@ -16,6 +16,8 @@ type bootstrap struct {
 	// ranks has, for each partition, the node's last position in the preference lists of all rings since the bootstrap
 	// began. It has owned a place throughout if that is below the number of copies. Empty: it has owned none.
 	ranks []uint8
+	// kept has the places of placements that it has owned throughout, in one zone. They ascend.
+	kept []place
 }
 
 const (
@@ -38,23 +40,59 @@ func (r ring) rank(partition int, id process.ID) uint8 {
 }
 
 // beginBootstrap follows a change of the ring. Confirmations under an earlier ring no longer count.
-func (r *Replica) beginBootstrap(before ring) {
+func (r *Replica) beginBootstrap(before *topology) {
 	was, ranks, gains := r.boot, make([]uint8, r.partitions), false
 	for i := range ranks {
-		ranks[i] = before.rank(i, r.cfg.Self)
+		ranks[i] = before.walks.rank(i, r.cfg.Self)
 		if was.active() {
 			ranks[i] = math.MaxUint8
 		}
 		if len(was.ranks) > 0 {
 			ranks[i] = was.ranks[i]
 		}
-		now := r.ring.rank(i, r.cfg.Self)
+		now := r.ring.walks.rank(i, r.cfg.Self)
 		ranks[i], gains = max(ranks[i], now), gains || now < ranks[i]
 	}
+	kept, more := r.keptPlaces(before)
 	r.boot = bootstrap{}
-	if gains && len(r.peers) > 0 {
-		r.boot = bootstrap{r.others(), ranks}
+	if (gains || more) && len(r.peers) > 0 {
+		r.boot = bootstrap{r.others(), ranks, kept}
 	}
+}
+
+// keptPlaces returns what bootstrap.kept is after a change of the ring, and whether this node owns more places of
+// placements than these. A node that changes its zone keeps none, for it was in no local quorum of the new zone.
+func (r *Replica) keptPlaces(before *topology) (kept []place, more bool) {
+	self := r.cfg.Self
+	for i := range r.zoning.Placements {
+		placement := &r.zoning.Placements[i]
+		owners, known := before.placed[placement.Number]
+		if !known {
+			owners = before.place(placement)
+		}
+		for n := range r.partitions {
+			p := Bucket{Placement: placement.Number}.place(n)
+			switch {
+			case !r.owns(p):
+			case n < len(owners) && slices.Contains(owners[n], self) && before.zones[self] == r.ring.zones[self] &&
+				(!r.boot.active() || r.boot.keeps(p)):
+				kept = append(kept, p)
+			default:
+				more = true
+			}
+		}
+	}
+	slices.Sort(kept)
+	return kept, more
+}
+
+// keeps reports whether the node has owned a place since before the bootstrap began.
+func (b *bootstrap) keeps(p place) bool {
+	if p.placement() != 0 {
+		_, ok := slices.BinarySearch(b.kept, p)
+		return ok
+	}
+	return len(b.ranks) > 0 && int(b.ranks[p.partition()]) < p.copies()
 }
 
 func (r *Replica) others() []process.ID {
@@ -64,7 +102,7 @@ func (r *Replica) others() []process.ID {
 // await asks the members that have not confirmed yet.
 func (r *Replica) await(out *process.Output) {
 	for _, id := range r.boot.awaited {
-		out.Send(id, &Ping{bootstrapBit | r.group.Changes()})
+		out.Send(id, &Ping{bootstrapBit | r.version()})
 	}
 }
 
@@ -96,7 +134,7 @@ func (r *Replica) onPong(from process.ID, m *Pong, out *process.Output) {
 	r.born = r.born || from == r.cfg.Self
 	r.hear(from)
 	r.tell(from, m.Changes, out)
-	if m.Changes != bootstrapBit|r.group.Changes() || !r.boot.active() {
+	if m.Changes != bootstrapBit|r.version() || !r.boot.active() {
 		return
 	}
 	if r.boot.awaited = roster.Without(r.boot.awaited, []process.ID{from}); !r.boot.active() {
@@ -107,8 +145,7 @@ func (r *Replica) onPong(from process.ID, m *Pong, out *process.Output) {
 
 // established reports whether this node counts for pr and pw in a place.
 func (r *Replica) established(p place) bool {
-	b := &r.boot
-	return r.owns(p) && (!b.active() || len(b.ranks) > 0 && int(b.ranks[p.partition()]) < p.copies())
+	return r.owns(p) && (!r.boot.active() || r.boot.keeps(p))
 }
 
 // echo returns the number with which this node answers a question about a place.
@@ -120,18 +157,21 @@ func (r *Replica) echo(id Question, p place) Question {
 }
 
 // shortfall returns how many established owners a call lacks for pr or pw because others that answered are not
-// established, and whether all owners have answered.
+// established, and whether all owners have answered. For a local quorum, only the owners in the zone matter.
 func (c *call) shortfall() (missing int, all bool) {
-	owners, established := 0, 0
+	owners, established, of := 0, 0, c.owners.all
+	if c.local.primary {
+		of = c.owners.local
+	}
 	for i := range c.replies {
-		if x := &c.replies[i]; x.node == x.owner && x.state >= early {
+		if x := &c.replies[i]; x.node == x.owner && x.state >= early && !(c.local.primary && x.remote) {
 			owners++
 			if !x.unestablished {
 				established++
 			}
 		}
 	}
-	return max(0, min(owners, c.primary)-established), owners == c.owners
+	return max(0, min(owners, c.primary)-established), owners == of
 }
 
 // doubtful reports whether a call's quorum rests on owners that are not established. These count only if all owners
@@ -145,7 +185,8 @@ func (c *call) doubtful() bool {
 }
 
 // askFormerOwners extends a read that has all owners' answers, but too few from established ones. The nodes that the
-// new owners displaced come next in the preference list, and keep their keys until all owners have them.
+// new owners displaced come next in the preference list, and keep their keys until all owners have them. Once
+// there are zones, they can be anywhere in the list, so all members are asked.
 func (r *Replica) askFormerOwners(c *call, out *process.Output) {
 	if c.write || c.who || c.told || c.former != nil {
 		return
@@ -154,13 +195,13 @@ func (r *Replica) askFormerOwners(c *call, out *process.Output) {
 	if missing == 0 || !all {
 		return
 	}
-	rest := r.ring[c.key.place.partition()]
-	rest = rest[min(c.owners, len(rest)):]
-	c.former = rest[:min(missing, len(rest))]
+	if c.former = r.ring.walks[c.key.place.partition()]; !r.ring.zoned() {
+		rest := c.former[min(c.owners.all, len(c.former)):]
+		c.former = rest[:min(missing, len(rest))]
+	}
 	for _, id := range c.former {
-		if r.up(id) && !slices.ContainsFunc(c.replies, func(x reply) bool { return x.node == id }) {
-			c.replies = append(c.replies, reply{slot: slot{node: id}, asked: c.age})
-			r.ask(c, &c.replies[len(c.replies)-1], out)
+		if r.up(id) && !c.hasAsked(id) {
+			r.extend(c, slot{node: id}, out)
 		}
 	}
 }

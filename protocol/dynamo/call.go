@@ -24,10 +24,11 @@ type call struct {
 	any     int  // the quorums; see needs
 	primary int
 	durable int
-	owners  int    // of the key, whether they can be reached or not
-	misses  int    // so many nodes without a value end a read; 0: they count like others
-	object  Object // a write: what is put; a read: what is known so far
-	answer  []byte // of a write
+	local   scope
+	owners  replicas // of the key, whether they can be reached or not
+	misses  int      // so many nodes without a value end a read; 0: they count like others
+	object  Object   // a write: what is put; a read: what is known so far
+	answer  []byte   // of a write
 	replies []reply
 	former  []process.ID // see askFormerOwners
 	age     uint8        // in ticks
@@ -44,6 +45,7 @@ type reply struct {
 	digest uint64      // of the versions that it had
 	dots   []clock.Dot // a who: these versions
 
+	remote        bool // it is outside the zone of the coordinator
 	unestablished bool // it does not count for pr and pw yet
 	incomplete    bool // it rebuilds the place, so its answer to a read does not count yet
 }
@@ -60,17 +62,27 @@ const (
 func (r *Replica) begin(c call, slots []slot, out *process.Output) {
 	c.replies = make([]reply, 0, len(slots))
 	for _, s := range slots {
-		if !slices.ContainsFunc(c.replies, func(x reply) bool { return x.node == s.node }) {
-			c.replies = append(c.replies, reply{slot: s})
+		if !c.hasAsked(s.node) {
+			c.replies = append(c.replies, reply{slot: s, remote: r.remote(s.node)})
 		}
 	}
-	if c.owners = len(r.ring.owners(c.key.place)); c.primary > 0 {
+	if c.owners = r.replicas(c.key.place); c.primary > 0 {
 		c.id |= strictBit
 	}
 	r.calls[c.id] = &c
 	for i := range c.replies {
 		r.ask(&c, &c.replies[i], out)
 	}
+}
+
+// extend asks one more node.
+func (r *Replica) extend(c *call, s slot, out *process.Output) {
+	c.replies = append(c.replies, reply{slot: s, asked: c.age, remote: r.remote(s.node)})
+	r.ask(c, &c.replies[len(c.replies)-1], out)
+}
+
+func (c *call) hasAsked(id process.ID) bool {
+	return slices.ContainsFunc(c.replies, func(x reply) bool { return x.node == id })
 }
 
 // ask sends the request to one node. What this node itself has is an answer, too, once its disk
@@ -129,6 +141,7 @@ type tally struct {
 func (c *call) count() (n tally) {
 	for i := range c.replies {
 		x := &c.replies[i]
+		one := func(local bool) int { return int(wire.Flag(!local || !x.remote, 1)) }
 		switch x.state {
 		case waiting:
 			n.open++
@@ -143,14 +156,14 @@ func (c *call) count() (n tally) {
 				continue
 			}
 			if c.misses > 0 && x.digest == 0 {
-				n.missed++
+				n.missed += one(c.local.any)
 				continue
 			}
-			n.durable++
+			n.durable += one(c.local.durable)
 		}
-		n.any++
+		n.any += one(c.local.any)
 		if x.node == x.owner {
-			n.primary++
+			n.primary += one(c.local.primary)
 		}
 	}
 	return n
@@ -169,6 +182,7 @@ func (r *Replica) onDone(from process.ID, m *Done, out *process.Output) {
 	if !c.write {
 		if x.state != done {
 			x.incomplete, x.unestablished = true, true
+			r.askOtherZones(c, out)
 			r.onGot(from, &Got{m.ID, m.Object}, out)
 		}
 		return
@@ -177,7 +191,7 @@ func (r *Replica) onDone(from process.ID, m *Done, out *process.Output) {
 	if m.Early {
 		state = early
 	}
-	x.state, x.unestablished = max(x.state, state), x.unestablished || m.ID != c.id
+	x.state, x.unestablished = max(x.state, state), x.unestablished || m.ID != c.id || r.leftZone(c, x)
 	r.conclude(c, out)
 }
 
@@ -190,7 +204,7 @@ func (r *Replica) onGot(from process.ID, m *Got, out *process.Output) {
 	if x.state, x.digest = done, digest(c.key.name, m.Versions); c.who {
 		x.dots = m.dots()
 	}
-	x.unestablished = x.unestablished || m.ID != c.id
+	x.unestablished = x.unestablished || m.ID != c.id || r.leftZone(c, x)
 	c.object = merge(&c.object, &m.Object)
 	r.witness(&c.object)
 	r.askFormerOwners(c, out)
@@ -343,9 +357,8 @@ func (r *Replica) tendCalls(out *process.Output) {
 				r.ask(c, x, out)
 			default:
 				x.state = silent
-				if next := r.substitute(c); next != 0 {
-					c.replies = append(c.replies, reply{slot: slot{next, c.replies[j].owner}, asked: c.age})
-					r.ask(c, &c.replies[len(c.replies)-1], out)
+				if next := r.substitute(c, x.owner); next != 0 {
+					r.extend(c, slot{next, x.owner}, out)
 				}
 			}
 		}
@@ -353,14 +366,15 @@ func (r *Replica) tendCalls(out *process.Output) {
 	}
 }
 
-// substitute returns the next node that was not asked; 0 if there is none.
-func (r *Replica) substitute(c *call) process.ID {
-	for _, id := range r.ring[c.key.place.partition()] {
-		if r.up(id) && !slices.ContainsFunc(c.replies, func(x reply) bool { return x.node == id }) {
-			return id
+// substitute returns a fallback for an owner among the nodes that were not asked; 0 if there is none.
+func (r *Replica) substitute(c *call, owner process.ID) process.ID {
+	var holders []process.ID
+	for i := range c.replies {
+		if x := &c.replies[i]; x.state != silent {
+			holders = append(holders, x.node)
 		}
 	}
-	return 0
+	return r.ring.fallback(c.key.place, owner, holders, func(id process.ID) bool { return r.up(id) && !c.hasAsked(id) })
 }
 
 func (c *call) clone() *call {
@@ -377,7 +391,8 @@ func (c *call) append(b []byte) []byte {
 	for i := range c.replies {
 		x := &c.replies[i]
 		b = wire.AppendUints(b, uint64(x.node), uint64(x.owner), uint64(x.asked), uint64(x.state), x.digest)
-		b = append(appendDots(b, x.dots), wire.Flag(x.unestablished, 1)|wire.Flag(x.incomplete, 2))
+		b = append(appendDots(b, x.dots), wire.Flag(x.unestablished, 1)|wire.Flag(x.incomplete, 2)|
+			wire.Flag(x.remote, 4))
 	}
 	return b
 }

@@ -47,12 +47,12 @@ func (r *Replica) onPing(from process.ID, m *Ping, out *process.Output) {
 		r.onRebuild(from, m.Changes&^rebuildBit, out)
 		return
 	}
-	if m.Changes == bootstrapBit|r.group.Changes() && r.confirms(from) {
+	if m.Changes == bootstrapBit|r.version() && r.confirms(from) {
 		out.Send(from, &Pong{m.Changes})
 		return
 	}
 	// Now: it says nothing of what is stored here.
-	out.SendNow(from, &Pong{r.group.Changes()})
+	out.SendNow(from, &Pong{r.version()})
 	r.tell(from, m.Changes&^bootstrapBit, out)
 }
 

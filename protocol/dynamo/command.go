@@ -18,15 +18,18 @@ const (
 	none     quorum = 0
 	majority quorum = -1 // of the copies of the key
 	all      quorum = -2 // of them
+	local    quorum = -3 // a majority of those in the zone of the coordinator
 )
 
-// of returns the number for n copies.
-func (q quorum) of(n int) int {
+// of returns the number for a key with these copies.
+func (q quorum) of(n replicas) int {
 	switch q {
 	case majority:
-		return n/2 + 1
+		return n.all/2 + 1
+	case local:
+		return n.local/2 + 1
 	case all:
-		return n
+		return n.all
 	}
 	return int(q)
 }
@@ -85,10 +88,14 @@ func parse(cmd []byte, partitions int) (c command, err error) {
 		return c, unknownVerb(x.Verb, slices.Sorted(maps.Keys(verbs)))
 	}
 	c.verb, c.value, c.changes, c.back, c.binary = x.Verb, x.Value, x.Changes, x.Back, binary
-	if c.needs, err = parseNeeds(x.Quorums, v.write); err != nil {
+	if c.key, err = parseKey(x.Key, partitions); err != nil {
 		return c, err
 	}
-	if c.key, err = parseKey(x.Key, partitions); err != nil {
+	usual := majority
+	if c.key.Placement != 0 {
+		usual = local
+	}
+	if c.needs, err = parseNeeds(x.Quorums, v.write, usual); err != nil {
 		return c, err
 	}
 	if v.plain && c.key.Content.dataType() {
@@ -173,9 +180,9 @@ func (x *Change) parse(inMap bool, word string, rest []byte) error {
 	return nil
 }
 
-// parseNeeds reads "r=2,pr=1" or "w=all,dw=1".
-func parseNeeds(text string, write bool) (needs, error) {
-	n, letter := needs{any: majority}, "r"
+// parseNeeds reads "r=2,pr=1" or "w=all,dw=1". usual is the default of r and w.
+func parseNeeds(text string, write bool, usual quorum) (needs, error) {
+	n, letter := needs{any: usual}, "r"
 	if write {
 		letter = "w"
 	}
@@ -213,12 +220,14 @@ func parseNeeds(text string, write bool) (needs, error) {
 			*to = 1
 		case "quorum":
 			*to = majority
+		case "local_quorum":
+			*to = local
 		case "all":
 			*to = all
 		default:
 			x, err := strconv.Atoi(value)
 			if err != nil || x < 0 || x > maxCopies {
-				return n, fmt.Errorf("%s=%s: expected a number, or one, quorum or all", name, value)
+				return n, fmt.Errorf("%s=%s: expected a number, or one, quorum, local_quorum or all", name, value)
 			}
 			*to = quorum(x)
 		}
@@ -230,17 +239,23 @@ func parseNeeds(text string, write bool) (needs, error) {
 }
 
 // counts returns the numbers for a key with so many copies; at least one node must answer.
-func (n needs) counts(copies int) (any, primary, durable int) {
+func (n needs) counts(copies replicas) (any, primary, durable int) {
 	return max(1, n.any.of(copies)), n.primary.of(copies), n.durable.of(copies)
 }
 
 // misses returns how many nodes without a value end a read of a key with so many copies; 0: they count like others.
-func (n needs) misses(copies int) int {
+func (n needs) misses(copies replicas) int {
 	if !n.found {
 		return 0
 	}
 	any, primary, _ := n.counts(copies)
-	most := copies - max(any, primary) + 1
+	if (n.any == local) != (n.primary == local) {
+		primary = 0 // It counts other nodes than the misses do.
+	}
+	if n.any == local {
+		copies.all = copies.local
+	}
+	most := copies.all - max(any, primary) + 1
 	if n.basic {
 		most = min(most, majority.of(copies))
 	}

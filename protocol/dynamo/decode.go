@@ -47,12 +47,13 @@ func decode(d *wire.Decoder, tag byte) process.Msg {
 	case tagPong:
 		return &Pong{d.Uint()}
 	case tagRing:
-		return &Ring{roster.IDs(d), roster.IDs(d)}
+		return &Ring{roster.IDs(d), roster.IDs(d), zoning(d)}
 	case tagHeld:
-		m := &Held{Life: d.Uint(), Ring: Ring{roster.IDs(d), roster.IDs(d)}}
+		m := &Held{Life: d.Uint(), Ring: Ring{Members: roster.IDs(d), Removed: roster.IDs(d)}}
 		for range d.Count(1) {
 			m.Places = append(m.Places, where(d))
 		}
+		m.Ring.Zoning = zoning(d)
 		return m
 	case tagCompare:
 		m := &Compare{ID: question(d), Place: where(d)}
@@ -95,7 +96,7 @@ func decodeRecord(d *wire.Decoder, tag byte) process.Msg {
 	case tagLife:
 		return &Life{d.Uint()}
 	case tagState:
-		m := &State{Life: d.Uint(), Ring: Ring{roster.IDs(d), roster.IDs(d)}}
+		m := &State{Life: d.Uint(), Ring: Ring{Members: roster.IDs(d), Removed: roster.IDs(d)}}
 		for i := range d.Count(6) {
 			m.Places = append(m.Places, Place{Place: where(d), Seen: context(d), Tree: tree(d), Hints: d.Int(),
 				Empty: d.Int()})
@@ -107,6 +108,7 @@ func decodeRecord(d *wire.Decoder, tag byte) process.Msg {
 				m.Places[i].Dropped = context(d)
 			}
 		}
+		m.Ring.Zoning = zoning(d)
 		return m
 	}
 	return nil

@@ -74,7 +74,8 @@ type Replica struct {
 	life   uint64 // number of this incarnation
 	epoch  uint8  // of the clock
 	group  roster.Roster
-	ring   ring // of the members
+	zoning Zoning
+	ring   topology // of the members and the zoning
 	places []holding
 	lost   []string  // the latest writes that the last writer's rule lost, as process.Store has them
 	since  uint64    // records after the last State
@@ -162,7 +163,7 @@ func (r *Replica) recover(m process.Msg) {
 	case *Life:
 		r.restoreLife(m.Number)
 	case *Ring:
-		r.regroup(m.Members, m.Removed)
+		r.regroup(m)
 	case *Taken:
 		r.take(m)
 	case *Seen:
@@ -174,8 +175,8 @@ func (r *Replica) recover(m process.Msg) {
 	case *State:
 		r.restoreLife(m.Life)
 		r.lost, r.since = slices.Clone(m.Lost), 0
-		r.group, r.places, r.audit = roster.Roster{}, nil, audit{}
-		r.regroup(m.Ring.Members, m.Ring.Removed)
+		r.group, r.zoning, r.ring, r.places, r.audit = roster.Roster{}, Zoning{}, topology{}, nil, audit{}
+		r.regroup(&m.Ring)
 		for i := range m.Places {
 			r.places = append(r.places, restored(&m.Places[i]))
 		}
@@ -185,10 +186,10 @@ func (r *Replica) recover(m process.Msg) {
 // start begins to take part. The number of the start is saved, so that no answer to a question
 // of an earlier life is taken for one of this life.
 func (r *Replica) start(s *process.State, out *process.Output) {
-	changed := r.regroup(s.Group.Members(), nil)
+	changed := r.regroup(&Ring{Members: s.Group.Members()})
 	if r.concludeAudit(out); changed {
 		r.since++
-		out.Save(&Ring{r.group.Members, r.group.Removed})
+		out.Save(r.members())
 	}
 	r.rebuild.began, r.rebuild.beganAll = r.rebuild.active, r.rebuild.all
 	if r.boot.active() {
@@ -198,13 +199,14 @@ func (r *Replica) start(s *process.State, out *process.Output) {
 	r.arm(out)
 }
 
-// regroup changes the members, and with them the ring. It reports whether there was a change.
-func (r *Replica) regroup(added, removed []process.ID) bool {
-	if !r.group.Change(added, removed) {
+// regroup changes the members and their zones, and with them the ring. It reports whether there was a change.
+func (r *Replica) regroup(m *Ring) bool {
+	r.zoning = r.zoning.Join(m.Zoning)
+	if !r.group.Change(m.Members, m.Removed) && r.zoning.digest() == r.ring.digest {
 		return false
 	}
 	old := r.peers
-	r.ring, r.peers = newRing(r.partitions, r.group.Members), nil
+	r.ring, r.peers = newTopology(r.partitions, r.group.Members, r.zoning), nil
 	for _, id := range r.group.Members {
 		if id == r.cfg.Self {
 			continue
@@ -218,6 +220,9 @@ func (r *Replica) regroup(added, removed []process.ID) bool {
 	r.rebalance()
 	return true
 }
+
+// version identifies the ring in a Ping or a Pong.
+func (r *Replica) version() uint64 { return r.ring.digest | r.group.Changes() }
 
 func comparePeer(p peer, id process.ID) int { return cmp.Compare(p.id, id) }
 
@@ -258,7 +263,8 @@ func (r *Replica) onTick(out *process.Output) {
 	r.arm(out)
 }
 
-// tendPeers asks whether those can be reached that say nothing.
+// tendPeers asks whether those can be reached that say nothing. In a ring with zones it asks all: a change of a label
+// need not start a bootstrap, so nothing else would reach a node that has missed it.
 func (r *Replica) tendPeers(out *process.Output) {
 	for i := range r.peers {
 		p := &r.peers[i]
@@ -266,9 +272,9 @@ func (r *Replica) tendPeers(out *process.Output) {
 		if p.quiet < downTicks {
 			p.quiet++
 		}
-		if p.quiet > 1 {
+		if p.quiet > 1 || r.ring.zoned() {
 			// Now: it says nothing of what is stored here.
-			out.SendNow(p.id, &Ping{r.group.Changes()})
+			out.SendNow(p.id, &Ping{r.version()})
 		}
 	}
 }
@@ -316,7 +322,7 @@ func (r *Replica) onReceive(from process.ID, msg process.Msg, out *process.Outpu
 }
 
 func (r *Replica) Status() process.Status {
-	s := process.Status{Role: "node", Epoch: r.group.Changes()}
+	s := process.Status{Role: "node", Epoch: r.group.Changes() + r.zoning.changes()}
 	switch {
 	case len(r.group.Members) == 0:
 		s.Role = "blank"
@@ -376,6 +382,9 @@ func (r *Replica) AppendState(b []byte) []byte {
 		b = append(b, p.quiet, wire.Flag(p.waits, 1))
 	}
 	b = wire.AppendBytes(roster.AppendIDs(b, r.boot.awaited), r.boot.ranks)
+	for _, p := range r.boot.kept {
+		b = wire.AppendUints(b, uint64(p))
+	}
 	for i := range r.places {
 		b = roster.AppendIDs(roster.AppendIDs(b, r.places[i].left), r.places[i].synced)
 		b = append(b, wire.Flag(r.places[i].damaged, 1))

@@ -49,13 +49,30 @@ var contents = []string{"", "lww", "counter", "set", "hash", "map", "any"}
 type Bucket struct {
 	Content Content
 	Copies  int // N
+	// Placement, unless it is 0, is the number of the Placement that says where the copies are. Copies is then no part
+	// of the name.
+	Placement int `json:",omitempty"`
+}
+
+// placementMark precedes the number of a placement in the name of a key.
+const placementMark = "z"
+
+// place returns the place of the bucket's keys in a partition.
+func (b Bucket) place(partition int) place {
+	if b.Placement != 0 {
+		return place(partition<<8 | (maxCopies + b.Placement))
+	}
+	return place(partition<<8 | b.Copies)
 }
 
 // Key returns the full name of a key in a bucket: "user:7" is a key with the usual
-// properties, "@lww/a" has the last writer win, "@counter5/a" counts on five nodes.
+// properties, "@lww/a" has the last writer win, "@counter5/a" counts on five nodes, and "@setz1/a" is a set under
+// placement 1.
 func (b Bucket) Key(name string) string {
 	prefix := contents[b.Content]
-	if b.Copies != Copies {
+	if b.Placement != 0 {
+		prefix += placementMark + strconv.Itoa(b.Placement)
+	} else if b.Copies != Copies {
 		prefix += strconv.Itoa(b.Copies)
 	}
 	if prefix == "" && !strings.HasPrefix(name, "@") {
@@ -69,11 +86,12 @@ var errKey = errors.New("dynamo: a key is a name, or @BUCKET/NAME where BUCKET i
 
 // A place is a partition of the keys that have the same number of copies: the partition in
 // the higher bits, and the copies in the lower eight. The nodes of a place are the same for
-// all its keys, so they can compare all of it.
+// all its keys, so they can compare all of it. Values above maxCopies stand for placements.
 type place uint32
 
 func (p place) copies() int    { return int(p & 255) }
 func (p place) partition() int { return int(p >> 8) }
+func (p place) placement() int { return max(0, p.copies()-maxCopies) }
 
 // String returns the beginning of the names of its records.
 func (p place) String() string { return string(p.append(make([]byte, 0, 8))) }
@@ -116,19 +134,10 @@ func parseKey(name string, partitions int) (key, error) {
 	rest := name
 	if strings.HasPrefix(name, "@") {
 		word, after, ok := strings.Cut(name[1:], "/")
-		kind := strings.TrimRight(word, "0123456789")
-		at := index(contents, kind)
-		if !ok || at < 0 {
+		if !ok || !k.Bucket.parse(word) {
 			return key{}, errKey
 		}
-		if digits := word[len(kind):]; digits != "" {
-			n, err := strconv.Atoi(digits)
-			if err != nil || n < 1 || n > maxCopies || strconv.Itoa(n) != digits || n == Copies {
-				return key{}, errKey // one key has one name
-			}
-			k.Copies = n
-		}
-		k.Content, rest = Content(at), after
+		rest = after
 	}
 	needless := strings.HasPrefix(name, "@/") && !strings.HasPrefix(rest, "@") // Bucket.Key leaves that out
 	if rest == "" || len(name) > maxKey || needless {
@@ -136,8 +145,31 @@ func parseKey(name string, partitions int) (key, error) {
 	}
 	point := uint64(partition.HashString(name))
 	part, below := bits.Mul64(point, uint64(partitions))
-	k.place, k.leaf = place(part<<8)|place(k.Copies), int(below>>56)
+	k.place, k.leaf = k.Bucket.place(int(part)), int(below>>56)
 	return k, nil
+}
+
+// parse reads the properties in the name of a key, and reports whether they are in the only form that Key writes.
+func (b *Bucket) parse(word string) bool {
+	letters := strings.TrimRight(word, "0123456789")
+	kind, placed := strings.CutSuffix(letters, placementMark)
+	at, digits := index(contents, kind), word[len(letters):]
+	if at < 0 {
+		return false
+	}
+	if b.Content = Content(at); digits == "" {
+		return !placed
+	}
+	n, err := strconv.Atoi(digits)
+	if err != nil || n < 1 || strconv.Itoa(n) != digits {
+		return false
+	}
+	if placed {
+		b.Placement = n
+		return n <= MaxPlacements
+	}
+	b.Copies = n
+	return n <= maxCopies && n != Copies
 }
 
 // record returns the key of the record with the key's data. Those of a place, and of a leaf, are one range.

@@ -51,16 +51,18 @@ type Got struct {
 }
 
 // Ping asks whether the receiver can be reached, and says how many changes of the members the
-// sender knows. Pong answers. If the highest byte is not 0, it only announces that epoch of the clock; a
+// sender knows, with the digest of its zoning above that number. Pong answers.
+// If the highest byte is not 0, it only announces that epoch of the clock; a
 // release without epochs takes that for an ordinary Ping. See also bootstrapBit and rebuildBit.
 type Ping struct{ Changes uint64 }
 
 // Pong answers a Ping.
 type Pong struct{ Changes uint64 }
 
-// Ring has the members. It is also the record of a change.
+// Ring has the members and their zones. It is also the record of a change.
 type Ring struct {
 	Members, Removed []process.ID // ascending; who was removed never comes back
+	Zoning           Zoning       // is encoded after all other fields of the message that has the Ring
 }
 
 // Held answers the Ping of a node that rebuilds, and is sent to no other.
@@ -164,7 +166,7 @@ type Place struct {
 	Tree  []Leaf // those that are not 0
 	Hints int64
 	Empty int64
-	// Dropped is encoded only in the State of a rebuild, after all other fields.
+	// Dropped is encoded only in the State of a rebuild, after all other fields but the zoning.
 	Dropped crdt.Context
 }
 
@@ -239,7 +241,7 @@ func (m *Pong) AppendBinary(b []byte) ([]byte, error) {
 }
 
 func (m *Ring) AppendBinary(b []byte) ([]byte, error) {
-	return roster.AppendIDs(roster.AppendIDs(append(b, tagRing), m.Members), m.Removed), nil
+	return m.Zoning.append(roster.AppendIDs(roster.AppendIDs(append(b, tagRing), m.Members), m.Removed)), nil
 }
 
 func (m *Held) AppendBinary(b []byte) ([]byte, error) {
@@ -248,7 +250,7 @@ func (m *Held) AppendBinary(b []byte) ([]byte, error) {
 	for _, p := range m.Places {
 		b = wire.AppendUints(b, uint64(p))
 	}
-	return b, nil
+	return m.Ring.Zoning.append(b), nil
 }
 
 func (m *Compare) AppendBinary(b []byte) ([]byte, error) {
@@ -319,7 +321,7 @@ func (m *State) AppendBinary(b []byte) ([]byte, error) {
 			b = appendContext(b, &m.Places[i].Dropped)
 		}
 	}
-	return b, nil
+	return m.Ring.Zoning.append(b), nil
 }
 
 func zigzag(n int64) uint64 { return uint64(n)<<1 ^ uint64(n>>63) }

@@ -121,7 +121,7 @@ func (r *Replica) owed(p place, owed []process.ID) []process.ID {
 	}
 	owners := r.ring.owners(p)
 	for _, id := range owed {
-		if !slices.Contains(owners, id) {
+		if len(owners) > 0 && !slices.Contains(owners, id) {
 			return roster.Union(owners, nil)
 		}
 	}
@@ -252,7 +252,7 @@ func (h *holding) clone() holding {
 
 // state returns all that the records of this replica's log come to.
 func (r *Replica) state() *State {
-	s := &State{Life: r.savedLife(), Ring: Ring(r.group.Clone()), Lost: slices.Clone(r.lost)}
+	s := &State{Life: r.savedLife(), Ring: *r.members(), Lost: slices.Clone(r.lost)}
 	for i := range r.places {
 		p := r.places[i].saved()
 		if r.rebuild.active {

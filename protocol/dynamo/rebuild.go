@@ -155,8 +155,13 @@ func (r *Replica) answerGet(id Question, k *key) process.Msg {
 // allOwnersAnswered reports whether a read has all that any owner knows. Incomplete answers then count, because no
 // further answer could add what they lack.
 func (c *call) allOwnersAnswered() bool {
-	_, all := c.shortfall()
-	return all
+	owners := 0
+	for i := range c.replies {
+		if x := &c.replies[i]; x.node == x.owner && x.state >= early {
+			owners++
+		}
+	}
+	return owners == c.owners.all
 }
 
 // errIncomplete explains a read that lacks answers because some did not count.

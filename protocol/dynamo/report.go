@@ -18,6 +18,10 @@ type Report struct {
 	Down     []process.ID // members that do not answer
 	Sending  int          // places that it owns, and still has to compare with a new owner
 	Awaited  int          // members that are up, and have yet to send it the places that it has newly come to own
+	// Bootstrapping says that any member has yet to, whether it is up or not.
+	Bootstrapping bool
+	// Zoning is a digest of the zones and placements that it knows; 0 if there are none.
+	Zoning uint64
 	// Rebuilding says that it has lost records to disk damage, and has not fetched all from the other members yet.
 	Rebuilding bool
 	// Ahead is how far in the future a recently seen timestamp is, if that is more than MaxClockOffset.
@@ -37,6 +41,7 @@ type Counts struct {
 // Report returns a summary of the node.
 func (r *Replica) Report() Report {
 	s := Report{Requests: len(r.calls), Rebuilding: r.fetching(), Ahead: r.ahead(), Counts: r.counts}
+	s.Bootstrapping, s.Zoning = r.boot.active(), r.ring.digest>>digestShift
 	for i := range r.places {
 		h := &r.places[i]
 		s.Hints += h.hints
@@ -61,16 +66,25 @@ func (r *Replica) Report() Report {
 	return s
 }
 
+// Ring returns the members and their zones, as this node knows them.
+func (r *Replica) Ring() Ring { return *r.members() }
+
 // A Move is a copy of a partition that another node is to have.
 type Move struct {
 	Partition int
 	From, To  process.ID // From is 0 if the cluster had fewer nodes than copies, To likewise
 }
 
-// Moves returns what a change of the members moves, for keys with so many copies.
+// Moves returns what a change of the members moves in a ring without zones, for keys with so many copies.
 func Moves(before, after []process.ID, partitions, copies int) []Move {
+	return new(Zoning).Moves(before, after, partitions, copies)
+}
+
+// Moves returns what a change of the members moves under this zoning, for keys with so many copies.
+func (z *Zoning) Moves(before, after []process.ID, partitions, copies int) []Move {
 	var all []Move
-	old, now := newRing(partitions, roster.Union(before, nil)), newRing(partitions, roster.Union(after, nil))
+	old := newTopology(partitions, roster.Union(before, nil), *z).walks
+	now := newTopology(partitions, roster.Union(after, nil), *z).walks
 	for i := range partitions {
 		p := place(i<<8 | copies)
 		was, is := old.owners(p), now.owners(p)

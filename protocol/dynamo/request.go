@@ -37,47 +37,47 @@ func (r *Replica) onSubmit(q process.Request, out *process.Output) {
 		refuse(process.Invalid, c.verb+" changes something")
 		return
 	}
-	copies := min(c.key.Copies, len(r.group.Members))
-	x := call{command: c, req: q, write: c.writes(), who: c.verb == "who"}
-	x.any, x.primary, x.durable = c.needs.counts(copies)
-	if !x.write {
-		x.durable, x.misses = 0, c.needs.misses(copies)
-	}
-	if most := max(x.any, x.primary, x.durable); most > copies {
-		refuse(process.Invalid, short("the key has too few copies", copies, most))
+	if len(r.ring.owners(c.key.place)) == 0 {
+		refuse(process.Busy, "this node has yet to learn the zones of the bucket: try again")
 		return
 	}
-	slots := r.prefer(c.key.place)
-	owners := 0
-	for _, s := range slots {
-		if s.node == s.owner {
-			owners++
-		}
+	x := call{command: c, req: q, write: c.writes(), who: c.verb == "who"}
+	if err := r.size(&x); err != nil {
+		refuse(process.Invalid, err.Error())
+		return
 	}
-	if owners < x.primary {
-		refuse(process.TooFew, short("owners of the key that can be reached", owners, x.primary))
+	r.coordinate(x, out)
+}
+
+// coordinate begins a valid request, or names the node that is to.
+func (r *Replica) coordinate(x call, out *process.Output) {
+	slots := r.prefer(x.key.place)
+	if owners := r.reachableOwners(&x, slots); owners < x.primary || len(slots) == 0 {
+		out.RefuseOne(x.req, process.TooFew, 0,
+			short("owners of the key that can be reached", owners, max(1, x.primary)))
 		return
 	}
 	if !x.write {
 		x.id = r.id()
-		r.begin(x, slots, out)
+		r.begin(x, r.readSlots(&x, slots), out)
 		return
 	}
 	i := slices.IndexFunc(slots, func(s slot) bool { return s.node == r.cfg.Self })
 	if i < 0 { // only who stores a write may name it
-		out.RefuseOne(q, process.NotLeader, slots[0].node, "this node does not store the key")
+		out.RefuseOne(x.req, process.NotLeader, r.nearest(slots), "this node does not store the key")
 		return
 	}
 	// What a write replaces or changes without a token is what this node has, which must not be less than it once had.
+	c := &x.command
 	x.optional = c.needs.before == none && (!c.bound || c.verb == "change") && r.incomplete(c.key.place)
 	if c.needs.before == none && !x.optional {
 		r.put(x, slots, slots[i].owner, out)
 		return
 	}
 	x.write, x.first, x.id = false, true, r.id()
-	x.any, x.durable = max(1, c.needs.before.of(copies)), 0
+	x.any, x.durable, x.local.any = max(1, c.needs.before.of(r.replicas(c.key.place))), 0, c.needs.before == local
 	x.primary = min(x.primary, x.any) // a fallback may lack what the change is to undo, so pw holds for the read, too
-	r.begin(x, slots, out)
+	r.begin(x, r.readSlots(&x, slots), out)
 }
 
 // put makes a write, and has the other nodes store it.
@@ -110,15 +110,18 @@ func (r *Replica) onResume(m *Resume, out *process.Output) {
 		out.RefuseOne(m.Req, process.NotLeader, r.group.First(), "this node no longer stores the key")
 		return
 	}
+	x := call{command: c, req: m.Req, write: true}
+	if err := r.size(&x); err != nil { // The ring has changed since the read.
+		out.RefuseOne(m.Req, process.Invalid, 0, err.Error())
+		return
+	}
 	was := r.load(&c.key)
 	r.merge(&c.key, &was, &m.Object, slots[i].owner, out)
-	x := call{command: c, req: m.Req, write: true}
-	x.any, x.primary, x.durable = c.needs.counts(min(c.key.Copies, len(r.group.Members)))
 	r.put(x, slots, slots[i].owner, out)
 }
 
 // prefer returns where the copies of a place are now.
-func (r *Replica) prefer(p place) []slot { return prefer(r.ring[p.partition()], p.copies(), r.up) }
+func (r *Replica) prefer(p place) []slot { return r.ring.prefer(p, r.up) }
 
 var (
 	errBehind   = errors.New("this node does not have yet what the token stands for")
@@ -234,8 +237,8 @@ func (r *Replica) merge(k *key, was *entry, o *Object, owner process.ID, out *pr
 // onPut merges what another node knows.
 func (r *Replica) onPut(from process.ID, m *Put, out *process.Output) {
 	k, err := parseKey(m.Key, r.partitions)
-	if err != nil || len(r.group.Members) == 0 {
-		return
+	if err != nil || len(r.ring.owners(k.place)) == 0 {
+		return // This node has yet to learn the members, or the placement.
 	}
 	if m.Back && !r.owns(k.place) {
 		return // it may have erased the place since the comparison began, and would answer that the key is missing
@@ -279,31 +282,36 @@ func (r *Replica) onGet(from process.ID, m Get, out *process.Output) {
 	}
 }
 
-// onMembers adds and removes nodes.
+// onMembers adds and removes nodes, and changes the zoning. See Zoning.Request.
 func (r *Replica) onMembers(q process.Request, out *process.Output) {
 	if len(r.group.Members) == 0 {
 		out.RefuseOne(q, process.NotLeader, 0, "this node is no member")
 		return
 	}
-	added, removed, ok := r.group.Wanted(&q)
+	z, alone, ok := requestedZoning(q.Cmd)
 	if !ok {
+		out.RefuseOne(q, process.Invalid, 0, "a label or a placement is malformed")
+		return
+	}
+	added, removed, ok := r.group.Wanted(&q)
+	if !ok && !alone {
 		out.RefuseOne(q, process.Invalid, 0, "a node that was removed never comes back")
 		return
 	}
-	r.onRing(&Ring{added, removed}, out)
+	r.onRing(&Ring{added, removed, z}, out)
 	c := call{id: r.id(), req: q, write: true, any: 1, durable: 1}
 	r.begin(c, []slot{{r.cfg.Self, r.cfg.Self}}, out) // its disk is all that the client waits for
 }
 
-// onRing takes in changes of the members, and tells all others of them.
+// onRing takes in changes of the members and their zones, and tells all others of them.
 func (r *Replica) onRing(m *Ring, out *process.Output) {
 	before, ring := r.group.Members, r.ring
-	if !r.regroup(m.Members, m.Removed) {
+	if !r.regroup(m) {
 		return
 	}
 	// A crash between two records must leave a bootstrap too many, never one too few.
 	was := r.boot.active()
-	if r.beginBootstrap(ring); r.boot.active() && !was {
+	if r.beginBootstrap(&ring); r.boot.active() && !was {
 		r.saveLife(out)
 	}
 	now := r.members()
@@ -323,13 +331,14 @@ func (r *Replica) onRing(m *Ring, out *process.Output) {
 
 // members returns the group as others are told of it.
 func (r *Replica) members() *Ring {
-	m := Ring(r.group.Clone())
-	return &m
+	g := r.group.Clone()
+	return &Ring{g.Members, g.Removed, r.zoning}
 }
 
-// tell sends the members to a node that knows of fewer changes.
+// tell sends the members to a node that knows of fewer changes. Digests have no order, so two nodes with different
+// zonings tell each other.
 func (r *Replica) tell(to process.ID, changes uint64, out *process.Output) {
-	if changes < r.group.Changes() {
+	if changes < r.version() || r.ring.zoned() && changes&^bootstrapBit != r.version() {
 		r.shareEpoch(to, out)
 		out.Send(to, r.members())
 	}

@@ -1,0 +1,107 @@
+package dynamo
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"althing/process"
+)
+
+// replicas are the numbers of a key's owners: all, and those in the zone of the coordinator.
+type replicas struct{ all, local int }
+
+// A scope says which quorums of a call count only the nodes in the zone of its coordinator.
+type scope struct{ any, primary, durable bool }
+
+func (r *Replica) replicas(p place) replicas {
+	owners := r.ring.owners(p)
+	if p.placement() == 0 {
+		return replicas{all: len(owners)}
+	}
+	return replicas{len(owners), r.ring.neighbors(r.cfg.Self, owners)}
+}
+
+// remote reports whether a node is outside the zone of this one.
+func (r *Replica) remote(id process.ID) bool {
+	return r.ring.zoned() && !r.ring.together(r.cfg.Self, id)
+}
+
+var errNoPlacement = errors.New("local_quorum is for buckets that declare their copies per zone, and this one does " +
+	"not: use quorum")
+
+// size turns the quorums of a call into numbers. An error says that the key has too few copies for them.
+func (r *Replica) size(c *call) error {
+	n, copies := &c.needs, r.replicas(c.key.place)
+	c.local = scope{n.any == local, n.primary == local, n.durable == local && c.write}
+	if (c.local != scope{} || n.before == local) && copies.local == 0 {
+		return r.noLocalCopies(&c.key)
+	}
+	c.any, c.primary, c.durable = n.counts(copies)
+	if !c.write {
+		c.durable, c.misses = 0, n.misses(copies)
+	}
+	if most := max(c.any, c.primary, c.durable); most > copies.all {
+		return errors.New(short("the key has too few copies", copies.all, most))
+	}
+	return nil
+}
+
+// noLocalCopies explains why this node has no local quorum of a key.
+func (r *Replica) noLocalCopies(k *key) error {
+	i := slices.IndexFunc(r.zoning.Placements, func(p Placement) bool { return p.Number == k.Placement })
+	if i < 0 {
+		return errNoPlacement
+	}
+	var zones []string
+	for _, z := range r.zoning.Placements[i].Zones {
+		zones = append(zones, z.Zone)
+	}
+	return fmt.Errorf("the bucket has no copies in the zone of this member, so there is no local_quorum here: ask a "+
+		"member in zone %s, or choose another quorum", strings.Join(zones, " or "))
+}
+
+// reachableOwners counts the slots that can count for the pr or pw of a call.
+func (r *Replica) reachableOwners(c *call, slots []slot) (n int) {
+	for _, s := range slots {
+		if s.node == s.owner && !(c.local.primary && r.remote(s.node)) {
+			n++
+		}
+	}
+	return n
+}
+
+// nearest returns the node that is to coordinate a write for this one. If the key has copies in this zone, one of the
+// slots is here: an owner, or else a fallback. So a local quorum is the same one there.
+func (r *Replica) nearest(slots []slot) process.ID {
+	return slots[max(0, slices.IndexFunc(slots, func(s slot) bool { return !r.remote(s.node) }))].node
+}
+
+// readSlots returns the slots that a read asks first. One with local quorums stays in its zone, unless its token may
+// stand for writes that only another zone has.
+func (r *Replica) readSlots(c *call, slots []slot) []slot {
+	if !c.local.any || c.primary > 0 && !c.local.primary || c.bound || c.who {
+		return slots
+	}
+	return slices.DeleteFunc(slots, func(s slot) bool { return r.remote(s.node) })
+}
+
+// askOtherZones extends a local read to all owners, because an answer from a place that is being rebuilt counts only
+// together with all of theirs.
+func (r *Replica) askOtherZones(c *call, out *process.Output) {
+	if !c.local.any || c.told {
+		return
+	}
+	for _, id := range r.ring.owners(c.key.place) {
+		if r.remote(id) && id != r.cfg.Self && r.up(id) && !c.hasAsked(id) {
+			r.extend(c, slot{id, id}, out)
+		}
+	}
+}
+
+// leftZone reports whether a node counted as local when it was asked, and has moved to another zone since. It may be an
+// established owner there, but the owner that replaces it here may have bootstrapped without its answer.
+func (r *Replica) leftZone(c *call, x *reply) bool {
+	return c.local.primary && !x.remote && r.remote(x.node)
+}
