@@ -68,7 +68,7 @@ func newRun(config Config) *run {
 	c := &m.config
 	h := &deploy.Host{Env: c.Env, Name: c.Name, Dir: core.Dir{FS: c.FS, Path: c.Dir}, Protocol: c.Protocol,
 		PeerURLs: c.PeerURLs, ClientURLs: c.ClientURLs, PeerTLS: &c.PeerTLS, Heartbeat: c.Heartbeat,
-		Election: c.Election, Log: c.Journal.Log()}
+		Election: c.Election, Log: c.Journal.Log(), Zone: c.Zone}
 	m.host, m.advice, m.front = h, &advisor{host: h, forceFlag: c.ForceNewCluster}, &frontend{config: c, host: h}
 	m.space = newSpaceMonitor(h, m.advice, m.life)
 	m.stalls = core.NewStallMonitor(core.StallOptions{Env: c.Env, Life: m.life, Log: h.Log.With("directory", c.Dir),

@@ -24,6 +24,7 @@ type Host struct {
 	// These fields are set from the beginning; see member.Config.
 	core.Env
 	Name                 string
+	Zone                 string // as configured; the member list may not have it yet
 	Dir                  core.Dir
 	Protocol             process.Protocol
 	PeerURLs, ClientURLs []string

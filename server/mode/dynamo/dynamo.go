@@ -98,6 +98,7 @@ func (m *Mode) Start() {
 	m.objects = objects.NewLocal(m.replica, h.Self.Replica(), members, func() (wall, monotonic time.Duration) {
 		return time.Duration(h.Clock.Date().UnixNano()), stopwatch()
 	})
+	m.objects.Zone = h.Zone
 	m.objects.OnServed(leaderless.CountRequests(h))
 	m.objects.Full, m.objects.WritesLost = m.diskFull, m.hasLoss
 	m.buckets = objects.NewAgreed(h.Group, h.Store, m.objects)
