@@ -74,15 +74,19 @@ func TestLastWriter(t *testing.T) {
 
 func TestKeys(t *testing.T) {
 	for name, want := range map[string]Bucket{
-		"k":           {Siblings, 3},
-		"user:7 x":    {Siblings, 3},
-		"@lww/a/b":    {LastWriter, 3},
-		"@counter5/a": {Counter, 5},
-		"@1/a":        {Siblings, 1},
-		"@/@a":        {Siblings, 3},
+		"k":           {Siblings, 3, 0},
+		"user:7 x":    {Siblings, 3, 0},
+		"@lww/a/b":    {LastWriter, 3, 0},
+		"@counter5/a": {Counter, 5, 0},
+		"@1/a":        {Siblings, 1, 0},
+		"@z1/a":       {Siblings, 3, 1},
+		"@setz240/a":  {Set, 3, 240},
+		"@/@a":        {Siblings, 3, 0},
 	} {
 		k, err := parseKey(name, Partitions)
-		if err != nil || k.Bucket != want || k.place.copies() != want.Copies || recorded(k.record()) != name {
+		if err != nil || k.Bucket != want || k.place.placement() != want.Placement ||
+			want.Placement == 0 && k.place.copies() != want.Copies ||
+			!strings.HasPrefix(want.Key("@"), name[:strings.Index(name, "/")+1]) || recorded(k.record()) != name {
 			t.Errorf("%s: %+v, %v", name, k, err)
 		}
 		span, leaf := k.place.span(), k.place.leaf(k.leaf)
@@ -91,7 +95,7 @@ func TestKeys(t *testing.T) {
 		}
 	}
 	for _, name := range []string{"", "@", "@lww", "@lww/", "@lww3/a", "@0/a", "@05/a", "@16/a", "@x/a", "@/a",
-		strings.Repeat("x", maxKey+1)} {
+		"@z/a", "@z0/a", "@z01/a", "@z241/a", "@5z1/a", strings.Repeat("x", maxKey+1)} {
 		if k, err := parseKey(name, Partitions); err == nil {
 			t.Errorf("%q is %+v", name, k)
 		}
@@ -106,7 +110,7 @@ func TestCommands(t *testing.T) {
 		"get,notfound_ok=1 k":                "with true or false",
 		"put,basic_quorum=true k v":          "expected w, pw or dw",
 		"put,r=1 k v":                        "expected w, pw or dw",
-		"get,r=most k":                       "expected a number, or one, quorum or all",
+		"get,r=most k":                       "expected a number, or one, quorum, local_quorum or all",
 		"get,r=-1 k":                         "expected a number",
 		"put":                                "a key is a name",
 		"put @counter/k ":                    "put is not for the bucket of @counter/k",
@@ -125,7 +129,7 @@ func TestCommands(t *testing.T) {
 		t.Errorf("a context has one form: %+v", c)
 	}
 	c, err = parse([]byte("set,w=2,pw=one,dw=all @lww/k 1:3,2:5-6;1:3;4+2;"+mark("@lww/k")+" a b "), Partitions)
-	any, primary, durable := c.needs.counts(3)
+	any, primary, durable := c.needs.counts(replicas{all: 3})
 	if err != nil || string(c.value) != "a b " || any != 2 || primary != 1 || durable != 3 || !c.bound ||
 		string(c.token.append(nil, c.key.name)) != "1:3,2:5-6;1:3;4+2;"+mark("@lww/k") {
 		t.Errorf("%+v, %v", c, err)
