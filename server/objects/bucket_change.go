@@ -35,8 +35,8 @@ const (
 )
 
 // ErrBucketInUse refuses a change of properties that would make existing keys unreachable.
-var ErrBucketInUse = errors.New("n_val, allow_mult and last_write_wins are chosen before a bucket has keys, and " +
-	"this one has some: choose them for a new bucket, and copy the keys")
+var ErrBucketInUse = errors.New("n_val, zone_n_val, allow_mult and last_write_wins are chosen before a bucket has " +
+	"keys, and this one has some: choose them for a new bucket, and copy the keys")
 
 var errBucketChanging = &Refusal{Why: Busy, Text: "the properties of the bucket are being changed, or this member " +
 	"has yet to learn them: try again"}
@@ -63,8 +63,8 @@ func CheckUnused(ctx context.Context, list Lister, bucket string, from, to dynam
 	if from != to {
 		prefixes = append(prefixes, from.Key(bucket+"/"))
 	}
-	if bucket == RedisBucket && from.Copies != to.Copies {
-		prefixes = append(prefixes, dynamo.Bucket{Content: dynamo.Any, Copies: from.Copies}.Key(RedisPrefix))
+	if bucket == RedisBucket && RedisKeys(from) != RedisKeys(to) {
+		prefixes = append(prefixes, RedisKeys(from).Key(RedisPrefix))
 	}
 	for _, prefix := range prefixes {
 		for cursor, more := uint64(0), true; more; more = cursor != 0 {
@@ -147,8 +147,8 @@ func (a *Agreed) confirm(ctx context.Context, revision int64) error {
 		}
 	}
 	if len(silent) > 0 {
-		return &Refusal{Why: Busy, Text: "every member must confirm a change of n_val, allow_mult or " +
-			"last_write_wins, and these did not: " + strings.Join(silent, ", ") + "; start, upgrade or remove them"}
+		return &Refusal{Why: Busy, Text: "every member must confirm a change of n_val, zone_n_val, allow_mult " +
+			"or last_write_wins, and these did not: " + strings.Join(silent, ", ") + "; start, upgrade or remove them"}
 	}
 	return nil
 }

@@ -129,6 +129,11 @@ func (a *Agreed) tryUpdate(ctx context.Context, bucket string, defaults Properti
 	if err != nil || p == old.Properties && !fenced {
 		return err
 	}
+	if p.Placement == Unplaced {
+		if p.Placement, err = a.place(ctx, p.ZoneCopies); err != nil {
+			return err
+		}
+	}
 	next := bucketRecord{Properties: p, Default: p == defaults}
 	if next.Bucket != old.Bucket {
 		return a.rename(ctx, bucket, old, next)
@@ -148,6 +153,11 @@ func (a *Agreed) swap(ctx context.Context, bucket string, revision int64, next b
 		}
 		op = &kv.Put{Key: key, Value: value}
 	}
+	return a.compareAndSwap(ctx, key, revision, op)
+}
+
+// compareAndSwap executes op if a key was last changed at a revision, and returns the new revision.
+func (a *Agreed) compareAndSwap(ctx context.Context, key []byte, revision int64, op kv.Op) (int64, error) {
 	txn := &kv.Txn{Compare: []kv.Compare{{Key: key, Target: kv.CompareMod, Number: revision}}, Then: []kv.Op{op}}
 	outcome, err := a.group.Do(ctx, process.Command, kv.Encode(a.store.AsRoot(txn)))
 	if err != nil {

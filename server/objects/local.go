@@ -30,6 +30,8 @@ type Local struct {
 
 	// Full, if set, returns why this node has no space for writes, or "" if it has. Deletes are always accepted.
 	Full func() string
+	// Zone is the one that this member was started with.
+	Zone string
 	// WritesLost, if set, reports whether a rebuild has left writes unrecovered that no operator has acknowledged yet.
 	WritesLost func() bool
 }
@@ -295,6 +297,12 @@ type Holding struct {
 	Version uint64 `json:"version"`
 	// Rebuilding says that it fetches partitions that it has lost to disk damage.
 	Rebuilding bool `json:"rebuilding,omitempty"`
+	// Bootstrapping says that some member, up or down, has yet to send it its new parts.
+	Bootstrapping bool `json:"bootstrapping,omitempty"`
+	// Zoning is a digest of the zones and placements in its ring; 0 if there are none.
+	Zoning uint64 `json:"zoning,omitempty"`
+	// ConfiguredZone is its --zone, which the member list and the ring may not have yet.
+	ConfiguredZone string `json:"configuredZone,omitempty"`
 }
 
 func (l *Local) holding() (h Holding, err error) {
@@ -304,11 +312,11 @@ func (l *Local) holding() (h Holding, err error) {
 		if r, ok := p.(*dynamo.Replica); ok {
 			s := r.Report()
 			h.Parts, h.Leaving, h.Hints, h.Sending, h.Awaited = s.Places, s.Leaving, s.Hints, s.Sending, s.Awaited
-			h.Rebuilding = s.Rebuilding
+			h.Rebuilding, h.Bootstrapping, h.Zoning = s.Rebuilding, s.Bootstrapping, s.Zoning
 		}
 	})
 	wall, _ := l.clock.read()
-	h.Clock = time.Unix(0, int64(wall))
+	h.Clock, h.ConfiguredZone = time.Unix(0, int64(wall)), l.Zone
 	return h, err
 }
 

@@ -50,11 +50,24 @@ const (
 // Properties are those of a bucket. What its keys hold, and on how many nodes, is chosen before the bucket has keys.
 type Properties struct {
 	dynamo.Bucket
-	// Quorums of requests that choose none: words as for a request, "2" or "quorum"; empty: quorum, and for DW the
-	// same as W.
+	// ZoneCopies, unless empty, is the declaration that Bucket.Placement stands for. Bucket.Copies is then its sum.
+	ZoneCopies ZoneCopies `json:",omitempty"`
+	// Quorums of requests that choose none: words as for a request, "2" or "quorum"; empty: DefaultQuorum, and for
+	// DW the same as W.
 	R, W, PR, PW, DW string
 	// Changing says that Bucket may be out of date, so that no key of the bucket can be served.
 	Changing bool `json:",omitempty"`
+}
+
+// LocalQuorum is a majority of the copies in the zone of the member that receives a request.
+const LocalQuorum = "local_quorum"
+
+// DefaultQuorum returns R and W of a bucket that chooses none.
+func (p Properties) DefaultQuorum() string {
+	if p.ZoneCopies != "" {
+		return LocalQuorum
+	}
+	return "quorum"
 }
 
 // RedisBucket has the properties of all keys of the Redis API. It is the bucket "redis" of the HTTP API.
@@ -65,10 +78,19 @@ const RedisBucket = "default/redis"
 // other.
 const RedisPrefix = "/"
 
+// RedisKeys returns the properties in the names of the Redis API's keys, given those of RedisBucket.
+func RedisKeys(b dynamo.Bucket) dynamo.Bucket {
+	return dynamo.Bucket{Content: dynamo.Any, Copies: cmp.Or(b.Copies, dynamo.Copies), Placement: b.Placement}
+}
+
 // Strict returns p with the defaults of the Redis API: unless PR and PW say otherwise, a read or write that waits for a
 // majority of the copies waits for a majority of the owners. Only then do reads and writes overlap during a partition.
+// Likewise, a local quorum is one of local owners.
 func (p Properties) Strict() Properties {
 	owners := func(q string) string {
+		if cmp.Or(q, p.DefaultQuorum()) == LocalQuorum {
+			return LocalQuorum
+		}
 		if n, err := strconv.Atoi(q); q == "one" || err == nil && 2*n <= cmp.Or(p.Copies, dynamo.Copies) {
 			return ""
 		}

@@ -1,6 +1,7 @@
 package dynamo
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"althing/process"
 	protocol "althing/protocol/dynamo"
+	"althing/server/kv"
 	"althing/server/member/core"
 	"althing/server/objects"
 )
@@ -26,18 +28,22 @@ type Ring struct {
 	Moves      []RingMove   `json:"moves,omitempty"` // that the requested change would cause
 	// Pending says why the data are not yet where the member list puts them. It is empty when rebalancing is complete.
 	Pending string `json:"pending,omitempty"`
+	// Shortages describe the buckets that declare more copies in a zone than it has members.
+	Shortages []string `json:"shortages,omitempty"`
 }
 
 // A RingMember is one node of the store.
 type RingMember struct {
 	Name    string `json:"name"`
 	ID      string `json:"id"`
+	Zone    string `json:"zone,omitempty"` // in the ring, which follows the member list
 	Reached bool   `json:"reached"`
 	objects.Holding
 	// Draining says that its removal has begun. It then never holds data again.
 	Draining bool `json:"draining,omitempty"`
 
-	replica process.ID
+	replica    process.ID
+	listedZone string // in the member list
 }
 
 // A RingMove is a copy of a partition that another member would hold.
@@ -54,6 +60,7 @@ const newcomer = "(new)"
 // failure detector has given up on. Hints do not count, because there are always some under load.
 func pending(members []RingMember, holders, down []process.ID) string {
 	parts, version, listed, receiver, mixed := 0, uint64(0), 0, "", false
+	zoning := uint64(0)
 	for i := range members {
 		m := &members[i]
 		holds := slices.Contains(holders, m.replica)
@@ -67,10 +74,14 @@ func pending(members []RingMember, holders, down []process.ID) string {
 			return fmt.Sprintf("member %s has not answered yet", m.Name)
 		case m.Rebuilding:
 			return fmt.Sprintf("member %s is rebuilding partitions after disk damage", m.Name)
-		case holds && m.Draining && len(holders) > 1, m.Version != 0 && version != 0 && m.Version != version:
+		case holds && m.Draining && len(holders) > 1,
+			m.Version != 0 && version != 0 && (m.Version != version || m.Zoning != zoning):
 			return "a change of the ring has not reached all members yet"
 		}
 		parts, version = parts+m.Leaving+m.Sending, max(version, m.Version)
+		if m.Version != 0 {
+			zoning = m.Zoning
+		}
 		if m.Awaited > 0 {
 			receiver = m.Name
 		}
@@ -87,6 +98,49 @@ func pending(members []RingMember, holders, down []process.ID) string {
 	return ""
 }
 
+// survey asks each member what it holds.
+func (m *Mode) survey(ctx context.Context, members []kv.Member) []RingMember {
+	all := make([]RingMember, len(members))
+	var work sync.WaitGroup
+	for i, o := range members {
+		one := &all[i]
+		*one = RingMember{Name: m.Host.NameOf(&o), ID: core.Hex(o.ID), Draining: m.leaving(&o),
+			replica: process.ID(o.Replica), listedZone: o.Zone}
+		work.Go(func() {
+			held, err := m.objects.HoldingOf(ctx, one.replica)
+			one.Holding, one.Reached = held, err == nil
+		})
+	}
+	work.Wait()
+	return all
+}
+
+// describeRing returns the state of all members, and the ring as this member's store knows it.
+func (m *Mode) describeRing(ctx context.Context) (*Ring, *protocol.Ring, error) {
+	// The ring is read first. If it changes during the survey, the result is then pending rather than complete.
+	known, err := m.objects.Ring()
+	if err == nil && !m.partitioned() {
+		known.Members, err = m.holders()
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	ring := &Ring{Partitions: protocol.Partitions, Copies: protocol.Copies, Members: m.survey(ctx, m.Host.Store.Members())}
+	report, err := m.objects.Report()
+	if err != nil {
+		return nil, nil, err
+	}
+	ring.Pending = pending(ring.Members, known.Members, report.Down)
+	if m.partitioned() {
+		for i := range ring.Members {
+			ring.Members[i].Zone = known.Zoning.Zone(ring.Members[i].replica)
+		}
+		ring.Pending = cmp.Or(ring.Pending, pendingZones(ring.Members, m.supportsZones()))
+		ring.Shortages = shortages(&known, m.bucketProperties())
+	}
+	return ring, &known, nil
+}
+
 // serveRing answers with a Ring. The parameters without=NAME and with=N ask what a change would move.
 func (m *Mode) serveRing(w http.ResponseWriter, r *http.Request) {
 	h := m.Host
@@ -94,40 +148,22 @@ func (m *Mode) serveRing(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), h.Election)
 	_, _ = h.Group.Barrier(ctx)
 	cancel()
-	now, err := m.holders()
+	ring, known, err := m.describeRing(r.Context())
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
-	ring := Ring{Partitions: protocol.Partitions, Copies: protocol.Copies}
 	names := make(map[process.ID]string)
-	after := slices.Clone(now)
+	after := slices.Clone(known.Members)
 	next := process.ID(0)
 	left := r.URL.Query()["without"]
-	members := h.Store.Members()
-	ring.Members = make([]RingMember, len(members))
-	var work sync.WaitGroup
-	for i, o := range members {
-		id, name := process.ID(o.Replica), h.NameOf(&o)
-		names[id], next = name, max(next, id)
-		one := &ring.Members[i]
-		one.Name, one.ID, one.replica, one.Draining = name, core.Hex(o.ID), id, m.leaving(&o)
-		work.Go(func() {
-			held, err := m.objects.HoldingOf(r.Context(), id)
-			one.Holding, one.Reached = held, err == nil
-		})
-		if i := slices.Index(left, name); i >= 0 {
+	for _, o := range ring.Members {
+		names[o.replica], next = o.Name, max(next, o.replica)
+		if i := slices.Index(left, o.Name); i >= 0 {
 			left = slices.Delete(left, i, i+1)
-			after = slices.DeleteFunc(after, func(a process.ID) bool { return a == id })
+			after = slices.DeleteFunc(after, func(a process.ID) bool { return a == o.replica })
 		}
 	}
-	work.Wait()
-	report, err := m.objects.Report()
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusServiceUnavailable)
-		return
-	}
-	ring.Pending = pending(ring.Members, now, report.Down)
 	more, err := strconv.Atoi(r.URL.Query().Get("with"))
 	if r.URL.Query().Has("with") && (err != nil || more < 1 || more > process.MaxGroup) || len(left) > 0 {
 		http.Error(w, "expected without=NAME of a member, or with=NUMBER of new members", http.StatusBadRequest)
@@ -137,9 +173,9 @@ func (m *Mode) serveRing(w http.ResponseWriter, r *http.Request) {
 		next++
 		names[next], after = newcomer, append(after, next)
 	}
-	for _, move := range protocol.Moves(now, after, protocol.Partitions, protocol.Copies) {
+	for _, move := range known.Zoning.Moves(known.Members, after, protocol.Partitions, protocol.Copies) {
 		ring.Moves = append(ring.Moves, RingMove{move.Partition, names[move.From], names[move.To]})
 	}
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(&ring) // A write fails only if the client is gone.
+	_ = json.NewEncoder(w).Encode(ring) // A write fails only if the client is gone.
 }

@@ -24,8 +24,8 @@ const clockCheckPolls = 10
 // yieldTimeout bounds one attempt to transfer the leadership, because its target may fail meanwhile.
 const yieldTimeout = 10 * time.Second
 
-// followMembers compares clocks, and on the leader keeps the ring in step with the member list, and lifts
-// abandoned fences of buckets.
+// followMembers compares clocks, and on the leader keeps the ring in step with the member list and its zones, and
+// lifts abandoned fences of buckets.
 func (m *Mode) followMembers(ctx context.Context) {
 	h := m.Host
 	polls, stopwatch := 0, h.Stopwatch()
@@ -39,11 +39,17 @@ func (m *Mode) followMembers(ctx context.Context) {
 		if err := m.alignRing(ctx); err != nil && ctx.Err() == nil {
 			h.Log.Warn("could not change the ring; retrying every second", "error", err)
 		}
+		if err := m.alignZones(ctx); err != nil && ctx.Err() == nil {
+			h.Log.Warn("could not change the zones of the ring; retrying every second", "error", err)
+		}
 		if err := m.buckets.LiftAbandonedFences(ctx, stopwatch()); err != nil && ctx.Err() == nil {
 			h.Log.Warn("could not cancel an abandoned change of bucket properties", "error", err)
 		}
 	}
 }
+
+// partitioned reports whether each key has its own owners. In the multi-leader stores, every member has all data.
+func (m *Mode) partitioned() bool { return m.Host.Protocol.Name == protocol.Protocol.Name }
 
 // holders returns the members of the store, as this member knows them.
 func (m *Mode) holders() (all []process.ID, err error) {
@@ -98,7 +104,7 @@ func (m *Mode) yieldLeadership(ctx context.Context) error {
 // mayChangeRing returns why members cannot be added to the store or removed from it now, or nil.
 func (m *Mode) mayChangeRing() error {
 	h := m.Host
-	if h.Protocol.Name != protocol.Protocol.Name {
+	if !m.partitioned() {
 		return nil
 	}
 	return refuseRingChange(h.Store.Members(), h.Node.Peers())
@@ -129,9 +135,19 @@ func (m *Mode) leaving(r *kv.Member) bool {
 	return err != nil || found.Count > 0
 }
 
+// setRing changes the members of the store. A new member brings its zone along, so that its data move only once.
 func (m *Mode) setRing(ctx context.Context, want []process.ID) error {
 	m.Host.Log.Info("changing the ring", "replicas", want)
-	_, err := m.replica.Do(ctx, process.Members, process.AppendGroup(nil, process.Group{Voters: want}))
+	ring, err := m.objects.Ring()
+	if err != nil {
+		return err
+	}
+	var z protocol.Zoning
+	if m.partitioned() {
+		added := slices.DeleteFunc(slices.Clone(want), func(id process.ID) bool { return slices.Contains(ring.Members, id) })
+		z.Labels = staleLabels(&ring.Zoning, added, m.Host.Store.Members())
+	}
+	_, err = m.replica.Do(ctx, process.Members, z.Request(want))
 	return err
 }
 

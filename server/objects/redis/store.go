@@ -32,13 +32,12 @@ func (s *Server) plan() *plan {
 	x, _ := s.buckets.Properties(bucket)
 	p := s.latest.Load()
 	if p == nil || p.of != x {
-		kind := dynamo.Bucket{Content: dynamo.Any, Copies: cmp.Or(x.Copies, dynamo.Copies)}
-		p = &plan{of: x, begin: kind.Key(prefix)}
+		p = &plan{of: x, begin: objects.RedisKeys(x.Bucket).Key(prefix)}
 		x = x.Strict()
 		p.read = quorums("r", x.R, "pr", x.PR)
 		p.write = quorums("w", x.W, "pw", x.PW, "dw", x.DW)
 		// The read before a change takes its number of owners from pw.
-		p.remove = quorums("r", cmp.Or(x.R, "quorum"), "w", x.W, "pw", cmp.Or(x.PW, x.PR), "dw", x.DW)
+		p.remove = quorums("r", cmp.Or(x.R, x.DefaultQuorum()), "w", x.W, "pw", cmp.Or(x.PW, x.PR), "dw", x.DW)
 		s.latest.Store(p)
 	}
 	return p

@@ -109,10 +109,11 @@ func (p *params) set(name, value string) (err error) {
 
 func isQuorum(word string) bool {
 	n, err := strconv.ParseUint(word, 10, 16)
-	return word == "one" || word == "quorum" || word == "all" || err == nil && strconv.FormatUint(n, 10) == word
+	return word == "one" || word == "quorum" || word == "all" || word == objects.LocalQuorum ||
+		err == nil && strconv.FormatUint(n, 10) == word
 }
 
-// count returns how many of n copies a quorum is.
+// count returns how many of n copies a quorum is; 0 for a local one, which only the store can tell.
 func count(quorum string, n int) int {
 	switch quorum {
 	case "one":
@@ -156,7 +157,12 @@ func or(a, b string) string {
 // join returns the quorums in the language of package dynamo. The first one is of any nodes.
 func (p *params) join(b *objects.Properties, names string, all ...choice) (string, error) {
 	if p.confirms != "" {
-		if all[0].value = or(all[0].value, "quorum"); count(p.confirms, b.Copies) > count(all[0].value, b.Copies) {
+		all[0].value = or(all[0].value, b.DefaultQuorum())
+		switch n := count(p.confirms, b.Copies); {
+		case p.confirms == objects.LocalQuorum || all[0].value == objects.LocalQuorum && n > 1:
+			return "", &problem{http.StatusBadRequest, "node_confirms cannot be combined with local_quorum: leave it " +
+				"out, or set " + all[0].name + " to a number"}
+		case n > max(1, count(all[0].value, b.Copies)):
 			all[0].value = p.confirms
 		}
 	}

@@ -16,9 +16,6 @@ import (
 	"althing/server/objects"
 )
 
-// maxCopies bounds n_val, as package dynamo does.
-const maxCopies = 15
-
 // ignored are properties of Riak that make no difference here, whatever they are: vector clocks are never pruned, and
 // keys have their place on the ring by one function.
 var ignored = []string{"young_vclock", "old_vclock", "small_vclock", "big_vclock", "chash_keyfun", "linkfun",
@@ -59,17 +56,20 @@ func (q *request) described() map[string]any {
 		}
 		return name
 	}
-	w := or(p.W, "quorum")
+	w := or(p.W, p.DefaultQuorum())
 	m := map[string]any{
 		"name": q.in, "n_val": p.Copies, "allow_mult": p.Content != dynamo.LastWriter,
 		"last_write_wins": p.Content == dynamo.LastWriter,
-		"r":               quorum(or(p.R, "quorum")), "pr": quorum(or(p.PR, "0")), "w": quorum(w),
+		"r":               quorum(or(p.R, p.DefaultQuorum())), "pr": quorum(or(p.PR, "0")), "w": quorum(w),
 		"pw": quorum(or(p.PW, "0")), "dw": quorum(or(p.DW, w)), "rw": quorum(w),
 		"notfound_ok": true, "basic_quorum": false, "node_confirms": 0, "precommit": []any{}, "postcommit": []any{},
 		"consistent": false, "write_once": false, "search": false,
 	}
 	if q.kind.data() {
 		m["datatype"] = q.kind.datatype
+	}
+	if p.ZoneCopies != "" {
+		m[zoneNVal] = p.ZoneCopies.Map()
 	}
 	return m
 }
@@ -114,12 +114,16 @@ func (q *request) changedProps(body []byte) (objects.Properties, error) {
 	if err := d.Decode(&sent); err != nil || sent.Props == nil || d.Decode(new(any)) != io.EOF {
 		return wrong(`the body is no JSON such as {"props":{"n_val":5}}`)
 	}
+	if err := setZones(&p, sent.Props); err != nil {
+		return wrong("%s: %v", zoneNVal, err)
+	}
+	q.bucket = p // The zones decide the defaults with which the other properties are compared.
 	shown := q.described()
 	for _, name := range slices.Sorted(maps.Keys(sent.Props)) {
 		value := sent.Props[name]
 		is, known := shown[name]
 		derived := q.id == objects.RedisBucket && (name == "pr" || name == "pw") // it would change with r or w
-		if slices.Contains(ignored, name) || known && same(value, is) && !derived {
+		if name == zoneNVal || slices.Contains(ignored, name) || known && same(value, is) && !derived {
 			continue
 		}
 		if !known && name != "datatype" {
@@ -128,6 +132,9 @@ func (q *request) changedProps(body []byte) (objects.Properties, error) {
 		if text := set(&p, name, value); text != "" {
 			return wrong("%s: %s", name, text)
 		}
+	}
+	if err := checkZones(&p); err != nil {
+		return wrong("%v", err)
 	}
 	return p, q.setWinner(&p, sent.Props)
 }
@@ -144,13 +151,13 @@ func set(p *objects.Properties, name string, value any) string {
 	text := fmt.Sprint(value)
 	switch {
 	case to != nil && !isQuorum(text):
-		return "expected a number, or one, quorum or all"
+		return "expected a number, or one, quorum, local_quorum or all"
 	case to != nil:
 		*to = text
 	case name == "n_val":
 		n := 0
-		if _, err := fmt.Sscan(text, &n); err != nil || n < 1 || n > maxCopies || fmt.Sprint(n) != text {
-			return fmt.Sprintf("expected a number from 1 to %d", maxCopies)
+		if _, err := fmt.Sscan(text, &n); err != nil || n < 1 || n > objects.MaxCopies || fmt.Sprint(n) != text {
+			return fmt.Sprintf("expected a number from 1 to %d", objects.MaxCopies)
 		}
 		p.Copies = n
 	case name == "allow_mult" || name == "last_write_wins":
