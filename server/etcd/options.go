@@ -13,6 +13,7 @@ import (
 
 	"althing/process"
 	"althing/server/capability"
+	"althing/server/etcd/backup"
 	"althing/server/etcd/token"
 	"althing/server/kv"
 	"althing/server/node"
@@ -59,6 +60,8 @@ type Options struct {
 	Byzantine bool
 	// RollsBack says that the protocol may undo applied writes, so that members can differ for a while at one revision.
 	RollsBack bool
+	// HasChangeFeed says that some member reads a ChangeFeed.
+	HasChangeFeed bool
 
 	// WireVersions returns the wire versions of the other members, as far as they are known: see transport.Peer. If it
 	// is nil, all members are taken to run this release.
@@ -102,6 +105,8 @@ type Options struct {
 	// CompareEvery is the interval of the leader's corruption check. Zero disables the check.
 	CompareEvery time.Duration
 	Scratch      string // directory for temporary files; default: the system's
+	// BackupStore, if set, adds to each backup the data that the etcd API does not reach.
+	BackupStore backup.Store
 
 	Limits
 }

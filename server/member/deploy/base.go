@@ -126,9 +126,3 @@ func (Base) ReplicaSets() []zones.Set { return nil }
 
 // Sample does nothing.
 func (Base) Sample(*telemetry.Sample) {}
-
-// Backup does nothing.
-func (Base) Backup(string) error { return nil }
-
-// BackupOmits returns "": the store has all data.
-func (Base) BackupOmits() string { return "" }
