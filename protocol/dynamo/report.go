@@ -20,6 +20,8 @@ type Report struct {
 	Awaited  int          // members that are up, and have yet to send it the places that it has newly come to own
 	// Bootstrapping says that any member has yet to, whether it is up or not.
 	Bootstrapping bool
+	// Restored says that it has started from a backup, and still holds all of its keys.
+	Restored bool
 	// Zoning is a digest of the zones and placements that it knows; 0 if there are none.
 	Zoning uint64
 	// Rebuilding says that it has lost records to disk damage, and has not fetched all from the other members yet.
@@ -41,7 +43,7 @@ type Counts struct {
 // Report returns a summary of the node.
 func (r *Replica) Report() Report {
 	s := Report{Requests: len(r.calls), Rebuilding: r.fetching(), Ahead: r.ahead(), Counts: r.counts}
-	s.Bootstrapping, s.Zoning = r.boot.active(), r.ring.digest>>digestShift
+	s.Bootstrapping, s.Restored, s.Zoning = r.boot.active(), r.now < r.retainUntil, r.ring.digest>>digestShift
 	for i := range r.places {
 		h := &r.places[i]
 		s.Hints += h.hints
@@ -52,7 +54,7 @@ func (r *Replica) Report() Report {
 			if slices.ContainsFunc(r.peers, func(p peer) bool { return p.waits && r.unsent(h, p.id) }) {
 				s.Sending++
 			}
-		case r.whole(h.place):
+		case r.whole(h.place) && len(r.ring.owners(h.place)) > 0: // A restored place may wait for its placement.
 			s.Leaving++
 		}
 	}

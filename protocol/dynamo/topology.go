@@ -50,8 +50,12 @@ func (t *topology) spread(walk []process.ID) {
 	slices.SortStableFunc(walk, func(a, b process.ID) int { return cmp.Compare(round[a], round[b]) })
 }
 
+// minPlacedCopies is how far the copies of a placement may shrink with its zones: one lost disk must not lose a key.
+const minPlacedCopies = 2
+
 // place returns the owners of each partition under a placement: the first nodes of each of its zones, or all that a
-// zone has. If none of its zones has a member, the keys are placed like those of a plain bucket, and so are not lost.
+// zone has. Other nodes make up for these only below minPlacedCopies. If none of its zones has a member, as after a
+// restore without labels, the keys are placed like those of a plain bucket.
 func (t *topology) place(p *Placement) ring {
 	owners := make(ring, len(t.walks))
 	for i, walk := range t.walks {
@@ -65,8 +69,14 @@ func (t *topology) place(p *Placement) ring {
 				owners[i] = append(owners[i], id)
 			}
 		}
+		least := min(minPlacedCopies, p.Copies())
 		if len(owners[i]) == 0 {
-			owners[i] = walk[:min(p.Copies(), len(walk))]
+			least = p.Copies()
+		}
+		for _, id := range walk {
+			if len(owners[i]) < least && !slices.Contains(owners[i], id) {
+				owners[i] = append(owners[i], id)
+			}
 		}
 	}
 	return owners

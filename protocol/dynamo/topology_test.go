@@ -157,7 +157,7 @@ func TestFallbacksAreSpread(t *testing.T) {
 
 func TestPlacementOwners(t *testing.T) {
 	p := Placement{7, []ZoneCopies{{"a", 3}, {"b", 2}}}
-	for letters, want := range map[string]string{"aaaabbbc-": "aaabb", "abbb": "abb", "acc": "a", "cccccc": "ccccc"} {
+	for letters, want := range map[string]string{"aaaabbbc-": "aaabb", "abbb": "abb", "acc": "ac", "cccccc": "ccccc"} {
 		for _, owners := range labelled(letters, p).Owners(Bucket{Placement: 7}) {
 			var got []byte
 			for _, id := range owners {

@@ -253,8 +253,8 @@ func TestPlacedKeysOutliveTheirZones(t *testing.T) {
 		c.settle()
 		c.want(3, "get,r=1,pr=all @z1/k", `"x"`)
 	}
-	if len(c.w.Records(1))+len(c.w.Records(2))+len(c.w.Records(3)) > 0 {
-		t.Error("a former owner keeps the key")
+	if len(c.w.Records(1)) > 0 || len(c.w.Records(2))+len(c.w.Records(3)) != 1 || len(c.w.Records(4)) != 1 {
+		t.Error("the key is not at node 4 and one other member")
 	}
 }
 

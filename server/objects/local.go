@@ -299,6 +299,8 @@ type Holding struct {
 	Rebuilding bool `json:"rebuilding,omitempty"`
 	// Bootstrapping says that some member, up or down, has yet to send it its new parts.
 	Bootstrapping bool `json:"bootstrapping,omitempty"`
+	// Restored says that it has started from a backup, and still holds all of its keys.
+	Restored bool `json:"restored,omitempty"`
 	// Zoning is a digest of the zones and placements in its ring; 0 if there are none.
 	Zoning uint64 `json:"zoning,omitempty"`
 	// ConfiguredZone is its --zone, which the member list and the ring may not have yet.
@@ -312,7 +314,7 @@ func (l *Local) holding() (h Holding, err error) {
 		if r, ok := p.(*dynamo.Replica); ok {
 			s := r.Report()
 			h.Parts, h.Leaving, h.Hints, h.Sending, h.Awaited = s.Places, s.Leaving, s.Hints, s.Sending, s.Awaited
-			h.Rebuilding, h.Bootstrapping, h.Zoning = s.Rebuilding, s.Bootstrapping, s.Zoning
+			h.Rebuilding, h.Bootstrapping, h.Restored, h.Zoning = s.Rebuilding, s.Bootstrapping, s.Restored, s.Zoning
 		}
 	})
 	wall, _ := l.clock.read()

@@ -1,7 +1,6 @@
 package dynamo
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -135,10 +134,13 @@ func (m *Mode) describeRing(ctx context.Context) (*Ring, *protocol.Ring, error) 
 		for i := range ring.Members {
 			ring.Members[i].Zone = known.Zoning.Zone(ring.Members[i].replica)
 		}
-		ring.Pending = cmp.Or(ring.Pending, pendingZones(ring.Members, m.supportsZones()))
+		var agreed []protocol.Placement
+		if agreed, err = m.buckets.Placements(); ring.Pending == "" && m.supportsZones() {
+			ring.Pending = pendingZones(ring.Members, len(missingPlacements(&known.Zoning, agreed)))
+		}
 		ring.Shortages = shortages(&known, m.bucketProperties())
 	}
-	return ring, &known, nil
+	return ring, &known, err
 }
 
 // serveRing answers with a Ring. The parameters without=NAME and with=N ask what a change would move.

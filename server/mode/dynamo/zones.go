@@ -14,8 +14,6 @@ import (
 	"althing/server/zones"
 )
 
-// The member list has a zone only once all members support zones, so the ring can follow it without a check of its own.
-
 // staleLabels returns the labels that would give some members the zones that the member list has for them.
 func staleLabels(z *protocol.Zoning, of []process.ID, members []kv.Member) (labels []protocol.Label) {
 	for _, r := range members {
@@ -26,26 +24,42 @@ func staleLabels(z *protocol.Zoning, of []process.ID, members []kv.Member) (labe
 	return labels
 }
 
-// nextLabels returns the stale labels that the ring may take now.
+// missingPlacements returns the agreed placements that a ring lacks, which is normal only after a restore.
+func missingPlacements(z *protocol.Zoning, agreed []protocol.Placement) []protocol.Placement {
+	return slices.DeleteFunc(slices.Clone(agreed), func(p protocol.Placement) bool {
+		return slices.ContainsFunc(z.Placements, func(q protocol.Placement) bool { return q.Number == p.Number })
+	})
+}
+
+// nextZoning returns the part of what the ring lacks that it may take now.
 //
 // One label replaces at most one owner of each key, as one new member does, so quorums before and after it overlap.
 // The next label therefore waits until every member has finished with the previous change. That includes members that
-// are down: new owners would not count for pr and pw until these return. An empty store takes all labels at once, so
-// that a new cluster is spread over its zones from the start.
-func nextLabels(stale []protocol.Label, members []RingMember, holders []process.ID) []protocol.Label {
-	busy := func(m RingMember) bool { return !m.Reached || m.Bootstrapping }
-	if len(stale) == 0 || pending(members, holders, nil) != "" || slices.ContainsFunc(members, busy) {
-		return nil
+// are down: new owners would not count for pr and pw until these return. A new cluster takes all labels at once, while
+// no member has a key, or each has all keys of a backup.
+//
+// Placements come last, so that their keys move only once.
+func nextZoning(lacks protocol.Zoning, members []RingMember, holders []process.ID) protocol.Zoning {
+	all := func(f func(m RingMember) bool) bool {
+		return !slices.ContainsFunc(members, func(m RingMember) bool { return !f(m) })
 	}
-	if slices.ContainsFunc(members, func(m RingMember) bool { return m.Parts > 0 || m.Hints > 0 }) {
-		return stale[:1]
+	switch {
+	case !all(func(m RingMember) bool { return m.Reached && m.ConfiguredZone == m.listedZone }):
+		return protocol.Zoning{}
+	case len(lacks.Labels) == 0, all(func(m RingMember) bool { return m.Restored && m.Zoning == 0 }):
+		return lacks
+	case pending(members, holders, nil) != "" || !all(func(m RingMember) bool { return !m.Bootstrapping }):
+		return protocol.Zoning{}
+	case all(func(m RingMember) bool { return m.Parts == 0 && m.Hints == 0 }):
+		return lacks
 	}
-	return stale
+	return protocol.Zoning{Labels: lacks.Labels[:1]}
 }
 
-// alignZones brings the placements of the ring up to date, and its labels one step further.
+// alignZones brings the labels and placements of the ring one step closer to the agreed ones. The member list has a
+// zone only once all members support zones.
 func (m *Mode) alignZones(ctx context.Context) error {
-	if !m.partitioned() || !m.Host.Store.UsesLabels() {
+	if !m.partitioned() {
 		return nil
 	}
 	ring, err := m.objects.Ring()
@@ -53,34 +67,29 @@ func (m *Mode) alignZones(ctx context.Context) error {
 		return err
 	}
 	agreed, err := m.buckets.Placements()
-	if err != nil {
+	members := m.Host.Store.Members()
+	lacks := protocol.Zoning{Labels: staleLabels(&ring.Zoning, ring.Members, members),
+		Placements: missingPlacements(&ring.Zoning, agreed)}
+	if err != nil || len(lacks.Labels)+len(lacks.Placements) == 0 || !m.supportsZones() {
 		return err
 	}
-	change := protocol.Zoning{Placements: slices.DeleteFunc(agreed, func(p protocol.Placement) bool {
-		return slices.ContainsFunc(ring.Zoning.Placements, func(q protocol.Placement) bool { return q.Number == p.Number })
-	})}
-	members := m.Host.Store.Members()
-	if stale := staleLabels(&ring.Zoning, ring.Members, members); len(stale) > 0 {
-		states := m.survey(ctx, members)
-		if now, err := m.objects.Ring(); err != nil || !slices.Equal(now.Zoning.Labels, ring.Zoning.Labels) {
-			return err // A change by the previous leader has arrived meanwhile.
-		}
-		change.Labels = nextLabels(stale, states, ring.Members)
-	}
-	if len(change.Labels)+len(change.Placements) == 0 {
+	next := nextZoning(lacks, m.survey(ctx, members), ring.Members)
+	if len(next.Labels)+len(next.Placements) == 0 {
 		return nil
 	}
-	m.Host.Log.Info("changing the zones of the ring", "labels", change.Labels, "placements", change.Placements)
-	return m.objects.Rezone(ctx, change, nil)
+	if now, err := m.objects.Ring(); err != nil || !slices.Equal(now.Zoning.Labels, ring.Zoning.Labels) {
+		return err // A change by the previous leader has arrived during the survey.
+	}
+	m.Host.Log.Info("changing the ring's zones", "labels", next.Labels, "placements", next.Placements)
+	return m.objects.Rezone(ctx, next, nil)
 }
 
-// pendingZones returns why the ring does not have the zones of the members yet, or "". upgraded says that no member is
-// known to run a release without zones, under which --zone has no effect.
-func pendingZones(members []RingMember, upgraded bool) string {
+// pendingZones returns why the ring does not have the zones of the members yet, or lacks some placements; or "".
+func pendingZones(members []RingMember, placements int) string {
 	moving, down := 0, ""
 	for i := range members {
 		m := &members[i]
-		if upgraded && m.Reached && m.ConfiguredZone != m.listedZone {
+		if m.Reached && m.ConfiguredZone != m.listedZone {
 			return fmt.Sprintf("member %s has not published its zone yet, which needs a majority, and at first all "+
 				"members", m.Name)
 		}
@@ -92,15 +101,18 @@ func pendingZones(members []RingMember, upgraded bool) string {
 		}
 	}
 	switch {
-	case moving == 0:
+	case moving+placements == 0:
 		return ""
 	case down != "":
-		return fmt.Sprintf("the zones of %d members take effect once all members are up: start or remove %s", moving, down)
+		return "zones take effect only while all members are up: start or remove member " + down
+	case moving == 0:
+		return "the copies per zone of some buckets have yet to take effect"
 	}
 	return fmt.Sprintf("the zones of %d members have yet to take effect, one after the other", moving)
 }
 
-// supportsZones reports whether no member is known to run a release without zones.
+// supportsZones reports whether no member is known to run a release without zones, under which --zone has no
+// effect.
 func (m *Mode) supportsZones() bool {
 	versions := m.Host.WireVersions()
 	return !slices.ContainsFunc(m.Host.Store.Members(), func(r kv.Member) bool {

@@ -53,7 +53,7 @@ func TestProps(t *testing.T) {
 	s.want(204, "", "PUT", "/buckets/b/keys/k", "2")
 	s.want(200, "2", "GET", "/buckets/b/keys/k", "") // the last writer wins
 	s.want(204, "", "PUT", path, `{"props":{"r":2}}`)
-	const full = "n_val, allow_mult and last_write_wins are chosen before a bucket has keys…"
+	const full = "n_val, zone_n_val, allow_mult and last_write_wins are chosen before a bucket has keys…"
 	s.want(409, full, "PUT", path, `{"props":{"n_val":3}}`)
 	s.want(409, full, "PUT", path, `{"props":{"allow_mult":true}}`)
 	s.want(409, full, "DELETE", path, "")
@@ -71,7 +71,7 @@ func TestPropsRefused(t *testing.T) {
 		`{"props":{"n_val":0}}`:                                "n_val: expected a number from 1 to 15",
 		`{"props":{"n_val":16}}`:                               "n_val: expected",
 		`{"props":{"n_val":"3"}} x`:                            "the body is no JSON",
-		`{"props":{"r":"some"}}`:                               "r: expected a number, or one, quorum or all",
+		`{"props":{"r":"some"}}`:                               "r: expected a number, or one, quorum, local_quorum or all",
 		`{"props":{"allow_mult":"yes"}}`:                       "allow_mult: expected true or false",
 		`{"props":{"allow_mult":true,"last_write_wins":true}}`: "allow_mult and last_write_wins cannot both be true",
 		`{"props":{"notfound_ok":false}}`:                      "notfound_ok: this cannot be chosen for a bucket",
