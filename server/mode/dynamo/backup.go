@@ -2,6 +2,8 @@ package dynamo
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"althing/process"
@@ -45,10 +47,12 @@ func (m *Mode) backUpDynamo(ctx context.Context, put func([]byte) error) (backup
 	return g.run(ctx, put)
 }
 
-// unreplicatedBucket returns the name of a bucket whose keys have one replica, or "".
+// unreplicatedBucket returns the name of a bucket whose keys have one replica, or "". One in a zone counts too, because
+// it is a local quorum by itself.
 func (m *Mode) unreplicatedBucket() string {
 	for _, name := range m.buckets.Names() {
-		if p, _ := m.buckets.Properties(name); p.Copies == 1 {
+		if p, _ := m.buckets.Properties(name); p.Copies == 1 ||
+			slices.Contains(slices.Collect(maps.Values(p.ZoneCopies.Map())), 1) {
 			return name
 		}
 	}

@@ -105,6 +105,9 @@ func (c *RingCommand) Run(to *terminal.Output) error {
 				"`althing member remove %[1]s --endpoints=%s%s`.\n", printable.String(m.Name), c.URL, c.Args())
 		}
 	}
+	for _, text := range r.Shortages {
+		fmt.Fprintf(to.Err, "The %s. Add members to that zone.\n", printable.String(text))
+	}
 	if c.Output == "json" {
 		return to.JSON(r)
 	}
@@ -153,8 +156,15 @@ func (c *RingCommand) ask(ctx context.Context, client *http.Client) (*dynamo.Rin
 
 func (c *RingCommand) print(w io.Writer, r *dynamo.Ring) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "MEMBER\tPARTS\tLEAVING\tHINTS")
+	zoned, head := slices.ContainsFunc(r.Members, func(m dynamo.RingMember) bool { return m.Zone != "" }), "MEMBER"
+	if zoned {
+		head += "\tZONE"
+	}
+	fmt.Fprintln(t, head+"\tPARTS\tLEAVING\tHINTS")
 	for _, m := range r.Members {
+		if zoned {
+			m.Name += "\t" + cmp.Or(printable.String(m.Zone), "-")
+		}
 		if m.Reached {
 			fmt.Fprintf(t, "%s\t%d\t%d\t%d\n", m.Name, m.Parts, m.Leaving, m.Hints)
 		} else {
