@@ -2,9 +2,11 @@ package e2e
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -173,6 +175,22 @@ func (z *zonedStore) requireSurvival() {
 	}
 }
 
+// backup saves a snapshot, and returns its path.
+func (z *zonedStore) backup() string {
+	z.t.Helper()
+	r, err := z.client().Snapshot(z.t.Context())
+	if err != nil {
+		z.t.Fatal(err)
+	}
+	defer r.Close()
+	file := filepath.Join(z.t.TempDir(), "backup.db")
+	b, err := io.ReadAll(r)
+	if err := errors.Join(err, os.WriteFile(file, b, 0o600)); err != nil {
+		z.t.Fatal(err)
+	}
+	return file
+}
+
 // TestDynamoLocalQuorums: a bucket with copies per zone works in each zone while the other is down, and comes back from a
 // backup.
 func TestDynamoLocalQuorums(t *testing.T) {
@@ -208,9 +226,7 @@ func TestDynamoLocalQuorums(t *testing.T) {
 	z.expect(0, "PUT", props, `{"props":{"zone_n_val":{"a":3,"b":3}}}`, "409")
 	z.expect(0, "PUT", "/buckets/plain/keys/k", "v", "204")
 
-	file := filepath.Join(t.TempDir(), "backup.db")
-	z.command("snapshot", "save", file, "--endpoints="+z.clients[0])
-	restored := planZonedStore(t, letters)
+	file, restored := z.backup(), planZonedStore(t, letters)
 	for i, args := range restored.args {
 		z.members[i].kill()
 		restored.command("restore", file, "--name", fmt.Sprint("m", i), "--data-dir", restored.dir(i),

@@ -26,13 +26,16 @@
 // quorums, hinted handoff, hash trees). Almeida and others, Scalable and Accurate Causality
 // Tracking for Eventually Consistent Stores, 2014 (dots). Gonçalves and others, DottedDB:
 // Anti-Entropy without Merkle Trees, Deletes without Tombstones, 2017 (what a place has seen).
-// The preference list is that of Riak.
+// The preference list is that of Riak. Placements and local quorums are Cassandra's NetworkTopologyStrategy and
+// LOCAL_QUORUM.
 //
 // # Words
 //
-//	place      the keys of one partition of the ring that have the same number of copies, N
+//	place      the keys of one partition of the ring that have the same number of copies, N, or placement
 //	owner      one of the N nodes that are to hold a place: the first on the ring from there on
 //	fallback   a node that holds a key for an owner that is down
+//	zone       nodes that may fail together; a node without a label is alone in one
+//	placement  the number of copies of a key in each of some zones, in place of N
 //	dot        the name of a write: the node that took it, with its incarnation, and its number there
 //	version    a value that no known write replaces; several of a key are siblings
 //	past       all writes of a key that are known, replaced or not
@@ -45,6 +48,7 @@
 // package crdt: "@counter/", "@set/", "@hash/" and "@map/", with a number of copies behind the word
 // if it is not three. "@any/" has a text, a number, a set or a hash, which the first change decides;
 // any.go says how they merge. So nodes cannot disagree on the properties of a key, and they never change.
+// "@z1/" and "@setz1/" have the copies that placement 1 declares. A node refuses such keys until it knows that one.
 //
 // # Commands
 //
@@ -67,11 +71,13 @@
 //
 // Quorums follow the verb: "get,r=1,pr=1 k", "put,w=all,dw=2 k v". r and w are how many nodes
 // must have answered, pr and pw how many owners, dw how many disks must have the write. Each is a
-// number, or one, quorum or all. Usual are r=quorum and w=quorum, and dw is w. A request that
-// cannot be met is refused with the reason. A write that was begun and then lacks answers is
-// Unsure: it may show later. A change of a data type may have an r, too: then its node reads first. So
-// a remove takes all that was acknowledged, also if its node was down meanwhile. That read waits for as
-// many owners as pw says, so with pw=quorum this also holds during a partition.
+// number, or one, quorum, local_quorum or all. Usual are r=quorum and w=quorum, or local_quorum under a
+// placement, and dw is w. A request that cannot be met is refused with the reason. A write that was
+// begun and then lacks answers is Unsure: it may show later.
+//
+// A change of a data type may have an r, too: then its node reads first. So a remove takes all that was
+// acknowledged, also if its node was down meanwhile. That read waits for as many owners as pw says, so
+// with pw=quorum this also holds during a partition.
 //
 // Nodes without a value count for r and pr, too, unless a get says notfound_ok=false. Then the client
 // is told what is known as soon as too many have none for its quorums; with basic_quorum=true also
@@ -87,7 +93,7 @@
 //	Differ   the answer      leaves of the hash tree that may differ, and all that was seen
 //	List     owner → owner   keys of a leaf
 //	Keys     the answer      those that differ
-//	Ring     any → any       the members
+//	Ring     any → any       the members, their zones, and the placements
 //	Held     any → damaged   answers a Ping that announces a rebuild: the members, and the places that have writes
 //	Open     to itself       get the record of a key, to send it
 //	Resume   to itself       get it, to change it after all that was read for that
@@ -124,12 +130,29 @@
 //     change of the members ends the comparison under way, and a new owner drops its hints for the place.
 //  9. Bootstrap. A new owner counts for PR and PW only once every other member has confirmed that it has
 //     compared the places with it. Until then a request needs enough of the other owners, or all owners; in
-//     the latter case a read also asks the former owners.
+//     the latter case a read also asks the former owners, or all members if the ring has zones.
 //  10. Rebuild. A node that has lost records, of its data or of its log, recomputes the hash trees from those that are
 //     left. A place whose tree differs from that of the log drops what it had seen, and keeps its readable records.
 //     After a gap in the log, the node draws a random incarnation, and distrusts all places. It tells every member,
 //     which ends its comparison with it, and then compares each affected place with all other owners. Until then its
 //     answers count for a read only if all owners have answered, and its writes without a token read first.
+//
+// # Zones
+//
+// The order of the nodes for a partition is rearranged into rounds, each with one node of every zone that has any
+// left. So the first N are spread as evenly as the zones allow, for every N. A fallback comes from a zone with the
+// fewest copies. Without labels, the order and all formats are those of earlier releases.
+//
+// Labels have versions and placements are never withdrawn, so they merge like the members and travel with them. A
+// change of one label replaces at most one owner of each place, as a new member does, and steps 8 and 9 apply to it.
+// The host must therefore change one label at a time, and wait until no node bootstraps. Faster changes lose no write,
+// but count as overlapping: see Limits.
+//
+// Under a placement, the owners are the first nodes of each of its zones, and a fallback is in the zone of its owner.
+// local_quorum is a majority of the owners in the zone of the coordinator, and only nodes of that zone count for it. A
+// node that does not store a key names one in its own zone. Writes are sent to all zones, and reads with only local
+// quorums to their own, unless they have a token or meet a rebuild. With PR and PW both local, a read sees the writes
+// that were acknowledged in its zone. All other steps ignore zones.
 //
 // # Why nothing comes back or vanishes
 //

@@ -108,7 +108,7 @@ func pendingZones(members []RingMember, placements int) string {
 	case moving == 0:
 		return "the copies per zone of some buckets have yet to take effect"
 	}
-	return fmt.Sprintf("the zones of %d members have yet to take effect, one after the other", moving)
+	return fmt.Sprintf("the zones of %d of %d members have yet to take effect", moving, len(members))
 }
 
 // supportsZones reports whether no member is known to run a release without zones, under which --zone has no

@@ -24,9 +24,9 @@ func TestNextZoning(t *testing.T) {
 		labels, total int
 		pending       string
 	}{
-		"empty":         {func(_, _ *RingMember) {}, 2, 3, "the zones of 2 members"},
-		"with data":     {func(_, m *RingMember) { m.Parts = 1 }, 1, 1, "the zones of 2 members"},
-		"with hints":    {func(_, m *RingMember) { m.Hints = 1 }, 1, 1, "the zones of 2 members"},
+		"empty":         {func(_, _ *RingMember) {}, 2, 3, "the zones of 2 of 2 members"},
+		"with data":     {func(_, m *RingMember) { m.Parts = 1 }, 1, 1, "the zones of 2 of 2 members"},
+		"with hints":    {func(_, m *RingMember) { m.Hints = 1 }, 1, 1, "the zones of 2 of 2 members"},
 		"down":          {func(_, m *RingMember) { m.Reached = false }, 0, 0, "start or remove member n2"},
 		"unpublished":   {func(_, m *RingMember) { m.ConfiguredZone = "b" }, 0, 0, "n2 has not published"},
 		"bootstrapping": {func(_, m *RingMember) { m.Bootstrapping = true }, 0, 0, "the zones"},
