@@ -55,29 +55,31 @@ func TestLabelsInSimulation(t *testing.T) {
 	}
 }
 
-// A zoneTrial adds elements to sets and reads them with strict quorums, under random faults and changes of labels. Each
-// read must have all that was acknowledged before it began: for local quorums, all that was in its zone.
+// A zoneTrial writes keys and reads them with strict quorums, under random faults and changes of labels. A read must
+// find a key that was acknowledged before it began: for local quorums, one that was in its zone. Each key is written
+// once, and read mostly after a change of a label, because any other access would repair it.
 type zoneTrial struct {
 	*cluster
 	*rand.Rand
 	// overlapping has labels change at any time. Quorums then need not overlap, but no write may be lost.
 	overlapping bool
-	open        map[uint64]trialRequest
-	acked       map[trialScope][]string
-	reads       int // that had something to find
+	deaf        process.ID // a third of the nodes, which this one stands for, gets no writes
+	writes      map[uint64]trialKey
+	reads       map[uint64]trialKey
+	acked       []trialKey
+	found       int
 	labels      int
 }
 
-// A trialScope is a key, and the zone if its quorums are local.
-type trialScope struct{ key, zone string }
+// A trialKey has a zone if its quorums are local.
+type trialKey struct{ name, zone string }
 
-type trialRequest struct {
-	trialScope
-	element string   // of a write
-	want    []string // of a read
+func (k trialKey) quorum() string {
+	if k.zone != "" {
+		return "local_quorum"
+	}
+	return "quorum"
 }
-
-var trialKeys = []string{"@set/a", "@set/b", "@set2/c", "@set5/d", "@setz1/global", "@setz1/local", "@setz2/local"}
 
 // try does what may not be possible now.
 func (z *zoneTrial) try(err error) {
@@ -89,109 +91,144 @@ func (z *zoneTrial) try(err error) {
 
 func (z *zoneTrial) node() process.ID { return process.ID(1 + z.IntN(z.w.Replicas())) }
 
-func (z *zoneTrial) request(at process.ID) {
-	q, quorum := trialRequest{trialScope: trialScope{key: trialKeys[z.IntN(len(trialKeys))]}}, "quorum"
-	if strings.HasSuffix(q.key, "local") {
-		q.zone, quorum = z.replica(at).zoning.Zone(at), "local_quorum"
-	}
+func (z *zoneTrial) submit(at process.ID, requests map[uint64]trialKey, format string, k trialKey) {
 	z.seq++
-	cmd := fmt.Sprintf("get,r=1,pr=%s %s", quorum, q.key)
-	if q.want = z.acked[q.trialScope]; z.IntN(3) == 0 {
-		q.element = fmt.Sprint("e", z.seq)
-		cmd = fmt.Sprintf("add,w=1,pw=%s %s %s", quorum, q.key, q.element)
+	requests[z.seq] = k
+	z.try(z.w.Submit(at, []process.Request{{Client: 1, Seq: z.seq, Cmd: fmt.Appendf(nil, format, k.quorum(), k.name)}}))
+}
+
+func (z *zoneTrial) write(at process.ID) {
+	bucket := []string{"", "", "@2/", "@5/", "@z1/", "@z1/local", "@z1/local", "@z2/local"}[z.IntN(8)]
+	k := trialKey{name: fmt.Sprint(bucket, "k", z.seq)}
+	if strings.HasSuffix(bucket, "local") {
+		k.zone = z.replica(at).zoning.Zone(at)
 	}
-	z.open[z.seq] = q
-	z.try(z.w.Submit(at, []process.Request{{Client: 1, Seq: z.seq, Cmd: []byte(cmd)}}))
+	z.submit(at, z.writes, "put,w=1,pw=%s %s x", k)
+}
+
+// read reads one of the latest keys, in its zone if it has one.
+func (z *zoneTrial) read() {
+	if len(z.acked) == 0 {
+		return
+	}
+	k := z.acked[len(z.acked)-1-z.IntN(min(len(z.acked), 16))]
+	for range 8 {
+		if at := z.node(); z.w.Up(at) && (k.zone == "" || k.zone == z.replica(at).zoning.Zone(at)) {
+			z.submit(at, z.reads, "get,r=1,pr=%s %s", k)
+			return
+		}
+	}
 }
 
 func (z *zoneTrial) check() {
 	for _, a := range z.w.News.Answers {
-		q, ok := z.open[a.Req.Seq]
-		switch {
-		case !ok || a.Outcome == world.Refused || a.Outcome == world.Unsure:
-		case q.element != "":
-			z.acked[q.trialScope] = append(z.acked[q.trialScope], q.element)
-		case !z.overlapping && len(q.want) > 0:
-			z.reads++
-			z.contains(string(a.Result), q.trialScope, q.want)
+		if a.Outcome == world.Refused || a.Outcome == world.Unsure {
+			continue
+		}
+		if k, ok := z.writes[a.Req.Seq]; ok {
+			z.acked = append(z.acked, k)
+		}
+		if k, ok := z.reads[a.Req.Seq]; ok && !z.overlapping {
+			if z.found++; !strings.HasSuffix(string(a.Result), ` "x"`) {
+				z.t.Fatalf("a read at node %d misses %v", a.Node, k)
+			}
 		}
 	}
 	z.w.News.Reset()
 }
 
-func (z *zoneTrial) contains(answer string, s trialScope, want []string) {
-	for _, e := range want {
-		if !strings.Contains(answer, `"`+e+`"`) {
-			z.t.Fatalf("a read of %v lacks the acknowledged %s", s, e)
+// steps moves random messages, and causes rarer events. action is one of these.
+func (z *zoneTrial) steps(n int, action func(at process.ID)) {
+	for range n {
+		id, flights := z.node(), z.w.Flights()
+		switch n := z.IntN(1000); {
+		case !z.w.Up(id):
+			if n < 100 {
+				z.try(z.w.Restart(id))
+			}
+		case n < 1:
+			z.try(z.w.Crash(id, z.IntN(z.w.Unsynced(id)+1)))
+		case n < 4:
+			z.try(z.w.Cut(id, z.node()))
+		case n < 64:
+			action(id)
+		case n < 70:
+			z.w.Advance(z.w.Now() + 10*time.Millisecond)
+			z.try(z.w.Timeout(id, tick))
+		case n < 350 || len(flights) == 0:
+			z.try(z.w.Sync(id, z.w.Unsynced(id)))
+		default:
+			z.transmit(flights[z.IntN(len(flights))])
 		}
+		z.check()
 	}
 }
 
-// step delivers or drops a random message, or causes a rarer event.
-func (z *zoneTrial) step(faulty bool) {
-	id, flights := z.node(), z.w.Flights()
-	switch n := z.IntN(1000); {
-	case len(flights) > 200: // The network is congested.
-		z.try(z.w.Deliver(flights[z.IntN(len(flights))].ID))
-	case !z.w.Up(id):
-		if n < 30 {
-			z.try(z.w.Restart(id))
-		}
-	case n < 2 && faulty:
-		z.try(z.w.Crash(id, z.IntN(z.w.Unsynced(id)+1)))
-	case n < 12 && faulty:
-		z.try(z.w.Cut(id, z.node()))
-	case n < 14:
-		z.try(z.w.Heal())
-	case n < 24:
-		// The first three nodes stay, so that no zone loses all its members.
-		if z.overlapping && n < 16 || z.settled() {
-			z.labels++
-			z.relabel(id, process.ID(4+z.IntN(z.w.Replicas()-3)), []string{"a", "b", "c", ""}[z.IntN(4)])
-		}
-	case n < 50:
-		z.request(id)
-	case n < 70 || len(flights) == 0 && n < 200:
-		z.w.Advance(z.w.Now() + 10*time.Millisecond)
-		z.try(z.w.Timeout(id, tick))
-	case n < 300 || len(flights) == 0:
-		z.try(z.w.Sync(id, z.w.Unsynced(id)))
-	case n < 340 && faulty:
-		z.try(z.w.Drop(flights[z.IntN(len(flights))].ID))
-	default:
-		z.try(z.w.Deliver(flights[z.IntN(len(flights))].ID))
+// transmit delivers a message or loses it. Most losses hit writes and comparisons, so that replicas stay divergent.
+func (z *zoneTrial) transmit(f world.Flight) {
+	_, put := f.Msg.(*Put)
+	_, compare := f.Msg.(*Compare)
+	if f.From != f.To && (put && f.To%3 == z.deaf%3 || compare && z.IntN(2) == 0 || z.IntN(30) == 0) {
+		z.try(z.w.Drop(f.ID))
+	} else {
+		z.try(z.w.Deliver(f.ID))
 	}
-	z.check()
+}
+
+// round changes a label between writes and reads, and then lets the rebalance finish.
+func (z *zoneTrial) round() {
+	relabel := func(at process.ID) { // The first three nodes stay, so that no zone loses all its members.
+		z.labels++
+		z.relabel(at, process.ID(4+z.IntN(z.w.Replicas()-3)), []string{"a", "b", "c", ""}[z.IntN(4)])
+	}
+	z.deaf = z.node()
+	z.steps(500, z.write)
+	at := z.node()
+	z.try(z.w.Restart(at))
+	relabel(at)
+	z.steps(700, func(at process.ID) {
+		switch n := z.IntN(8); {
+		case n == 0 && z.overlapping:
+			relabel(at)
+		case n < 3:
+			z.write(at)
+		default:
+			z.read()
+		}
+	})
+	for id := process.ID(1); int(id) <= z.w.Replicas(); id++ {
+		z.try(z.w.Restart(id))
+	}
+	z.try(z.w.Heal())
+	if !z.overlapping {
+		z.settle()
+		z.read()
+	}
+}
+
+func (z *zoneTrial) run() {
+	for range 6 {
+		z.round()
+	}
+	z.settle()
+	z.heal()
+	for _, k := range z.acked {
+		z.want(1, "get,r=all "+k.name, `"x"`)
+	}
 }
 
 func TestQuorumsOverlapWhileLabelsChange(t *testing.T) {
-	reads, labels := 0, 0
+	found, labels := 0, 0
 	for seed := range uint64(testsuite.Size(3, 120)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			z := &zoneTrial{Rand: rand.New(rand.NewPCG(seed, 0)), overlapping: seed%3 == 2,
+			z := &zoneTrial{Rand: rand.New(rand.NewPCG(seed, 0)), overlapping: seed%4 == 1,
 				cluster: zonedCluster(t, 1, "abcab--", threeAndThree, Placement{2, []ZoneCopies{{"a", 2}, {"c", 2}}}),
-				open:    map[uint64]trialRequest{}, acked: map[trialScope][]string{}}
-			steps := 30_000
-			if z.overlapping { // Its network is mostly congested, which makes steps slow.
-				steps /= 4
-			}
-			for n := range steps {
-				z.step(n/1500%2 == 1)
-			}
-			for id := process.ID(1); int(id) <= z.w.Replicas(); id++ {
-				z.try(z.w.Restart(id))
-			}
-			z.try(z.w.Heal())
-			z.settle()
-			z.heal()
-			for s, want := range z.acked {
-				_, got := z.ask(1, "get,r=all "+s.key)
-				z.contains(got, s, want)
-			}
-			reads, labels = reads+z.reads, labels+z.labels
+				writes:  map[uint64]trialKey{}, reads: map[uint64]trialKey{}}
+			z.run()
+			found, labels = found+z.found, labels+z.labels
 		})
 	}
-	if t.Logf("%d reads were checked, and %d labels changed", reads, labels); reads == 0 || labels == 0 {
+	if t.Logf("%d reads were checked, and %d labels changed", found, labels); found == 0 || labels == 0 {
 		t.Error("the trials are too tame")
 	}
 }

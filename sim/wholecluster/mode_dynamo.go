@@ -24,7 +24,7 @@ var dynamoMode = Mode{
 	Rows: []string{"dynamo", "multileader", "dynamo", "dynamo", "multileader-lww", "dynamo"},
 	Required: []string{workload.RingChange, workload.HintedHandoff, workload.ReadRepair, workload.AntiEntropyRepair,
 		workload.PartitionTransfer, workload.ClockCorrection, workload.SiblingsRead, workload.WriteDuringBucketChange,
-		workload.WriteOutlivesDisk},
+		workload.WriteOutlivesDisk, workload.LocalQuorumAlone, workload.StrictWithoutZone},
 	plan: planDynamo,
 }
 
@@ -46,11 +46,30 @@ func planDynamo(s *rig.Scenario, r *rng.Source) {
 		s.Procedures = append(s.Procedures, slices.Repeat([]rig.Procedure{configure}, 4)...)
 	}
 	addCommon(s, r)
+	if s.Row.Protocol == "dynamo" {
+		addZoneChecks(s, objects)
+	}
 	// Data are at risk mostly while the ring changes.
 	extra := map[string]int{capability.Add.String(): 2, capability.Remove.String(): 2, capability.Replace.String(): 5}
 	for _, p := range s.Procedures {
 		s.Procedures = append(s.Procedures, slices.Repeat([]rig.Procedure{p}, extra[p.Name])...)
 	}
+}
+
+// addZoneChecks adds the procedures for the seeds whose members have labels.
+func addZoneChecks(s *rig.Scenario, objects *workload.Objects) {
+	declare := rig.Procedure{Name: "declare copies per zone", Run: objects.DeclareZones}
+	s.Procedures = append(s.Procedures, declare, declare, declare)
+	settled := func(name string, run func(context.Context, *rng.Source) error) rig.Procedure {
+		return rig.Procedure{Name: name, Run: func(ctx context.Context, r *rng.Source) error {
+			if err := awaitRing(ctx, s.Cluster); err != nil {
+				return err
+			}
+			return run(ctx, r)
+		}}
+	}
+	s.Undisturbed = append(s.Undisturbed, settled("lose each zone of the ring", objects.LoseZones),
+		settled("isolate the zones", objects.IsolateZones))
 }
 
 // A ringOperator takes the additional steps of membership changes, and tells the workload which disks are lost.
