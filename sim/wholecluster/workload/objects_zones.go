@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"net/http"
 	"slices"
 
@@ -164,11 +165,10 @@ func (o *Objects) loseZone(ctx context.Context, r *rng.Source, lost []*rig.Machi
 		defer m.Down(rig.PowerLoss)()
 	}
 	rest := slices.DeleteFunc(o.cluster.Machines(), func(m *rig.Machine) bool { return slices.Contains(lost, m) })
-	b := riakBucket{riakClient: o.riak, name: "strict", quorums: "pr=2&pw=2", strict: true}
+	e := riakBucket{riakClient: o.riak, name: "strict", quorums: "pr=2&pw=2", strict: true}.siblings()
+	e.capacity = math.MaxInt // Retries keep their key, for another one could have luckier owners.
 	for range keys {
-		// Retries keep the key, for another one could have luckier owners.
-		d, at := o.create(b.siblings()), rng.Pick(r, rest)
-		d.capacity = 0 // unlimited
+		d, at := o.create(e), rng.Pick(r, rest)
 		if err := o.cluster.Retry(ctx, func(ctx context.Context) error {
 			if err := o.addTo(ctx, at, d); err != nil {
 				return err
