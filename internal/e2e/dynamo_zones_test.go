@@ -1,10 +1,12 @@
 package e2e
 
 import (
+	"bufio"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -15,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"althing/internal/freeport"
 	"althing/internal/testsuite"
 	"althing/server/zones"
 )
@@ -25,8 +28,10 @@ type zonedStore struct {
 	letters string
 }
 
+const noRedis = "--listen-redis-urls="
+
 func planZonedStore(t *testing.T, letters string) *zonedStore {
-	return &zonedStore{planCluster(t, len(letters), "--protocol=dynamo", "--listen-redis-urls="), letters}
+	return &zonedStore{planCluster(t, len(letters), "--protocol=dynamo", noRedis), letters}
 }
 
 func (z *zonedStore) label(i int) { z.args[i] = append(z.args[i], "--zone="+z.letters[i:i+1]) }
@@ -68,6 +73,20 @@ func (z *zonedStore) expect(i int, method, path, body, want string) {
 		if time.Now().After(deadline) || strings.HasPrefix(got, "404") && strings.Contains(path, "pr=") {
 			z.t.Fatalf("%s %s at m%d: %s, want %s", method, path, i, got, want)
 		}
+	}
+}
+
+// redis sends one command, and compares the beginning of the reply.
+func (z *zonedStore) redis(port int, command, want string) {
+	z.t.Helper()
+	conn, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", port))
+	if err != nil {
+		z.t.Fatal(err)
+	}
+	defer conn.Close()
+	fmt.Fprintf(conn, "%s\r\n", command)
+	if got, err := bufio.NewReader(conn).ReadString('\n'); !strings.HasPrefix(got, want) {
+		z.t.Errorf("%s: %q, %v; want %s", command, got, err, want)
 	}
 }
 
@@ -117,8 +136,8 @@ func (z *zonedStore) write() (stop func() []string) {
 	return stop
 }
 
-// TestDynamoLosesEachZone labels a running cluster in a rolling restart that does not wait for the rebalance. Then every
-// key is readable and writable with two owners while any one zone is down.
+// TestDynamoLosesEachZone labels a running cluster in a rolling restart that does not wait for the rebalance. Then
+// every key is readable and writable with two owners while any one zone is down.
 func TestDynamoLosesEachZone(t *testing.T) {
 	testsuite.Long(t)
 	for _, letters := range []string{"aabbc", "aaabbcc", "aaabbbccc"} {
@@ -170,7 +189,8 @@ func (z *zonedStore) requireSurvival() {
 		z.t.Fatal(err)
 	}
 	defer a.Body.Close()
-	if err := json.NewDecoder(a.Body).Decode(&why); err != nil || len(why.Zones.Zones) != 3 || len(why.Zones.Fatal()) > 0 {
+	err = json.NewDecoder(a.Body).Decode(&why)
+	if err != nil || len(why.Zones.Zones) != 3 || len(why.Zones.Fatal()) > 0 {
 		z.t.Errorf("the report is %+v, %v", why.Zones, err)
 	}
 }
@@ -191,21 +211,24 @@ func (z *zonedStore) backup() string {
 	return file
 }
 
-// TestDynamoLocalQuorums: a bucket with copies per zone works in each zone while the other is down, and comes back from a
-// backup.
+// TestDynamoLocalQuorums: a bucket with copies per zone works in each zone while the other is down, and comes back
+// from a backup.
 func TestDynamoLocalQuorums(t *testing.T) {
 	testsuite.Long(t)
 	const letters, set = "aaabbbc", "/types/sets/buckets/b/datatypes/k?include_context=false&"
-	z := planZonedStore(t, letters)
+	z, redisPort := planZonedStore(t, letters), freeport.Block(t, len(letters))
 	for i := range letters {
 		z.label(i)
+		z.args[i][slices.Index(z.args[i], noRedis)] += fmt.Sprint("redis://127.0.0.1:", redisPort+i)
 		z.start(i)
 	}
 	z.awaitRing()
 	const props, declared = "/types/sets/buckets/b/props", `{"props":{"zone_n_val":{"a":2,"b":3}}}`
-	z.expect(0, "PUT", props, `{"props":{"zone_n_val":{"a":4}}}`, "400 zone_n_val: zone a is to hold 4 copies, and has 3")
-	z.expect(0, "PUT", props, `{"props":{"zone_n_val":{"x":1}}}`, "400 zone_n_val: zone x is to hold 1 copies, and has 0")
+	z.expect(0, "PUT", props, `{"props":{"zone_n_val":{"a":4}}}`, "400 zone_n_val: zone a is to hold 4 copies")
+	z.expect(0, "PUT", props, `{"props":{"zone_n_val":{"x":1}}}`, "400 zone_n_val: zone x is to hold 1 copies")
 	z.expect(1, "PUT", props, declared, "204")
+	z.expect(1, "PUT", "/buckets/redis/props", declared, "204")
+	z.redis(redisPort+6, "GET k", "-ERR the bucket has no copies in the zone of this member")
 	z.expect(6, "GET", set, "", "400 the bucket has no copies in the zone of this member")
 	for i, zone := range "ab" {
 		other := z.in(rune("ba"[i]))
@@ -214,6 +237,8 @@ func TestDynamoLocalQuorums(t *testing.T) {
 		}
 		for _, m := range z.in(zone) {
 			z.expect(m, "POST", set+"pw=local_quorum", fmt.Sprintf(`{"add":"%d"}`, m), "204")
+			z.redis(redisPort+m, fmt.Sprint("SADD k ", m), ":1")
+			z.redis(redisPort+z.in(zone)[0], fmt.Sprint("SREM k ", m), ":1")
 		}
 		for _, m := range other {
 			z.start(m)

@@ -21,7 +21,8 @@ type relabeller struct {
 }
 
 func (r relabeller) Step(in process.Input, out *process.Output) {
-	if members := r.group.Members; in.Kind == process.Timeout && len(members) > 0 && *r.changes > 0 && out.Choose(16) == 0 {
+	members := r.group.Members
+	if in.Kind == process.Timeout && len(members) > 0 && *r.changes > 0 && out.Choose(16) == 0 {
 		*r.changes--
 		l := r.zoning.Relabel(members[out.Choose(len(members))], []string{"a", "b", "c", ""}[out.Choose(4)])
 		r.onRing(&Ring{Zoning: Zoning{Labels: []Label{l}}}, out)

@@ -90,7 +90,8 @@ func keyOfEachPartition(partitions int) []string {
 	return keys
 }
 
-// TestLoseEachZone: a cluster with data gets its labels one by one. Then every key keeps two owners without any one zone.
+// TestLoseEachZone: a cluster with data gets its labels one by one. Then every key keeps two owners without any one
+// zone.
 func TestLoseEachZone(t *testing.T) {
 	keys := keyOfEachPartition(Partitions)
 	for _, letters := range []string{"abcab", "aaabbcc", "aaabbbccc"} {
@@ -220,7 +221,7 @@ func TestLocalQuorumRefusals(t *testing.T) {
 // TestPlacedHints: a fallback is in the zone of its owner, counts for the local quorum, and hands the write off.
 func TestPlacedHints(t *testing.T) {
 	c := zonedCluster(t, 1, "aaaabbb", threeAndThree)
-	owners := slices.DeleteFunc(slices.Clone(c.replica(1).ring.placed[1][0]), func(id process.ID) bool { return id > 4 })
+	owners := slices.DeleteFunc(slices.Clone(c.replica(1).ring.placed[1][0]), c.replica(1).remote)
 	c.split(owners[1:]...)
 	c.want(owners[0], "put @z1/k x", "")
 	if n := c.total(hints); n != 1 {

@@ -71,8 +71,8 @@ func (z *Zoning) Relabel(id process.ID, zone string) Label {
 
 // Join returns all that z and o know together.
 func (z *Zoning) Join(o Zoning) Zoning {
-	// Of the entries with one ID or number, the one that holds is sorted first. Contents break ties, so that nodes agree
-	// even if two hosts gave one version to different labels.
+	// Of the entries with one ID or number, the one that holds is sorted first. Contents break ties, so that nodes
+	// agree even if two hosts gave one version to different labels.
 	labels, placements := slices.Concat(z.Labels, o.Labels), slices.Concat(z.Placements, o.Placements)
 	slices.SortFunc(labels, func(a, b Label) int {
 		return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(b.Version, a.Version), cmp.Compare(a.Zone, b.Zone))

@@ -17,7 +17,8 @@ import (
 // The keys of a bucket that declares its copies per zone name the declaration by a number: see dynamo.Placement.
 // Numbers are assigned by consensus and never reused. Buckets with equal declarations share one.
 
-// placementsPrefix precedes the numbers of placements in the store that all members agree on. The values are ZoneCopies.
+// placementsPrefix precedes the numbers of placements in the store that all members agree on. The values are
+// ZoneCopies.
 const (
 	placementsPrefix = "/althing/placements/"
 	placementsEnd    = "/althing/placements0" // the first key behind them
@@ -91,10 +92,18 @@ func (a *Agreed) Placements() (all []dynamo.Placement, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the placements: %w", err)
 	}
+	// Clients of the etcd API can write and delete these keys. So they are checked, and what a bucket says comes last
+	// and prevails: a restored ring must get the placements that the keys of the buckets name.
+	declared := map[int]ZoneCopies{}
 	for i := range r.KVs {
-		// Clients of the etcd API can write these keys, so they are checked.
 		number, _ := strconv.Atoi(strings.TrimPrefix(string(r.KVs[i].Key), placementsPrefix))
-		z, err := NewZoneCopies(ZoneCopies(r.KVs[i].Value).Map())
+		declared[number] = ZoneCopies(r.KVs[i].Value)
+	}
+	for _, b := range a.now() {
+		declared[b.Placement] = b.ZoneCopies
+	}
+	for _, number := range slices.Sorted(maps.Keys(declared)) {
+		z, err := NewZoneCopies(declared[number].Map())
 		if err == nil && z != "" && number >= 1 && number <= dynamo.MaxPlacements {
 			all = append(all, z.Placement(number))
 		}
@@ -105,15 +114,16 @@ func (a *Agreed) Placements() (all []dynamo.Placement, err error) {
 // place returns the number of a declaration, and tells the ring of it.
 func (a *Agreed) place(ctx context.Context, z ZoneCopies) (int, error) {
 	if a.local.text {
-		return 0, &Refusal{Why: Invalid, Text: "zone_n_val works only with --protocol=dynamo: here every member has all data"}
+		return 0, &Refusal{Why: Invalid, Text: "zone_n_val works only with --protocol=dynamo: here every member has " +
+			"all data"}
 	}
 	ring, err := a.local.Ring()
 	if err != nil {
 		return 0, explain(err)
 	}
 	if err := z.Shortage(&ring); err != nil {
-		return 0, &Refusal{Why: Invalid, Text: "zone_n_val: " + err.Error() + ": start enough members with that --zone, " +
-			"and let `althing ring --wait` return"}
+		return 0, &Refusal{Why: Invalid, Text: "zone_n_val: " + err.Error() + ": start enough members with that " +
+			"--zone, and let `althing ring --wait` return"}
 	}
 	agreed, err := a.Placements()
 	if err != nil {
@@ -122,8 +132,8 @@ func (a *Agreed) place(ctx context.Context, z ZoneCopies) (int, error) {
 	// The ring comes first: it still has a number whose key a client has deleted or overwritten.
 	p, isNew := numberPlacement(z, slices.Concat(ring.Zoning.Placements, agreed))
 	if p.Number > dynamo.MaxPlacements {
-		return 0, &Refusal{Why: Invalid, Text: fmt.Sprintf("zone_n_val: a cluster can use %d different values, and this "+
-			"one has: choose one that a bucket has or had", dynamo.MaxPlacements)}
+		return 0, &Refusal{Why: Invalid, Text: fmt.Sprintf("zone_n_val: a cluster can use %d different values, and "+
+			"this one has: choose one that a bucket has or had", dynamo.MaxPlacements)}
 	}
 	if isNew {
 		key := []byte(placementsPrefix + strconv.Itoa(p.Number))
@@ -158,7 +168,8 @@ func (l *Local) Ring() (ring dynamo.Ring, err error) {
 	return ring, err
 }
 
-// Rezone adds labels and placements to the ring. If there are members, they become those of the ring in the same change.
+// Rezone adds labels and placements to the ring. If there are members, they become those of the ring in the same
+// change.
 func (l *Local) Rezone(ctx context.Context, z dynamo.Zoning, members []process.ID) error {
 	if _, err := l.data.Do(ctx, process.Members, z.Request(members)); err != nil {
 		return fmt.Errorf("change the ring: %w", explain(err))

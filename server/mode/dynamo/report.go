@@ -124,7 +124,8 @@ func (m *Mode) describeRing(ctx context.Context) (*Ring, *protocol.Ring, error) 
 	if err != nil {
 		return nil, nil, err
 	}
-	ring := &Ring{Partitions: protocol.Partitions, Copies: protocol.Copies, Members: m.survey(ctx, m.Host.Store.Members())}
+	ring := &Ring{Partitions: protocol.Partitions, Copies: protocol.Copies}
+	ring.Members = m.survey(ctx, m.Host.Store.Members())
 	report, err := m.objects.Report()
 	if err != nil {
 		return nil, nil, err

@@ -144,8 +144,8 @@ func (m *Mode) setRing(ctx context.Context, want []process.ID) error {
 	}
 	var z protocol.Zoning
 	if m.partitioned() {
-		added := slices.DeleteFunc(slices.Clone(want), func(id process.ID) bool { return slices.Contains(ring.Members, id) })
-		z.Labels = staleLabels(&ring.Zoning, added, m.Host.Store.Members())
+		present := func(id process.ID) bool { return slices.Contains(ring.Members, id) }
+		z.Labels = staleLabels(&ring.Zoning, slices.DeleteFunc(slices.Clone(want), present), m.Host.Store.Members())
 	}
 	_, err = m.replica.Do(ctx, process.Members, z.Request(want))
 	return err

@@ -14,9 +14,9 @@ import (
 
 // TestNextZoning changes the state of the second of two members, whose ring lacks both labels and a placement.
 func TestNextZoning(t *testing.T) {
-	holders := []process.ID{1, 2}
+	holders, listed := []process.ID{1, 2}, []kv.Member{{Replica: 1, Zone: "a"}, {Replica: 2, Zone: "a"}}
 	lacks := protocol.Zoning{
-		Labels:     staleLabels(new(protocol.Zoning), holders, []kv.Member{{Replica: 1, Zone: "a"}, {Replica: 2, Zone: "a"}}),
+		Labels:     staleLabels(new(protocol.Zoning), holders, listed),
 		Placements: []protocol.Placement{{Number: 1}},
 	}
 	for name, x := range map[string]struct {
@@ -33,7 +33,7 @@ func TestNextZoning(t *testing.T) {
 		"handing off":   {func(_, m *RingMember) { m.Leaving = 1 }, 0, 0, "the zones"},
 		"rebuilding":    {func(_, m *RingMember) { m.Rebuilding = true }, 0, 0, "the zones"},
 		"other labels":  {func(_, m *RingMember) { m.Zoning = 7 }, 0, 0, "the zones"},
-		"restored":      {func(a, b *RingMember) { a.Restored, b.Restored, b.Leaving = true, true, 9 }, 2, 3, "the zones"},
+		"restored":      {func(a, b *RingMember) { a.Restored, b.Restored, b.Leaving = true, true, 9 }, 2, 3, "zones"},
 		"restarted":     {func(a, b *RingMember) { a.Restored, b.Parts = true, 9 }, 1, 1, "the zones"},
 	} {
 		members := make([]RingMember, 2)

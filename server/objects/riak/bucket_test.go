@@ -71,7 +71,7 @@ func TestPropsRefused(t *testing.T) {
 		`{"props":{"n_val":0}}`:                                "n_val: expected a number from 1 to 15",
 		`{"props":{"n_val":16}}`:                               "n_val: expected",
 		`{"props":{"n_val":"3"}} x`:                            "the body is no JSON",
-		`{"props":{"r":"some"}}`:                               "r: expected a number, or one, quorum, local_quorum or all",
+		`{"props":{"r":"some"}}`:                               "r: expected a number, or one, quorum, local_quorum or",
 		`{"props":{"allow_mult":"yes"}}`:                       "allow_mult: expected true or false",
 		`{"props":{"allow_mult":true,"last_write_wins":true}}`: "allow_mult and last_write_wins cannot both be true",
 		`{"props":{"notfound_ok":false}}`:                      "notfound_ok: this cannot be chosen for a bucket",

@@ -42,9 +42,11 @@ func (o *Objects) ringZones(ctx context.Context, r *rng.Source) (zones map[strin
 	return zones, nil
 }
 
-// declareZones creates a bucket with copies in each zone. Its reads default to a quorum of all zones, so that any member
-// can inspect it, whatever becomes of the zones.
-func (o *Objects) declareZones(ctx context.Context, r *rng.Source, zones map[string][]*rig.Machine) (riakBucket, error) {
+// declareZones creates a bucket with copies in each zone. Its reads default to a quorum of all zones, so that any
+// member can inspect it, whatever becomes of the zones.
+func (o *Objects) declareZones(ctx context.Context, r *rng.Source, zones map[string][]*rig.Machine) (
+	riakBucket, error,
+) {
 	copies := make(map[string]int)
 	for _, zone := range slices.Sorted(maps.Keys(zones)) {
 		copies[zone] = max(1, len(zones[zone])-r.Below(2))
@@ -135,8 +137,8 @@ func (o *Objects) writeAndRead(ctx context.Context, writer riakBucket, at *rig.M
 	return err
 }
 
-// LoseZones cuts the power of each zone of a healthy cluster in turn, if it has three. Every key with the default number
-// of copies must stay readable and writable with two owners.
+// LoseZones cuts the power of each zone of a healthy cluster in turn, if it has three. Every key with the default
+// number of copies must stay readable and writable with two owners.
 func (o *Objects) LoseZones(ctx context.Context, r *rng.Source) error {
 	zones, err := o.ringZones(ctx, r)
 	if err != nil {
