@@ -69,7 +69,9 @@ type walk struct {
 
 	backup       string
 	backedUp     acknowledged
-	refusals     []string // that recommend a new cluster
+	archive      values       // the TARGET and the KEYFILE of the continuous backup
+	archived     acknowledged // before it began
+	refusals     []string     // that recommend a new cluster
 	lastRevision int64
 }
 
@@ -97,6 +99,7 @@ func (w *walk) run() {
 		{capability.Move, w.move}, {capability.RollingRestart, w.rollingRestart},
 		{capability.ZoneLoss, w.zoneLoss}, {capability.Backup, w.backUp},
 		{capability.StoreRepair, w.storeRepair}, {capability.Replace, w.replace},
+		{capability.PointInTime, w.pointInTime},
 		{capability.ForceNewCluster, w.forceNewCluster}, {capability.Restore, w.restore},
 	}
 	if len(steps) != int(capability.Procedures) {
@@ -218,8 +221,10 @@ func (w *walk) move() {
 	w.settled()
 }
 
-// rollingRestart also gives the members their zones, so the steps before it run without labels, and the others with.
+// rollingRestart also gives the members their zones and a continuous backup, so the steps before it run without them,
+// and the others with.
 func (w *walk) rollingRestart() {
+	w.enableContinuousBackup()
 	for i, h := range w.hostsNow() {
 		h.zone = w.zoneOf(i)
 		w.interrupt(func() {
@@ -240,9 +245,6 @@ func (w *walk) backUp() {
 	w.verify(w.backedUp, at) // A backup is as new as its member.
 	w.must("etcdctl snapshot save BACKUP --endpoints="+at.clientURL(), values{"BACKUP": w.backup})
 	w.must("althing snapshot status BACKUP", values{"BACKUP": w.backup})
-	if advice := w.awaitFinding(at, "backups"); !strings.Contains(advice, "--backup-dir") {
-		w.t.Errorf("the doctor does not recommend backups: %s", advice)
-	}
 }
 
 // storeRepair deletes the store of the leader, which gets it back without an operator.

@@ -133,6 +133,11 @@ func (p place) continues(earlier place, all []place) bool {
 }
 
 func findPoint(all []place, generations []*Generation, goal Goal) (place, error) {
+	if protocol := all[0].Head.Protocol; goal.Revision != 0 {
+		if all = slices.DeleteFunc(all, func(p place) bool { return !p.Continuous() }); len(all) == 0 {
+			return place{}, fmt.Errorf("%s has only full backups: choose one with --to-time", protocol)
+		}
+	}
 	found := slices.DeleteFunc(slices.Clone(all), func(p place) bool { return goal.locate(&p.Span) != 0 })
 	before := lastIndex(all, func(p place) bool { return goal.locate(&p.Span) > 0 })
 	if len(found) == 0 && before >= 0 && !all[before].Continuous() { // The last full backup before the time.
@@ -149,9 +154,6 @@ func findPoint(all []place, generations []*Generation, goal Goal) (place, error)
 		return place{}, fmt.Errorf("the backup does not cover it%s%s", problemsOf(generations), text)
 	}
 	p := found[len(found)-1]
-	if goal.Revision != 0 && !p.Continuous() {
-		return p, fmt.Errorf("%s has only full backups: choose one with --to-time", p.Head.Protocol)
-	}
 	for _, other := range found {
 		if !p.continues(other, all) {
 			return p, fmt.Errorf("it is in generations %s and %s, which have different histories: choose one with "+

@@ -23,11 +23,12 @@ const (
 	FullDisk
 	StoreRepair
 	ZoneLoss
+	PointInTime
 	Procedures // the number of procedures
 )
 
 var procedureNames = [Procedures]string{"add", "remove", "replace", "move", "rolling restart", "backup", "restore",
-	"force-new-cluster", "full disk", "store repair", "zone loss"}
+	"force-new-cluster", "full disk", "store repair", "zone loss", "point-in-time restore"}
 
 // String returns the name of the procedure.
 func (p Procedure) String() string { return procedureNames[p] }
@@ -36,13 +37,14 @@ func (p Procedure) String() string { return procedureNames[p] }
 type Support int
 
 const (
-	No        Support = iota // refused, with a message that names the alternative
-	Yes                      // works as docs/operating/operations.md describes
-	Signed                   // works through a proxy that has an operator's key
-	Partial                  // keeps only the store's keys that the remaining member holds
-	Vouched                  // takes a snapshot only if enough members vouch for it
-	Ranged                   // keeps the ranges that the remaining member holds, and gives up others only with consent
-	FourZones                // works if the zone has less than a third of the members, which takes four zones
+	No          Support = iota // refused, with a message that names the alternative
+	Yes                        // works as docs/operating/operations.md describes
+	Signed                     // works through a proxy that has an operator's key
+	Partial                    // keeps only the store's keys that the remaining member holds
+	Vouched                    // takes a snapshot only if enough members vouch for it
+	Ranged                     // keeps the ranges that the remaining member holds, and gives up others only with consent
+	FourZones                  // works if the zone has less than a third of the members, which takes four zones
+	FullBackups                // restores only the points of full backups
 )
 
 // A Mode is a deployment mode, and a row of the matrix.
@@ -83,13 +85,20 @@ var Modes = []Mode{
 // byzantineQuorums are the protocols that need more than two thirds of the members.
 var byzantineQuorums = []string{"pbft", "hotstuff", "tendermint", "pnyx"}
 
-// row adds the cell for the loss of a zone, which follows from the quorums.
+// withoutFinalLog are the protocols that may roll back applied writes, or keep their data outside the log.
+var withoutFinalLog = []string{"primarybackup-semisync", "primarybackup-async", "pnyx", "nakamoto", "dynamo",
+	"multileader", "multileader-lww"}
+
+// row adds the cells for the loss of a zone and for point-in-time restore, which follow from the protocol.
 func row(protocol string, cells ...Support) Mode {
-	zoneLoss := Yes
+	zoneLoss, pointInTime := Yes, Yes
+	if slices.Contains(withoutFinalLog, protocol) {
+		pointInTime = FullBackups
+	}
 	if slices.Contains(byzantineQuorums, protocol) {
 		zoneLoss = FourZones
 	}
-	return Mode{Name: protocol, Protocol: protocol, Cells: [Procedures]Support(append(cells, zoneLoss))}
+	return Mode{Name: protocol, Protocol: protocol, Cells: [Procedures]Support(append(cells, zoneLoss, pointInTime))}
 }
 
 func sharded(name string, flags ...string) Mode {
@@ -117,6 +126,9 @@ func (m Mode) TransfersLeadership() bool {
 
 // Supports reports whether a procedure works in this mode, in any form.
 func (m Mode) Supports(p Procedure) bool { return m.Cells[p] != No }
+
+// ArchivesChanges reports whether a continuous backup has every change, and not only full backups.
+func (m Mode) ArchivesChanges() bool { return m.Cells[PointInTime] == Yes }
 
 // Leaderless reports whether the data are in a store that accepts writes without a quorum of the members.
 func (m Mode) Leaderless() bool {

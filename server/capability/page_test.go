@@ -52,6 +52,8 @@ var cells = []struct {
 		"(../operating/byzantine.md#repair-of-a-damaged-store), or for which most miners have voted"},
 	{capability.FourZones, "4 zones", "needs more than two thirds of the members, and so " +
 		"[four zones](../operating/zones.md#how-many-zones-and-members) instead of three"},
+	{capability.FullBackups, "full backups", "[`--backup-url`](../operating/continuous-backup.md) uploads a full " +
+		"backup in each interval, and no changes between them"},
 	{capability.No, "no", "refused. Instead of a membership change, create a new cluster from a fresh backup; " +
 		"after the loss of the quorum, from the latest one"},
 }
@@ -114,6 +116,9 @@ func TestRows(t *testing.T) {
 		}
 		if (m.Cells[capability.StoreRepair] == capability.Vouched) != (p.Facts.Faults == process.Byzantine) {
 			t.Errorf("%s: a snapshot must be certified exactly if the protocol is Byzantine", p.Name)
+		}
+		if m.ArchivesChanges() == (p.Facts.Stores || p.Facts.Loses || p.Facts.Seals) {
+			t.Errorf("%s: changes can be archived exactly if a final log has all data", p.Name)
 		}
 		if m.Leaderless() != (p.Facts.Stores && p.Facts.Faults == process.Crash) {
 			t.Errorf("%s: a mode is leaderless exactly if it has a crash fault-tolerant store", p.Name)

@@ -15,11 +15,11 @@ func startArchiver(h *deploy.Host, s archive.Settings) *archive.Archiver {
 	if s.Store == nil {
 		return nil
 	}
-	server := h.Server
+	server, mode := h.Server, capability.Of(h.Protocol.Name, false)
 	a := archive.Start(archive.Options{
 		Settings: s, Env: h.Env, Log: h.Log, Cluster: h.Self.Cluster(), Member: h.Self.Member(),
-		Protocol: h.Protocol.Name, Continuous: !server.RollsBack && server.BackupStore == nil,
-		NeedsQuorum: !h.Protocol.Facts.Seals && !capability.Of(h.Protocol.Name, false).Leaderless(),
+		Protocol: h.Protocol.Name, Continuous: mode.ArchivesChanges(),
+		NeedsQuorum: !h.Protocol.Facts.Seals && !mode.Leaderless(),
 		Feed:        server.ChangeFeed(), Metadata: h.Store, Scratch: server.Scratch, Ready: server.CaughtUp(),
 		Rank: func() int {
 			return max(0, slices.IndexFunc(h.Store.Members(), func(m kv.Member) bool { return m.ID == server.Member }))

@@ -38,12 +38,9 @@ func (x *matrix) requireRevisionAbove(ctx context.Context, r *rng.Source, last i
 // restore takes a backup, loses all machines after a further write, and creates a new cluster from the backup.
 func (x *matrix) restore(ctx context.Context, r *rng.Source) error {
 	writes := x.ledger.Acknowledged()
-	verifyMode := func(context.Context) error { return nil }
-	if x.BeforeRestore != nil {
-		var err error
-		if verifyMode, err = x.BeforeRestore(ctx); err != nil {
-			return err
-		}
+	verifyMode, err := x.beforeRestore(ctx)
+	if err != nil {
+		return err
 	}
 	file, err := x.saveSnapshot(ctx, r)
 	if err != nil {
@@ -57,9 +54,28 @@ func (x *matrix) restore(ctx context.Context, r *rng.Source) error {
 	for _, m := range x.Machines() {
 		m.Down(rig.PowerLoss)
 	}
+	if err := x.refound(ctx, member.Restoration{File: file}, writes); err != nil {
+		return err
+	}
+	if err := verifyMode(ctx); err != nil {
+		return err
+	}
+	return x.requireRevisionAbove(ctx, r, last)
+}
+
+// beforeRestore returns the check of the mode's own data in a restored cluster.
+func (x *matrix) beforeRestore(ctx context.Context) (verify func(context.Context) error, err error) {
+	if x.BeforeRestore == nil {
+		return func(context.Context) error { return nil }, nil
+	}
+	return x.BeforeRestore(ctx)
+}
+
+// refound restores new machines from a backup, starts them, and requires that each has some writes.
+func (x *matrix) refound(ctx context.Context, from member.Restoration, writes []workload.Write) error {
 	founders := x.Plan("r")
 	for _, m := range founders {
-		if err := x.restoreTo(m, file); err != nil {
+		if err := x.restoreTo(m, from); err != nil {
 			return fmt.Errorf("restore %s: %w", m, err)
 		}
 	}
@@ -74,20 +90,16 @@ func (x *matrix) restore(ctx context.Context, r *rng.Source) error {
 			return err
 		}
 	}
-	if err := verifyMode(ctx); err != nil {
-		return err
-	}
-	return x.requireRevisionAbove(ctx, r, last)
+	return nil
 }
 
 // restoreTo runs althing restore for a machine, which loses power as soon as the command has succeeded. The command
 // writes to a disk of its own, because a fault of the machine would not stop it as it stops a member.
-func (x *matrix) restoreTo(m *rig.Machine, file string) error {
+func (x *matrix) restoreTo(m *rig.Machine, from member.Restoration) error {
 	disk := simdisk.New(*x.Random("restore " + m.Name), rig.DiskBytes, x.DiskLatency, func(string) {})
 	mount := disk.Mount()
-	restoration := member.Restoration{File: file, Dir: rig.DataDir, FS: mount.MemberFS(x.TempDir()), Name: m.Name,
-		Founders: m.Founders}
-	if _, err := restoration.Run(); err != nil {
+	from.Dir, from.FS, from.Name, from.Founders = rig.DataDir, mount.MemberFS(x.TempDir()), m.Name, m.Founders
+	if _, err := from.Run(); err != nil {
 		return err
 	}
 	mount.Fence()

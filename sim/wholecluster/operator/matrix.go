@@ -65,6 +65,7 @@ func AddMatrix(s *rig.Scenario, ledger *workload.Ledger) {
 		}
 	}
 	x.addDiskDamage()
+	x.addContinuousBackup()
 	addZones(s)
 	if s.Row.TransfersLeadership() {
 		s.Procedures = append(s.Procedures, rig.Procedure{Name: "leadership transfer", Run: x.transferLeadership})
