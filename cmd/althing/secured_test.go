@@ -206,7 +206,7 @@ func refound(t *testing.T, file string) {
 		if err == nil {
 			t.Fatal("a member was removed that the store goes on with")
 		}
-		return strings.Contains(err.Error(), "cannot do this") && strings.Contains(err.Error(), "althing tx export")
+		return strings.Contains(err.Error(), "cannot do this") && strings.Contains(err.Error(), "snapshot save")
 	})
 	up.stop(t, syscall.SIGTERM)
 	launch(t, "up", "--data="+dir).await(t, `Ready after`, 1)
