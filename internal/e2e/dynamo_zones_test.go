@@ -224,8 +224,8 @@ func TestDynamoLocalQuorums(t *testing.T) {
 	}
 	z.awaitRing()
 	const props, declared = "/types/sets/buckets/b/props", `{"props":{"zone_n_val":{"a":2,"b":3}}}`
-	z.expect(0, "PUT", props, `{"props":{"zone_n_val":{"a":4}}}`, "400 zone_n_val: zone a is to hold 4 copies")
-	z.expect(0, "PUT", props, `{"props":{"zone_n_val":{"x":1}}}`, "400 zone_n_val: zone x is to hold 1 copies")
+	z.expect(0, "PUT", props, `{"props":{"zone_n_val":{"a":4}}}`, "400 zone_n_val: zone a has 3 of the 4 members")
+	z.expect(0, "PUT", props, `{"props":{"zone_n_val":{"x":1}}}`, "400 zone_n_val: zone x has 0 of the 1 members")
 	z.expect(1, "PUT", props, declared, "204")
 	z.expect(1, "PUT", "/buckets/redis/props", declared, "204")
 	z.redis(redisPort+6, "GET k", "-ERR the bucket has no copies in the zone of this member")

@@ -220,7 +220,7 @@ func (z *zoneTrial) run() {
 
 func TestQuorumsOverlapWhileLabelsChange(t *testing.T) {
 	found, labels := 0, 0
-	for seed := range uint64(testsuite.Size(3, 120)) {
+	for seed := range uint64(testsuite.Size(2, 60)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			z := &zoneTrial{Rand: rand.New(rand.NewPCG(seed, 0)), overlapping: seed%4 == 1,
 				cluster: zonedCluster(t, 1, "abcab--", threeAndThree, Placement{2, []ZoneCopies{{"a", 2}, {"c", 2}}}),

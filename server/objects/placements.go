@@ -79,8 +79,8 @@ func (z ZoneCopies) Shortage(ring *dynamo.Ring) error {
 	}
 	for _, c := range z.Placement(0).Zones {
 		if members[c.Zone] < c.Copies {
-			return fmt.Errorf("zone %s is to hold %d copies, and has %d members in the ring", c.Zone, c.Copies,
-				members[c.Zone])
+			return fmt.Errorf("zone %s has %d of the %d members that it needs in the ring", c.Zone, members[c.Zone],
+				c.Copies)
 		}
 	}
 	return nil

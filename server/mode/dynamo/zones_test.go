@@ -67,7 +67,7 @@ func TestSurvivedZones(t *testing.T) {
 		{"aaaab", objects.Properties{}, "a", ""},
 		{"aabbc", objects.Properties{Bucket: protocol.Bucket{Copies: 1}}, "abc", ""},
 		{"aabbc", placed("a=2,b=2", 1), "", ""},
-		{"aabbc", placed("a=3", 1), "a", "zone a is to hold 3 copies, and has 2 members"},
+		{"aabbc", placed("a=3", 1), "a", "zone a has 2 of the 3 members"},
 	} {
 		var ring protocol.Ring
 		var members []zones.Member
