@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"path"
 	"slices"
 	"time"
 )
@@ -97,13 +98,12 @@ func (g *Generation) measure() {
 // forget removes a damaged object from the listing.
 func (g *Generation) forget(err *DamageError) {
 	d := damage{err: err}
-	g.bases = slices.DeleteFunc(slices.Clone(g.bases), func(b storedBase) bool { return b.path(g.Name) == err.Object })
-	g.segments = slices.DeleteFunc(slices.Clone(g.segments), func(s storedSegment) bool {
-		if s.path(g.Name) == err.Object {
-			d.segment = s.segmentID
-		}
-		return s.segmentID == d.segment
-	})
+	if id, ok := parseSegment(path.Base(err.Object)); ok {
+		d.segment = id
+		g.segments = slices.DeleteFunc(g.segments, func(s storedSegment) bool { return s.segmentID == id })
+	} else if id, ok := parseBase(path.Base(err.Object)); ok {
+		g.bases = slices.DeleteFunc(g.bases, func(b storedBase) bool { return b.baseID == id })
+	}
 	g.damage = append(g.damage, d)
 }
 
@@ -150,44 +150,66 @@ type Span struct {
 	First, Last Position
 
 	bases []storedBase
-	log   []storedSegment // by their ends; it may have forks
+	log   []storedSegment // each continues the one before
 }
 
-// Spans returns what can be restored, the oldest first. Without a log, each base backup is a span.
+// Spans returns what can be restored, the oldest first. A base backup that no log continues is a span by itself.
 func (g *Generation) Spans() (spans []Span) {
 	runs := connect(g.segments)
+	tail, _ := parseSegment(g.Head.Tail)
+	for i := range runs {
+		runs[i] = mainBranch(runs[i], tail.to)
+	}
 	last := -1 // the run of the last span
 	for _, b := range g.bases {
 		i := slices.IndexFunc(runs, func(run []storedSegment) bool {
-			return run[0].from.compare(b.from) <= 0 && b.from.compare(run[len(run)-1].to) <= 0
+			end := run[len(run)-1].to
+			return run[0].from.compare(b.from) <= 0 && b.from.compare(end) <= 0 &&
+				b.at.Revision <= g.reach(run).Revision
 		})
-		if i < 0 || i != last {
+		switch {
+		case i < 0:
 			spans = append(spans, Span{First: b.at, Last: b.at})
+		case i != last:
+			reach := g.reach(runs[i])
+			spans = append(spans, Span{First: b.at, Last: Position{reach.Revision, max(reach.Nanos, b.at.Nanos)},
+				log: runs[i]})
 		}
 		s := &spans[len(spans)-1]
-		if s.bases, last = append(s.bases, b), i; i >= 0 {
-			s.log = runs[i]
-			s.extend(runs[i][len(runs[i])-1].to)
-		}
-		s.extend(b.at)
-		if tail, ok := parseSegment(g.Head.Tail); ok && (tail.to == b.from || s.ends(tail.to)) {
-			s.extend(Position{Revision: g.Head.Revision})
-			if !g.Head.Through.IsZero() {
-				s.extend(Position{Nanos: g.Head.Through.UnixNano()})
-			}
-		}
+		s.bases, last = append(s.bases, b), i
 	}
 	return spans
 }
 
-func (s *Span) extend(to Position) {
-	s.Last = Position{max(s.Last.Revision, to.Revision), max(s.Last.Nanos, to.Nanos)}
+// reach returns the revision and the time up to which a run has all changes. The head may know that none has followed.
+func (g *Generation) reach(run []storedSegment) Position {
+	end := run[len(run)-1].to
+	tail, _ := parseSegment(g.Head.Tail)
+	if _, found := endingAt(run, tail.to); !found {
+		return end
+	}
+	if !g.Head.Through.IsZero() {
+		end.Nanos = max(end.Nanos, g.Head.Through.UnixNano())
+	}
+	return Position{max(end.Revision, g.Head.Revision), end.Nanos}
 }
 
-// ends reports whether a segment of the span ends at a position.
-func (s *Span) ends(p Position) bool {
-	_, found := endingAt(s.log, p)
-	return found
+// reaches reports whether the span has everything up to the last position of its generation.
+func (s *Span) reaches(g *Generation) bool {
+	base := s.bases[len(s.bases)-1]
+	if !g.Continuous() {
+		newest, ok := parseBase(g.Head.Base)
+		return !ok || base.compare(newest) >= 0
+	}
+	if g.last.compare(base.from) <= 0 || g.last.Revision < base.at.Revision {
+		return true
+	}
+	for _, run := range connect(g.segments) { // The last position may be on another branch of the span's run.
+		if _, found := endingAt(run, g.last); found && len(s.log) > 0 {
+			return run[0] == s.log[0]
+		}
+	}
+	return false
 }
 
 func endingAt(log []storedSegment, p Position) (int, bool) {
@@ -206,6 +228,28 @@ func connect(segments []storedSegment) (runs [][]storedSegment) {
 		runs[runOf[i]] = append(runs[runOf[i]], s)
 	}
 	return runs
+}
+
+// mainBranch returns the branch of a run that has the highest revision. Among equals it prefers that of the head's
+// tail, because a writer that was replaced may have later times, and yet older leases and users.
+func mainBranch(run []storedSegment, tail Position) (branch []storedSegment) {
+	last := len(run) - 1
+	if i, found := endingAt(run, tail); found {
+		descends := map[Position]bool{tail: true}
+		for j := i + 1; j < len(run); j++ {
+			if descends[run[j].from] {
+				descends[run[j].to], i = true, j
+			}
+		}
+		if run[i].to.Revision == run[last].to.Revision {
+			last = i
+		}
+	}
+	for found := true; found; last, found = endingAt(run, run[last].from) {
+		branch = append(branch, run[last])
+	}
+	slices.Reverse(branch)
+	return branch
 }
 
 // Problems describes each missing or damaged object that is known, with the last restorable point before it.

@@ -8,15 +8,18 @@ import (
 	"time"
 )
 
+// maxUntimed is how many seconds of writes a recovery to a time may lack, because their own times are unknown.
+const maxUntimed = 5 * time.Second
+
+var errUntimed = errors.New("no member recorded when")
+
 // A Recovery is the plan for restoring one point: a base backup, and the segments after it.
 type Recovery struct {
 	Generation *Generation
-	// Point is the revision that is restored, and a time that selects the same state.
+	// Point is the revision that is restored, and a time at which the cluster had it.
 	Point Position
 	// Progress, if it is not nil, is called with the bytes that are downloaded so far, and their total.
 	Progress func(done, total int64)
-	// Warnings are about damaged objects that the recovery does not need.
-	Warnings []string
 
 	catalog *Catalog
 	goal    Goal
@@ -58,7 +61,6 @@ func (r *Recovery) forget(err error) bool {
 	d, ok := errors.AsType[*DamageError](err)
 	if ok {
 		r.Generation.forget(d)
-		r.Warnings = append(r.Warnings, d.Error())
 	}
 	return ok
 }
@@ -71,10 +73,11 @@ func (r *Recovery) planIn(ctx context.Context, s *Span) error {
 	}
 	r.base = s.bases[max(0, lastIndex(s.bases, func(b storedBase) bool { return !r.goal.excludes(b.at) }))]
 	r.path, r.bytes = nil, r.base.size
-	for ok := last >= 0; ok && s.log[last].to.compare(r.base.from) > 0; last, ok = endingAt(s.log, s.log[last].from) {
-		r.path, r.bytes = append(r.path, s.log[last]), r.bytes+s.log[last].size
+	for _, x := range s.log[:last+1] {
+		if x.to.compare(r.base.from) > 0 {
+			r.path, r.bytes = append(r.path, x), r.bytes+x.size
+		}
 	}
-	slices.Reverse(r.path)
 
 	reached, err := r.lastMark(ctx)
 	if r.end = reached; r.goal.Revision != 0 {
@@ -102,25 +105,52 @@ func (r *Recovery) lastMark(ctx context.Context) (Position, error) {
 	if err != nil {
 		return Position{}, err
 	}
-	reached := last.from
+	reached, next := last.from, new(record)
 	err = s.each(func(x *record) bool {
 		if x.kind != recordMark {
 			return true
 		}
-		if !r.goal.excludes(x.mark) {
-			reached = x.mark
+		if r.goal.excludes(x.mark) {
+			next = x
+			return false
 		}
-		return reached == x.mark
+		reached = x.mark
+		return true
 	})
+	// A base backup may know of a later time than the log.
+	quiet := Position{max(reached.Revision, r.base.at.Revision), max(next.quiet, r.base.at.Nanos)}
+	if err == nil && next.mark.Revision > quiet.Revision && r.goal.Time.Sub(quiet.Time()) > maxUntimed {
+		err = fmt.Errorf("%w %v: %w the changes between %v and %v were made: choose one of these revisions, or any "+
+			"between them, with --to-revision", ErrNotRestorable, r.goal, errUntimed, quiet, next.mark)
+	}
 	return reached, err
 }
 
 // Flags returns the flags of althing restore that select this point, however the repository grows.
 func (r *Recovery) Flags() string {
-	if r.goal.Revision != 0 {
-		return fmt.Sprintf("--generation=%s --to-revision=%d", r.Generation.Name, r.goal.Revision)
+	if !r.goal.Time.IsZero() {
+		return "--generation=" + r.Generation.Name + " --to-time=" + r.goal.Time.UTC().Format(time.RFC3339Nano)
 	}
-	return fmt.Sprintf("--generation=%s --to-time=%s", r.Generation.Name, r.Point.Time().Format(time.RFC3339Nano))
+	return r.Generation.flags(r.Point)
+}
+
+// Warnings names what an operator may not expect: damage that the recovery does not need, a later generation that
+// cannot be restored, and a point that is much earlier than the goal.
+func (r *Recovery) Warnings() (all []string) {
+	if n := len(r.Generation.Problems()); n > 0 {
+		all = append(all, fmt.Sprintf("generation %d has missing or damaged objects, which this point does not need%s",
+			r.Generation.Number, problemsOf([]*Generation{r.Generation})))
+	}
+	last := r.catalog.Generations[len(r.catalog.Generations)-1]
+	if r.goal == (Goal{}) && last.highest() > r.Point.Revision && last != r.Generation {
+		all = append(all, fmt.Sprintf("the cluster had reached revision %d in generation %d, which has no base backup",
+			last.highest(), last.Number))
+	}
+	if early := r.goal.Time.Sub(r.Point.Time()); !r.Generation.Continuous() && early > time.Second {
+		all = append(all, fmt.Sprintf("%s has only full backups, and the last one before that time is %v older",
+			r.Generation.Head.Protocol, early.Round(time.Second)))
+	}
+	return all
 }
 
 // HighestRevision is [Catalog.HighestRevision].
