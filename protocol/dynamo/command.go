@@ -92,7 +92,7 @@ func parse(cmd []byte, partitions int) (c command, err error) {
 		return c, err
 	}
 	usual := majority
-	if c.key.Placement != 0 {
+	if c.key.Placement != 0 && c.verb != "who" { // A who waits for all zones, and may come from any.
 		usual = local
 	}
 	if c.needs, err = parseNeeds(x.Quorums, v.write, usual); err != nil {

@@ -205,6 +205,7 @@ func TestLocalQuorumRefusals(t *testing.T) {
 		{4, "put @z1/k x", "Invalid: the bucket has no copies in the zone of this member"},
 		{5, "get @z1/k", "ask a member in zone a or b"},
 		{1, "get,r=local_quorum k", "Invalid: local_quorum is for buckets that declare"},
+		{4, "who @z1/k", "node 3: nothing"}, // It has no quorum, so it works in any zone.
 		{1, "get @z2/k", "Busy: this node has yet to learn"},
 		{1, "get,r=4 @z1/k", "Invalid: the key has too few copies: 3 of 4"},
 	} {

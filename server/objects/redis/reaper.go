@@ -61,6 +61,6 @@ func (s *Server) erase(key []byte) error {
 	if err != nil || newEntry(a).exists() {
 		return err
 	}
-	_, err = s.store.Do(s.ctx, &dynamo.Command{Verb: "del", Key: name, Token: a.Token})
+	_, err = s.store.Do(s.ctx, &dynamo.Command{Verb: "del", Key: name, Token: a.Token, Quorums: "w=quorum"})
 	return err
 }
