@@ -46,13 +46,16 @@ func (z *zonedStore) in(zone rune) (all []int) {
 	return all
 }
 
-// riak returns the status and the body of a response, or an error's text.
-func (z *zonedStore) riak(i int, method, path, body string) string {
+// riak returns the status and the body of a response, or an error's text. header has names and values by turns.
+func (z *zonedStore) riak(i int, method, path, body string, header ...string) string {
 	r, err := http.NewRequestWithContext(z.t.Context(), method, z.clients[i]+path, strings.NewReader(body))
 	if err != nil {
 		return err.Error()
 	}
 	r.Header.Set("Content-Type", "text/plain")
+	for pair := range slices.Chunk(header, 2) {
+		r.Header.Set(pair[0], pair[1])
+	}
 	a, err := (&http.Client{Timeout: 30 * time.Second}).Do(r)
 	if err != nil {
 		return err.Error()
@@ -229,6 +232,9 @@ func TestDynamoLocalQuorums(t *testing.T) {
 	z.expect(1, "PUT", props, declared, "204")
 	z.expect(1, "PUT", "/buckets/redis/props", declared, "204")
 	z.redis(redisPort+6, "GET k", "-ERR the bucket has no copies in the zone of this member")
+	if got := z.riak(6, "PUT", "/buckets/redis/keys/k?r=quorum&w=quorum", "v", "If-None-Match", "*"); got != "204 " {
+		t.Errorf("a conditional write in a zone without copies: %s", got)
+	}
 	z.expect(6, "GET", set, "", "400 the bucket has no copies in the zone of this member")
 	for i, zone := range "ab" {
 		other := z.in(rune("ba"[i]))

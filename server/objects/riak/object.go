@@ -187,7 +187,11 @@ func (q *request) write(c *dynamo.Command) (*dynamo.Answer, bool) {
 // passes reports whether the conditions of a write hold, and answers the request if not. The write then replaces
 // what they were compared with, and no more.
 func (q *request) passes(c *dynamo.Command) bool {
-	a, err := q.do(&dynamo.Command{Verb: "get", Key: c.Key, Token: c.Token})
+	read := dynamo.Command{Verb: "get", Key: c.Key, Token: c.Token}
+	if r := or(q.R, q.bucket.R); r != "" && q.bucket.ZoneCopies != "" { // The default may not exist in this zone.
+		read.Quorums = "r=" + r
+	}
+	a, err := q.do(&read)
 	if err != nil {
 		q.refuse(err)
 		return false
