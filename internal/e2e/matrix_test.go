@@ -81,6 +81,11 @@ func newWalk(t *testing.T, mode capability.Mode) *walk {
 		w.smallDisk = w.members[0]
 		smallDisk(t, w.smallDisk.dir, "256m")
 	}
+	if p.Facts.Seals { // Each label takes several blocks, which the rolling restart would wait for in turn.
+		for i, h := range w.members {
+			h.zone = w.zoneOf(i)
+		}
+	}
 	w.found()
 	w.enableAuth()
 	w.ledger = newWriteLedger(w.deployment, "")

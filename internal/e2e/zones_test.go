@@ -18,7 +18,7 @@ import (
 // zoneOf returns the zone of the member with an index. Five Byzantine members tolerate one failure, so each has its
 // own.
 func (d *deployment) zoneOf(i int) string {
-	if d.mode.Cells[capability.ZoneLoss] == capability.FourZones {
+	if d.signs {
 		return fmt.Sprint("z", i+1)
 	}
 	return fmt.Sprint("z", i%3+1)
@@ -62,7 +62,9 @@ func (d *deployment) withoutZone(zone string, f func()) {
 
 // zoneLoss loses the largest zone. The next step checks the acknowledged writes.
 func (w *walk) zoneLoss() {
-	w.awaitSurvival()
+	if w.awaitSurvival(); w.signs {
+		return // Each zone has one member, and replace awaits writes while one is killed.
+	}
 	w.interrupt(func() {
 		w.withoutZone("z1", func() {
 			if w.lossy {
