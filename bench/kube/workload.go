@@ -14,6 +14,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"althing/internal/kubeapi"
 )
 
 const (
@@ -22,6 +24,20 @@ const (
 	selector = "labelSelector=load"
 	pageSize = 500
 )
+
+// metadata has the fields that the workload reads of an object or a list.
+type metadata struct {
+	Name     string `json:"name"`
+	Version  uint64 `json:"resourceVersion,string"` // the revision in etcd
+	Continue string `json:"continue"`
+}
+
+// A resource is an object, a list, or the status that ends a watch.
+type resource struct {
+	Metadata metadata   `json:"metadata"`
+	Items    []resource `json:"items"`
+	Message  string     `json:"message"`
+}
 
 // A kind is a type of object, and what is known of its objects.
 type kind struct {
@@ -47,7 +63,7 @@ func (o *object) collection() string {
 // A Workload is a fixed set of objects, with a watch on each kind. Its methods may be called concurrently, except that
 // List and CheckWatches expect no write in flight.
 type Workload struct {
-	client  *Client
+	client  *kubeapi.Client
 	kinds   []*kind
 	objects []object
 	cancel  func()
@@ -56,7 +72,7 @@ type Workload struct {
 }
 
 // NewWorkload prepares n objects, creates their namespaces and starts the watches.
-func NewWorkload(ctx context.Context, client *Client, n int) (*Workload, error) {
+func NewWorkload(ctx context.Context, client *kubeapi.Client, n int) (*Workload, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	w := &Workload{client: client, cancel: cancel}
 	w.prepare(n)
@@ -106,13 +122,13 @@ func (w *Workload) prepare(n int) {
 func (w *Workload) start(ctx context.Context) error {
 	for i := range namespaces {
 		body := fmt.Appendf(nil, `{"metadata":{"name":"t%d"}}`, i)
-		if err := w.client.call(ctx, http.MethodPost, "/api/v1/namespaces", body, nil); err != nil {
+		if err := w.client.Call(ctx, http.MethodPost, "/api/v1/namespaces", body, nil); err != nil {
 			return err
 		}
 	}
 	for _, k := range w.kinds {
 		var list resource
-		if err := w.client.call(ctx, http.MethodGet, k.group+"/"+k.plural+"?"+selector, nil, &list); err != nil {
+		if err := w.client.Call(ctx, http.MethodGet, k.group+"/"+k.plural+"?"+selector, nil, &list); err != nil {
 			return err
 		}
 		w.watches.Go(func() {
@@ -146,7 +162,7 @@ func (w *Workload) Update(ctx context.Context, i int) error {
 
 func (w *Workload) write(ctx context.Context, k *kind, method, path string, body []byte) error {
 	var reply resource
-	if err := w.client.call(ctx, method, path, body, &reply); err != nil {
+	if err := w.client.Call(ctx, method, path, body, &reply); err != nil {
 		return err
 	}
 	w.mu.Lock()
@@ -162,7 +178,7 @@ func (w *Workload) List(ctx context.Context, i int) error {
 		var page resource
 		path := fmt.Sprintf("%s/%s?%s&limit=%d&continue=%s", k.group, k.plural, selector, pageSize,
 			url.QueryEscape(token))
-		if err := w.client.call(ctx, http.MethodGet, path, nil, &page); err != nil {
+		if err := w.client.Call(ctx, http.MethodGet, path, nil, &page); err != nil {
 			return err
 		}
 		for _, item := range page.Items {
@@ -188,7 +204,7 @@ func (w *Workload) List(ctx context.Context, i int) error {
 func (w *Workload) watch(ctx context.Context, k *kind, version uint64) error {
 	for {
 		path := fmt.Sprintf("%s/%s?watch=1&%s&resourceVersion=%d", k.group, k.plural, selector, version)
-		stream, err := w.client.open(ctx, http.MethodGet, path, nil)
+		stream, err := w.client.Open(ctx, http.MethodGet, path, nil)
 		if err != nil {
 			return err
 		}

@@ -8,10 +8,12 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"althing/internal/kubeapi"
 )
 
 // twoWrites returns a workload whose only kind had two writes acknowledged, out of order.
-func twoWrites(client *Client) *Workload {
+func twoWrites(client *kubeapi.Client) *Workload {
 	k := &kind{plural: "secrets", written: []metadata{{Name: "a", Version: 2}, {Name: "a", Version: 1}}}
 	return &Workload{client: client, kinds: []*kind{k}}
 }
@@ -44,7 +46,7 @@ func TestListMustBeCurrent(t *testing.T) {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			fmt.Fprintf(w, `{"items":[%s]}`, items)
 		}))
-		err := twoWrites(&Client{url: server.URL, http: server.Client()}).List(t.Context(), 0)
+		err := twoWrites(&kubeapi.Client{URL: server.URL, HTTP: server.Client()}).List(t.Context(), 0)
 		if server.Close(); (err == nil) != correct {
 			t.Errorf("items %s: got error %v, want correct=%v", items, err, correct)
 		}

@@ -44,7 +44,7 @@ var levels = map[string]int{
 	"sim/wholecluster/rig": 8, "sim/wholecluster/*": 9, "sim/wholecluster/operator": 10, "sim/wholecluster": 11,
 	"sim/wholecluster/soak": 12,
 	// Small parts of the product.
-	"internal/version": 0, "internal/printable": 0, "internal/tlsconfig": 1,
+	"internal/version": 0, "internal/printable": 0, "internal/tlsconfig": 1, "internal/kubeapi": 0,
 	"internal/testsuite": 0, "internal/freeport": 1, "internal/admission": 1, "internal/stuck": 1,
 	"internal/campaign": 1, "internal/fdlimit": 1, "internal/parallel": 1, "internal/session": 2,
 	"internal/supervise": 2, "internal/load": 4, "internal/terminal": 5, "internal/connect": 6,
