@@ -19,7 +19,7 @@ EACH = for module in $(MODULES); do (cd $$module && $(1)) || exit 1; done
 PREFIX = /usr/local
 SHARE = $(DESTDIR)$(PREFIX)/share
 
-.PHONY: help build run install uninstall dist test compile-tests test-long test-examples test-library test-upgrade matrix programs lint vuln mutants seeds soak disk-faults disk-faults-etcd kubernetes fuzz spec race bench bench-docs bench-protocols bench-parts bench-oracle clean etcdctl prometheus ip chromium types databases
+.PHONY: help build run install uninstall dist test compile-tests test-long test-examples test-library test-upgrade matrix programs lint vuln mutants seeds soak disk-faults disk-faults-etcd kubernetes kubernetes-restore kubernetes-restore-short kubernetes-server fuzz spec race bench bench-docs bench-protocols bench-parts bench-oracle clean etcdctl prometheus ip chromium types databases
 
 help: ## what there is to make
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -170,6 +170,29 @@ disk-faults-etcd: build ## the same storage faults on etcd and Althing, as a tab
 
 kubernetes: ## the storage tests of Kubernetes against clusters of ranges; downloads them into bin/kubernetes
 	tools/kubernetes/run.sh bin/kubernetes
+
+# KUBE_BIN is the directory of kube-apiserver and kube-controller-manager. By default it is the one on PATH, or else
+# conda-forge's build is installed below bin.
+KUBE_VERSION = 1.34.3
+KUBE_INSTALLED = $(CURDIR)/bin/kubernetes-server-$(KUBE_VERSION)
+KUBE_BIN ?= $(or $(dir $(shell command -v kube-apiserver)),$(KUBE_INSTALLED)/bin)
+KUBE_TEST = $(TEST) -count=1 -timeout 20m -v ./internal/e2e -run TestKubernetesRestore -kube-bin '$(abspath $(KUBE_BIN))'
+
+# S3 may name a server to use in place of gofakes3: s3://BUCKET?endpoint=URL, with althing-test as access key and secret.
+kubernetes-restore: kubernetes-server build ## a real control plane with 5,000 objects, through a point-in-time restore from S3
+	$(KUBE_TEST) $(if $(S3),-kube-s3 '$(S3)')
+
+kubernetes-restore-short: kubernetes-server build ## the same with 300 objects, and without ranges
+	$(KUBE_TEST) -short
+
+kubernetes-server:
+	@test -x '$(KUBE_BIN)/kube-apiserver' && test -x '$(KUBE_BIN)/kube-controller-manager' && exit 0; \
+	test '$(KUBE_BIN)' = '$(KUBE_INSTALLED)/bin' \
+	|| { echo "$(KUBE_BIN) lacks kube-apiserver or kube-controller-manager: set KUBE_BIN to a directory with both" >&2; exit 1; }; \
+	command -v micromamba >/dev/null \
+	|| { echo "there is no micromamba to install kube-apiserver and kube-controller-manager: install it, or set KUBE_BIN to their directory" >&2; exit 1; }; \
+	echo "installing conda-forge's kubernetes-server into $(KUBE_INSTALLED)"; \
+	micromamba create -q -y -p '$(KUBE_INSTALLED)' --override-channels -c conda-forge kubernetes-server=$(KUBE_VERSION)
 
 race: ## the tests of the packages that have goroutines, under the race detector; needs gcc
 	CGO_ENABLED=1 $(GO) test -race -timeout 20m . ./server/... ./internal/load ./explore/...
