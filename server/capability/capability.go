@@ -42,7 +42,7 @@ const (
 	Signed                     // works through a proxy that has an operator's key
 	Partial                    // keeps only the store's keys that the remaining member holds
 	Vouched                    // takes a snapshot only if enough members vouch for it
-	Ranged                     // keeps the ranges that the remaining member holds, and gives up others only with consent
+	Ranged                     // keeps the remaining member's ranges, and gives up others only with consent
 	FourZones                  // works if the zone has less than a third of the members, which takes four zones
 	FullBackups                // restores only the points of full backups
 )
