@@ -103,6 +103,12 @@ func generators() map[byte]func(*workload) Command {
 		tagUpdateMember: func(w *workload) Command {
 			return &UpdateMember{ID: 1 + w.Uint64N(4), Name: string(w.key())}
 		},
+		tagLabelMember: func(w *workload) Command {
+			if w.IntN(2) == 0 && w.s.ClusterVersion() == LabelsVersion-1 {
+				return vote(versionBallot, LabelsVersion)
+			}
+			return &LabelMember{ID: 1 + w.Uint64N(4), Zone: oneOf(w, "", string(w.key()))}
+		},
 		tagAs:           func(w *workload) Command { return &As{w.user(), w.request()} },
 		tagChangeAccess: (*workload).change,
 		tagSigned:       (*workload).signed,
