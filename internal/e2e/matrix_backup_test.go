@@ -64,8 +64,8 @@ func (w *walk) verifyFullBackup() {
 	if got := result.Restored; got.Keys+got.StoreKeys < want {
 		w.t.Errorf("the full backup has %+v, and %d were acknowledged before it", got, want)
 	}
-	refusal := w.refused(w.complete("althing backup verify TARGET --key-file=KEYFILE --to-revision=1", w.archive))
-	if !strings.Contains(refusal, "only full backups") {
+	_, refusal, err := w.try("althing backup verify TARGET --key-file=KEYFILE --to-revision=1", w.archive)
+	if err == nil || !strings.Contains(refusal, "only full backups") {
 		w.t.Errorf("a restore to a revision: %s", refusal)
 	}
 }
