@@ -51,6 +51,7 @@ type Options struct {
 
 	Cluster, Member uint64
 	Protocol        string
+	Restored        bool       // this member was created from a backup
 	Continuous      bool       // Feed.Changes has all data, and never takes a change back
 	NeedsQuorum     bool       // a base backup is current only after Feed.Barrier
 	Rank            func() int // of this member among all, from 0; the lowest takes over first

@@ -245,6 +245,43 @@ func TestAnEmptiedTargetIsFilledAgain(t *testing.T) {
 	}
 }
 
+func TestAHoleInTheLogIsFollowedByABaseBackup(t *testing.T) {
+	c := newCluster(t, 1)
+	c.run(func() {
+		c.write(7 * time.Second)
+		g := c.catalog().Generations[0]
+		must(t, c.target.Delete(context.Background(), g.segments[3].path(g.Name)))
+		time.Sleep(baseCheck)
+		c.write(3 * time.Second)
+		c.writer().stop()
+	})
+	if got, _ := c.check(Goal{}); got.revision != c.last().revision {
+		t.Errorf("restored revision %d of %d", got.revision, c.last().revision)
+	}
+}
+
+func TestTheLatestPointOfTwoClusters(t *testing.T) {
+	at := func(seconds int64) time.Time { return time.Unix(seconds, 0) }
+	generation := func(number int, revision int64, h Head) *Generation {
+		return &Generation{Number: number, Cluster: uint64(number), Head: h,
+			bases: []storedBase{{baseID: baseID{at: Position{Revision: revision}}}}}
+	}
+	for name, c := range map[string]struct {
+		later Head
+		asks  bool
+	}{
+		"restored": {Head{Since: at(200), Restored: true}, false},
+		"empty":    {Head{Since: at(200)}, true},
+		"a drill":  {Head{Since: at(50), Restored: true}, true},
+	} {
+		catalog := &Catalog{Generations: []*Generation{generation(1, 5, Head{Written: at(100)}),
+			generation(2, 1000, c.later)}}
+		if _, err := catalog.find(Goal{}); (err != nil) != c.asks {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 func TestRetention(t *testing.T) {
 	c := newCluster(t, 1)
 	c.settings.BaseEvery, c.settings.Retention = 4*time.Second, 10*time.Second

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// baseCheck is how often the writer makes sure that its base backups still exist.
+	// baseCheck is how often the writer makes sure that the latest point can still be restored.
 	baseCheck = time.Minute
 	// baseRetry is the pause after a failure. It doubles with each further one, up to baseCheck.
 	baseRetry = 2 * time.Second
@@ -55,12 +55,20 @@ func (s *baseScheduler) step(ctx context.Context) (time.Duration, error) {
 	var last baseID
 	if len(bases) > 0 {
 		last = bases[len(bases)-1].baseID
-	} else if s.current().Base != "" {
-		s.update(func(h *Head) { h.Base = "" }) // Nothing can be restored, so the lag must grow.
 	}
 	age := s.Clock.Date().Sub(last.at.Time())
 	idle := s.Continuous && last.from == tail.to
-	if len(bases) == 0 || age.Abs() >= s.BaseEvery && !idle {
+	broken := len(bases) == 0
+	if !broken && s.Continuous {
+		if broken, err = s.hasHole(ctx, last.from, tail.to); err != nil {
+			return 0, err
+		}
+	}
+	if broken && s.current().Base != "" {
+		s.report.log.Error("continuous backup: objects were removed from the target, so a base backup is due")
+		s.update(func(h *Head) { h.Base = "" }) // The lag grows until it is stored.
+	}
+	if broken || age.Abs() >= s.BaseEvery && !idle {
 		from := tail.to
 		if !s.Continuous { // Without a log, a counter orders the base backups.
 			from.Revision = last.from.Revision + 1
@@ -74,6 +82,19 @@ func (s *baseScheduler) step(ctx context.Context) (time.Duration, error) {
 		s.update(func(h *Head) { h.Base = last.name() })
 	}
 	return min(max(s.BaseEvery-age, s.Flush), baseCheck), nil
+}
+
+// hasHole reports whether a segment is missing between two positions.
+func (s *baseScheduler) hasHole(ctx context.Context, from, to Position) (bool, error) {
+	log, err := s.segments(ctx, s.generation, from, func(x segmentID) bool { return x.to.compare(to) <= 0 })
+	for err == nil && to.compare(from) > 0 {
+		i, found := endingAt(log, to)
+		if !found {
+			return true, nil
+		}
+		to = log[i].from
+	}
+	return false, err
 }
 
 // applyRetention runs after each base backup, and once per interval without one.
@@ -111,7 +132,7 @@ func (s *baseScheduler) upload(ctx context.Context, from Position) (id baseID, e
 	encoded := make(chan struct{})
 	go func() {
 		defer close(encoded)
-		w.CloseWithError(newEncoder(s.Key).encode(w, f))
+		w.CloseWithError(newEncoder(s.Key).encode(id.path(s.generation), w, f))
 	}()
 	err = s.Store.Put(ctx, id.path(s.generation), r, -1)
 	r.CloseWithError(io.ErrClosedPipe)

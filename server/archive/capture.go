@@ -256,9 +256,9 @@ func (c *capture) encode() (upload, error) {
 		c.witness, c.last = witnessOf(c.last), nil
 	}
 	u.id = segmentID{from: c.from, to: c.marked}
-	header := appendHeader(nil, u.id.path(c.generation), c.witness)
+	plain := io.MultiReader(bytes.NewReader(appendHeader(nil, c.witness)), bytes.NewReader(c.records))
 	var data bytes.Buffer
-	if err := c.encoder.encode(&data, io.MultiReader(bytes.NewReader(header), bytes.NewReader(c.records))); err != nil {
+	if err := c.encoder.encode(u.id.path(c.generation), &data, plain); err != nil {
 		return u, err
 	}
 	u.data = bytes.Clone(data.Bytes()) // The queue counts the length, and not the capacity.

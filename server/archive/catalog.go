@@ -56,6 +56,9 @@ func (r *Repository) outline(ctx context.Context) (all []*Generation, err error)
 		if g.bases, err = r.bases(ctx, g.Name); err != nil {
 			return nil, err
 		}
+		if len(g.bases) == 0 { // A writer has crashed before its first head, or has outlived its generation.
+			g.damage = nil
+		}
 		all = append(all, g)
 	}
 	return all, nil
@@ -68,7 +71,7 @@ func (r *Repository) Catalog(ctx context.Context) (*Catalog, error) {
 		return nil, err
 	}
 	for _, g := range all {
-		if g.segments, err = r.segments(ctx, g.Name, func(segmentID) bool { return true }); err != nil {
+		if g.segments, err = r.segments(ctx, g.Name, Position{}, func(segmentID) bool { return true }); err != nil {
 			return nil, err
 		}
 		g.measure()

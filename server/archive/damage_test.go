@@ -80,11 +80,8 @@ func TestDamageIsReportedAndNeverSkipped(t *testing.T) {
 					}
 				})
 			}
-			if how == "replaced" {
-				continue
-			}
 			t.Run(fmt.Sprint(how, " base backup, encrypted ", encrypted), func(t *testing.T) {
-				c := whole.damaged(t, g.bases[1].path(g.Name), "", damage)
+				c := whole.damaged(t, g.bases[1].path(g.Name), g.bases[0].path(g.Name), damage)
 				c.verified(g.bases[1].name())
 				c.check(Goal{Revision: c.last().revision})
 			})

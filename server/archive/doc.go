@@ -10,8 +10,9 @@
 //	NUMBER-CLUSTER-MEMBER/log/TO_FROM.segment             the changes between two positions
 //
 // A Position is a revision and a time. A segment names the position at which its predecessor ends, so a missing one
-// shows in a listing. A base backup names the position that the log had reached before it was taken. Both are
-// compressed with Zstandard, and then encrypted with age if there is a Key.
+// shows in a listing. A base backup names the position that the log had reached before it was taken. Both start
+// with their own name, are compressed with Zstandard,
+// and then encrypted with age if there is a Key.
 //
 // A protocol that may roll back applied writes, or keeps its data outside the log, has only base backups.
 //

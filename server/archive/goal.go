@@ -9,11 +9,8 @@ import (
 	"time"
 )
 
-// ErrNotRestorable says that the repository does not have the requested point, or has more than one.
+// ErrNotRestorable says that the repository does not have the requested point, or has it in several histories.
 var ErrNotRestorable = errors.New("cannot restore")
-
-// ErrAmbiguous says that the latest generation may not be the one that the operator wants.
-var ErrAmbiguous = errors.New("there are several histories")
 
 // A Goal selects a point. At most one of Revision and Time is set; without either, it is the latest point.
 type Goal struct {
@@ -105,15 +102,25 @@ func findLatest(all []place, generations []*Generation) (place, error) {
 			problemsOf(generations[from:]), p.Last, p.flags(p.Last))
 	}
 	for _, other := range slices.Backward(all) {
-		// A cluster that has come back empty has the same ID, and revisions from clocks are higher all the same.
-		diverged := other.Cluster == p.Cluster && !p.continues(other, all)
-		if other.Generation != p.Generation && (diverged || other.Last.Revision > p.Last.Revision) {
-			return p, fmt.Errorf("%w: generation %d is the latest and ends at %v, but it does not continue generation "+
-				"%d, which ends at %v: choose one with --generation", ErrAmbiguous, p.Number, p.Last, other.Number,
+		if other.Generation != p.Generation && !p.supersedes(other, all) {
+			return p, fmt.Errorf("generation %d is the latest and ends at %v, but it does not continue generation "+
+				"%d, which ends at %v: choose one with --generation", p.Number, p.Last, other.Number,
 				other.Last)
 		}
 	}
 	return p, nil
+}
+
+// supersedes reports whether an earlier place is of no interest to whoever asks for the latest point. That is not so
+// if p's cluster came back empty, whatever its ID and revisions, or if it is a drill beside the cluster that still runs.
+func (p place) supersedes(earlier place, all []place) bool {
+	switch {
+	case earlier.Last.Revision > p.Last.Revision:
+		return false
+	case earlier.Cluster == p.Cluster:
+		return p.continues(earlier, all)
+	}
+	return p.Head.Restored && earlier.lastWritten().Before(p.Head.Since)
 }
 
 // flags returns the flags that select a point. A revision does so even if a clock was wrong.
@@ -139,7 +146,12 @@ func findPoint(all []place, generations []*Generation, goal Goal) (place, error)
 		}
 	}
 	found := slices.DeleteFunc(slices.Clone(all), func(p place) bool { return goal.locate(&p.Span) != 0 })
-	before := lastIndex(all, func(p place) bool { return goal.locate(&p.Span) > 0 })
+	before := -1
+	for i, p := range all {
+		if goal.locate(&p.Span) > 0 && (before < 0 || p.Last.Nanos >= all[before].Last.Nanos) {
+			before = i
+		}
+	}
 	if len(found) == 0 && before >= 0 && !all[before].Continuous() { // The last full backup before the time.
 		found = all[before : before+1]
 	}

@@ -40,6 +40,9 @@ type Head struct {
 	Protocol   string `json:"protocol"`
 	Continuous bool   `json:"continuous"`    // it has a log, and not only base backups
 	Key        string `json:"key,omitempty"` // see Key.ID
+	// Since is when the first generation of this history began, and Restored says that its cluster came from a backup.
+	Since    time.Time `json:"since"`
+	Restored bool      `json:"restored,omitempty"`
 
 	Writer   string    `json:"writer"` // a member ID
 	Released bool      `json:"released,omitempty"`

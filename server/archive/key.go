@@ -13,7 +13,7 @@ import (
 )
 
 // ErrKey says that a generation cannot be read with the given key, or without one.
-var ErrKey = errors.New("wrong key")
+var ErrKey = errors.New("the key does not match")
 
 // maxKeyFileBytes holds thousands of keys.
 const maxKeyFileBytes = 1 << 20

@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// maxUntimed is how many seconds of writes a recovery to a time may lack, because their own times are unknown.
-const maxUntimed = 5 * time.Second
+// A recovery to a time lacks earlier writes whose own times are unknown. It warns if they may span more than
+// usualUntimed, which is above the sampling interval of a standby, and fails beyond maxUntimed.
+const usualUntimed, maxUntimed = 1250 * time.Millisecond, 5 * time.Second
 
 var errUntimed = errors.New("no member recorded when")
 
@@ -26,6 +27,7 @@ type Recovery struct {
 	base    storedBase
 	path    []storedSegment
 	bytes   int64 // of base and path
+	untimed error // see usualUntimed
 	// The replay ends before anything that follows the position end. For a revision, its time is the latest possible.
 	end Position
 }
@@ -72,7 +74,7 @@ func (r *Recovery) planIn(ctx context.Context, s *Span) error {
 		last = len(s.log) - 1
 	}
 	r.base = s.bases[max(0, lastIndex(s.bases, func(b storedBase) bool { return !r.goal.excludes(b.at) }))]
-	r.path, r.bytes = nil, r.base.size
+	r.path, r.bytes, r.untimed = nil, r.base.size, nil
 	for _, x := range s.log[:last+1] {
 		if x.to.compare(r.base.from) > 0 {
 			r.path, r.bytes = append(r.path, x), r.bytes+x.size
@@ -119,9 +121,12 @@ func (r *Recovery) lastMark(ctx context.Context) (Position, error) {
 	})
 	// A base backup may know of a later time than the log.
 	quiet := Position{max(reached.Revision, r.base.at.Revision), max(next.quiet, r.base.at.Nanos)}
-	if err == nil && next.mark.Revision > quiet.Revision && r.goal.Time.Sub(quiet.Time()) > maxUntimed {
-		err = fmt.Errorf("%w %v: %w the changes between %v and %v were made: choose one of these revisions, or any "+
-			"between them, with --to-revision", ErrNotRestorable, r.goal, errUntimed, quiet, next.mark)
+	if early := r.goal.Time.Sub(quiet.Time()); next.mark.Revision > quiet.Revision && early > usualUntimed {
+		r.untimed = fmt.Errorf("%w the changes between %v and %v were made", errUntimed, quiet, next.mark)
+		if err == nil && early > maxUntimed {
+			err = fmt.Errorf("%w %v: %w: choose one of these revisions, or any between them, with --to-revision",
+				ErrNotRestorable, r.goal, r.untimed)
+		}
 	}
 	return reached, err
 }
@@ -140,6 +145,9 @@ func (r *Recovery) Warnings() (all []string) {
 	if n := len(r.Generation.Problems()); n > 0 {
 		all = append(all, fmt.Sprintf("generation %d has missing or damaged objects, which this point does not need%s",
 			r.Generation.Number, problemsOf([]*Generation{r.Generation})))
+	}
+	if r.untimed != nil {
+		all = append(all, r.untimed.Error()+", so some of them may be missing although they precede that time")
 	}
 	last := r.catalog.Generations[len(r.catalog.Generations)-1]
 	if r.goal == (Goal{}) && last.highest() > r.Point.Revision && last != r.Generation {

@@ -1,7 +1,10 @@
 package archive
 
 import (
+	"bytes"
+	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -70,13 +73,20 @@ func newEncoder(key *Key) *encoder {
 	return &encoder{key, z}
 }
 
-func (e *encoder) encode(to io.Writer, from io.Reader) error {
+// nameFrame returns what an object starts with, so that it cannot pass for another. Zstandard's tools skip it.
+func nameFrame(name string) []byte {
+	const skippableFrame = 0x184D2A50
+	b := binary.LittleEndian.AppendUint32(nil, skippableFrame)
+	return append(binary.LittleEndian.AppendUint32(b, uint32(len(name))), name...)
+}
+
+func (e *encoder) encode(name string, to io.Writer, from io.Reader) error {
 	if e.key == nil {
-		return e.compress(to, from)
+		return e.compress(name, to, from)
 	}
 	encrypted, err := age.Encrypt(to, e.key.recipient)
 	if err == nil {
-		err = e.compress(encrypted, from)
+		err = e.compress(name, encrypted, from)
 	}
 	if err != nil {
 		return err
@@ -84,7 +94,10 @@ func (e *encoder) encode(to io.Writer, from io.Reader) error {
 	return encrypted.Close()
 }
 
-func (e *encoder) compress(to io.Writer, from io.Reader) error {
+func (e *encoder) compress(name string, to io.Writer, from io.Reader) error {
+	if _, err := to.Write(nameFrame(name)); err != nil {
+		return err
+	}
 	e.zstd.Reset(to)
 	if _, err := io.Copy(e.zstd, from); err != nil {
 		return err
@@ -104,7 +117,7 @@ func (r *Repository) read(ctx context.Context, name string, size int64, t *trans
 	}
 	defer body.Close()
 	t.from = body
-	if err = r.decode(t); t.err != nil {
+	if err = r.decode(name, t); t.err != nil {
 		return fmt.Errorf("read %s: %w", name, t.err)
 	} else if err != nil {
 		return &DamageError{Object: name, Cause: err}
@@ -112,12 +125,17 @@ func (r *Repository) read(ctx context.Context, name string, size int64, t *trans
 	return nil
 }
 
-func (r *Repository) decode(t *transfer) (err error) {
+func (r *Repository) decode(name string, t *transfer) (err error) {
 	var compressed io.Reader = t
 	if r.Key != nil {
 		if compressed, err = age.Decrypt(t, r.Key.identities...); err != nil {
 			return err
 		}
+	}
+	want := nameFrame(name)
+	got := make([]byte, len(want))
+	if _, err := io.ReadFull(compressed, got); err != nil || !bytes.Equal(got, want) {
+		return cmp.Or(err, errors.New("it was not written under this name"))
 	}
 	z, err := zstd.NewReader(compressed, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(8*windowBytes))
 	if err != nil {
@@ -169,7 +187,7 @@ func (t *transfer) Write(b []byte) (int, error) {
 func (r *Repository) generations(ctx context.Context) (all []generationID, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	err = r.Store.List(ctx, "", func(e blob.Entry) bool {
+	err = r.Store.List(ctx, "", "", func(e blob.Entry) bool {
 		if g, ok := parseGeneration(e.Name); ok {
 			all = append(all, g)
 		}
@@ -205,7 +223,7 @@ type (
 func (r *Repository) bases(ctx context.Context, generation string) (all []storedBase, err error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	err = r.Store.List(ctx, generation+"/"+baseFolder, func(e blob.Entry) bool {
+	err = r.Store.List(ctx, generation+"/"+baseFolder, "", func(e blob.Entry) bool {
 		if b, ok := parseBase(e.Name); ok {
 			all = append(all, storedBase{b, e.Size})
 		}
@@ -215,13 +233,13 @@ func (r *Repository) bases(ctx context.Context, generation string) (all []stored
 	return all, err
 }
 
-// segments returns the segments of a generation in the order of their ends, as long as want accepts them.
+// segments returns the segments that end at a position or later, in that order, as long as want accepts them.
 func (r *Repository) segments(
-	ctx context.Context, generation string, want func(segmentID) bool,
+	ctx context.Context, generation string, after Position, want func(segmentID) bool,
 ) (all []storedSegment, err error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	err = r.Store.List(ctx, generation+"/"+logFolder, func(e blob.Entry) bool {
+	err = r.Store.List(ctx, generation+"/"+logFolder, after.name(), func(e blob.Entry) bool {
 		s, ok := parseSegment(e.Name)
 		if ok && !want(s) {
 			return false

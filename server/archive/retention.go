@@ -13,7 +13,7 @@ import (
 func (r *Repository) earlierClock(ctx context.Context, generation string, now time.Time) (time.Time, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	err := r.Store.List(ctx, generation, func(e blob.Entry) bool {
+	err := r.Store.List(ctx, generation, "", func(e blob.Entry) bool {
 		if e.Name == headName && e.Modified.Before(now) {
 			now = e.Modified
 		}
@@ -68,7 +68,8 @@ func (r *Repository) deleteBefore(ctx context.Context, g *Generation, anchor bas
 		}
 	}
 	// The segment that ends at the anchor stays, because it may be the tail.
-	segments, err := r.segments(ctx, g.Name, func(s segmentID) bool { return s.to.compare(anchor.from) < 0 })
+	segments, err := r.segments(ctx, g.Name, Position{},
+		func(s segmentID) bool { return s.to.compare(anchor.from) < 0 })
 	for _, s := range segments {
 		names = append(names, s.path(g.Name))
 	}

@@ -13,7 +13,7 @@ import (
 	"althing/server/kv/auth"
 )
 
-// A segment is a header (version, path, witness) and a sequence of records. Each record starts with its kind.
+// A segment is a header (version, witness) and a sequence of records. Each record starts with its kind.
 const (
 	recordChange = iota + 1 // the events of one revision
 	recordLease             // a lease was granted, or has ended if its TTL is 0
@@ -54,8 +54,8 @@ func witnessOf(c *kv.Change) witness {
 	return w
 }
 
-func appendHeader(b []byte, path string, w witness) []byte {
-	return wire.AppendUints(wire.AppendString(append(b, formatVersion), path), uint64(w.revision), w.hash)
+func appendHeader(b []byte, w witness) []byte {
+	return wire.AppendUints(append(b, formatVersion), uint64(w.revision), w.hash)
 }
 
 func appendChange(b []byte, c *kv.Change) []byte {
@@ -116,7 +116,7 @@ type segment struct {
 	records []byte
 }
 
-// segment downloads a segment, and checks that it was written under its name.
+// segment downloads a segment.
 func (r *Repository) segment(ctx context.Context, generation string, s storedSegment) (*segment, error) {
 	var data boundedBuffer
 	path := s.path(generation)
@@ -124,13 +124,9 @@ func (r *Repository) segment(ctx context.Context, generation string, s storedSeg
 		return nil, err
 	}
 	d := wire.Decoder{B: data.Bytes()}
-	version, written := d.Byte(), string(d.Bytes())
-	w := witness{int64(d.Uint()), d.Uint()}
-	switch {
-	case d.Bad || version != formatVersion:
+	version, w := d.Byte(), witness{int64(d.Uint()), d.Uint()}
+	if d.Bad || version != formatVersion {
 		return nil, &DamageError{Object: path, Cause: errSegment}
-	case written != path:
-		return nil, &DamageError{Object: path, Cause: fmt.Errorf("it was written as %.200q", written)}
 	}
 	return &segment{s, path, w, d.B}, nil
 }

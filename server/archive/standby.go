@@ -227,6 +227,10 @@ func (a *Archiver) startGeneration(ctx context.Context, previous Head, reason Re
 		id.number = all[len(all)-1].number + 1
 	}
 	h := Head{Format: formatVersion, Reason: reason, Protocol: a.Protocol, Continuous: a.Continuous, Key: a.Key.ID()}
+	h.Since, h.Restored = a.Clock.Date().UTC(), a.Restored
+	if reason != ReasonDiverged && previous != (Head{}) {
+		h.Since, h.Restored = previous.Since, previous.Restored || a.Restored
+	}
 	if reason != ReasonDiverged && reason != ReasonDamaged {
 		h.Restorable = previous.Restorable
 	}

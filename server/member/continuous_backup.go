@@ -19,6 +19,7 @@ func startArchiver(h *deploy.Host, s archive.Settings) *archive.Archiver {
 	a := archive.Start(archive.Options{
 		Settings: s, Env: h.Env, Log: h.Log, Cluster: h.Self.Cluster(), Member: h.Self.Member(),
 		Protocol: h.Protocol.Name, Continuous: mode.ArchivesChanges(),
+		Restored:    h.Self.Identity().Restored,
 		NeedsQuorum: !h.Protocol.Facts.Seals && !mode.Leaderless(),
 		Feed:        server.ChangeFeed(), Metadata: h.Store, Scratch: server.Scratch, Ready: server.CaughtUp(),
 		Rank: func() int {

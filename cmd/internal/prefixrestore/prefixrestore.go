@@ -9,12 +9,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"althing/cmd/internal/keyscan"
 	"althing/server/kv"
@@ -165,14 +168,18 @@ func (r *restore) commit(ctx context.Context, batch []write) error {
 		clear(r.granted)
 		err = r.send(ctx, batch)
 	}
-	tooLarge := errors.Is(err, rpctypes.ErrTooManyOps) || errors.Is(err, rpctypes.ErrRequestTooLarge)
+	tooLarge := errors.Is(err, rpctypes.ErrTooManyOps) || errors.Is(err, rpctypes.ErrRequestTooLarge) ||
+		status.Code(err) == codes.ResourceExhausted
 	if half := len(batch) / 2; tooLarge && half > 0 {
 		if err := r.commit(ctx, batch[:half]); err != nil {
 			return err
 		}
 		return r.commit(ctx, batch[half:])
 	}
-	if err != nil {
+	if tooLarge {
+		return fmt.Errorf("write %.100q of %d bytes (check the cluster's --max-request-bytes): %w", batch[0].key,
+			len(batch[0].value), err)
+	} else if err != nil {
 		return err
 	}
 	for _, w := range batch {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/url"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
 )
@@ -19,9 +20,9 @@ type Store interface {
 	Put(ctx context.Context, name string, r io.Reader, size int64) error
 	// Get opens an object. The error wraps fs.ErrNotExist if there is none.
 	Get(ctx context.Context, name string) (io.ReadCloser, error)
-	// List calls f with each entry of a folder, in the order of their names, until f returns false. The top folder is
-	// "". A folder without objects is empty, and not an error.
-	List(ctx context.Context, folder string, f func(Entry) bool) error
+	// List calls f with each entry of a folder whose name is greater than after, in order, until f returns false. The
+	// top folder is "". A folder without objects is empty, and not an error.
+	List(ctx context.Context, folder, after string, f func(Entry) bool) error
 	// Delete removes an object, if it exists.
 	Delete(ctx context.Context, name string) error
 	// String returns the location, without credentials.
@@ -41,7 +42,7 @@ func IsURL(location string) bool { return strings.Contains(location, "://") }
 
 // Open returns the store at a location: a path, file:///PATH, or s3://BUCKET/PREFIX. It does not access it.
 func Open(location string) (Store, error) {
-	if location == "" {
+	if location == "" || mistypedURL.MatchString(location) {
 		return nil, errLocation
 	}
 	if !IsURL(location) {
@@ -62,6 +63,9 @@ func Open(location string) (Store, error) {
 	}
 	return openDir(filepath.FromSlash(u.Path))
 }
+
+// mistypedURL matches a scheme with fewer than two slashes, which would otherwise be a relative path.
+var mistypedURL = regexp.MustCompile(`^[A-Za-z0-9]+:/?([^/]|$)`)
 
 var errLocation = errors.New("expected a directory, file:///PATH or s3://BUCKET/PREFIX")
 

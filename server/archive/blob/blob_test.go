@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"net/http/httptest"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -52,7 +53,7 @@ func conform(t *testing.T, s blob.Store) {
 	wantList := func(folder string, want ...blob.Entry) {
 		t.Helper()
 		var got []blob.Entry
-		must(t, s.List(ctx, folder, func(e blob.Entry) bool {
+		must(t, s.List(ctx, folder, "", func(e blob.Entry) bool {
 			got = append(got, blob.Entry{Name: e.Name, Size: e.Size})
 			return e.Size == 0 || !e.Modified.IsZero()
 		}))
@@ -73,6 +74,12 @@ func conform(t *testing.T, s blob.Store) {
 	}
 	wantList("", blob.Entry{Name: "g"})
 	wantList("g/log", blob.Entry{Name: "1", Size: 5}, blob.Entry{Name: "2", Size: int64(len(large))})
+	must(t, s.List(ctx, "g/log", "1", func(e blob.Entry) bool {
+		if e.Name != "2" {
+			t.Errorf("%s is listed after 1", e.Name)
+		}
+		return true
+	}))
 	r, err := s.Get(ctx, "g/log/2")
 	must(t, err)
 	data, err := io.ReadAll(r)
@@ -81,7 +88,7 @@ func conform(t *testing.T, s blob.Store) {
 	}
 	ended, cancel := context.WithCancel(ctx)
 	cancel()
-	if err := s.List(ended, "g/log", func(blob.Entry) bool { return true }); err == nil {
+	if err := s.List(ended, "g/log", "", func(blob.Entry) bool { return true }); err == nil {
 		t.Error("a canceled listing looks complete")
 	}
 	for _, name := range []string{"g/log/1", "g/log/2", "g/log/2"} {
@@ -94,7 +101,19 @@ func TestAMissingBucketIsNotAnEmptyOne(t *testing.T) {
 	s, err := blob.Open("s3://other?region=eu-west-1&endpoint=" + serveS3(t))
 	must(t, err)
 	_, err = s.Get(t.Context(), "x")
-	if err == nil || errors.Is(err, fs.ErrNotExist) || s.List(t.Context(), "", nil) == nil {
+	if err == nil || errors.Is(err, fs.ErrNotExist) || s.List(t.Context(), "", "", nil) == nil {
+		t.Fatalf("got %v", err)
+	}
+}
+
+func TestAVanishedDirectoryIsNotCreatedAgain(t *testing.T) {
+	root := t.TempDir()
+	s, err := blob.Open(root)
+	must(t, err)
+	must(t, s.Put(t.Context(), "a", strings.NewReader("x"), 1))
+	must(t, os.RemoveAll(root))
+	_, err = s.Get(t.Context(), "a")
+	if err == nil || errors.Is(err, fs.ErrNotExist) || s.Put(t.Context(), "a", strings.NewReader("x"), 1) == nil {
 		t.Fatalf("got %v", err)
 	}
 }
@@ -102,6 +121,7 @@ func TestAMissingBucketIsNotAnEmptyOne(t *testing.T) {
 func TestBadLocations(t *testing.T) {
 	for location, want := range map[string]string{
 		"":                               "expected a directory",
+		"s3:/bucket/x":                   "expected a directory",
 		"gs://bucket":                    "expected a directory",
 		"file://relative/path":           "absolute path",
 		"s3://":                          "expected s3://BUCKET",

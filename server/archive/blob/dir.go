@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -25,6 +26,7 @@ const (
 type dir struct {
 	root  string
 	calls chan struct{} // a semaphore
+	seen  atomic.Bool   // root has existed
 }
 
 func openDir(path string) (Store, error) {
@@ -35,6 +37,19 @@ func openDir(path string) (Store, error) {
 func (d *dir) String() string { return d.root }
 
 func (d *dir) path(name string) string { return filepath.Join(d.root, filepath.FromSlash(name)) }
+
+// checkRoot takes a directory that has vanished for an outage. If its file system is no longer mounted, creating it
+// again would put the backup on the member's own disk.
+func (d *dir) checkRoot() error {
+	_, err := os.Stat(d.root)
+	switch {
+	case err == nil:
+		d.seen.Store(true)
+	case errors.Is(err, fs.ErrNotExist) && d.seen.Load():
+		return fmt.Errorf("%s has vanished: mount or create it again", d.root)
+	}
+	return nil
+}
 
 // abandonable runs f on its own goroutine, because a network file system may block a system call forever.
 func abandonable[T any](ctx context.Context, d *dir, f func() (T, error)) (zero T, _ error) {
@@ -50,8 +65,11 @@ func abandonable[T any](ctx context.Context, d *dir, f func() (T, error)) (zero 
 	case d.calls <- struct{}{}:
 		go func() {
 			defer func() { <-d.calls }()
-			value, err := f()
-			done <- result{value, err}
+			var r result
+			if r.err = d.checkRoot(); r.err == nil {
+				r.value, r.err = f()
+			}
+			done <- r
 		}()
 	case <-ctx.Done():
 	}
@@ -126,9 +144,9 @@ func (d *dir) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	return r, nil
 }
 
-func (d *dir) List(ctx context.Context, folder string, f func(Entry) bool) error {
+func (d *dir) List(ctx context.Context, folder, after string, f func(Entry) bool) error {
 	path := d.path(folder)
-	all, err := abandonable(ctx, d, func() ([]Entry, error) { return readFolder(path) })
+	all, err := abandonable(ctx, d, func() ([]Entry, error) { return readFolder(path, after) })
 	for _, e := range all {
 		if !f(e) {
 			break
@@ -137,7 +155,7 @@ func (d *dir) List(ctx context.Context, folder string, f func(Entry) bool) error
 	return err
 }
 
-func readFolder(path string) (all []Entry, _ error) {
+func readFolder(path, after string) (all []Entry, _ error) {
 	files, err := os.ReadDir(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -145,6 +163,9 @@ func readFolder(path string) (all []Entry, _ error) {
 		return nil, err
 	}
 	for _, file := range files {
+		if file.Name() <= after {
+			continue
+		}
 		info, err := file.Info()
 		switch {
 		case errors.Is(err, fs.ErrNotExist): // It was removed meanwhile.

@@ -105,17 +105,21 @@ func (b *bucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	return body, b.fail("download", name, err)
 }
 
-func (b *bucket) List(ctx context.Context, folder string, f func(Entry) bool) error {
+func (b *bucket) List(ctx context.Context, folder, after string, f func(Entry) bool) error {
 	prefix := b.prefix
 	if folder != "" {
 		prefix += folder + "/"
 	}
-	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: prefix}) {
+	options := minio.ListObjectsOptions{Prefix: prefix}
+	if after != "" {
+		options.StartAfter = prefix + after
+	}
+	for o := range b.client.ListObjectsIter(ctx, b.name, options) {
 		if o.Err != nil {
 			return b.fail("list", folder, o.Err)
 		}
 		name := strings.TrimSuffix(strings.TrimPrefix(o.Key, prefix), "/")
-		if name != "" && !f(Entry{Name: name, Size: o.Size, Modified: o.LastModified}) {
+		if name > after && !f(Entry{Name: name, Size: o.Size, Modified: o.LastModified}) {
 			return nil
 		}
 	}

@@ -17,23 +17,23 @@ import (
 
 // PointFlags select a point of a continuous backup.
 type PointFlags struct {
-	ToRevision *int64 `placeholder:"N" help:"Restore a continuous backup to this revision (default: the latest)."`
-	ToTime     string `placeholder:"TIME" help:"Restore it to a time (2026-03-01T14:05:00Z), or a duration ago (15m)."`
-	Generation string `placeholder:"N" help:"Use only this generation of a continuous backup; see althing backup list."`
-	KeyFile    string `placeholder:"FILE" help:"Key of an encrypted continuous backup."`
+	ToRevision *int64  `placeholder:"N" help:"Restore a continuous backup to this revision (default: the latest)."`
+	ToTime     *string `placeholder:"TIME" help:"Restore it to a time (2026-03-01T14:05:00Z), or a duration ago (15m)."`
+	Generation string  `placeholder:"N" help:"Use only this generation of a continuous backup; see althing backup list."`
+	KeyFile    string  `placeholder:"FILE" help:"Key of an encrypted continuous backup."`
 }
 
 func (f *PointFlags) goal(now time.Time) (g archive.Goal, err error) {
 	g.Generation = f.Generation
 	switch {
-	case f.ToRevision != nil && f.ToTime != "":
-		return g, terminal.Wrong("to-time", f.ToTime, "expected either this or --to-revision")
+	case f.ToRevision != nil && f.ToTime != nil:
+		return g, terminal.Wrong("to-time", *f.ToTime, "expected either this or --to-revision")
 	case f.ToRevision != nil && *f.ToRevision < 1:
 		return g, terminal.Wrong("to-revision", *f.ToRevision, "expected at least 1")
 	case f.ToRevision != nil:
 		g.Revision = *f.ToRevision
-	case f.ToTime != "":
-		g.Time, err = parseTime(f.ToTime, now)
+	case f.ToTime != nil:
+		g.Time, err = parseTime(*f.ToTime, now)
 	}
 	return g, err
 }
@@ -91,6 +91,14 @@ func (f *PointFlags) plan(ctx context.Context, location string) (*archive.Recove
 func explainKey(err error) error {
 	if errors.Is(err, archive.ErrKey) {
 		return terminal.Usage(fmt.Errorf("%w (--key-file)", err))
+	}
+	return err
+}
+
+// unlessInterrupted replaces an error that only follows from a signal.
+func unlessInterrupted(ctx context.Context, err error) error {
+	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
+		return errors.New("interrupted")
 	}
 	return err
 }

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
 	"althing/cmd/internal/prefixrestore"
 	"althing/internal/terminal"
 	"althing/internal/units"
@@ -22,6 +24,8 @@ func (r *RestoreCommand) checkPrefixFlags() error {
 	switch {
 	case r.Prefix == nil && r.Prune:
 		return terminal.Wrong("prune", true, "expected with --prefix")
+	case r.Prefix == nil && len(r.Endpoints) > 0:
+		return terminal.Wrong("endpoints", r.Endpoints[0], "expected with --prefix; without it, restore creates a member")
 	case r.Prefix == nil:
 		return nil
 	case len(r.Endpoints) == 0:
@@ -71,8 +75,10 @@ func (r *RestoreCommand) restorePrefix(ctx context.Context, to *terminal.Output,
 	})
 	if progress.End(); errors.Is(err, prefixrestore.ErrNoKeys) {
 		return terminal.Wrong("prefix", *r.Prefix, "the backup has no such key at revision %d", revision)
+	} else if errors.Is(err, rpctypes.ErrPermissionDenied) {
+		return fmt.Errorf("%w: log in with --user as a user who may read and write the prefix", err)
 	} else if err != nil {
-		return fmt.Errorf("restore the prefix, after %d writes (it is safe to run the command again): %w",
+		return fmt.Errorf("the restore of the prefix has stopped after %d writes, and can be repeated: %w",
 			done.Written+done.Deleted, r.Explain(r.Endpoints, err))
 	}
 	return r.reportPrefix(to, point, revision, done)

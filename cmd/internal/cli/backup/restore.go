@@ -41,7 +41,7 @@ type RestoreCommand struct {
 
 	Prefix    *string `placeholder:"KEY"`
 	Prune     bool
-	Endpoints []string `env:"ALTHING_ENDPOINTS" placeholder:"URL"`
+	Endpoints []string `placeholder:"URL"`
 	connect.Flags
 }
 
@@ -76,8 +76,8 @@ func (RestoreCommand) FlagHelp() map[string]string {
 	}
 }
 
-// Run restores one member.
-func (r *RestoreCommand) Run(to *terminal.Output) error {
+// Run restores one member, or one prefix.
+func (r *RestoreCommand) Run(to *terminal.Output) (err error) {
 	c, err := r.restoration()
 	if err = cmp.Or(r.checkPrefixFlags(), err); err != nil {
 		return err
@@ -88,6 +88,7 @@ func (r *RestoreCommand) Run(to *terminal.Output) error {
 		var stop context.CancelFunc
 		ctx, stop = terminal.Interrupted()
 		defer stop()
+		defer func() { err = unlessInterrupted(ctx, err) }()
 	}
 	if continuous {
 		if c.Recovery, err = r.plan(ctx, r.File); err != nil {

@@ -25,7 +25,9 @@ type verifyCommand struct {
 // Help implements kong.HelpProvider.
 func (verifyCommand) Help() string {
 	return "Downloads every object and checks it. Then it restores the selected point, as althing restore would, " +
-		"below $TMPDIR. The exit status is 1 if an object is missing or damaged, or if the restore fails."
+		"below $TMPDIR. The exit status is 1 if an object is missing or damaged, " +
+		"or if the restore fails, and 3 if the key " +
+		"does not open all generations."
 }
 
 // A trial is the result of a restore that is thrown away.
@@ -39,9 +41,10 @@ type trial struct {
 }
 
 // Run checks all objects first, so that the report is complete even if the restore fails.
-func (c *verifyCommand) Run(to *terminal.Output) error {
+func (c *verifyCommand) Run(to *terminal.Output) (err error) {
 	ctx, stop := terminal.Interrupted()
 	defer stop()
+	defer func() { err = unlessInterrupted(ctx, err) }()
 	goal, err := c.goal(time.Now())
 	if err != nil {
 		return err
@@ -51,7 +54,7 @@ func (c *verifyCommand) Run(to *terminal.Output) error {
 		return err
 	}
 	progress := to.Progress()
-	checked, skipped, err := catalog.Verify(ctx, c.Generation, func(done, total int64) {
+	checked, skipped, err := catalog.Verify(ctx, goal.Generation, func(done, total int64) {
 		progress.Report("checking the objects", done, total)
 	})
 	var t *trial
@@ -75,6 +78,10 @@ func (c *verifyCommand) Run(to *terminal.Output) error {
 	if err == nil && result.problems > 0 {
 		err = fmt.Errorf("the backup has missing or damaged objects: %d", result.problems)
 	}
+	if err == nil && len(skipped) > 0 {
+		err = terminal.Ending(errors.New("some generations were not checked: select the others with --generation, or "+
+			"check these with their own key"), terminal.ExitUnknown)
+	}
 	if result.OK = err == nil; c.Output == "json" {
 		return errors.Join(explainKey(err), to.JSON(result))
 	}
@@ -89,10 +96,6 @@ func tryRestore(
 	ctx context.Context, c *archive.Catalog, goal archive.Goal, progress *terminal.Progress,
 ) (_ *trial, err error) {
 	r, err := c.Plan(ctx, goal)
-	if errors.Is(err, archive.ErrAmbiguous) { // A trial does no harm, and the latest is what the cluster writes.
-		goal.Generation = c.Generations[len(c.Generations)-1].Name
-		r, err = c.Plan(ctx, goal)
-	}
 	if err != nil {
 		return nil, err
 	}

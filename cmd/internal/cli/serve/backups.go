@@ -1,6 +1,8 @@
 package serve
 
 import (
+	"path/filepath"
+	"strings"
 	"time"
 
 	"althing/cmd/internal/instance"
@@ -46,6 +48,9 @@ func (s *Command) configureBackups(cfg *instance.Config) (err error) {
 	}
 	if a.Store, err = blob.Open(s.BackupURL); err != nil {
 		return terminal.Wrong("backup-url", blob.Redact(s.BackupURL), "%v", err)
+	}
+	if dir, err := filepath.Abs(cfg.Dir); err == nil && strings.HasPrefix(a.Store.String()+"/", dir+"/") {
+		return terminal.Wrong("backup-url", s.BackupURL, "expected outside the data directory, which it must outlive")
 	}
 	if s.BackupKeyFile == "" {
 		return nil

@@ -85,7 +85,7 @@ func (m *Memory) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 }
 
 // List implements blob.Store.
-func (m *Memory) List(ctx context.Context, folder string, f func(blob.Entry) bool) error {
+func (m *Memory) List(ctx context.Context, folder, after string, f func(blob.Entry) bool) error {
 	if folder != "" {
 		folder += "/"
 	}
@@ -103,7 +103,7 @@ func (m *Memory) List(ctx context.Context, folder string, f func(blob.Entry) boo
 		}
 	})
 	for _, name := range slices.Sorted(maps.Keys(sizes)) {
-		if !f(blob.Entry{Name: name, Size: sizes[name], Modified: modified}) {
+		if name > after && !f(blob.Entry{Name: name, Size: sizes[name], Modified: modified}) {
 			break
 		}
 	}
