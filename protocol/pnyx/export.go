@@ -27,8 +27,23 @@ func (r *Replica) Items() []Item {
 // foundedMark precedes the digest of the initial data in a Variant.
 const foundedMark = " data "
 
-// IsFounded reports whether p is a result of Founded.
-func IsFounded(p process.Protocol) bool { return strings.Contains(p.Variant, foundedMark) }
+// Founding returns the digest of the data with which p begins, or "" if p is no result of Founded.
+func Founding(p process.Protocol) string {
+	_, digest, _ := strings.Cut(p.Variant, foundedMark)
+	return digest
+}
+
+// Newer returns the keys of those items that have writes which the data that p begins with lack. Keys are never
+// deleted, so their versions only grow.
+func Newer(items []Item, p process.Protocol) (keys []string) {
+	data := p.New(process.Config{Self: 1}).(*Replica).data
+	for _, x := range items {
+		if x.Version > data[x.Key].version {
+			keys = append(keys, x.Key)
+		}
+	}
+	return keys
+}
 
 // Founded returns p, which is Protocol or a result of Under, for a group that begins with data. All replicas need the
 // same data, so their digest becomes a part of the Variant.

@@ -16,8 +16,9 @@ func (r *Restoration) saveStore(f *backup.File, from *core.Origin, revision int6
 		return nil
 	}
 	digest, err := deploy.SaveRestored(r.dir(), f.Chunks)
-	from.Store = &core.StoreOrigin{Protocol: f.Protocol, Digest: digest, Bytes: f.Store.Bytes, Revision: revision}
-	from.Digest = fmt.Sprintf("%x", sha256.Sum256([]byte(from.Digest+" "+digest)))
+	from.Store = &core.StoreOrigin{Protocol: f.Protocol, Digest: digest, Bytes: f.Store.Bytes, Revision: revision,
+		Founding: f.Store.Founding}
+	from.Digest = fmt.Sprintf("%x", sha256.Sum256([]byte(from.Digest+" "+digest+f.Store.Founding)))
 	return err
 }
 

@@ -21,7 +21,7 @@ const (
 var ErrIncomplete = errors.New("the backup would be incomplete")
 
 // A Store passes to put the data that a deployment mode keeps outside the etcd API, in chunks that only its protocol
-// can read. It returns their Keys and Caveat.
+// can read. It returns their Keys, Caveat and Founding.
 type Store func(ctx context.Context, put func(chunk []byte) error) (StoreInfo, error)
 
 // Chunks calls each with the chunks of a store, in order. each may keep a chunk.
@@ -35,6 +35,8 @@ type StoreInfo struct {
 	Bytes  int64 `json:"bytes"`
 	// Caveat says which writes may be missing because not all members took part.
 	Caveat string `json:"caveat,omitempty"`
+	// Founding is the digest of the initial data that the cluster's members are started with, if any.
+	Founding string `json:"founding,omitempty"`
 }
 
 func chunkKey(number int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(number)) }

@@ -96,6 +96,8 @@ type StoreOrigin struct {
 	Digest   string `json:"digest"` // of the file that has them until then
 	Bytes    int64  `json:"bytes"`
 	Revision int64  `json:"revision"` // at which the new cluster begins
+	// Founding is backup.StoreInfo.Founding.
+	Founding string `json:"founding,omitempty"`
 }
 
 // An EtcdState describes a data directory of etcd at the time of its conversion.

@@ -2,6 +2,7 @@ package consortium
 
 import (
 	"context"
+	"fmt"
 
 	"althing/process"
 	"althing/protocol/pnyx"
@@ -31,20 +32,18 @@ func (m *Mode) backUp(ctx context.Context, put func([]byte) error) (info backup.
 	if err := m.replica.Inspect(func(p process.Process) { items = p.(*pnyx.Replica).Items() }); err != nil {
 		return info, err
 	}
-	info.Keys = int64(len(items))
+	info.Keys, info.Founding = int64(len(items)), pnyx.Founding(m.Host.Protocol)
 	return info, pnyx.Chunks(items, put)
 }
 
 // storeProtocol returns the protocol of the store, which at the first start of a restored member has the backup's data.
-// --initial-data takes their place.
 func (m *Mode) storeProtocol() (process.Protocol, error) {
 	h := m.Host
 	switch {
 	case !h.Self.Identity().JustRestored():
 		return h.Protocol, nil
-	case pnyx.IsFounded(h.Protocol):
-		h.Log.Info("the consortium begins with --initial-data, and takes only the users and the etcd API's keys from " +
-			"the backup")
+	case h.RestoredStore() == nil && pnyx.Founding(h.Protocol) != "":
+		h.Log.Warn("the restored file has the data of the etcd API alone: the consortium begins with --initial-data")
 		return h.Protocol, nil
 	case h.RestoredStore() == nil:
 		h.Log.Warn("the restored file has the data of the etcd API alone: those of the consortium are there only " +
@@ -60,6 +59,31 @@ func (m *Mode) storeProtocol() (process.Protocol, error) {
 	}); err != nil {
 		return h.Protocol, err
 	}
+	p, note, err := chooseData(h.Protocol, items, h.RestoredStore().Founding)
+	if note != "" {
+		h.Log.Warn(note)
+	}
+	return p, err
+}
+
+// chooseData returns the protocol that begins with either the items of a backup or the --initial-data of p, and a note
+// on the choice if there was one. founding identifies the --initial-data of the old cluster, whose members needed that
+// flag at every start. Other initial data are an export, which must not be older than the backup.
+func chooseData(p process.Protocol, items []pnyx.Item, founding string) (_ process.Protocol, note string, err error) {
+	if given := pnyx.Founding(p); given != "" {
+		if given != founding {
+			if newer := pnyx.Newer(items, p); len(newer) > 0 {
+				return p, "", fmt.Errorf("the backup has writes that --initial-data lacks, in %d keys such as "+
+					"%.80q: to begin with the backup's data, start all members without --initial-data; to give up "+
+					"these writes and the backup's users, start them with empty directories", len(newer), newer[0])
+			}
+			return p, "the consortium begins with --initial-data, which are at least as recent as the backup, and " +
+				"takes only the users and the etcd API's keys from that", nil
+		}
+		note = "the consortium begins with the backup's data, because the backup names --initial-data as those with " +
+			"which the old cluster began"
+	}
 	// The member's identity keeps the Variant of its flags. The cluster ID already depends on the restored data.
-	return pnyx.Founded(h.Protocol, items)
+	p, err = pnyx.Founded(p, items)
+	return p, note, err
 }
