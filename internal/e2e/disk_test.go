@@ -157,6 +157,31 @@ func quiet(t *testing.T, p *program, most int) {
 	}
 }
 
+// TestBackupLeavesReserve: a snapshot is refused that would come close to making its member refuse writes.
+func TestBackupLeavesReserve(t *testing.T) {
+	c := planCluster(t, 1)
+	smallDisk(t, c.dir(0), "96m") // The member needs 8 MiB free, and a backup spares 32 MiB more.
+	c.start(0)
+	cl := c.client()
+	puts(t, cl, "old", nil)
+	snapshot := func() error {
+		r, err := cl.Snapshot(t.Context())
+		if err == nil {
+			_, err = io.Copy(io.Discard, r)
+			r.Close()
+		}
+		return err
+	}
+	if err := snapshot(); err != nil {
+		t.Fatal(err)
+	}
+	fill(t, c.dir(0), 36<<20)
+	if err := snapshot(); !strings.Contains(errorText(err), "the member needs to accept writes") {
+		t.Errorf("got %v", err)
+	}
+	puts(t, cl, "new", nil)
+}
+
 // TestFullDisk: writes are refused before the disk is full, reads go on also when it is, and all
 // is well again when there is room.
 func TestFullDisk(t *testing.T) {

@@ -107,6 +107,8 @@ type Options struct {
 	Scratch      string // directory for temporary files; default: the system's
 	// BackupStore, if set, adds to each backup the data that the etcd API does not reach.
 	BackupStore backup.Store
+	// BackupReserve is backup.Source.Reserve.
+	BackupReserve func(dir string) uint64
 
 	Limits
 }

@@ -100,7 +100,7 @@ func (w *backupWriter) write(ctx context.Context, name string) (revision int64, 
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, b.Close()) }()
-	source := backup.Source{Protocol: w.protocol(), Wrote: w.logProgress()}
+	source := backup.Source{Protocol: w.protocol(), Wrote: w.logProgress(), Reserve: w.BackupReserve}
 	if w.BackupStore != nil {
 		source.Store = func(ctx context.Context, put func([]byte) error) (backup.StoreInfo, error) {
 			info, err := w.BackupStore(ctx, put)

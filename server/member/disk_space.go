@@ -11,6 +11,7 @@ import (
 
 	"althing/process"
 	"althing/server/etcd"
+	"althing/server/etcd/backup"
 	"althing/server/member/core"
 	"althing/server/member/deploy"
 )
@@ -90,6 +91,18 @@ func megabytes(bytes int64) string { return fmt.Sprintf("%.1f MB", float64(bytes
 func (s *spaceMonitor) Unit() int64         { return s.unit }
 func (s *spaceMonitor) Watch(subdir string) { s.subdirs = append(s.subdirs, subdir) }
 func (s *spaceMonitor) reserve() int64      { return reserveUnits * s.unit }
+
+// ample is the free space at which a disk no longer counts as nearly full. Without this hysteresis, the state would
+// flip with every file.
+func (s *spaceMonitor) ample() int64 { return s.reserve() + s.reserve()/4 }
+
+// reserveIn returns how many bytes a backup must leave free on the disk of a directory.
+func (s *spaceMonitor) reserveIn(dir string) uint64 {
+	if own := s.host.Dir; backup.SameDisk(dir, own.Path) || backup.SameDisk(dir, own.Join(logDir)) {
+		return uint64(s.ample())
+	}
+	return 0
+}
 
 func (s *spaceMonitor) Low(id process.ID) bool {
 	if id == s.host.Self.Replica() {
@@ -193,8 +206,8 @@ func (s *spaceMonitor) measure() {
 func (s *spaceMonitor) setFree(free int64) {
 	h := s.host
 	was, needed := s.low.Load(), s.reserve()
-	if was { // Without hysteresis, the state would flip with every file.
-		needed += needed / 4
+	if was {
+		needed = s.ample()
 	}
 	low := free < needed
 	if s.free = free; low == was {

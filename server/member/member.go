@@ -211,7 +211,7 @@ func (m *run) openServer(context.Context) error {
 		Stopwatch: c.Stopwatch(), Date: c.Clock.Date, Dial: c.Dial, CheckDisk: m.stalls.Check,
 		Tokens: c.Tokens, PasswordCost: c.PasswordCost, NamedByCertificate: c.ClientTLS.ClientAuth,
 		Rebuilding: func() bool { return h.Repairs.Pending(storeDir) }, Unrepaired: h.Repairs.Unfinished,
-		HasChangeFeed: c.ContinuousBackup.Store != nil,
+		HasChangeFeed: c.ContinuousBackup.Store != nil, BackupReserve: m.space.reserveIn,
 	}
 	m.mode.ConfigureServer(&o)
 	if o.ClientTLS, err = c.ClientTLS.Client(); err != nil {

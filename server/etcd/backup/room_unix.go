@@ -26,3 +26,9 @@ func freeBytes(dir string) (free uint64, known bool) {
 	}
 	return s.Bavail * uint64(s.Bsize), true
 }
+
+// SameDisk reports whether two files are known to be on one file system.
+func SameDisk(a, b string) bool {
+	var first, second unix.Stat_t
+	return unix.Stat(a, &first) == nil && unix.Stat(b, &second) == nil && first.Dev == second.Dev
+}

@@ -69,3 +69,21 @@ func TestStoreFails(t *testing.T) {
 		t.Errorf("%v, and %v is left", err, left)
 	}
 }
+
+// TestStoreLeavesReserve: the size of a store is unknown at first, so the backup ends when it reaches the reserve.
+func TestStoreLeavesReserve(t *testing.T) {
+	for _, chunks := range []int{1, 100} { // within one transaction, and in many
+		dir, written := t.TempDir(), 0
+		source := backup.Source{Reserve: func(string) uint64 { return uint64(min(written, 1)) << 60 },
+			Store: func(_ context.Context, put func([]byte) error) (_ backup.StoreInfo, err error) {
+				for ; written < chunks && err == nil; written++ {
+					err = put(make([]byte, 1<<20))
+				}
+				return backup.StoreInfo{}, err
+			}}
+		err := source.Write(t.Context(), filepath.Join(dir, "x.db"), fill(t))
+		if left, _ := os.ReadDir(dir); !errors.Is(err, backup.ErrNoRoom) || len(left) > 0 || written > 8 {
+			t.Errorf("%v after %d chunks, and %v is left", err, written, left)
+		}
+	}
+}

@@ -45,7 +45,7 @@ var buckets = []string{bucketKey, bucketMeta, bucketLease, bucketAlarm, bucketCl
 const (
 	// writeBytes is what one transaction of the file holds in memory.
 	writeBytes = 8 << 20
-	// spareBytes is what a backup leaves free on its disk: a member's log may be there.
+	// spareBytes is what a backup leaves free beside the Reserve. It exceeds what is written between two checks.
 	spareBytes = 32 << 20
 	// fill is how full pages are; etcd has the same for keys that only grow.
 	fill = 0.9
@@ -59,7 +59,26 @@ type Source struct {
 	Protocol string
 	Store    Store             // nil: the etcd API reaches all data
 	Wrote    func(bytes int64) // if set, is told now and then how much of the file has been written
+	// Reserve, if set, returns how many bytes a member needs free on the disk of a directory.
+	Reserve func(dir string) uint64
 }
+
+// room checks that a disk has room for need bytes, beside those that have to stay free.
+func (s Source) room(dir string, need uint64) error {
+	var reserve uint64
+	if s.Reserve != nil {
+		reserve = s.Reserve(dir)
+	}
+	err := Room(dir, need+spareBytes+reserve)
+	if err != nil && reserve > 0 {
+		return fmt.Errorf("%w; that includes %d MB that the member needs to accept writes: free some space, or use "+
+			"--backup-dir on another disk", err, reserve>>20)
+	}
+	return err
+}
+
+// roomForKeys checks that there is room for the keys of the etcd API, and as much for sorting them.
+func (s Source) roomForKeys(dir string, b *kv.Backup) error { return s.room(dir, 2*uint64(b.Bytes)) }
 
 // Write is Source.Write for a cluster without a Store.
 func Write(ctx context.Context, name, protocol string, b *kv.Backup) error {
@@ -71,8 +90,7 @@ func Write(ctx context.Context, name, protocol string, b *kv.Backup) error {
 // left behind.
 func (s Source) Write(ctx context.Context, name string, b *kv.Backup) (err error) {
 	dir := filepath.Dir(name)
-	// The file itself, and as much for sorting.
-	if err := Room(dir, 2*uint64(b.Bytes)+spareBytes); err != nil {
+	if err := s.roomForKeys(dir, b); err != nil {
 		return err
 	}
 	db, err := bbolt.Open(name, 0o600, &bbolt.Options{NoSync: true, NoGrowSync: true, NoFreelistSync: true,
@@ -150,6 +168,9 @@ func (w *writer) write(b *kv.Backup) error {
 		if err := w.store(w.source.Store); err != nil {
 			return err
 		}
+		if err := w.source.roomForKeys(w.dir, b); err != nil { // The size of the store was unknown at first.
+			return err
+		}
 	}
 	last := int64(1)
 	err := b.Changes(w.ctx, w.dir, func(c *kv.Change) error {
@@ -172,7 +193,7 @@ func (w *writer) begin() (err error) {
 	if err := w.ctx.Err(); err != nil {
 		return err
 	}
-	if err := Room(w.dir, spareBytes); err != nil {
+	if err := w.source.room(w.dir, 0); err != nil {
 		return err
 	}
 	if w.tx, err = w.db.Begin(true); err != nil {
