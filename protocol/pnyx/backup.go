@@ -13,24 +13,26 @@ const chunkBytes = 256 << 10
 
 // Frontier describes the transactions that this replica has finished, for Reached of another.
 func (r *Replica) Frontier() []byte {
-	b := wire.AppendUints(nil, uint64(len(r.lines)))
-	for i := range r.lines {
-		l := &r.lines[i]
+	lines := slices.DeleteFunc(slices.Clone(r.lines), func(l line) bool { return !r.group.Has(l.by) })
+	b := wire.AppendUints(nil, uint64(len(lines)))
+	for _, l := range lines {
 		b = wire.AppendUints(wire.AppendUints(b, uint64(l.by), l.upto, uint64(len(l.beyond))), l.beyond...)
 	}
 	return b
 }
 
-// Reached reports whether this replica has finished all transactions of a Frontier.
+// Reached reports whether this replica has finished all transactions of a Frontier. That may be a liar's, so the caller
+// must bound its size.
 func (r *Replica) Reached(frontier []byte) bool {
 	d := &wire.Decoder{B: frontier}
-	for range d.Count(3) {
+	lines := d.Count(3)
+	for d.Require(lines <= len(r.group)); lines > 0 && !d.Bad; lines-- {
 		by, own := d.Uint(), &line{}
 		if i := slices.IndexFunc(r.lines, func(l line) bool { return uint64(l.by) == by }); i >= 0 {
 			own = &r.lines[i]
 		}
 		d.Require(d.Uint() <= own.upto)
-		for range d.Count(1) {
+		for n := d.Count(1); n > 0 && !d.Bad; n-- {
 			d.Require(own.outcome(d.Uint()) != unfinished)
 		}
 	}

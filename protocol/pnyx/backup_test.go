@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"testing"
 
+	"althing/internal/wire"
 	"althing/process"
 )
 
@@ -40,5 +41,15 @@ func TestFrontier(t *testing.T) {
 	c.down[4] = false
 	if c.tick(4 * patience); !c.replicas[4].Reached(frontier) {
 		t.Error("the replica does not catch up")
+	}
+}
+
+// TestPaddedFrontier: a liar must not make a replica go through more lines than the group has.
+func TestPaddedFrontier(t *testing.T) {
+	r := newCluster(t, 4, process.Config{}).replicas[1]
+	for lines, want := range map[int]bool{4: true, 5: false} {
+		if got := r.Reached(append(wire.AppendUints(nil, uint64(lines)), make([]byte, 3*lines)...)); got != want {
+			t.Errorf("with %d lines: %t", lines, got)
+		}
 	}
 }

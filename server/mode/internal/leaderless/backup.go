@@ -23,6 +23,9 @@ const (
 	graceElections = 3
 	// catchUpElections is how long a backup waits for this member to get the writes of the others.
 	catchUpElections = 20
+	// maxFrontier bounds a frontier, which the event loop reads again and again. An honest one has at most some hundred
+	// bytes for each member.
+	maxFrontier = 64 << 10
 )
 
 // Peers are the members of a store, as a backup sees them.
@@ -136,6 +139,17 @@ func AnswerFrontier(replica *node.LeaderlessReplica) node.Answerer {
 	}
 }
 
+// dropOversized counts the members whose frontiers exceed maxFrontier as absent.
+func dropOversized(frontiers map[process.ID][]byte, absent Absences) (map[process.ID][]byte, Absences) {
+	for id, frontier := range frontiers {
+		if len(frontier) > maxFrontier {
+			absent[id] = fmt.Sprintf("sends an invalid answer of %d bytes", len(frontier))
+			delete(frontiers, id)
+		}
+	}
+	return frontiers, absent
+}
+
 // CatchUp waits until this member's FullReplica has all writes that the others have now, and returns those that did not
 // say which they have. It fails if it stays behind more than liars members.
 func (p *Peers) CatchUp(ctx context.Context, liars int) (Absences, error) {
@@ -144,10 +158,10 @@ func (p *Peers) CatchUp(ctx context.Context, liars int) (Absences, error) {
 		return nil, err
 	}
 	began := p.Host.Clock.Now()
-	ahead, absent := p.Ask(ctx, ids, nil)
+	ahead, absent := dropOversized(p.Ask(ctx, ids, nil))
 	for len(absent) > liars && p.Wait(ctx, began) {
 		var more map[process.ID][]byte
-		more, absent = p.Ask(ctx, slices.Sorted(maps.Keys(absent)), nil)
+		more, absent = dropOversized(p.Ask(ctx, slices.Sorted(maps.Keys(absent)), nil))
 		maps.Copy(ahead, more)
 	}
 	for began = p.Host.Clock.Now(); ; {
