@@ -24,18 +24,21 @@ func (r *Replica) Reached(frontier []byte) bool {
 	return d.Done() && covers(r.seen, seen)
 }
 
-// A Backup is the data of a replica at one moment. Its chunks are States without members, with ascending keys.
+// A Backup is the data of a replica at one moment. Its chunks are States with ascending keys.
 type Backup struct {
-	seen clock.Version
-	keys map[string][]Version
+	seen    clock.Version
+	members []process.ID
+	keys    map[string][]Version
 }
 
 // Backup returns the current data, which later steps do not change. It shares the values.
-func (r *Replica) Backup() *Backup { return &Backup{r.seen, maps.Clone(r.keys)} }
+func (r *Replica) Backup() *Backup {
+	return &Backup{r.seen, slices.Clone(r.group.Members), maps.Clone(r.keys)}
+}
 
 // Chunks calls put with each chunk, and returns the number of keys that have a value.
 func (b *Backup) Chunks(put func(chunk []byte) error) (keys int, err error) {
-	s, size := &State{Seen: b.seen}, 0
+	s, size := &State{Seen: b.seen, Members: b.members}, 0
 	flush := func() error {
 		chunk, _ := s.AppendBinary(nil) // never fails
 		s.Items, size = s.Items[:0], 0
@@ -105,14 +108,15 @@ func (s *Restorer) read(chunk []byte) ([]Item, error) {
 		}
 		s.last = it.Key
 	}
-	s.state.Seen = s.state.Seen.Merge(part.Seen)
+	s.state.Seen, s.state.Members = s.state.Seen.Merge(part.Seen), part.Members
 	return part.Items, nil
 }
 
 // Protocol returns p for the first start of a founder; all founders must give the same arguments.
 //
-// The new replicas have the IDs of the old ones, which went on writing after the backup. So each skips gap numbers.
-// Otherwise the token of a client of the old group would cover new writes, and replace them unseen.
+// The new replicas, also those that join later, have the IDs of the old ones, which went on writing after the backup.
+// So each skips gap numbers. Otherwise the token of a client of the old group would cover new writes, and replace them
+// unseen.
 func (s *Restorer) Protocol(p process.Protocol, founders []process.ID, gap uint64) process.Protocol {
 	var skipped clock.Version
 	skip := func(actor uint64) {
@@ -121,7 +125,7 @@ func (s *Restorer) Protocol(p process.Protocol, founders []process.ID, gap uint6
 	for _, d := range s.state.Seen {
 		skip(d.Actor)
 	}
-	for _, id := range founders {
+	for _, id := range slices.Concat(founders, s.state.Members) {
 		skip(uint64(id))
 	}
 	blank := p.New

@@ -39,3 +39,16 @@ func TestRestore(t *testing.T) {
 		t.Error("keys are accepted twice")
 	}
 }
+
+// TestRestoreSkipsIdleMembers: a member may have made its first write after the backup, and one that joins the new
+// group gets its ID.
+func TestRestoreSkipsIdleMembers(t *testing.T) {
+	var restorer Restorer
+	if _, err := newDesk(Siblings, process.Config{Self: 1}, 1, 2).Backup().Chunks(restorer.Add); err != nil {
+		t.Fatal(err)
+	}
+	restored := newDesk(restorer.Protocol(Siblings, []process.ID{1}, 1000), process.Config{Self: 1}, 1)
+	if next, members := restored.seen.At(2)+1, restored.group.Members; next <= 1000 || len(members) != 1 {
+		t.Errorf("the members are %v, and replica 2 would begin with write %d", members, next)
+	}
+}
