@@ -14,11 +14,17 @@ const MaxSalt = 0x7eff
 // Salted returns Protocol for a host that has a random number from 1 to MaxSalt. A node takes the first salt that it is
 // started with into its actor names. So a token from another cluster, whose nodes have the same IDs, names no write of
 // this one.
+//
+// The actors of data types have no room for the salt (see fresh), so it also chooses where a blank node begins to count
+// its starts. A node that joins a restored cluster then does not repeat the actors of the old node with its ID, unless
+// their salts differ by less than their numbers of starts. Earlier releases count from 0, far below.
 func Salted(salt uint16) process.Protocol {
 	p := Protocol
 	p.New = func(c process.Config) process.Process {
 		r := newReplica(c, Partitions)
-		r.salt = min(salt, MaxSalt)
+		if r.salt = min(salt, MaxSalt); salt != 0 {
+			r.life = 1<<15 + uint64(r.salt) // The log's Life replaces it.
+		}
 		return r
 	}
 	return p

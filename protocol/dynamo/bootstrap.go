@@ -62,6 +62,9 @@ func (r *Replica) beginBootstrap(before *topology) {
 
 // keptPlaces returns what bootstrap.kept is after a change of the ring, and whether this node owns more places of
 // placements than these. A node that changes its zone keeps none, for it was in no local quorum of the new zone.
+//
+// A placement that was unknown until now has no keys, or only restored ones, which every founder has. So the host must
+// give a restored ring its placements no later than in the change that adds a node.
 func (r *Replica) keptPlaces(before *topology) (kept []place, more bool) {
 	self := r.cfg.Self
 	for i := range r.zoning.Placements {

@@ -258,6 +258,7 @@ func (r *Replica) onTick(out *process.Output) {
 		r.await(out)
 		r.tendCalls(out)
 	}
+	r.retainsRestored()
 	r.tendFills()
 	r.tendRebuild(out)
 	r.tendSession(out)

@@ -78,6 +78,20 @@ func (r *Replica) nearest(slots []slot) process.ID {
 	return slots[max(0, slices.IndexFunc(slots, func(s slot) bool { return !r.remote(s.node) }))].node
 }
 
+// nearestMember returns the member that is to take a request for a node that has left the ring: one of its zone, and
+// among these one that is up.
+func (r *Replica) nearestMember() process.ID {
+	zone, best := r.zoning.Zone(r.cfg.Self), r.group.First()
+	for _, p := range r.peers {
+		if zone != "" && r.ring.zones[p.id] == zone {
+			if best = p.id; r.up(best) {
+				break
+			}
+		}
+	}
+	return best
+}
+
 // readSlots returns the slots that a read asks first. One with local quorums stays in its zone, unless its token may
 // stand for writes that only another zone has.
 func (r *Replica) readSlots(c *call, slots []slot) []slot {

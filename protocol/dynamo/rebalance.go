@@ -30,10 +30,10 @@ func (r *Replica) hasten() {
 // handedOff notes that an owner has everything that this former owner holds of a place. Once all owners do, the records
 // and what the place has seen are erased together.
 func (r *Replica) handedOff(h *holding, owner process.ID, out *process.Output) {
-	if r.retainsRestored() {
+	h.left = roster.Union(h.left, []process.ID{owner})
+	if r.retainUntil != 0 { // See retainsRestored.
 		return
 	}
-	h.left = roster.Union(h.left, []process.ID{owner})
 	for _, id := range r.ring.owners(h.place) {
 		if !slices.Contains(h.left, id) {
 			return
@@ -42,4 +42,24 @@ func (r *Replica) handedOff(h *holding, owner process.ID, out *process.Output) {
 	*h = holding{place: h.place, count: h.count}
 	r.since++
 	out.Erase(&Left{h.place}, h.place.span())
+}
+
+// Places are some places, in ascending order.
+type Places struct{ all []place }
+
+// Has reports whether a leaf, as Listed returns it, is in one of the places.
+func (s Places) Has(leaf uint64) bool {
+	_, ok := slices.BinarySearch(s.all, place(leaf>>8))
+	return ok
+}
+
+// HandedOff returns the places that this node still holds, although an owner has all that is here. No delete reaches
+// their records, so a listing leaves them out.
+func (r *Replica) HandedOff() (s Places) {
+	for i := range r.places {
+		if len(r.places[i].left) > 0 {
+			s.all = append(s.all, r.places[i].place)
+		}
+	}
+	return s
 }

@@ -22,7 +22,7 @@ func (r *Replica) onSubmit(q process.Request, out *process.Output) {
 		refuse(process.Unsupported, "this store has neither sessions nor a leader")
 		return
 	case !r.group.Has(r.cfg.Self):
-		out.RefuseOne(q, process.NotLeader, r.group.First(), "this node is no member")
+		out.RefuseOne(q, process.NotLeader, r.nearestMember(), "this node is no member")
 		return
 	case len(r.calls) >= maxCalls:
 		refuse(process.Busy, "too many requests are under way")
@@ -104,15 +104,19 @@ func (r *Replica) onResume(m *Resume, out *process.Output) {
 	if err != nil {
 		return // it was right when it came
 	}
-	slots := r.prefer(c.key.place)
-	i := slices.IndexFunc(slots, func(s slot) bool { return s.node == r.cfg.Self })
-	if i < 0 {
-		out.RefuseOne(m.Req, process.NotLeader, r.group.First(), "this node no longer stores the key")
+	slots := r.prefer(c.key.place) // The ring may have changed since the read.
+	if !r.group.Has(r.cfg.Self) || len(slots) == 0 {
+		out.RefuseOne(m.Req, process.NotLeader, r.nearestMember(), "this node no longer stores the key")
 		return
 	}
 	x := call{command: c, req: m.Req, write: true}
-	if err := r.size(&x); err != nil { // The ring has changed since the read.
+	if err := r.size(&x); err != nil {
 		out.RefuseOne(m.Req, process.Invalid, 0, err.Error())
+		return
+	}
+	i := slices.IndexFunc(slots, func(s slot) bool { return s.node == r.cfg.Self })
+	if i < 0 {
+		out.RefuseOne(m.Req, process.NotLeader, r.nearest(slots), "this node no longer stores the key")
 		return
 	}
 	was := r.load(&c.key)

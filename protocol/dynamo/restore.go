@@ -111,7 +111,7 @@ func (h *restoredPlace) closedSeen() (seen crdt.Context) {
 	return seen
 }
 
-// firstLife returns the count of starts with which the new nodes begin: the start of the longest run of counts that no
+// firstLife returns the count of starts with which the founders begin: the start of the longest run of counts that no
 // actor of the backup has. The new nodes have the IDs of the old ones, and the salt is not a part of the actors of data
 // types (see fresh), so only this count keeps a new change of a counter or a set from passing for an old one.
 func (s *Restorer) firstLife() (first uint64) {
@@ -158,13 +158,17 @@ const retainElections = 30
 
 // retainsRestored reports whether this node still keeps the restored places that it does not own. It does so until all
 // members have been up for a while, or it restarts. Only then have they published their zones, which changes the
-// owners, and a new owner must not have to fetch its keys first.
+// owners, and a new owner must not have to fetch its keys first. Every tick calls it, to notice members that are down.
 func (r *Replica) retainsRestored() bool {
 	if r.retainUntil != 0 && slices.ContainsFunc(r.peers, func(p peer) bool { return !r.up(p.id) }) {
 		r.retainUntil = r.now + retainElections*r.cfg.Election.Min
 	}
-	if r.now >= r.retainUntil {
+	if r.retainUntil != 0 && r.now >= r.retainUntil {
 		r.retainUntil = 0
+		for i := range r.places {
+			r.places[i].left = nil // Only the end of a comparison erases a place.
+		}
+		r.hasten()
 	}
 	return r.retainUntil != 0
 }

@@ -1,6 +1,7 @@
 package dynamo
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"althing/process"
 	"althing/process/memrecords"
 	"althing/protocol/internal/hlc"
+	"althing/world"
 )
 
 // chunksOf returns a backup of a cluster that is idle.
@@ -98,6 +100,66 @@ func TestRestoredNodeKeepsKeysForZones(t *testing.T) {
 	if r.now += retainElections * time.Second; !first || !second || r.retainsRestored() {
 		t.Errorf("it keeps them with a member down: %t; just afterwards: %t; later: %t", first, second,
 			r.retainsRestored())
+	}
+}
+
+// TestEarlyFounderKeepsKeys: a founder that is alone compares nothing, and must still wait for the others.
+func TestEarlyFounderKeepsKeys(t *testing.T) {
+	r, _, _ := restoredNode(t, nil, 0)
+	for now := time.Duration(0); now < 2*retainElections*time.Second; now += r.cfg.Heartbeat {
+		r.Step(process.Input{Kind: process.Timeout, Timer: tick, Now: now}, new(process.Output))
+	}
+	if !r.Report().Restored {
+		t.Error("it has stopped waiting")
+	}
+}
+
+// TestJoinerOfRestoredCluster: it has the ID of an old node, whose changes of a data type the others hold.
+func TestJoinerOfRestoredCluster(t *testing.T) {
+	first := func(salt uint16) uint64 {
+		return clusterWith(t, Salted(salt), world.Config{Replicas: 1}).replica(1).fresh(clock.Dot{Seq: 1})
+	}
+	for _, old := range []uint16{0, 1, MaxSalt} {
+		if first(old) == first(7) {
+			t.Errorf("with the salts %d and 7, the first change has the actor %x", old, first(7))
+		}
+	}
+}
+
+// TestRetainedKeysAreNotListed: no delete reaches the keys that a restored node keeps of other nodes' places.
+func TestRetainedKeysAreNotListed(t *testing.T) {
+	c := zonedCluster(t, 1, "aab", Placement{1, []ZoneCopies{{"a", 3}}})
+	c.relabel(1, 3, "a")
+	c.settle()
+	c.want(1, "put,w=all @z1/k x", "")
+	r := c.replica(3)
+	r.retainUntil = c.w.Now() + time.Hour
+	_, leaf, _ := Listed(&c.w.Records(3)[0])
+	c.relabel(1, 3, "b")
+	if c.still(); r.HandedOff().Has(leaf) {
+		t.Error("the key is hidden before an owner has it from here")
+	}
+	if c.tick(20); !r.HandedOff().Has(leaf) || len(c.w.Records(3)) != 1 || c.replica(1).HandedOff().Has(leaf) {
+		t.Errorf("%v are hidden, and %d records kept", r.HandedOff(), len(c.w.Records(3)))
+	}
+	r.retainUntil = c.w.Now()
+	if c.settle(); len(c.w.Records(3)) > 0 {
+		t.Error("the key is never erased")
+	}
+}
+
+// TestJoinerLacksRestoredPlacement: a node that joins together with a placement does not count for pr in its places.
+func TestJoinerLacksRestoredPlacement(t *testing.T) {
+	c := zonedCluster(t, 1, "aa")
+	_, err := c.w.Join()
+	c.do(err)
+	z := labelled("aaa", Placement{1, []ZoneCopies{{"a", 3}}}).Zoning
+	c.do(c.w.Submit(1, []process.Request{{Kind: process.Members, Cmd: z.Request([]process.ID{1, 2, 3})}}))
+	c.do(c.w.Crash(2, 0))
+	c.still()
+	p := Bucket{Placement: 1}.place(0)
+	if r := c.replica(3); !slices.Contains(r.ring.owners(p), 3) || r.established(p) || !c.replica(1).established(p) {
+		t.Errorf("the owners are %v, and the joiner's bootstrap is %+v", r.ring.owners(p), r.boot)
 	}
 }
 

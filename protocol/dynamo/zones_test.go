@@ -196,6 +196,27 @@ func TestLocalReadsStayLocal(t *testing.T) {
 	c.want(1, "get @z1/k "+token, `"x"`)
 }
 
+// TestRedirectsStayLocal: in another zone, local_quorum would be another quorum.
+func TestRedirectsStayLocal(t *testing.T) {
+	c := zonedCluster(t, 1, "aaabbbb", threeAndThree)
+	owners := c.replica(1).ring.placed[1][0]
+	spare := slices.DeleteFunc([]process.ID{4, 5, 6, 7}, func(id process.ID) bool { return slices.Contains(owners, id) })[0]
+	q := process.Request{Kind: process.Command, Client: 1, Seq: 1, Cmd: []byte("add @setz1/k x")}
+	requireLocal := func(when string, in process.Input) {
+		var out process.Output
+		c.replica(spare).Clone().Step(in, &out)
+		if len(out.Effects) != 1 || out.Effects[0].To < 4 || out.Effects[0].To == spare {
+			t.Errorf("%s, node %d answers %+v", when, spare, out.Effects)
+		}
+	}
+	resume := process.Input{Kind: process.Receive, From: spare, Msg: &Resume{Key: "@setz1/k", Req: q}}
+	requireLocal("after the read of a change", resume)
+	c.members(slices.DeleteFunc([]process.ID{1, 2, 3, 4, 5, 6, 7}, func(id process.ID) bool { return id == spare })...)
+	c.still()
+	requireLocal("after the read, and its removal", resume)
+	requireLocal("after its removal", process.Input{Kind: process.Submit, Reqs: []process.Request{q}})
+}
+
 func TestLocalQuorumRefusals(t *testing.T) {
 	c := zonedCluster(t, 1, "aabc-", threeAndThree)
 	for _, x := range []struct {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -207,8 +208,16 @@ func mergePages(pages []page) (keys []string, next uint64) {
 	return keys, next
 }
 
-// page lists what this node has.
+// page lists what this node has, and has not handed off.
 func (l *Local) page(ctx context.Context, prefix string, cursor uint64, limit int) (p page, err error) {
+	var stale dynamo.Places
+	if err := l.data.Inspect(func(p process.Process) {
+		if d, ok := p.(*dynamo.Replica); ok {
+			stale = d.HandedOff()
+		}
+	}); err != nil {
+		return page{}, err
+	}
 	r := dynamo.From(cursor)
 	for last := uint64(0); ; {
 		r.Bytes = listBytes
@@ -222,7 +231,7 @@ func (l *Local) page(ctx context.Context, prefix string, cursor uint64, limit in
 				p.next = leaf
 				return p, nil
 			}
-			if last = leaf; ok && len(name) >= len(prefix) && name[:len(prefix)] == prefix {
+			if last = leaf; ok && strings.HasPrefix(name, prefix) && !stale.Has(leaf) {
 				p.keys, p.leaves = append(p.keys, name), append(p.leaves, leaf)
 			}
 		}
