@@ -135,7 +135,7 @@ func (m *Mode) leaving(r *kv.Member) bool {
 	return err != nil || found.Count > 0
 }
 
-// setRing changes the members of the store. A new member brings its zone along, so that its data move only once.
+// setRing changes the members of the store.
 func (m *Mode) setRing(ctx context.Context, want []process.ID) error {
 	m.Host.Log.Info("changing the ring", "replicas", want)
 	ring, err := m.objects.Ring()
@@ -144,8 +144,13 @@ func (m *Mode) setRing(ctx context.Context, want []process.ID) error {
 	}
 	var z protocol.Zoning
 	if m.partitioned() {
-		present := func(id process.ID) bool { return slices.Contains(ring.Members, id) }
-		z.Labels = staleLabels(&ring.Zoning, slices.DeleteFunc(slices.Clone(want), present), m.Host.Store.Members())
+		var agreed []protocol.Placement
+		if m.supportsZones() {
+			if agreed, err = m.buckets.Placements(); err != nil {
+				return err
+			}
+		}
+		z = joinZoning(&ring, want, m.Host.Store.Members(), agreed)
 	}
 	_, err = m.replica.Do(ctx, process.Members, z.Request(want))
 	return err

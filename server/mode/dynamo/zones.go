@@ -31,6 +31,21 @@ func missingPlacements(z *protocol.Zoning, agreed []protocol.Placement) []protoc
 	})
 }
 
+// joinZoning returns what a ring takes together with new members. They bring their zones along, so that their data move
+// only once. And a restored ring takes its placements now at the latest: a member that learned of one after it had
+// joined would take it for new and empty, and count for pr without having its keys.
+func joinZoning(
+	ring *protocol.Ring, want []process.ID, members []kv.Member, agreed []protocol.Placement,
+) protocol.Zoning {
+	present := func(id process.ID) bool { return slices.Contains(ring.Members, id) }
+	added := slices.DeleteFunc(slices.Clone(want), present)
+	if len(added) == 0 {
+		return protocol.Zoning{}
+	}
+	z := &ring.Zoning
+	return protocol.Zoning{Labels: staleLabels(z, added, members), Placements: missingPlacements(z, agreed)}
+}
+
 // nextZoning returns the part of what the ring lacks that it may take now.
 //
 // One label replaces at most one owner of each key, as one new member does, so quorums before and after it overlap.
@@ -38,7 +53,7 @@ func missingPlacements(z *protocol.Zoning, agreed []protocol.Placement) []protoc
 // are down: new owners would not count for pr and pw until these return. A new cluster takes all labels at once, while
 // no member has a key, or each has all keys of a backup.
 //
-// Placements come last, so that their keys move only once.
+// Placements come last, so that their keys move only once; but see joinZoning.
 func nextZoning(lacks protocol.Zoning, members []RingMember, holders []process.ID) protocol.Zoning {
 	all := func(f func(m RingMember) bool) bool {
 		return !slices.ContainsFunc(members, func(m RingMember) bool { return !f(m) })

@@ -89,3 +89,15 @@ func TestSurvivedZones(t *testing.T) {
 		}
 	}
 }
+
+// TestJoinZoning: a restored ring takes its placements with the first new member, and not with a removal.
+func TestJoinZoning(t *testing.T) {
+	ring, agreed := &protocol.Ring{Members: []process.ID{1, 2}}, []protocol.Placement{{Number: 1}}
+	listed := []kv.Member{{Replica: 1, Zone: "a"}, {Replica: 2, Zone: "a"}, {Replica: 3, Zone: "a"}}
+	if z := joinZoning(ring, []process.ID{1, 2, 3}, listed, agreed); len(z.Labels) != 1 || len(z.Placements) != 1 {
+		t.Errorf("with a new member: %+v", z)
+	}
+	if z := joinZoning(ring, []process.ID{1}, listed, agreed); len(z.Labels)+len(z.Placements) > 0 {
+		t.Errorf("with a removal: %+v", z)
+	}
+}
