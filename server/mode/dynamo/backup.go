@@ -13,6 +13,7 @@ import (
 	"althing/server/etcd/backup"
 	"althing/server/member/core"
 	"althing/server/mode/internal/leaderless"
+	"althing/server/objects"
 )
 
 // Resume warns a restored member if the backup is of a release that did not save the store's data.
@@ -43,17 +44,35 @@ func (m *Mode) ConfigureServer(o *etcd.Options) {
 }
 
 func (m *Mode) backUpDynamo(ctx context.Context, put func([]byte) error) (backup.StoreInfo, error) {
-	g := &gatherer{peers: m.peers, now: m.Host.Clock.Now, unreplicated: m.unreplicatedBucket}
+	g := &gatherer{peers: m.peers, now: m.Host.Clock.Now, unreplicated: func(id process.ID) string {
+		ring, err := m.objects.Ring()
+		if err != nil {
+			return "the ring cannot be read: " + err.Error()
+		}
+		return soleReplica(&ring, m.bucketProperties(), id)
+	}}
 	return g.run(ctx, put)
 }
 
-// unreplicatedBucket returns the name of a bucket whose keys have one replica, or "". One in a zone counts too, because
-// it is a local quorum by itself.
-func (m *Mode) unreplicatedBucket() string {
-	for _, name := range m.buckets.Names() {
-		if p, _ := m.buckets.Properties(name); p.Copies == 1 ||
-			slices.Contains(slices.Collect(maps.Values(p.ZoneCopies.Map())), 1) {
-			return name
+// soleReplica returns why a member may have the only replica of writes with a bucket's default quorum, or "". It goes
+// by the owners in the ring, which may be fewer than a bucket declares. Any member may be a fallback for a single
+// owner; under a placement, any member of its zone.
+func soleReplica(ring *protocol.Ring, buckets map[string]objects.Properties, id process.ID) string {
+	zone, checked := ring.Zoning.Zone(id), map[protocol.Bucket]bool{}
+	remote := func(owner process.ID) bool { return zone == "" || ring.Zoning.Zone(owner) != zone }
+	for _, name := range slices.Sorted(maps.Keys(buckets)) {
+		b := buckets[name].Bucket
+		if checked[b] || b.Copies < 1 || b.Copies > objects.MaxCopies {
+			continue
+		}
+		checked[b] = true
+		for _, owners := range ring.Owners(b) {
+			switch {
+			case len(owners) == 1:
+				return "the keys of the bucket " + name + " have a single replica"
+			case b.Placement != 0 && len(slices.DeleteFunc(owners, remote)) == 1:
+				return "the bucket " + name + " has one replica in zone " + zone + ", which is a local_quorum by itself"
+			}
 		}
 	}
 	return ""

@@ -88,7 +88,7 @@ type backupPeers interface {
 type gatherer struct {
 	peers        backupPeers
 	now          func() time.Time
-	unreplicated func() string // returns the name of a bucket with one replica, or ""
+	unreplicated func(process.ID) string // see soleReplica
 
 	// The result of the last survey.
 	ring    uint64
@@ -201,8 +201,10 @@ func (g *gatherer) indispensable(surveys map[process.ID]*protocol.Survey) string
 	case len(g.absent) > 1 || len(surveys) == 0:
 		return "the others may lack acknowledged writes"
 	}
-	if bucket := g.unreplicated(); bucket != "" {
-		return "the keys of the bucket " + bucket + " have a single replica"
+	for id := range g.absent {
+		if reason := g.unreplicated(id); reason != "" {
+			return reason
+		}
 	}
 	for _, s := range surveys {
 		if s.Filling {

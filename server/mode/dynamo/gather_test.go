@@ -17,6 +17,7 @@ import (
 	protocol "althing/protocol/dynamo"
 	"althing/server/etcd/backup"
 	"althing/server/mode/internal/leaderless"
+	"althing/server/objects"
 	"althing/world"
 )
 
@@ -173,7 +174,7 @@ var markedValue = regexp.MustCompile(`<\w+>`)
 func (r *simulatedRing) backUp(unreplicated string) (map[string]string, backup.StoreInfo, error) {
 	var restorer protocol.Restorer
 	values := make(map[string]string)
-	g := &gatherer{peers: r, now: time.Now, unreplicated: func() string { return unreplicated }}
+	g := &gatherer{peers: r, now: time.Now, unreplicated: func(process.ID) string { return unreplicated }}
 	info, err := g.run(r.t.Context(), func(chunk []byte) error {
 		records, err := restorer.Add(chunk)
 		for i := range records {
@@ -264,14 +265,14 @@ func TestBackupWithAbsentMembers(t *testing.T) {
 	if info := r.requireBackup(want); !strings.Contains(info.Caveat, "2:is silent") {
 		t.Errorf("after the failure of a member: %q", info.Caveat)
 	}
-	refused := func(bucket, want string) {
+	refused := func(reason, want string) {
 		t.Helper()
-		_, _, err := r.backUp(bucket)
+		_, _, err := r.backUp(reason)
 		if !errors.Is(err, backup.ErrIncomplete) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
-	refused("cache", "the bucket cache have a single replica")
+	refused("it has the only replica", "it has the only replica")
 	r.silent = []process.ID{2, 4}
 	refused("", "2:is silent 4:is silent")
 	r.silent = []process.ID{2}
@@ -279,4 +280,36 @@ func TestBackupWithAbsentMembers(t *testing.T) {
 		r.write("put @1/k%d <v>", i)
 	}
 	refused("", "some keys have a single replica")
+}
+
+// TestSoleReplica: what counts is the owners that a bucket has in the zone of the absent member.
+func TestSoleReplica(t *testing.T) {
+	for _, x := range []struct {
+		zones    string // of the members; the first is absent
+		declared objects.ZoneCopies
+		want     string
+	}{
+		{"aaabbb", "a=3,b=3", ""},
+		{"abbb", "a=3,b=3", "one replica in zone a"},
+		{"bbba", "a=3,b=3", ""},
+		{"abc", "a=1,b=1,c=1", "one replica in zone a"},
+		{"dabc", "a=1,b=1,c=1", ""},
+		{"ba", "a=3", "one replica in zone b"}, // It makes up for the members that zone a has lost.
+		{"ba", "a=1", "the bucket x have a single replica"},
+		{"abc", "", "the bucket x have a single replica"},
+	} {
+		ring, p := new(protocol.Ring), objects.Properties{Bucket: protocol.Bucket{Copies: 1}}
+		for i, zone := range x.zones {
+			ring.Members = append(ring.Members, process.ID(i+1))
+			ring.Zoning.Labels = append(ring.Zoning.Labels, ring.Zoning.Relabel(process.ID(i+1), string(zone)))
+		}
+		if x.declared != "" {
+			placement := x.declared.Placement(1)
+			ring.Zoning.Placements, p.Placement, p.Copies = []protocol.Placement{placement}, 1, placement.Copies()
+		}
+		got := soleReplica(ring, map[string]objects.Properties{"x": p}, 1)
+		if !strings.Contains(got, x.want) || (got == "") != (x.want == "") {
+			t.Errorf("%+v: %q", x, got)
+		}
+	}
 }
