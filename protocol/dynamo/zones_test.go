@@ -200,7 +200,8 @@ func TestLocalReadsStayLocal(t *testing.T) {
 func TestRedirectsStayLocal(t *testing.T) {
 	c := zonedCluster(t, 1, "aaabbbb", threeAndThree)
 	owners := c.replica(1).ring.placed[1][0]
-	spare := slices.DeleteFunc([]process.ID{4, 5, 6, 7}, func(id process.ID) bool { return slices.Contains(owners, id) })[0]
+	owns := func(id process.ID) bool { return slices.Contains(owners, id) }
+	spare := slices.DeleteFunc(inZone("aaabbbb", 'b'), owns)[0]
 	q := process.Request{Kind: process.Command, Client: 1, Seq: 1, Cmd: []byte("add @setz1/k x")}
 	requireLocal := func(when string, in process.Input) {
 		var out process.Output
