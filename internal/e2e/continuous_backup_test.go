@@ -133,7 +133,7 @@ func (b *backupTarget) restore(c *cluster, point ...string) (first restoredMembe
 func (b *backupTarget) reveals(folder, text string) (found bool) {
 	b.t.Helper()
 	store := sure(blob.Open(b.url))
-	err := store.List(b.t.Context(), folder, func(e blob.Entry) bool {
+	err := store.List(b.t.Context(), folder, "", func(e blob.Entry) bool {
 		name := path.Join(folder, e.Name)
 		if e.Size == 0 {
 			found = b.reveals(name, text)
