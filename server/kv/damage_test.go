@@ -398,7 +398,10 @@ func TestTruncatedOpenTable(t *testing.T) {
 			check(t, err)
 			tables, _ := filepath.Glob(filepath.Join(r.dir.Path(1), "*.sst"))
 			for _, table := range tables {
-				check(t, os.Truncate(table, 4096))
+				// The inputs of the compaction are deleted in the background.
+				if err := os.Truncate(table, 4096); !errors.Is(err, os.ErrNotExist) {
+					check(t, err)
+				}
 			}
 			use(r)
 			select {
