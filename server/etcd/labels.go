@@ -3,6 +3,7 @@ package etcd
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"althing/process"
 	"althing/server/kv"
 )
 
@@ -26,8 +28,14 @@ func (r *replica) labelsStale() bool {
 	})
 }
 
-// requireLabelSupport returns an error unless all members are known to run a release that has labels.
+// requireLabelSupport returns an error unless all members are up, and run a release that has labels. The wire version
+// of one that is down is that of its last connection, and it may come back with an earlier release.
 func (r *replica) requireLabelSupport() error {
+	for _, m := range r.Store.Members() {
+		if m.ID != r.Member && r.Connected != nil && !r.Connected(process.ID(m.Replica)) {
+			return fmt.Errorf("member %x is not connected, so its release is unknown: start it, or remove it", m.ID)
+		}
+	}
 	return cmp.Or(r.requireVersionsKnown(), r.requireVersion(VersionLabels, "zones and leader priorities", ""))
 }
 
@@ -64,8 +72,13 @@ func (r *registrar) publishLabels() {
 		}
 		return
 	}
-	c := &kv.LabelMember{ID: r.Member, Zone: r.Zone, Priority: r.Priority}
-	if _, err := r.propose(r.life, c); err != nil && r.life.Err() == nil {
+	var err error
+	if c := (&kv.LabelMember{ID: r.Member, Zone: r.Zone, Priority: r.Priority}); r.Byzantine {
+		_, err = r.commit(r.life, kv.Encode(c.Attestation()))
+	} else {
+		_, err = r.propose(r.life, c)
+	}
+	if err != nil && r.life.Err() == nil {
 		r.Log.Warn("could not publish the zone and leader priority of this member", "error", err)
 	}
 }

@@ -66,6 +66,8 @@ type Options struct {
 	// WireVersions returns the wire versions of the other members, as far as they are known: see transport.Peer. If it
 	// is nil, all members are taken to run this release.
 	WireVersions func() map[process.ID]int
+	// Connected reports whether there is a connection to another member. If it is nil, all are taken to be connected.
+	Connected func(process.ID) bool
 
 	// Election is the longest election timeout. Request timeouts and the minimum TTL of leases derive from it. The
 	// default is 1 s.

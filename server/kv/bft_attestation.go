@@ -92,6 +92,9 @@ func cutAttestations(b []byte) (*attestations, error) {
 func attestationKey(c signing.Public) []byte { return append([]byte{tableAttestation}, c[:]...) }
 
 func (w *applyBatch) onAttestation(c *AuthAttestation) error {
+	if c.Client == labelsKey && w.s.meta.version >= LabelsVersion {
+		return w.onLabelAttestation(c)
+	}
 	w.s.clients.Lock()
 	defer w.s.clients.Unlock()
 	switch {

@@ -79,7 +79,7 @@ func (s *Store) Sensible(reqs []process.Request) bool {
 		if s.opts.Byzantine && raises(c) && !s.pinned.Load() {
 			return false
 		}
-		if _, labels := c.(*LabelMember); labels && s.opts.Byzantine && !s.labelled.Load() { // Likewise.
+		if _, labels := c.(*LabelMember); labels && s.opts.Byzantine { // See LabelMember.Attestation.
 			return false
 		}
 		if c, ok := c.(*Signed); ok {

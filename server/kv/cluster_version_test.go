@@ -200,7 +200,7 @@ func TestPin(t *testing.T) {
 func TestNoClientHasTheKeyOfABallot(t *testing.T) {
 	for i := range 256 {
 		k := signing.Public{byte(i)}
-		if isBallot(k) && new(curve.EdwardsPoint).UnmarshalBinary(k[:]) == nil {
+		if (isBallot(k) || k == labelsKey) && new(curve.EdwardsPoint).UnmarshalBinary(k[:]) == nil {
 			t.Errorf("%v is a valid public key", k)
 		}
 	}

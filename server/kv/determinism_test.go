@@ -107,7 +107,8 @@ func generators() map[byte]func(*workload) Command {
 			if w.IntN(2) == 0 && w.s.ClusterVersion() == LabelsVersion-1 {
 				return vote(versionBallot, LabelsVersion)
 			}
-			return &LabelMember{ID: 1 + w.Uint64N(4), Zone: oneOf(w, "", string(w.key()))}
+			c := &LabelMember{ID: 1 + w.Uint64N(4), Zone: oneOf(w, "", string(w.key()))}
+			return oneOf[Command](w, c, c.Attestation())
 		},
 		tagAs:           func(w *workload) Command { return &As{w.user(), w.request()} },
 		tagChangeAccess: (*workload).change,

@@ -2,10 +2,13 @@ package kv
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
+	"althing/internal/signing"
 	"althing/internal/wire"
 	"althing/process"
+	"althing/server/kv/auth"
 	"althing/server/zones"
 )
 
@@ -53,12 +56,41 @@ func appendStoredMember(b []byte, m *Member) []byte {
 	return b
 }
 
+// labelsKey is the reserved client key of LabelMember.Attestation. Like those of ballots, it is no point of the curve.
+var labelsKey = signing.Public{11}
+
+// Attestation returns the form of the command for a Byzantine fault-tolerant group. From LabelsVersion on, it labels
+// the member that submits it. Before, it is an attestation of a client that cannot exist, as in earlier releases.
+//
+// Members of all releases therefore find it valid at all times. If validity depended on a member's own vote or on how
+// far it has applied the log, a Byzantine member could commit an entry that some honest members drop.
+func (c *LabelMember) Attestation() *AuthAttestation {
+	return &AuthAttestation{Client: labelsKey, Who: auth.Identity{User: c.Zone, Revision: uint64(c.Priority.Level())}}
+}
+
 func (w *applyBatch) onLabelMember(c *LabelMember) error {
-	m, ok := w.s.members[c.ID]
-	switch {
-	case w.s.opts.Byzantine && w.s.meta.version < LabelsVersion:
+	if w.s.opts.Byzantine {
 		return ErrCommand
-	case !ok || !w.speaksFor(c.ID):
+	}
+	return w.label(c)
+}
+
+func (w *applyBatch) onLabelAttestation(c *AuthAttestation) error {
+	if c.Who.Revision > uint64(zones.MaxPriority.Level()) || zones.CheckName(c.Who.User) != nil {
+		return ErrCommand
+	}
+	priority, _ := zones.ParsePriority(int(c.Who.Revision)) // It is in range.
+	for _, id := range slices.Sorted(maps.Keys(w.s.members)) {
+		if w.speaksFor(id) {
+			return w.label(&LabelMember{ID: id, Zone: c.Who.User, Priority: priority})
+		}
+	}
+	return ErrMemberNotFound
+}
+
+func (w *applyBatch) label(c *LabelMember) error {
+	m, ok := w.s.members[c.ID]
+	if !ok {
 		return ErrMemberNotFound
 	}
 	must(w.s.PinLabels())

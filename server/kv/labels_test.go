@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"althing/process"
+	"althing/server/kv/auth"
 	"althing/server/kv/engine"
 	"althing/server/zones"
 )
@@ -67,31 +68,54 @@ func TestLabelsSurviveChangesOfTheRecord(t *testing.T) {
 	s.want(s.by(0, &LabelMember{ID: 1, Priority: zones.MaxPriority + 1}), ErrCommand)
 }
 
-// An earlier release stops at a LabelMember, so a Byzantine member must not get one committed on its own.
+// A Byzantine member can make some honest members vote for labels and others not, because wire versions are unsigned.
+// They must still agree on which requests are valid, and so must a member that lags.
+func TestValidityOfLabelsIsTheSameForAllMembers(t *testing.T) {
+	lagging, pinned, ahead := newBFT(t, 1, 8), newBFT(t, 1, 8), newBFT(t, 1, 8)
+	pinned.check(pinned.PinLabels())
+	for id := process.ID(1); id <= 4; id++ {
+		ahead.check(ahead.by(id, ahead.LabelsVote(id, true)))
+	}
+	label := &LabelMember{ID: 1, Zone: "east"}
+	for i, s := range []*Store{lagging.Store, pinned.Store, ahead.Store} {
+		sensible := func(c Command) bool { return s.Sensible([]process.Request{{Cmd: Encode(c)}}) }
+		if sensible(label) || sensible(&As{Command: label}) || sensible(&Batch{Commands: []Command{label}}) {
+			t.Errorf("member %d accepts a command that stops an earlier release", i)
+		}
+		if !sensible(label.Attestation()) {
+			t.Errorf("member %d refuses labels that others accept", i)
+		}
+	}
+}
+
 func TestLabelsNeedEveryMembersVote(t *testing.T) {
 	s := newBFT(t, 1, 8)
-	label := &LabelMember{ID: 1, Zone: "east"}
-	sensible := func(c Command) bool { return s.Sensible([]process.Request{{Kind: process.Command, Cmd: Encode(c)}}) }
-	if sensible(label) || sensible(&As{Command: label}) || sensible(&Batch{Commands: []Command{label}}) {
-		t.Error("a member that has not voted for labels accepts one")
-	}
+	label := &LabelMember{ID: 1, Zone: "east", Priority: zones.LastResort}
 	if s.LabelsVote(2, false) != nil {
 		t.Error("a member votes for labels that nobody wants")
 	}
 	s.check(s.by(1, s.LabelsVote(1, true)))
 	for id := process.ID(2); id <= 4; id++ {
-		s.want(s.by(1, label), ErrCommand)
+		s.check(s.by(1, label.Attestation()))
+		s.wantLabels("", 0)
+		if s.attestations[labelsKey] == nil {
+			t.Error("the attestation is not stored, as it is by an earlier release")
+		}
 		s.check(s.by(id, s.LabelsVote(id, false)))
 	}
 	s.wantVersion(LabelsVersion)
-	s.want(s.by(byzantine, label), ErrMemberNotFound)
-	s.check(s.by(1, label))
+	s.want(s.by(1, label), ErrCommand)
+	s.want(s.by(9, label.Attestation()), ErrMemberNotFound)
+	for _, bad := range []auth.Identity{{User: "<b>"}, {Revision: 101}, {Revision: 1 << 32}} {
+		s.want(s.by(1, &AuthAttestation{Client: labelsKey, Who: bad}), ErrCommand)
+	}
+	s.check(s.by(1, label.Attestation()))
 	s.reopen()
-	s.wantLabels("east", 0)
+	s.wantLabels("east", zones.LastResort)
 
 	other := newBFT(t, 1, 8)
 	other.loadFrom(s)
-	if !sensible(label) || other.opensWithoutLabels() || !bytes.Equal(s.stateDigest(), other.stateDigest()) {
+	if other.opensWithoutLabels() || !bytes.Equal(s.stateDigest(), other.stateDigest()) {
 		t.Error("the labels did not survive a restart or a snapshot")
 	}
 }

@@ -204,7 +204,7 @@ func (m *run) openServer(context.Context) error {
 	o := etcd.Options{
 		Store: h.Store, Group: h.Group, Cluster: h.Self.Cluster(), Member: h.Self.Member(), Self: h.Self.Replica(),
 		Name: c.Name, ClientURLs: c.ClientURLs, Election: 2 * c.Election, Space: m.space.State,
-		Zone: c.Zone, Priority: c.LeaderPriority,
+		Zone: c.Zone, Priority: c.LeaderPriority, Connected: h.Node.Connected,
 		Admits: facts.Shrinks, Log: h.Log, Observe: m.front.onCall, Metrics: h.Metrics,
 		Limits: c.Limits, Compaction: c.Compaction, CompareEvery: c.CompareEvery, RollsBack: facts.Loses || facts.Seals,
 		WireVersions: h.WireVersions, BeforeRemoval: m.mode.BeforeRemove, Mode: m.advice.capabilities,
