@@ -202,7 +202,7 @@ func (b *balancer) choose(holders []process.ID, n int) []process.ID {
 }
 
 // evacuateFullDisks moves a replica off a full disk if its group cannot commit without such a one. Other replicas stay:
-// moving all of them could fill the remaining disks.
+// moving all of them could fill the remaining disks. It takes the move that is best for the spread over the zones.
 func (b *balancer) evacuateFullDisks() {
 	for i := range b.Groups {
 		r := &b.Groups[i]
@@ -210,10 +210,16 @@ func (b *balancer) evacuateFullDisks() {
 			continue
 		}
 		nodes := r.Nodes()
-		at := slices.IndexFunc(nodes, func(id process.ID) bool { return slices.Contains(b.Full, id) })
-		if spare := b.byLoad(nodes); at >= 0 && len(spare) > 0 {
-			// Without an ID for the replica, the group stays as it is.
-			_ = r.assign(b.Zones.Extend(slices.Delete(nodes, at, at+1), spare, len(r.Replicas)))
+		best, most := relocation{}, math.MinInt
+		for _, to := range b.byLoad(nodes) {
+			for _, from := range nodes {
+				if gain := b.Zones.Gain(nodes, from, to); gain > most && slices.Contains(b.Full, from) && r.canAdd(to) {
+					best, most = relocation{r, from, to}, gain
+				}
+			}
+		}
+		if best.r != nil {
+			best.begin()
 		}
 	}
 }

@@ -148,3 +148,14 @@ func TestCheckSpread(t *testing.T) {
 		t.Errorf("with only two zones left: %v", err)
 	}
 }
+
+func TestEvacuationKeepsTheSpread(t *testing.T) {
+	s := Survey{Members: members(4), Healthy: members(3), Zones: zones.Map{1: "a", 2: "b", 3: "c", 4: "b"}}
+	d := balanced(t, founded(t, 1, 3), s, func(_, _ *Directory) {})
+	s.Healthy, s.Full = []process.ID{3, 4}, members(2)
+	for _, g := range balanced(t, d, s, func(_, _ *Directory) {}).Groups {
+		if nodes := slices.Sorted(slices.Values(g.Nodes())); !slices.Equal(nodes, []process.ID{1, 3, 4}) {
+			t.Errorf("group %d is on %v", g.Group, nodes)
+		}
+	}
+}

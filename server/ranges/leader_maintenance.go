@@ -127,7 +127,8 @@ func (l *leader) reconfigure(r *Range, rep Replica) {
 	g, caughtUp := rep.Members.Clone(), l.n.healthyReplicas(l.group, rep)
 	wanted := func(id process.ID) bool { return slices.Contains(rep.Wanted, id) }
 	missing := slices.IndexFunc(rep.Wanted, func(id process.ID) bool { return !g.Has(id) })
-	promotable := slices.IndexFunc(g.Learners, func(id process.ID) bool { return slices.Contains(caughtUp, id) })
+	successors := l.n.transferTargets(rep, caughtUp, unavailable)
+	promoted, replaced := nextPromotion(l.n.meta.Zones, rep, caughtUp, len(successors) > 0)
 	switch extra := voterToRemove(&g, rep, caughtUp); {
 	case g.Joint():
 		return
@@ -135,17 +136,13 @@ func (l *leader) reconfigure(r *Range, rep Replica) {
 		g.Learners = slices.DeleteFunc(g.Learners, func(id process.ID) bool { return !wanted(id) })
 	case missing >= 0:
 		g.Learners = slices.Sorted(slices.Values(append(g.Learners, rep.Wanted[missing])))
-	case promotable >= 0:
-		replaced := l.n.voterToReplace(&g, rep, caughtUp, g.Learners[promotable])
-		if targets := l.n.transferTargets(rep, caughtUp, unavailable); replaced == rep.ID && len(targets) > 0 {
-			l.transfer(targets[0]) // The successor replaces this replica.
-			return
-		}
-		if replaced != rep.ID {
-			g.Voters = slices.DeleteFunc(g.Voters, func(id process.ID) bool { return id == replaced })
-		}
-		g.Voters = slices.Sorted(slices.Values(append(g.Voters, g.Learners[promotable])))
-		g.Learners = slices.Delete(g.Learners, promotable, promotable+1)
+	case replaced == rep.ID:
+		l.transfer(successors[0]) // The successor replaces this replica.
+		return
+	case promoted != 0:
+		g.Voters = slices.DeleteFunc(g.Voters, func(id process.ID) bool { return id == replaced })
+		g.Voters = slices.Sorted(slices.Values(append(g.Voters, promoted)))
+		g.Learners = slices.DeleteFunc(g.Learners, func(id process.ID) bool { return id == promoted })
 	case extra != 0:
 		g.Voters = slices.DeleteFunc(g.Voters, func(id process.ID) bool { return id == extra })
 	default:
@@ -153,30 +150,6 @@ func (l *leader) reconfigure(r *Range, rep Replica) {
 		return
 	}
 	l.submit(process.Members, kv.EncodeMembers(g, kv.MemberChange{}))
-}
-
-// voterToReplace returns the unwanted voter that leaves in the same change in which a learner is promoted, or 0. That
-// change uses joint consensus. Two separate changes would pass through a group with one more voter, of which one zone
-// may have half. Without zones it returns 0.
-func (n *Node) voterToReplace(g *process.Group, rep Replica, caughtUp []process.ID, learner process.ID) process.ID {
-	if len(n.meta.Zones) == 0 {
-		return 0
-	}
-	nodes := []process.ID{NodeOf(learner)}
-	for _, v := range g.Voters {
-		nodes = append(nodes, NodeOf(v))
-	}
-	replaced, most := process.ID(0), -1
-	for _, v := range g.Voters {
-		switch neighbors := n.meta.Zones.Neighbors(NodeOf(v), nodes); {
-		case slices.Contains(rep.Wanted, v):
-		case !slices.Contains(caughtUp, v):
-			return v
-		case neighbors > most:
-			replaced, most = v, neighbors
-		}
-	}
-	return replaced // The learner is healthy, so the group keeps its number of healthy voters.
 }
 
 // voterToRemove returns an unwanted voter other than the leader whose removal leaves a healthy quorum, or 0. New
