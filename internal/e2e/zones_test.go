@@ -110,6 +110,27 @@ func TestEveryRangeSurvivesEachZone(t *testing.T) {
 	}
 }
 
+// Six members tolerate one Byzantine member, but their quorum of four survives the crash of two.
+func TestByzantineClusterSurvivesAZoneWithAThird(t *testing.T) {
+	testsuite.Long(t)
+	for _, mode := range []string{"pbft", "hotstuff", "tendermint", "pnyx"} {
+		t.Run(mode, func(t *testing.T) {
+			d := newSite(t, modeNamed(t, mode)).plan(6)
+			for i, h := range d.members {
+				h.zone = fmt.Sprint("z", i%3+1)
+			}
+			d.found()
+			ledger := newWriteLedger(d, "")
+			d.awaitSurvival()
+			for _, zone := range []string{"z1", "z2", "z3"} {
+				d.withoutZone(zone, ledger.awaitWrites)
+			}
+			ledger.stop()
+			d.verify(ledger.snapshot(), d.members[0], d.members[5])
+		})
+	}
+}
+
 // awaitLeadersIn waits until the members of one zone lead all groups, and returns the ranges.
 func (d *deployment) awaitLeadersIn(zone string) (l admin.Listing) {
 	d.t.Helper()

@@ -43,7 +43,7 @@ const (
 	Partial                    // keeps only the store's keys that the remaining member holds
 	Vouched                    // takes a snapshot only if enough members vouch for it
 	Ranged                     // keeps the remaining member's ranges, and gives up others only with consent
-	FourZones                  // works if the zone has less than a third of the members, which takes four zones
+	FourZones                  // works if the zone has at most a third of the members: four zones, or three equal ones
 	FullBackups                // restores only the points of full backups
 )
 
@@ -82,7 +82,7 @@ var Modes = []Mode{
 	row("multileader-lww", Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes),
 }
 
-// byzantineQuorums are the protocols that need more than two thirds of the members.
+// byzantineQuorums are the protocols that need about two thirds of the members.
 var byzantineQuorums = []string{"pbft", "hotstuff", "tendermint", "pnyx"}
 
 // withoutFinalLog are the protocols that may roll back applied writes, or keep their data outside the log.
@@ -120,9 +120,12 @@ func Of(protocol string, sharded bool) Mode {
 // TransfersLeadership reports whether a leader can hand over to a chosen member, which leader priorities need. In the
 // other modes leaders rotate, are replaced only by a view change, or do not exist.
 func (m Mode) TransfersLeadership() bool {
-	return !slices.Contains(byzantineQuorums, m.Protocol) &&
+	return !m.HasByzantineQuorums() &&
 		!slices.Contains([]string{"fastpaxos", "fastpaxos-uncoordinated", "nakamoto"}, m.Protocol)
 }
+
+// HasByzantineQuorums reports whether any two quorums of the protocol share an honest member.
+func (m Mode) HasByzantineQuorums() bool { return slices.Contains(byzantineQuorums, m.Protocol) }
 
 // Supports reports whether a procedure works in this mode, in any form.
 func (m Mode) Supports(p Procedure) bool { return m.Cells[p] != No }

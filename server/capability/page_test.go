@@ -50,8 +50,8 @@ var cells = []struct {
 		"missing, it [names them and needs a further flag](../operating/sharding.md#recover-from-quorum-loss)"},
 	{capability.Vouched, "certified", "takes only a snapshot that [f+1 members have signed]" +
 		"(../operating/byzantine.md#repair-of-a-damaged-store), or for which most miners have voted"},
-	{capability.FourZones, "4 zones", "needs more than two thirds of the members, and so " +
-		"[four zones](../operating/zones.md#how-many-zones-and-members) instead of three"},
+	{capability.FourZones, "4 zones", "needs two thirds of the members, and so " +
+		"[four zones, or three of equal size](../operating/zones.md#how-many-zones-and-members)"},
 	{capability.FullBackups, "full backups", "[`--backup-url`](../operating/continuous-backup.md) uploads a full " +
 		"backup in each interval, and no changes between them"},
 	{capability.No, "no", "refused. Instead of a membership change, create a new cluster from a fresh backup; " +

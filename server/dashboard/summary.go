@@ -131,7 +131,7 @@ func (p *Page) availability(all []Answer) (level, text string) {
 			}
 		}
 	}
-	needed := voters - p.o.Survives(protocol, voters)
+	needed := doctor.Needed(protocol, voters, p.o.Survives(protocol, voters))
 	leader, follow := leaderOf(all)
 	habits := doctor.HabitsOf(protocol)
 	if habits.Rotates { // healthy members may each name another leader

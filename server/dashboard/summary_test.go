@@ -25,6 +25,7 @@ func TestPartitions(t *testing.T) {
 		{"raft", "n1:0 n1:0 :0", "warn", "n3 does not follow the leader"}, // its packets are dropped silently
 		{"pbft", "n1:1 n1:1 n1:1 n1:3", "warn", "n4 is partitioned"},
 		{"pbft", "n1:2 n1:2 n1:2 n1:2", "bad", "No leader has a quorum (3 of 4 members)"},
+		{"pbft", "n1:2 n1:2 n1:2 n1:2 n1:4 n1:4", "warn", "n5 and n6 are partitioned"},
 		{"hotstuff", "n1:0 n2:0 n2:0 n3:0", "good", "All 4 members answer"},
 		{"hotstuff", "n1:1 n2:1 n2:1 n4:3", "warn", "n4 is partitioned"},
 		{"dynamo", "n1:1 n1:1 :2", "warn", "n3 is partitioned"},

@@ -23,7 +23,8 @@ func checkSize(c *Cluster) (all []Finding) {
 		}
 	}
 	spare := c.spare(n)
-	lost := down > spare || c.mode().Leaderless() && 2*down >= n // Beside the store, Raft agrees on the members.
+	mayStop := n - Needed(c.protocol(), n, spare)
+	lost := down > mayStop || c.mode().Leaderless() && 2*down >= n // Beside the store, Raft agrees on the members.
 	for _, m := range c.Members {
 		if m.Error == "" {
 			continue
@@ -49,8 +50,8 @@ func checkSize(c *Cluster) (all []Finding) {
 			"accepts writes, but members, users and bucket properties cannot change", down, n))
 	case lost:
 		all = append(all, finds(Critical, "majority-lost", restart,
-			"%d of %d members do not answer, and the group tolerates %d: nothing can be written", down, n, spare))
-	case down > 0 && down == spare:
+			"%d of %d members do not answer, and the group tolerates %d: nothing can be written", down, n, mayStop))
+	case down > 0 && down == mayStop:
 		all = append(all, finds(Critical, "no-spare-member", "Start the members that do not answer.",
 			"%d of %d members do not answer: if one more fails, nothing can be written", down, n))
 	case n == 1:

@@ -3,6 +3,7 @@ package doctor
 import (
 	"strings"
 
+	"althing/quorum"
 	"althing/server/capability"
 )
 
@@ -54,7 +55,18 @@ func (c *Cluster) lostData(m *Member) string {
 	return c.mode().LostData(c.target(m))
 }
 
-// spare returns how many of n members may stop while the others take writes.
+// Needed returns how many voters must be up for writes, if their protocol tolerates f faults. A Byzantine quorum can be
+// less than all but f: six members tolerate one Byzantine fault, but continue after two crashes.
+func Needed(protocol string, voters, f int) int {
+	if capability.Of(protocol, false).HasByzantineQuorums() {
+		if q, err := quorum.ByzantineSize(voters, f); err == nil {
+			return q
+		}
+	}
+	return voters - f
+}
+
+// spare returns how many faults n members tolerate, of the kind for which their protocol is made.
 func (c *Cluster) spare(n int) int {
 	if HabitsOf(c.protocol()).Mines {
 		return max(n-2, 0)

@@ -8,6 +8,10 @@ import (
 	"althing/server/zones"
 )
 
+// enoughZones is the least number of zones with which a quorum can survive the loss of each. An operator who has fewer
+// may have accepted that it does not.
+const enoughZones = 3
+
 // Zones returns which zone losses the cluster survives, according to the member that is furthest ahead; nil if no
 // member has a zone.
 func (c *Cluster) Zones() *zones.Report {
@@ -39,15 +43,10 @@ func checkZones(c *Cluster) (all []Finding) {
 		all = append(all, finds(Warning, "zone-missing", "Restart them with --zone.", "some members have no zone, so "+
 			"each is assumed to fail alone: %s", strings.Join(r.Unlabelled, ", ")))
 	}
-	// With fewer zones, no placement survives the loss of each. The operator may have accepted that.
-	enough := 3
-	for c.spare(enough) == 0 && enough <= len(c.Members) {
-		enough++
-	}
 	for _, loss := range r.Fatal() {
-		how, fix := Warning, c.spreadAdvice(&loss)
-		if len(r.Zones) < enough {
-			how, fix = Advice, fmt.Sprintf("To survive the loss of any zone, run members in at least %d.", enough)
+		how, fix := Warning, c.spreadAdvice(r, &loss)
+		if len(r.Zones) < enoughZones {
+			how, fix = Advice, fmt.Sprintf("To survive the loss of any zone, run members in at least %d.", enoughZones)
 		}
 		all = append(all, finds(how, "zone-fatal", fix, "without zone %s (%s), %s", loss.Zone,
 			strings.Join(loss.Members, ", "), loss.Consequence()))
@@ -55,12 +54,15 @@ func checkZones(c *Cluster) (all []Finding) {
 	return all
 }
 
-func (c *Cluster) spreadAdvice(loss *zones.Loss) string {
-	n := len(c.voters())
+func (c *Cluster) spreadAdvice(r *zones.Report, loss *zones.Loss) string {
+	log := slices.Contains(loss.Examples, zones.SingleGroup) || slices.Contains(loss.Examples, zones.MetaGroup)
 	switch {
-	case slices.Contains(loss.Examples, zones.SingleGroup), slices.Contains(loss.Examples, zones.MetaGroup):
+	case log && r.Quorum >= r.Voters:
+		return fmt.Sprintf("That group needs all %d of its members, wherever they are. It takes more members, or "+
+			"smaller quorums, to survive a failure.", r.Voters)
+	case log:
 		return fmt.Sprintf("All members vote in that group, so a zone may have at most %d of the %d. Add members in "+
-			"other zones, or remove some in this one.", c.spare(n), n)
+			"other zones, or remove some in this one.", r.Voters-r.Quorum, r.Voters)
 	case len(c.mode().Flags) > 0:
 		return "`althing ranges --endpoints=" + c.target(nil).Endpoint + "` marks the ranges that need a zone. They " +
 			"spread by themselves, unless they have fewer than 3 copies, were placed by hand, or the members of the " +

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -35,6 +36,39 @@ func TestZones(t *testing.T) {
 		}
 		if got != c.want || !strings.Contains(text, c.part) {
 			t.Errorf("%q: %s: %s", c.zones, got, text)
+		}
+	}
+}
+
+// The tolerance of the served protocol says nothing about its log: Dynamo's is Raft, and Paxos may have other quorums.
+func TestZoneAdviceFollowsTheQuorumOfTheLog(t *testing.T) {
+	for quorum, want := range map[int]string{3: "at most 2 of the 5", 4: "at most 1 of the 5", 5: "needs all 5"} {
+		cluster := of(t, make([]string, 5)...)
+		cluster.Survives = func(_ string, n int) int { return n - 1 }
+		log := zones.Set{Name: zones.MetaGroup, Quorum: quorum}
+		var members []zones.Member
+		for i, zone := range "aaabc" {
+			members = append(members, zones.Member{ID: process.ID(i + 1), Zone: string(zone)})
+			log.Replicas = append(log.Replicas, process.ID(i+1))
+		}
+		cluster.Members[0].zones = zones.Survey(members, []zones.Set{log})
+		if all := checkZones(cluster); len(all) == 0 || !strings.Contains(all[0].Fix, want) {
+			t.Errorf("with a quorum of %d: %+v", quorum, all)
+		}
+	}
+}
+
+// Six Byzantine fault-tolerant members have a quorum of four, so they continue while a zone of two is down.
+func TestByzantineQuorumIsLessThanAllButF(t *testing.T) {
+	for down, want := range []string{"size", "member-down", "no-spare-member", "majority-lost"} {
+		cluster := of(t, append(make([]string, 6-down), slices.Repeat([]string{"down"}, down)...)...)
+		cluster.Survives = func(_ string, n int) int { return (n - 1) / 3 }
+		for _, m := range cluster.Members {
+			m.Protocol = "pbft"
+		}
+		if all := checkSize(cluster); !slices.ContainsFunc(all, func(f Finding) bool { return f.Check == want }) ||
+			down == 1 && slices.ContainsFunc(all, func(f Finding) bool { return f.Severity == Critical }) {
+			t.Errorf("%d members are down: %+v", down, all)
 		}
 	}
 }

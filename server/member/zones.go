@@ -3,6 +3,7 @@ package member
 import (
 	"althing/process"
 	"althing/server/dashboard"
+	"althing/server/doctor"
 	"althing/server/member/deploy"
 	"althing/server/zones"
 )
@@ -26,9 +27,9 @@ func surveyZones(h *deploy.Host, mode deploy.Mode) *zones.Report {
 
 // votersNeeded returns how many voters must survive for the log to continue, after an election if need be.
 func votersNeeded(mode deploy.Mode, voters int) int {
-	facts := mode.LogProtocol().Facts
-	if facts.Seals { // Any two miners confirm each other's blocks.
+	p := mode.LogProtocol()
+	if p.Facts.Seals { // Any two miners confirm each other's blocks.
 		return min(voters, 2)
 	}
-	return max(mode.Quorum(voters), voters-dashboard.Survives(facts, voters))
+	return max(mode.Quorum(voters), doctor.Needed(p.Name, voters, dashboard.Survives(p.Facts, voters)))
 }

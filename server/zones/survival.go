@@ -37,6 +37,9 @@ type Report struct {
 	Zones []Loss `json:"zones"` // sorted by name
 	// Unlabelled names the members without a zone. They count as survivors of every loss.
 	Unlabelled []string `json:"unlabelled,omitempty"`
+	// Voters is the size of the single or meta group, which is available while Quorum of them are up.
+	Voters int `json:"voters,omitempty"`
+	Quorum int `json:"quorum,omitempty"`
 }
 
 // A Loss is what happens when all members of one zone fail, and no other member does.
@@ -64,6 +67,11 @@ func Survey(members []Member, sets []Set) *Report {
 	}
 	if len(names) == 0 {
 		return nil
+	}
+	for _, s := range sets {
+		if s.Name == SingleGroup || s.Name == MetaGroup {
+			r.Voters, r.Quorum = len(s.Replicas), s.Quorum
+		}
 	}
 	for _, zone := range slices.Sorted(maps.Keys(names)) {
 		loss := Loss{Zone: zone, Members: names[zone]}

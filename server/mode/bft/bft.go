@@ -13,6 +13,7 @@ import (
 
 	"althing/internal/signing"
 	"althing/process"
+	"althing/quorum"
 	"althing/server/etcd"
 	"althing/server/kv"
 	"althing/server/member/core"
@@ -84,5 +85,8 @@ func (m *Mode) Run(ctx context.Context) {
 	tasks.Wait()
 }
 
-// Quorum returns all voters but f.
-func (m *Mode) Quorum(voters int) int { return voters - (voters-1)/3 }
+// Quorum returns the least number of voters of which any two sets share an honest one.
+func (m *Mode) Quorum(voters int) int {
+	q, _ := quorum.ByzantineSize(voters, quorum.MostFaults(voters, quorum.Byzantine)) // It is 0 without voters.
+	return q
+}
