@@ -16,6 +16,7 @@ func TestCluster(t *testing.T) {
 	p.until(`document.querySelectorAll('#members tbody tr').length === 3`)
 	p.until(`!document.querySelector('#findings').innerText.includes('Running the checks')`)
 	p.until(`document.querySelectorAll('figure').length === 4`)
+	p.until(`document.querySelector('#zones').hidden`)   // no member has a zone
 	p.until(`document.querySelector('#control').hidden`) // no member breaks another
 	p.press("link", "Keys", enter)                       // they are at the address of clients
 	p.until(`location.host === '` + c.Members[0].Client + `'`)
