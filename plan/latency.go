@@ -92,6 +92,9 @@ func (p *Plan) write(d *delays, c, l int) time.Duration {
 		if p.NRW == nil {
 			return d.around(c, c) + d.flush
 		}
+		if p.zoned() {
+			return d.around(c, c) + d.zonedPut(c, q, p.NRW.N)
+		}
 		return d.around(c, c) + d.put(c, q, p.NRW.N)
 	case firstBackup:
 		if q == 1 {
@@ -207,6 +210,8 @@ func (p *Plan) read(d *delays, c, l int) time.Duration {
 	unflushed := *d
 	unflushed.flush = 0
 	switch {
+	case p.zoned() && p.NRW != nil:
+		return d.around(c, c) + unflushed.zonedGet(c, p.NRW.R, p.NRW.N)
 	case p.system.Kind == partial && p.NRW != nil:
 		return d.around(c, c) + unflushed.get(c, p.NRW.R, p.NRW.N)
 	case p.system.Kind == partial, p.system.Key == "raft-followers", p.system.Key == "primarybackup-async",

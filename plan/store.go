@@ -31,6 +31,11 @@ func (r *Request) mostInRegion() int {
 // ring of another system does not know regions.
 func (p *Plan) apart() {
 	r, n := p.request, p.NRW.N
+	if p.zoned() {
+		p.note("Each key's replicas are spread over the regions, so a request that needs several may wait for " +
+			"another region. For local latency, also while the regions are partitioned, declare the replicas of each " +
+			"region with the bucket property zone_n_val: its requests use local_quorum (docs/operating/dynamo.md).")
+	}
 	if p.Row == stored || r.inhabited() < 2 || n > r.mostInRegion() {
 		return
 	}
@@ -85,8 +90,8 @@ func (p *Plan) ringed() {
 	}
 }
 
-// get is how long a node at place i waits on average until k of a key's n replicas have answered. The ring draws them
-// from all nodes, wherever they are.
+// get is how long a node at place i waits on average until k of a key's n replicas have answered. A ring without zones
+// draws them from all nodes, wherever they are.
 func (d *delays) get(i, k, n int) time.Duration {
 	owns := float64(n) / float64(d.all())
 	own := time.Duration(0)

@@ -189,7 +189,10 @@ func (s *sim) fullest() int {
 
 // evacuate stops all machines of a place.
 func (s *sim) evacuate() {
-	lost := s.fullest()
+	lost := s.opt.meter.trial.Lose - 1
+	if lost < 0 {
+		lost = s.fullest()
+	}
 	for i := range s.plan.nodes {
 		if place, _ := s.place(process.ID(i + 1)); place == lost {
 			s.down(process.ID(i + 1))

@@ -31,6 +31,7 @@ type Trial struct {
 	// Between, if set, takes the place of OneWay: from the i-th place, or a client
 	// there, to the j-th. Replicas are in one after another, and then in the first again.
 	Between [][]time.Duration
+	Lose    int           // the place that region-loss stops, counted from 1; one with the most replicas
 	Retry   time.Duration // how long a client waits before it asks another; 5/4 of the longest election timeout
 	Skew    time.Duration // that clocks jump ahead by; 10 ms
 	Process process.Config

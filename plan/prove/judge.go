@@ -78,6 +78,8 @@ func (r *run) contradicts() string {
 		return "broken: " + m.Violation
 	case r.unlike() != "":
 		return r.unlike()
+	case t.Lose > 0 && r.of.plan.FaultTolerance.AnyRegion && r.copiesLeft() == 0:
+		return "some keys have all their replicas in that region, but the plan claims to survive its loss"
 	case len(m.Lost) > 0 && !claim.Loses:
 		return fmt.Sprintf("%d acknowledged writes were lost, but the plan claims none", len(m.Lost))
 	case m.Stale > 0 && !claim.Stale:
@@ -106,6 +108,10 @@ func (r *run) unlike() string {
 	least, most := math.Inf(1), 0.
 	for _, l := range r.of.plan.Latency {
 		least, most = min(least, l.ReadMS, l.WriteMS), max(most, l.ReadMS, l.WriteMS)
+	}
+	if nrw := r.of.plan.NRW; nrw != nil && r.of.zones > nrw.N {
+		// The claims are means. Only some keys have a replica in the client's region, and the median may be theirs.
+		least = min(least, inMS(2*r.trial.OneWay))
 	}
 	if p50 := inMS(before.P50); before.Answers > 0 && (p50 < least/2 || p50 > factor*most+inMS(inbox)) {
 		return units.Sprintf("half of the answers took up to %.4g ms before the failure; the plan claims from %.4g to "+
@@ -139,6 +145,12 @@ func (r *run) evidence(wrong string) plan.Evidence {
 	if r.of.protocol.Flexible != nil && !r.of.quorums {
 		e.Source += "; with majorities"
 	}
+	if r.of.zones > 0 {
+		e.Source += "; with a zone for each region"
+	}
+	if t.Lose > 0 {
+		e.Claim = fmt.Sprintf("loss of region %s, with %s", r.lostRegion(), r.of.protocol.Name)
+	}
 	if m.Unable != "" {
 		e.Value, e.Verdict, e.Seed = m.Unable, plan.NotSimulated, 0
 		return e
@@ -149,6 +161,9 @@ func (r *run) evidence(wrong string) plan.Evidence {
 		inMS(while.P99), inMS(m.Outage), m.Messages, len(m.Lost), m.Stale)
 	if while.Answers == 0 {
 		e.Value += "; no answer during the failure"
+	}
+	if t.Lose > 0 {
+		e.Value += fmt.Sprintf("; every key keeps at least %d of its replicas", r.copiesLeft())
 	}
 	if m.Refused {
 		e.Value += "; the change of the group was refused"

@@ -12,6 +12,7 @@ import (
 	"althing/plan"
 	"althing/process"
 	"althing/protocol"
+	"althing/protocol/dynamo"
 	"althing/sim"
 )
 
@@ -39,12 +40,16 @@ type subject struct {
 	plan     *plan.Plan
 	protocol process.Protocol
 	quorums  bool // of the plan's sizes, and not the protocol's own
+	zones    int  // of dynamo's ring; 0: it has none
 }
 
 // newSubject gives a protocol the plan's quorums, if it can have others than its own
-// and the simulator takes as many nodes.
+// and the simulator takes as many nodes. It gives dynamo's ring the regions as zones.
 func newSubject(p *plan.Plan, r process.Protocol) *subject {
 	s := &subject{plan: p, protocol: r}
+	if zones := min(len(p.Request().Cluster.Regions), simulated(p)); r.Name == dynamo.Protocol.Name && zones > 1 {
+		s.protocol, s.zones = dynamo.Zoned(simulated(p), zones), zones
+	}
 	if c := &p.Configuration; r.Flexible != nil && c.Election > 0 && c.Voters <= sim.MaxNodes {
 		if f, err := r.Flexible(c.Voters, c.Election, c.Quorum); err == nil {
 			s.protocol, s.quorums = f, true
@@ -86,6 +91,7 @@ func Prove(ctx context.Context, p *plan.Plan, o Options, progress func(done, tot
 			runs = append(runs, run{of: s, scenario: name, trial: trial(s.plan, name, o.Seed)})
 		}
 	}
+	runs = append(runs, zoneLosses(first, o.Seed)...)
 	if err := measure(ctx, runs, o.Measure, progress); err != nil {
 		return err
 	}
@@ -96,7 +102,7 @@ func Prove(ctx context.Context, p *plan.Plan, o Options, progress func(done, tot
 		wrong := r.contradicts()
 		contradicted = contradicted || wrong != ""
 		p.Evidence = append(p.Evidence, r.evidence(wrong))
-		if r.of == first && r.measured.Unable == "" {
+		if i < len(plan.Scenarios) && r.of == first && r.measured.Unable == "" {
 			p.FailureScenarios[i].Measured = r.result(wrong)
 		}
 		if worst[r.of] == nil {

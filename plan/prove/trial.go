@@ -129,6 +129,12 @@ func (r *run) command() string {
 	if t.Read > 0 {
 		fmt.Fprintf(&b, " --quorums %d,%d", t.Read, t.Write)
 	}
+	if r.of.zones > 0 {
+		b.WriteString(" --zones")
+	}
+	if t.Lose > 0 {
+		fmt.Fprintf(&b, " --lose %d", t.Lose)
+	}
 	if t.Bucket != "" {
 		fmt.Fprintf(&b, " --bucket %s", t.Bucket)
 	}

@@ -69,6 +69,7 @@ type Replica struct {
 	cfg        process.Config
 	partitions int
 	salt       uint16 // see Salted
+	founding   Zoning // see Zoned
 
 	// What the records of the log say.
 	life   uint64 // number of this incarnation
@@ -188,7 +189,7 @@ func (r *Replica) recover(m process.Msg) {
 // start begins to take part. The number of the start is saved, so that no answer to a question
 // of an earlier life is taken for one of this life.
 func (r *Replica) start(s *process.State, out *process.Output) {
-	changed := r.regroup(&Ring{Members: s.Group.Members()})
+	changed := r.regroup(&Ring{Members: s.Group.Members(), Zoning: r.founding})
 	if r.concludeAudit(out); changed {
 		r.since++
 		out.Save(r.members())

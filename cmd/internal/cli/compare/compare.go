@@ -17,6 +17,7 @@ import (
 	"althing/internal/webui"
 	"althing/process"
 	"althing/protocol"
+	"althing/protocol/dynamo"
 	"althing/region"
 	"althing/sim"
 )
@@ -35,6 +36,8 @@ type Command struct {
 	Seed      uint64        `default:"1" help:"Seed of all random choices."`
 	Regions   []string      `placeholder:"LIST"`
 	Ways      string        `placeholder:"TIMES"`
+	Zones     bool          `help:"Make each region or site a zone of dynamo's ring."`
+	Lose      int           `placeholder:"N"`
 	OneWay    time.Duration `default:"250us" help:"One-way delay of a message, without --regions and --ways."`
 	Flush     time.Duration `default:"1ms" help:"Mean time of a disk flush."`
 	Heartbeat time.Duration `placeholder:"TIME" help:"Interval between heartbeats (default: from the round trip)."`
@@ -58,6 +61,7 @@ func (Command) FlagHelp() map[string]string {
 			"starts again.",
 		"ways": "Sites of the replicas, as a matrix of one-way delays: a row for each site, with the delay to every " +
 			"site, such as 1ms,30ms/30ms,1ms.",
+		"lose":     "Region or site that the scenario region-loss stops, counted from 1 (default: a largest one).",
 		"election": "Shortest election timeout; the longest is twice that (default: from the round trip).",
 		"retry":    "Time after which a client asks another replica (default: 5/4 of the longest election timeout).",
 		"quorums": "Quorum sizes of multipaxos: for elections, then for commands (default: majorities). Of dynamo: " +
@@ -182,7 +186,7 @@ func (c *Command) places() (rs []region.Region, err error) {
 // trial is what the flags say of one.
 func (c *Command) trial() (sim.Trial, error) {
 	t := sim.Trial{Seed: c.Seed, Nodes: c.Nodes, Rate: c.Rate, Reads: c.Reads, Duration: c.Duration, OneWay: c.OneWay,
-		Flush: c.Flush, Retry: c.Retry, Skew: c.Skew}
+		Flush: c.Flush, Retry: c.Retry, Skew: c.Skew, Lose: c.Lose}
 	t.Process.Heartbeat, t.Process.Election = c.Heartbeat, process.Span{Min: c.Election, Max: 2 * c.Election}
 	if len(c.Quorums) == 2 {
 		t.Read, t.Write = c.Quorums[0], c.Quorums[1]
@@ -215,6 +219,22 @@ func (c *Command) trial() (sim.Trial, error) {
 	return t, nil
 }
 
+// place checks the flags that refer to the sites, and gives dynamo its zones.
+func (c *Command) place(ps []process.Protocol, sites int) error {
+	if c.Lose < 0 || c.Lose > sites {
+		return terminal.Wrong("lose", c.Lose, "expected one of the %d sites of --regions or --ways with replicas", sites)
+	}
+	if !c.Zones {
+		return nil
+	}
+	i := slices.IndexFunc(ps, func(p process.Protocol) bool { return p.Name == dynamo.Protocol.Name })
+	if i < 0 || sites == 0 {
+		return terminal.Wrong("zones", c.Zones, "expected with --protocols dynamo, and --regions or --ways")
+	}
+	ps[i] = dynamo.Zoned(c.Nodes, sites)
+	return nil
+}
+
 // Run measures each protocol under each scenario.
 func (c *Command) Run(to *terminal.Output) error {
 	if err := c.Wide.defaults(); err != nil {
@@ -229,6 +249,9 @@ func (c *Command) Run(to *terminal.Output) error {
 	}
 	trial, err := c.trial()
 	if err != nil {
+		return err
+	}
+	if err := c.place(ps, min(len(trial.Between), c.Nodes)); err != nil {
 		return err
 	}
 	var all []sim.Measured
