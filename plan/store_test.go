@@ -22,40 +22,66 @@ func TestWaitsForReplicas(t *testing.T) {
 		p := of(&Request{Problem: Replication, Consistency: Eventual,
 			Cluster: Cluster{Nodes: c.nodes, Regions: c.regions}}, "dynamo")
 		d := p.delays()
-		var at []int // the place of each node
-		for place, n := range d.nodes {
-			for range n {
-				at = append(at, place)
-			}
-		}
+		unflushed := *d
+		unflushed.flush = 0
 		for place := range d.places {
-			asked := slices.Index(at, place)
-			write, read, choices := 0., 0., 0.
-			for set := range 1 << c.nodes {
-				if bits.OnesCount(uint(set)) != p.NRW.N {
-					continue
-				}
-				choices++
-				read += first(d, at, asked, set, p.NRW.R, 0)
-				if set>>asked&1 == 1 {
-					write += first(d, at, asked, set, p.NRW.W, d.flush)
-					continue
-				}
-				for i := range at { // any of them may be told
-					if set>>i&1 == 1 {
-						write += (float64(d.around(place, at[i])) + first(d, at, i, set, p.NRW.W, d.flush)) /
-							float64(p.NRW.N)
-					}
-				}
-			}
 			client := inMS(d.around(place, place))
-			l := p.Latency[place]
-			write, read = client+write/choices/1e6, client+read/choices/1e6
-			if math.Abs(l.WriteMS-write) > .002 || math.Abs(l.ReadMS-read) > .002 {
-				t.Errorf("%d nodes, %s: %+v, not %v and %v", c.nodes, l.Region, l, write, read)
+			unzoned := [2]float64{inMS(d.put(place, p.NRW.W, p.NRW.N)), inMS(unflushed.get(place, p.NRW.R, p.NRW.N))}
+			planned := [2]float64{p.Latency[place].WriteMS - client, p.Latency[place].ReadMS - client}
+			for zoned, got := range map[bool][2]float64{false: unzoned, true: planned} {
+				write, read := meanWaits(d, p, place, zoned)
+				if math.Abs(got[0]-write) > .002 || math.Abs(got[1]-read) > .002 {
+					t.Errorf("%d nodes, place %d, zoned %t: %v, not %v and %v", c.nodes, place, zoned, got, write, read)
+				}
 			}
 		}
 	}
+}
+
+// meanWaits returns the milliseconds that a node at a place waits, by trying all sets of replicas.
+func meanWaits(d *delays, p *Plan, place int, zoned bool) (write, read float64) {
+	var at []int // the place of each node
+	for place, n := range d.nodes {
+		at = append(at, slices.Repeat([]int{place}, n)...)
+	}
+	asked, choices := slices.Index(at, place), 0.
+	for set := range 1 << len(at) {
+		if bits.OnesCount(uint(set)) != p.NRW.N {
+			continue
+		}
+		weight := 1.
+		if zoned {
+			weight = spreadWeight(d, at, set)
+		}
+		choices += weight
+		read += weight * first(d, at, asked, set, p.NRW.R, 0)
+		if set>>asked&1 == 1 {
+			write += weight * first(d, at, asked, set, p.NRW.W, d.flush)
+			continue
+		}
+		for i := range at { // any of them may be told
+			if set>>i&1 == 1 {
+				write += weight * (float64(d.around(place, at[i])) + first(d, at, i, set, p.NRW.W, d.flush)) /
+					float64(p.NRW.N)
+			}
+		}
+	}
+	return write / choices / 1e6, read / choices / 1e6
+}
+
+// spreadWeight is 0 for a set that is not spread evenly. Otherwise it gives each layout the same total weight.
+func spreadWeight(d *delays, at []int, set int) float64 {
+	counts, weight := make([]int, len(d.nodes)), 1.
+	for i, place := range at {
+		counts[place] += set >> i & 1
+	}
+	for place, n := range counts {
+		if n < d.nodes[place] && n+2 <= slices.Max(counts) {
+			return 0
+		}
+		weight /= ways(d.nodes[place], n)
+	}
+	return weight
 }
 
 // first is how long node i waits for k of the nodes in a set, with a flush at each.

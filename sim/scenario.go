@@ -52,7 +52,7 @@ var Scenarios = []Scenario{
 		begin: func(s *sim) { s.plan.faults |= Reorder }, end: (*sim).calm},
 	{Name: "lost-disk", About: "the leader is lost for good, and a new replica replaces it at the end",
 		begin: func(s *sim) { s.gone(s.leader()) }, end: (*sim).operate, unable: (*sim).unspared},
-	{Name: "region-loss", About: "all replicas in the region with the most replicas crash, and restart",
+	{Name: "region-loss", About: "all replicas in one region, by default the largest, crash and restart",
 		begin: (*sim).evacuate, end: (*sim).upAll, unable: (*sim).unplaced},
 	{Name: "change", About: "a replica joins, and the leader crashes while the new replica becomes a voter",
 		begin: (*sim).enlarge, end: func(s *sim) { s.upAll(); s.operate() }},

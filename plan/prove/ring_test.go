@@ -34,7 +34,8 @@ func loseEachRegion(t *testing.T, nodes int, regions ...region.Region) {
 	for _, name := range regions {
 		if !slices.ContainsFunc(p.Evidence, func(e plan.Evidence) bool {
 			return e.Claim == "loss of region "+string(name)+", with dynamo" && e.Verdict == plan.Found &&
-				strings.HasSuffix(e.Value, "at least 2 of its replicas") && strings.Contains(e.Command, "--zones --lose")
+				strings.HasSuffix(e.Value, "at least 2 of its replicas") &&
+				strings.Contains(e.Command, "--zones --lose")
 		}) {
 			t.Errorf("no evidence for %s: %+v", name, p.Evidence)
 		}

@@ -222,7 +222,7 @@ func (c *Command) trial() (sim.Trial, error) {
 // place checks the flags that refer to the sites, and gives dynamo its zones.
 func (c *Command) place(ps []process.Protocol, sites int) error {
 	if c.Lose < 0 || c.Lose > sites {
-		return terminal.Wrong("lose", c.Lose, "expected one of the %d sites of --regions or --ways with replicas", sites)
+		return terminal.Wrong("lose", c.Lose, "expected one of the %d sites of --regions or --ways", sites)
 	}
 	if !c.Zones {
 		return nil
