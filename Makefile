@@ -19,7 +19,7 @@ EACH = for module in $(MODULES); do (cd $$module && $(1)) || exit 1; done
 PREFIX = /usr/local
 SHARE = $(DESTDIR)$(PREFIX)/share
 
-.PHONY: help build run install uninstall dist test compile-tests test-long test-examples test-library test-upgrade matrix programs lint vuln mutants seeds soak disk-faults disk-faults-etcd kubernetes kubernetes-restore kubernetes-restore-short kubernetes-server fuzz spec race bench bench-docs bench-protocols bench-parts bench-oracle clean etcdctl prometheus ip chromium types databases
+.PHONY: help build run install uninstall dist test compile-tests test-long test-examples test-library test-upgrade matrix programs lint vuln mutants seeds soak disk-faults disk-faults-etcd kubernetes kubernetes-restore kubernetes-restore-short kubernetes-server fuzz spec race bench bench-docs bench-protocols bench-parts bench-backup bench-oracle clean etcdctl prometheus ip chromium types databases
 
 help: ## what there is to make
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -234,6 +234,9 @@ bench-protocols: ## the protocols side by side, measured and simulated; tables i
 
 bench-parts: ## the packages that stand by themselves; tables into docs/internals/benchmarks.md
 	cd bench && $(GO) run ./cmd/parts --into ../docs/internals/benchmarks.md
+
+bench-backup: build ## what continuous backup costs of the throughput of puts; docs/operating/continuous-backup.md
+	$(TEST) -count=1 -timeout 20m -v ./internal/e2e -run TestContinuousBackupCost -backup-cost 6
 
 bench-oracle: build ## oracle networks of 4 and 31 operators; a table into docs/operating/oracle.md
 	cd bench && $(GO) run ./cmd/oracle --into ../docs/operating/oracle.md

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"slices"
 	"strings"
 
 	"althing/quorum"
@@ -77,12 +78,18 @@ func (p *Plan) regionCourse() course {
 	return c
 }
 
+// Unmet returns the notes about requirements that the plan does not meet.
+func (p *Plan) Unmet() []string {
+	other := func(note string) bool { return !strings.Contains(note, " is NOT met") }
+	return slices.DeleteFunc(slices.Clone(p.Notes), other)
+}
+
 // unmet notes the requirements that no rule refuses, and that this plan does not meet.
 func (p *Plan) unmet() {
 	r := p.request
 	if r.Cluster.SurviveRegion && !p.FaultTolerance.AnyRegion {
-		p.note("survive_region is NOT met (loss of a region: " + p.RegionLoss() + "). Spread the nodes over more " +
-			"regions.")
+		p.note("survive_region is NOT met (loss of a region: " + p.RegionLoss() + "). Add nodes or regions, so " +
+			"that no region has half of the nodes or of a key's replicas.")
 	}
 	if r.Network.AvailableInPartition && p.CAP == "CP" {
 		p.note("available_in_partition is NOT met: this plan needs a quorum, so a minority stops. Replicas that " +

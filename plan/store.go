@@ -36,6 +36,14 @@ func (p *Plan) apart() {
 			"another region. For local latency, also while the regions are partitioned, declare the replicas of each " +
 			"region with the bucket property zone_n_val: its requests use local_quorum (docs/operating/dynamo.md).")
 	}
+	if p.zoned() && r.Cluster.SurviveRegion {
+		p.note("The bucket has notfound_ok=false, so that reads find their keys while a region is lost. A read of a " +
+			"missing key then waits for all replicas.")
+	}
+	if p.zoned() && 2*r.mostInRegion() >= r.Cluster.Nodes {
+		p.note("Members, users and bucket properties need a majority of the nodes. They cannot change while the " +
+			"largest region is lost, so althing doctor reports that zone.")
+	}
 	if p.Row == stored || r.inhabited() < 2 || n > r.mostInRegion() {
 		return
 	}
@@ -55,6 +63,9 @@ func (p *Plan) Bucket() (path, properties string) {
 		return "", ""
 	}
 	props := map[string]any{"n_val": p.NRW.N, "r": p.NRW.R, "w": p.NRW.W}
+	if p.zoned() && p.request.Cluster.SurviveRegion { // Otherwise a fallback without the key would answer first.
+		props["notfound_ok"] = false
+	}
 	kind := "/buckets/BUCKET/props"
 	switch p.system.Key {
 	case "lww":

@@ -113,7 +113,7 @@ func TestStore(t *testing.T) {
 		{Request{Problem: Partitioning, Cluster: Cluster{Nodes: 7, Tolerance: &two}}, "/buckets/BUCKET/props",
 			`"n_val":4,"r":1,"w":2`},
 		{Request{Problem: Replication, Cluster: Cluster{Nodes: 6, Regions: []region.Region{"VA", "IR"},
-			SurviveRegion: true}}, "/buckets/BUCKET/props", `"n_val":3,"r":1,"w":2`},
+			SurviveRegion: true}}, "/buckets/BUCKET/props", `"n_val":3,"notfound_ok":false,"r":1,"w":2`},
 		{Request{Problem: Replication, Cluster: Cluster{Nodes: 1}}, "/buckets/BUCKET/props", `"n_val":1,"r":1,"w":1`},
 		{conflicts("", false), "/buckets/BUCKET/props", `"n_val":3,"r":1,"w":2`},
 		{conflicts("", true), "/buckets/BUCKET/props", `"allow_mult":false,"n_val":3,"r":1,"w":1`},

@@ -37,6 +37,14 @@ var (
 	planCommand = regexp.MustCompile(`althing (plan .*?)\.(?: |$)`)
 )
 
+func TestEmitWarnsOfAnUnmetRequirement(t *testing.T) {
+	code, _, message := command(strings.Fields("plan --problem partitioning --consistency linearizable --nodes 4 " +
+		"--regions VA,OR,IR --survive-region --emit serve")...)
+	if code != 0 || !strings.Contains(message, "survive_region is NOT met") {
+		t.Errorf("exit %d: %s", code, message)
+	}
+}
+
 // TestRandomPlans: no plan contradicts itself, and the commands in its notes work.
 func TestRandomPlans(t *testing.T) {
 	r, plans, commands := rand.New(rand.NewPCG(32, 5)), 0, map[string]bool{}

@@ -2,7 +2,10 @@ package e2e
 
 import (
 	"fmt"
+	"io"
 	"maps"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -86,5 +89,36 @@ func TestRestorePrefix(t *testing.T) {
 	}
 	if got := sure(cl.Get(ctx, "p/same")).Kvs[0].ModRevision; got != point {
 		t.Errorf("an unchanged key was written again, at revision %d", got)
+	}
+}
+
+// The restore merges page by page, and must miss no key at the ends of a page.
+func TestRestoreALongPrefixFromAFile(t *testing.T) {
+	t.Parallel()
+	const keys = 2500
+	c := newCluster(t, 1)
+	cl, ctx := c.client(), minutes(t)
+	c.leader(cl)
+	fill := func(suffix string) {
+		for first := 0; first < keys; first += 100 {
+			var ops []clientv3.Op
+			for i := range 100 {
+				ops = append(ops, clientv3.OpPut(fmt.Sprintf("p/%04d%s", first+i, suffix), "v"))
+			}
+			sure(cl.Txn(ctx).Then(ops...).Commit())
+		}
+	}
+	fill("")
+	want, file := valuesAndLeases(t, cl), filepath.Join(t.TempDir(), "backup.db")
+	if err := os.WriteFile(file, sure(io.ReadAll(sure(cl.Snapshot(ctx)))), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	sure(cl.Delete(ctx, "p/0900", clientv3.WithRange("p/1100")))
+	fill("\x00")
+	var got struct{ Written, Unchanged, Deleted int }
+	exits(t, 0, &got, "restore", file, "--prefix=p/", "--prune", "--endpoints", c.clients[0])
+	if got.Written != 200 || got.Unchanged != keys-200 || got.Deleted != keys ||
+		!maps.Equal(valuesAndLeases(t, cl), want) {
+		t.Errorf("got %+v", got)
 	}
 }

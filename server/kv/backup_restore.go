@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -16,6 +17,9 @@ import (
 
 // buildBytes is when a Builder writes what it has gathered.
 const buildBytes = 4 << 20
+
+// A Builder reads little but the filters of its store, so it needs far less memory than a running member.
+const buildCacheBytes, buildMemTableBytes = 64 << 20, 16 << 20
 
 // ErrBackup says that a change cannot be part of a backup.
 var ErrBackup = errors.New("the backup is malformed")
@@ -43,6 +47,7 @@ type priorVersion struct {
 // Build starts a state in o.Dir, which must not hold a store. The state will have the given revision and compaction
 // revision, and omits what that compaction makes obsolete.
 func Build(o Options, revision, compacted int64) (*Builder, error) {
+	o.CacheBytes, o.MemTableBytes = cmp.Or(o.CacheBytes, buildCacheBytes), cmp.Or(o.MemTableBytes, buildMemTableBytes)
 	o.setDefaults()
 	if revision < 1 || compacted < 0 || compacted > revision {
 		return nil, fmt.Errorf("revision %d, compacted at %d: %w", revision, compacted, ErrBackup)

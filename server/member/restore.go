@@ -80,9 +80,6 @@ const KeyFile = "signing.key"
 // restoringFile is in the scratch directory for as long as a restore runs.
 const restoringFile = "restoring"
 
-// A restore reads little but the filters of its store, so it needs far less memory than a running member.
-const restoreCacheBytes, restoreMemTableBytes = 64 << 20, 16 << 20
-
 // ownFiles are all that a member creates in its directory.
 var ownFiles = append([]string{core.IdentityFile, core.IdentityCopy, core.IdentityDamaged, storeDir, logDir, scratchDir,
 	deploy.DataDir, deploy.RangesDir, deploy.RepairHistoryFile, deploy.RestoredFile, evidence.Dir, node.CommitFile},
@@ -261,8 +258,7 @@ func (r *Restoration) build(
 			"revisions that its clients have seen may be used again: before you start any member, run this command "+
 			"again on all of them with --min-revision=%d", floor))
 	}
-	w, err := kv.Build(kv.Options{Dir: r.dir().Join(storeDir), FS: deploy.EngineFS(r.dir().FS),
-		CacheBytes: restoreCacheBytes, MemTableBytes: restoreMemTableBytes}, revision, compacted)
+	w, err := kv.Build(kv.Options{Dir: r.dir().Join(storeDir), FS: deploy.EngineFS(r.dir().FS)}, revision, compacted)
 	if err != nil {
 		return nil, err
 	}

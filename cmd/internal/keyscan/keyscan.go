@@ -26,6 +26,7 @@ const (
 type Scanner struct {
 	KV           clientv3.KV
 	MaxKeys      int64  // of a page
+	FirstKeys    int64  // of the first page; 0: a few
 	From, End    []byte // as in a range request; From advances
 	Revision     int64  // 0: that of the first page
 	Serializable bool
@@ -54,7 +55,7 @@ func (s *Scanner) Next(ctx context.Context) (*mvccpb.KeyValue, error) {
 func (s *Scanner) read(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
-	s.limit = cmp.Or(s.limit, firstPageKeys)
+	s.limit = cmp.Or(s.limit, s.FirstKeys, firstPageKeys)
 	options := []clientv3.OpOption{clientv3.WithRange(string(s.End)), clientv3.WithLimit(s.limit),
 		clientv3.WithRev(s.Revision)}
 	if s.Serializable {

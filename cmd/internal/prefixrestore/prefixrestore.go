@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -26,7 +27,7 @@ import (
 const (
 	// A transaction stays within the default limits of a server. One that is refused for its size is split.
 	batchOps, batchBytes = 128, 512 << 10
-	pageKeys             = 1000
+	pageKeys, pageBytes  = 1000, 4 << 20
 	requestTimeout       = time.Minute
 )
 
@@ -38,7 +39,7 @@ type Options struct {
 	Client *clientv3.Client
 	Prefix []byte
 	Prune  bool // delete the keys of the prefix that the backup does not have
-	// Keys calls its argument with each key of the prefix, in order. It is called twice.
+	// Keys calls its argument with each key of the prefix, in order. It is called twice, and the keys are kept.
 	Keys     func(func(*kv.KeyValue) error) error
 	Leases   []kv.Lease // of the backup
 	Progress func(done, total int64)
@@ -62,21 +63,23 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	for _, l := range o.Leases {
 		r.ttl[l.ID] = l.TTL
 	}
-	r.scanner = keyscan.Scanner{KV: keyscan.Bounded(o.Client), MaxKeys: pageKeys, From: o.Prefix,
-		End: []byte(clientv3.GetPrefixRangeEnd(string(o.Prefix))), Timeout: requestTimeout}
-	if len(o.Prefix) == 0 {
-		r.scanner.From = []byte{0}
+	if r.from = o.Prefix; len(o.Prefix) == 0 {
+		r.from = []byte{0}
 	}
-	err := r.advance(ctx)
+	var page []kv.KeyValue
+	size := 0
+	err := o.Keys(func(x *kv.KeyValue) error {
+		done++
+		o.Progress(done, total)
+		if page, size = append(page, *x), size+len(x.Key)+len(x.Value); len(page) < pageKeys && size < pageBytes {
+			return nil
+		}
+		full := page
+		page, size = nil, 0
+		return r.mergePage(ctx, full, slices.Concat(x.Key, []byte{0}))
+	})
 	if err == nil {
-		err = o.Keys(func(x *kv.KeyValue) error {
-			done++
-			o.Progress(done, total)
-			return r.merge(ctx, x)
-		})
-	}
-	for err == nil && r.live != nil {
-		err = r.passExtra(ctx)
+		err = r.mergePage(ctx, page, []byte(clientv3.GetPrefixRangeEnd(string(o.Prefix))))
 	}
 	if err == nil {
 		err = r.flush(ctx)
@@ -86,6 +89,7 @@ func Run(ctx context.Context, o Options) (Result, error) {
 
 type restore struct {
 	Options
+	from    []byte // the first key that is not merged yet
 	scanner keyscan.Scanner
 	live    *mvccpb.KeyValue // the cluster's next key; nil at the end
 	ttl     map[int64]int64  // by lease
@@ -100,6 +104,22 @@ type write struct {
 	key, value string
 	lease      int64
 	delete     bool
+}
+
+// mergePage merges keys of the backup with those of the cluster below end. A server counts all keys of a requested
+// range, so asking for the rest of the prefix each time would take quadratic time.
+func (r *restore) mergePage(ctx context.Context, page []kv.KeyValue, end []byte) error {
+	r.scanner = keyscan.Scanner{KV: keyscan.Bounded(r.Client), MaxKeys: 2 * pageKeys, FirstKeys: int64(len(page)),
+		From: r.from, End: end, Timeout: requestTimeout}
+	r.from = end
+	err := r.advance(ctx)
+	for i := 0; err == nil && i < len(page); i++ {
+		err = r.merge(ctx, &page[i])
+	}
+	for err == nil && r.live != nil {
+		err = r.passExtra(ctx)
+	}
+	return err
 }
 
 // advance reads each page at the current revision, so that a compaction cannot end a long restore. The restore's own

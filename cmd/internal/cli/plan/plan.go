@@ -152,6 +152,9 @@ func progress(w io.Writer) func(done, total int) {
 // emit writes what starts the cluster. It depends on nothing but its input, so every
 // error is a usage error.
 func (c *Command) emit(to *terminal.Output, p *plan.Plan) error {
+	for _, note := range p.Unmet() {
+		fmt.Fprintln(to.Err, "Warning:", note)
+	}
 	return terminal.Usage(emit.Write(to.Out, p, c.Emit, emit.Options{Image: c.Image, Hosts: c.Hosts}))
 }
 
