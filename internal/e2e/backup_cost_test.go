@@ -4,14 +4,16 @@ import (
 	"flag"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
+	"time"
+
+	"althing/internal/load"
 )
 
 var backupCostRounds = flag.Int("backup-cost", 0, "rounds of TestContinuousBackupCost")
 
-// TestContinuousBackupCost measures saturated puts with and without an encrypted backup to S3. It alternates the order
-// within the rounds, because the speed of a machine drifts, and reports the median of the rounds' ratios.
+// TestContinuousBackupCost measures saturated puts of incompressible values, with and without an encrypted backup to
+// S3. It alternates the order within the rounds, because the speed of a machine drifts.
 func TestContinuousBackupCost(t *testing.T) {
 	if *backupCostRounds == 0 {
 		t.Skip("a benchmark: make bench-backup")
@@ -42,13 +44,8 @@ func putRate(t *testing.T, backup bool, flags []string) float64 {
 	c := newCluster(t, 3, flags...)
 	client := c.client()
 	c.leader(client)
-	var result struct {
-		Series []struct {
-			PerSecond float64 `json:"per_second"`
-		}
-	}
-	exits(t, 0, &result, "bench", "put", "--clients=256", "--warmup=2s", "--duration=8s",
-		"--endpoints="+strings.Join(c.clients, ","))
+	result := sure(load.Run(minutes(t), load.Options{Endpoints: c.clients, Clients: 256, UniqueValues: true,
+		Warmup: 2 * time.Second, Duration: 6 * time.Second}, nil))
 	if backup { // A backup that has fallen behind would be cheap.
 		var report backupReport
 		revision := currentRevision(t, client)
@@ -58,5 +55,5 @@ func putRate(t *testing.T, backup bool, flags []string) float64 {
 			t.Fatalf("the backup is %d of %d revisions behind: %+v", behind, revision, report)
 		}
 	}
-	return result.Series[0].PerSecond
+	return result.Series[0].Throughput
 }

@@ -112,7 +112,7 @@ func findLatest(all []place, generations []*Generation) (place, error) {
 }
 
 // supersedes reports whether an earlier place is of no interest to whoever asks for the latest point. That is not so
-// if p's cluster came back empty, whatever its ID and revisions, or if it is a drill beside the cluster that still runs.
+// if p's cluster came back empty, whatever its ID and revisions, or if it is a drill beside a running cluster.
 func (p place) supersedes(earlier place, all []place) bool {
 	switch {
 	case earlier.Last.Revision > p.Last.Revision:

@@ -25,7 +25,7 @@ func (r *RestoreCommand) checkPrefixFlags() error {
 	case r.Prefix == nil && r.Prune:
 		return terminal.Wrong("prune", true, "expected with --prefix")
 	case r.Prefix == nil && len(r.Endpoints) > 0:
-		return terminal.Wrong("endpoints", r.Endpoints[0], "expected with --prefix; without it, restore creates a member")
+		return terminal.Wrong("endpoints", r.Endpoints[0], "expected with --prefix, or restore creates a member")
 	case r.Prefix == nil:
 		return nil
 	case len(r.Endpoints) == 0:
