@@ -21,8 +21,8 @@ func (m relocation) begin() {
 	_ = m.r.assign(nodes) // Without an ID for the replica, the group stays as it is.
 }
 
-// spreadZones moves replicas to zones that have at least two fewer of their group. Groups that would not survive the
-// loss of a zone go first.
+// spreadZones moves replicas to zones that have at least two fewer of their group, and a majority that must be in
+// one zone to the largest. Groups that would not survive the loss of a zone go first.
 func (b *balancer) spreadZones() {
 	if len(b.Zones) == 0 {
 		return
@@ -61,14 +61,22 @@ func (b *balancer) bestSpread(r *Range, targets []process.ID) (best relocation, 
 }
 
 // CheckSpread returns an error if a group on some members would not survive the loss of a zone, although it could on as
-// many others.
+// many others: those would depend on no zone, or on a larger one.
 func (d *Directory) CheckSpread(nodes, members []process.ID, z zones.Map) error {
 	members = slices.DeleteFunc(usable(members), func(id process.ID) bool { return slices.Contains(d.Draining, id) })
-	if zone := z.Fatal(nodes); zone != "" && z.Fatal(z.Extend(nil, members, len(nodes))) == "" {
-		return fmt.Errorf("on these members the range would not survive the loss of zone %s: choose members in more "+
-			"zones, or add --ignore-zones", zone)
+	zone, best := z.Fatal(nodes), z.Extend(nil, members, len(nodes))
+	if zone == "" || z.Needs(best, zone) {
+		return nil
 	}
-	return nil
+	advice := "choose members in more zones"
+	if other := z.Fatal(best); other != "" {
+		if len(nodes) <= 2 || z.Size(other) <= z.Size(zone) {
+			return nil
+		}
+		advice = "choose more members in the larger zone " + other
+	}
+	return fmt.Errorf("on these members the range would not survive the loss of zone %s: %s, or add --ignore-zones",
+		zone, advice)
 }
 
 // ReplicaSets returns the groups, for zones.Survey. A group that moves is listed with the members that are to have it.

@@ -159,3 +159,37 @@ func TestEvacuationKeepsTheSpread(t *testing.T) {
 		}
 	}
 }
+
+// Where some zone must have a majority of each group, it is the largest, so that the others can be lost.
+func TestMajorityGoesToTheLargestZone(t *testing.T) {
+	for letters, copies := range map[string]int{"aaabb": 3, "bbaaa": 3, "babaaba": 5, "cbbaaa": 4} {
+		for _, late := range []bool{false, true} {
+			n := len(letters)
+			d, s := founded(t, 9, n), Survey{Members: members(n), Healthy: members(n)}
+			if d.Copies = copies; late {
+				d = balanced(t, d, s, func(_, _ *Directory) {})
+			}
+			s.Zones = make(zones.Map)
+			for i, zone := range letters {
+				s.Zones[process.ID(i+1)] = string(zone)
+			}
+			for _, g := range balanced(t, d, s, func(_, _ *Directory) {}).Groups {
+				if s.Zones.Fatal(g.Nodes()) != "a" {
+					t.Errorf("%s, labelled late: %t: group %d is on %v", letters, late, g.Group, g.Nodes())
+				}
+			}
+		}
+	}
+}
+
+func TestCheckSpreadOverTwoZones(t *testing.T) {
+	d, z := founded(t, 1, 5), zones.Map{1: "b", 2: "b", 3: "a", 4: "a", 5: "a"}
+	if d.CheckSpread([]process.ID{1, 2, 3}, members(5), z) == nil {
+		t.Error("a majority may be in the smaller zone")
+	}
+	for _, nodes := range [][]process.ID{{1, 3, 4}, {1}, {1, 2}, {1, 2, 3, 4}} {
+		if err := d.CheckSpread(nodes, members(5), z); err != nil {
+			t.Errorf("%v: %v", nodes, err)
+		}
+	}
+}

@@ -83,8 +83,9 @@
 // # Zones and leader priorities
 //
 // Balance spreads the replicas of each group as evenly over the zones as the members allow, and balances the load only
-// among such placements. In a cluster with zones, a move swaps the old and the new voter by joint consensus, so a group
-// survives the loss of a zone throughout. Among the healthy replicas of a group, one with the highest priority leads.
+// among such placements. If a group must depend on one zone, that is the one with the most members. In a cluster with
+// zones, a move swaps the old and the new voter by joint consensus, so a group survives the loss of a zone throughout.
+// Among the healthy replicas of a group, one with the highest priority leads.
 //
 // # Partial partitions and full disks
 //
