@@ -231,11 +231,11 @@ func TestDynamoLocalQuorums(t *testing.T) {
 	z.expect(0, "PUT", props, `{"props":{"zone_n_val":{"x":1}}}`, "400 zone_n_val: zone x has 0 of the 1 members")
 	z.expect(1, "PUT", props, declared, "204")
 	z.expect(1, "PUT", "/buckets/redis/props", declared, "204")
-	z.redis(redisPort+6, "GET k", "-ERR the bucket has no copies in the zone of this member")
+	z.redis(redisPort+6, "GET k", "-ERR the bucket declares no copies in the zone of this member")
 	if got := z.riak(6, "PUT", "/buckets/redis/keys/k?r=quorum&w=quorum", "v", "If-None-Match", "*"); got != "204 " {
 		t.Errorf("a conditional write in a zone without copies: %s", got)
 	}
-	z.expect(6, "GET", set, "", "400 the bucket has no copies in the zone of this member")
+	z.expect(6, "GET", set, "", "400 the bucket declares no copies in the zone of this member")
 	for i, zone := range "ab" {
 		other := z.in(rune("ba"[i]))
 		for _, m := range other {

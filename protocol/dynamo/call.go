@@ -292,13 +292,18 @@ func (c *call) copies() []byte {
 	return c.encode(&a)
 }
 
+// letter returns the name of the quorum c.any.
+func (c *call) letter() string {
+	if c.write {
+		return "w"
+	}
+	return "r"
+}
+
 // end forgets a call. If its client still waits, it is told what was missing.
 func (r *Replica) end(c *call, out *process.Output) {
 	if !c.told {
-		n, letter, text := c.count(), "r", ""
-		if c.write {
-			letter = "w"
-		}
+		n, letter, text := c.count(), c.letter(), ""
 		switch {
 		case n.ignored > 0 && (n.any < c.any || n.primary < c.primary):
 			text = errIncomplete

@@ -152,7 +152,8 @@
 // local_quorum is a majority of the owners in the zone of the coordinator, and only nodes of that zone count for it. A
 // node that does not store a key names one in its own zone. Writes are sent to all zones, and reads with only local
 // quorums to their own, unless they have a token or meet a rebuild. With PR and PW both local, a read sees the writes
-// that were acknowledged in its zone. All other steps ignore zones.
+// that were acknowledged in its zone. While no zone of a placement has a member, local_quorum is a majority of all
+// owners. All other steps ignore zones.
 //
 // # Why nothing comes back or vanishes
 //

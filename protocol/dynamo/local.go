@@ -33,11 +33,11 @@ var errNoPlacement = errors.New("local_quorum is for buckets that declare their 
 
 // size turns the quorums of a call into numbers. An error says that the key has too few copies for them.
 func (r *Replica) size(c *call) error {
+	if err := r.resolveLocal(c); err != nil {
+		return err
+	}
 	n, copies := &c.needs, r.replicas(c.key.place)
 	c.local = scope{n.any == local, n.primary == local, n.durable == local && c.write}
-	if (c.local != scope{} || n.before == local) && copies.local == 0 {
-		return r.noLocalCopies(&c.key)
-	}
 	c.any, c.primary, c.durable = n.counts(copies)
 	if !c.write {
 		c.durable, c.misses = 0, n.misses(copies)
@@ -48,18 +48,28 @@ func (r *Replica) size(c *call) error {
 	return nil
 }
 
-// noLocalCopies explains why this node has no local quorum of a key.
-func (r *Replica) noLocalCopies(k *key) error {
-	i := slices.IndexFunc(r.zoning.Placements, func(p Placement) bool { return p.Number == k.Placement })
-	if i < 0 {
+// resolveLocal returns an error if a call needs a local quorum, and this node's zone has none. If no declared zone has
+// a member, the keys are placed like those of a plain bucket, and its local quorums become majorities of all owners.
+func (r *Replica) resolveLocal(c *call) error {
+	n := &c.needs
+	if n.any != local && n.primary != local && n.before != local && (n.durable != local || !c.write) {
+		return nil
+	}
+	zones, placed := r.ring.staffed[c.key.Placement]
+	switch {
+	case !placed:
 		return errNoPlacement
+	case len(zones) == 0:
+		for _, q := range []*quorum{&n.any, &n.primary, &n.durable, &n.before} {
+			if *q == local {
+				*q = majority
+			}
+		}
+	case !slices.Contains(zones, r.ring.zones[r.cfg.Self]):
+		return fmt.Errorf("the bucket declares no copies in the zone of this member, so there is no local_quorum "+
+			"here: ask a member in zone %s, or choose another quorum", strings.Join(zones, " or "))
 	}
-	var zones []string
-	for _, z := range r.zoning.Placements[i].Zones {
-		zones = append(zones, z.Zone)
-	}
-	return fmt.Errorf("the bucket has no copies in the zone of this member, so there is no local_quorum here: ask a "+
-		"member in zone %s, or choose another quorum", strings.Join(zones, " or "))
+	return nil
 }
 
 // reachableOwners counts the slots that can count for the pr or pw of a call.

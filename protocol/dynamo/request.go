@@ -52,9 +52,12 @@ func (r *Replica) onSubmit(q process.Request, out *process.Output) {
 // coordinate begins a valid request, or names the node that is to.
 func (r *Replica) coordinate(x call, out *process.Output) {
 	slots := r.prefer(x.key.place)
-	if owners := r.reachableOwners(&x, slots); owners < x.primary || len(slots) == 0 {
-		out.RefuseOne(x.req, process.TooFew, 0,
-			short("owners of the key that can be reached", owners, max(1, x.primary)))
+	if owners := r.reachableOwners(&x, slots); owners < x.primary {
+		out.RefuseOne(x.req, process.TooFew, 0, short("owners of the key that can be reached", owners, x.primary))
+		return
+	}
+	if len(slots) == 0 {
+		out.RefuseOne(x.req, process.TooFew, 0, short("no owner of the key can be reached; "+x.letter(), 0, x.any))
 		return
 	}
 	if !x.write {

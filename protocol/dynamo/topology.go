@@ -2,6 +2,7 @@ package dynamo
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"althing/process"
@@ -14,6 +15,8 @@ type topology struct {
 	zones  map[process.ID]string // of the members that have one
 	placed map[int]ring          // by placement: the owners of each partition
 	digest uint64                // of the zoning; 0: no member has ever had a zone
+
+	staffed map[int][]string // by placement: those of its zones that have members
 }
 
 func newTopology(partitions int, members []process.ID, z Zoning) topology {
@@ -21,7 +24,7 @@ func newTopology(partitions int, members []process.ID, z Zoning) topology {
 	if z.empty() {
 		return t
 	}
-	t.zones, t.placed = map[process.ID]string{}, map[int]ring{}
+	t.zones, t.placed, t.staffed = map[process.ID]string{}, map[int]ring{}, map[int][]string{}
 	for _, l := range z.Labels {
 		if l.Zone != "" && slices.Contains(members, l.ID) {
 			t.zones[l.ID] = l.Zone
@@ -31,9 +34,21 @@ func newTopology(partitions int, members []process.ID, z Zoning) topology {
 		t.spread(walk)
 	}
 	for i := range z.Placements {
-		t.placed[z.Placements[i].Number] = t.place(&z.Placements[i])
+		p := &z.Placements[i]
+		t.placed[p.Number], t.staffed[p.Number] = t.place(p), t.staffedZones(p)
 	}
 	return t
+}
+
+// staffedZones returns the zones of a placement that have members.
+func (t *topology) staffedZones(p *Placement) (zones []string) {
+	present := slices.Collect(maps.Values(t.zones))
+	for _, z := range p.Zones {
+		if slices.Contains(present, z.Zone) {
+			zones = append(zones, z.Zone)
+		}
+	}
+	return zones
 }
 
 // spread reorders a walk into rounds: the first node of each zone, then the second of each, and so on. Within a round,

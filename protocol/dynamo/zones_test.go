@@ -224,7 +224,7 @@ func TestLocalQuorumRefusals(t *testing.T) {
 		at        process.ID
 		cmd, want string
 	}{
-		{4, "put @z1/k x", "Invalid: the bucket has no copies in the zone of this member"},
+		{4, "put @z1/k x", "Invalid: the bucket declares no copies in the zone of this member"},
 		{5, "get @z1/k", "ask a member in zone a or b"},
 		{1, "get,r=local_quorum k", "Invalid: local_quorum is for buckets that declare"},
 		{4, "who @z1/k", "node 3: nothing"}, // It has no quorum, so it works in any zone.
@@ -238,7 +238,7 @@ func TestLocalQuorumRefusals(t *testing.T) {
 	c.forward(4, "put,w=all @z1/k x", "")
 	c.want(3, "get,pr=local_quorum @z1/k", `"x"`) // of the only owner in its zone
 	c.split(4, 5)
-	c.want(4, "put,w=1 @z1/k y", "TooFew: owners of the key that can be reached: 0 of 1")
+	c.want(4, "put,w=1 @z1/k y", "TooFew: no owner of the key can be reached; w: 0 of 1")
 }
 
 // TestPlacedHints: a fallback is in the zone of its owner, counts for the local quorum, and hands the write off.
@@ -331,5 +331,37 @@ func TestMissedLabel(t *testing.T) {
 			}
 		}
 		c.settle()
+	}
+}
+
+// TestLocalQuorumWithoutItsZones: the declared zone is renamed, or loses its labels, one member at a time.
+func TestLocalQuorumWithoutItsZones(t *testing.T) {
+	for _, zone := range []string{"c", ""} {
+		c := zonedCluster(t, 4, "aabbb", Placement{1, []ZoneCopies{{"a", 2}, {"gone", 1}}})
+		for k := range 8 {
+			c.want(1, fmt.Sprintf("add @setz1/%d x", k), "")
+		}
+		each := func(f func(at process.ID, key string)) {
+			for n := range 4 * 8 {
+				f(process.ID(1+n%4), fmt.Sprint("@setz1/", n/4))
+			}
+		}
+		c.relabel(1, 1, zone)
+		c.settle()
+		each(func(at process.ID, key string) {
+			if _, got := c.ask(at, "get "+key); at != 2 && !strings.Contains(got, "ask a member in zone a, or") {
+				t.Errorf("%s at %d: %s", key, at, got)
+			}
+		})
+		c.relabel(1, 2, zone)
+		c.settle()
+		each(func(at process.ID, key string) {
+			c.forward(at, "add,r=local_quorum,pw=local_quorum "+key+" y", "")
+			c.want(at, "get,pr=local_quorum "+key, `"x" "y"`)
+		})
+		c.split(1)
+		if _, got := c.ask(1, "get,pr=local_quorum @setz1/0"); !strings.HasSuffix(got, "of 2") {
+			t.Errorf("a minority of the owners answers %s", got)
+		}
 	}
 }
