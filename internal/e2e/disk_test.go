@@ -157,10 +157,10 @@ func quiet(t *testing.T, p *program, most int) {
 	}
 }
 
-// TestBackupLeavesReserve: a snapshot is refused that would come close to making its member refuse writes.
-func TestBackupLeavesReserve(t *testing.T) {
+// TestBackupOnNearlyFullDisk: a member that is near its reserve gives a snapshot, as long as 32 MiB stay free.
+func TestBackupOnNearlyFullDisk(t *testing.T) {
 	c := planCluster(t, 1)
-	smallDisk(t, c.dir(0), "96m") // The member needs 8 MiB free, and a backup spares 32 MiB more.
+	smallDisk(t, c.dir(0), "96m") // The member needs 8 MiB free, and a backup 32 MiB.
 	c.start(0)
 	cl := c.client()
 	puts(t, cl, "old", nil)
@@ -172,12 +172,9 @@ func TestBackupLeavesReserve(t *testing.T) {
 		}
 		return err
 	}
+	fill(t, c.dir(0), 36<<20)
 	if err := snapshot(); err != nil {
 		t.Fatal(err)
-	}
-	fill(t, c.dir(0), 36<<20)
-	if err := snapshot(); !strings.Contains(errorText(err), "the member needs to accept writes") {
-		t.Errorf("got %v", err)
 	}
 	puts(t, cl, "new", nil)
 }

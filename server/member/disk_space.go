@@ -96,10 +96,10 @@ func (s *spaceMonitor) reserve() int64      { return reserveUnits * s.unit }
 // flip with every file.
 func (s *spaceMonitor) ample() int64 { return s.reserve() + s.reserve()/4 }
 
-// reserveIn returns how many bytes a backup must leave free on the disk of a directory.
+// reserveIn returns how many bytes this member needs free on the disk of a directory.
 func (s *spaceMonitor) reserveIn(dir string) uint64 {
 	if own := s.host.Dir; backup.SameDisk(dir, own.Path) || backup.SameDisk(dir, own.Join(logDir)) {
-		return uint64(s.ample())
+		return uint64(s.reserve())
 	}
 	return 0
 }

@@ -87,3 +87,11 @@ func TestStoreLeavesReserve(t *testing.T) {
 		}
 	}
 }
+
+// TestBackupOfLowMember: a member that lacks its reserve already is where a backup is needed most.
+func TestBackupOfLowMember(t *testing.T) {
+	source := backup.Source{Reserve: func(string) uint64 { return 1 << 60 }}
+	if err := source.Write(t.Context(), filepath.Join(t.TempDir(), "x.db"), fill(t)); err != nil {
+		t.Error(err)
+	}
+}

@@ -47,6 +47,9 @@ const (
 	writeBytes = 8 << 20
 	// spareBytes is what a backup leaves free beside the Reserve. It exceeds what is written between two checks.
 	spareBytes = 32 << 20
+	// smallBytes is the size up to which the Reserve refuses no backup. A disk with less room than that above the
+	// Reserve is nearly full anyway, which is when a backup is needed most, so there it refuses none.
+	smallBytes = 128 << 20
 	// fill is how full pages are; etcd has the same for keys that only grow.
 	fill = 0.9
 )
@@ -59,7 +62,8 @@ type Source struct {
 	Protocol string
 	Store    Store             // nil: the etcd API reaches all data
 	Wrote    func(bytes int64) // if set, is told now and then how much of the file has been written
-	// Reserve, if set, returns how many bytes a member needs free on the disk of a directory.
+	// Reserve, if set, returns how many bytes a member needs free on the disk of a directory. A large backup
+	// leaves them free, unless the disk is nearly full from the start.
 	Reserve func(dir string) uint64
 }
 
@@ -90,6 +94,9 @@ func Write(ctx context.Context, name, protocol string, b *kv.Backup) error {
 // left behind.
 func (s Source) Write(ctx context.Context, name string, b *kv.Backup) (err error) {
 	dir := filepath.Dir(name)
+	if s.Reserve != nil && s.room(dir, smallBytes) != nil {
+		s.Reserve = nil
+	}
 	if err := s.roomForKeys(dir, b); err != nil {
 		return err
 	}
