@@ -3,6 +3,7 @@ package kv
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -470,7 +471,8 @@ func TestOpen(t *testing.T) {
 	if err := fs.Rename("store/marker.store.000001.1-1", "store/marker.store.000001.2-1"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(Options{Dir: "store", FS: fs}); !errors.Is(err, ErrFormat) {
+	if _, err := Open(Options{Dir: "store", FS: fs}); !errors.Is(err, ErrFormat) ||
+		!strings.Contains(err.Error(), "a later release wrote it") {
 		t.Errorf("a store of a later version: %v", err)
 	}
 	for dir, want := range map[string]error{"foreign": ErrForeign, "odd": ErrForeign} {

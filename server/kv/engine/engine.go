@@ -268,6 +268,15 @@ func OpenExistingDataDir(fs vfs.FS, dir string, versions ...uint64) (*DataDir, e
 	return OpenDataDir(fs, dir, versions...)
 }
 
+// AdviseUpgrade adds the cause and the way out to an ErrFormat from opening a directory with all versions that this
+// release knows. It returns other errors as they are.
+func AdviseUpgrade(err error) error {
+	if errors.Is(err, ErrFormat) {
+		return fmt.Errorf("%w: a later release wrote it, and this one cannot read it: upgrade again", err)
+	}
+	return err
+}
+
 func (p *DataDir) read(value string, names []string, versions []uint64) error {
 	if value != "" {
 		if _, err := fmt.Sscanf(value, "%d-%d", &p.version, &p.number); err != nil || p.number == 0 {

@@ -90,7 +90,7 @@ func Open(o Options) (*DB, error) {
 	}
 	p, err := openDir(files, o.Dir, formatVersion)
 	if err != nil {
-		return nil, fmt.Errorf("open the records: %w", err)
+		return nil, fmt.Errorf("open the records: %w", engine.AdviseUpgrade(err))
 	}
 	cache := pebble.NewCache(o.CacheBytes + 2*int64(o.MemTableBytes)) // the engine takes its write buffers off it
 	d := &DB{files: files, dir: p, cache: cache, fault: engine.NewFault(),
