@@ -115,6 +115,10 @@ func (d *removalDetector) warnNoQuorum() {
 			advice = unfinished
 		}
 	}
-	h.Log.Warn("there is no leader, so the cluster accepts no writes: a quorum of the voters must run and reach "+
+	effect := "the cluster accepts no writes"
+	if d.advice.capabilities().Leaderless() {
+		effect = "members, users, bucket properties and etcd keys cannot change, though the store still accepts writes"
+	}
+	h.Log.Warn("there is no leader, so "+effect+": a quorum of the voters must run and reach "+
 		"each other. "+advice, "connected", connected, "not connected", missing)
 }

@@ -248,6 +248,12 @@ func open(l *admin.Listing) string {
 			splitting++
 		}
 	}
+	switch {
+	case len(l.Ranges) == 0:
+		return "no member has listed the ranges yet"
+	case moving+splitting+leaderless == 0:
+		return "a further move, split or change of leader is due"
+	}
 	return fmt.Sprintf("of %d groups, %d move, %d split, and %d have no leader", len(l.Ranges), moving, splitting,
 		leaderless)
 }
