@@ -40,6 +40,8 @@ type Member struct {
 
 	zones         *zones.Report
 	labelsPending string
+	pendingFlags  []string
+	zoneShortages []string
 }
 
 type contact struct {
@@ -60,6 +62,8 @@ type explanation struct {
 
 	Zones         *zones.Report `json:"zones"`
 	LabelsPending string        `json:"labelsPending"`
+	PendingFlags  []string      `json:"pendingFlags"`
+	ZoneShortages []string      `json:"zoneShortages"`
 }
 
 const (
@@ -158,6 +162,7 @@ func (m *Member) ask(ctx context.Context, client *http.Client) error {
 		said.Members
 	m.Doubt, m.repairs = took/2, said.repairs
 	m.zones, m.labelsPending = said.Zones, said.LabelsPending
+	m.pendingFlags, m.zoneShortages = said.PendingFlags, said.ZoneShortages
 	if said.Time.IsZero() { // a member of an earlier release
 		if said.Time, err = http.ParseTime(header.Get("Date")); err != nil {
 			return fmt.Errorf("read its clock: %w", err)

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,48 +15,84 @@ const enoughZones = 3
 
 // Zones returns which zone losses the cluster survives, according to the member that is furthest ahead; nil if no
 // member has a zone.
-func (c *Cluster) Zones() *zones.Report {
+func (c *Cluster) Zones() *zones.Report { return c.newest().zones }
+
+// newest returns the member that is furthest ahead, or an empty one if none answers.
+func (c *Cluster) newest() *Member {
 	var newest *Member
 	for _, m := range c.answering() {
 		if newest == nil || m.Applied > newest.Applied {
 			newest = m
 		}
 	}
-	if newest == nil {
-		return nil
-	}
-	return newest.zones
+	return cmp.Or(newest, new(Member))
 }
 
-// checkZones finds labels that are missing or have no effect, and zones without which something has no quorum.
+// checkZones finds labels that are missing or have no effect, zones that lack members, and zones without which
+// something has no quorum.
 func checkZones(c *Cluster) (all []Finding) {
 	for _, m := range c.answering() {
-		if m.labelsPending != "" {
-			all = append(all, m.finds(Warning, "labels-pending", "Upgrade and start all members, or remove those that "+
-				"stay down.", "--zone and --leader-priority of %s have no effect yet: %s", m.Name, m.labelsPending))
+		if m.labelsPending == "" {
+			continue
+		}
+		verb := "have"
+		if len(m.pendingFlags) == 1 {
+			verb = "has"
+		}
+		all = append(all, m.finds(Warning, "labels-pending", "Start all members with this release, or remove those "+
+			"that stay down.", "%s of %s %s no effect yet: %s",
+			cmp.Or(strings.Join(m.pendingFlags, " and "), "the labels"), m.Name, verb, m.labelsPending))
+	}
+	for _, text := range c.newest().zoneShortages {
+		all = append(all, finds(Warning, "zone-shortage", "Start members with that --zone, or copy the keys to a "+
+			"bucket with another zone_n_val.", "the %s", text))
+	}
+	if r := c.Zones(); r != nil {
+		all = append(all, c.checkSurvival(r)...)
+	}
+	return all
+}
+
+func (c *Cluster) checkSurvival(r *zones.Report) (all []Finding) {
+	var unlabelled, unstarted []string
+	for _, name := range r.Unlabelled {
+		if slices.ContainsFunc(c.Members, func(m *Member) bool { return m.Name == name && m.URL == "" }) {
+			unstarted = append(unstarted, name)
+		} else {
+			unlabelled = append(unlabelled, name)
 		}
 	}
-	r := c.Zones()
-	if r == nil {
-		return all
-	}
-	if len(r.Unlabelled) > 0 {
+	if len(unlabelled) > 0 {
 		all = append(all, finds(Warning, "zone-missing", "Restart them with --zone.", "some members have no zone, so "+
-			"each is assumed to fail alone: %s", strings.Join(r.Unlabelled, ", ")))
+			"each is assumed to fail alone: %s", strings.Join(unlabelled, ", ")))
+	}
+	for _, name := range unstarted {
+		all = append(all, finds(Warning, "zone-missing", "Start it with --zone.", "member %s has never started, so "+
+			"its zone is not known yet", name))
 	}
 	for _, loss := range r.Fatal() {
 		how, fix := Warning, c.spreadAdvice(r, &loss)
 		if len(r.Zones) < enoughZones {
 			how, fix = Advice, fmt.Sprintf("To survive the loss of any zone, run members in at least %d.", enoughZones)
 		}
+		if len(unstarted) > 0 {
+			fix = "Start member " + strings.Join(unstarted, " and ") + " with its --zone, and check again."
+		}
+		text := loss.Consequence()
+		if c.mode().Leaderless() && slices.ContainsFunc(loss.Examples, func(set string) bool { return !isLog(set) }) {
+			text += "; for buckets with n_val, this is about majority quorums such as pr=quorum and pw=quorum"
+		}
 		all = append(all, finds(how, "zone-fatal", fix, "without zone %s (%s), %s", loss.Zone,
-			strings.Join(loss.Members, ", "), loss.Consequence()))
+			strings.Join(loss.Members, ", "), text))
 	}
 	return all
 }
 
+func isLog(set string) bool { return set == zones.SingleGroup || set == zones.MetaGroup }
+
 func (c *Cluster) spreadAdvice(r *zones.Report, loss *zones.Loss) string {
-	log := slices.Contains(loss.Examples, zones.SingleGroup) || slices.Contains(loss.Examples, zones.MetaGroup)
+	log, sharded := slices.ContainsFunc(loss.Examples, isLog), len(c.mode().Flags) > 0
+	endpoint := c.target(nil).Endpoint
 	switch {
 	case log && r.Quorum >= r.Voters:
 		return fmt.Sprintf("That group needs all %d of its members, wherever they are. It takes more members, or "+
@@ -63,10 +100,18 @@ func (c *Cluster) spreadAdvice(r *zones.Report, loss *zones.Loss) string {
 	case log:
 		return fmt.Sprintf("All members vote in that group, so a zone may have at most %d of the %d. Add members in "+
 			"other zones, or remove some in this one.", r.Voters-r.Quorum, r.Voters)
-	case len(c.mode().Flags) > 0:
-		return "`althing ranges --endpoints=" + c.target(nil).Endpoint + "` marks the ranges that need a zone. They " +
-			"spread by themselves, unless they have fewer than 3 copies, were placed by hand, or the members of the " +
-			"other zones are down or drained."
+	case loss.Copies > 0:
+		how := "copy the keys to a bucket with such an n_val."
+		if sharded {
+			how = "`althing ranges set --copies 3 --endpoints=" + endpoint + "`, or `althing ranges move` for a " +
+				"range that was placed by hand."
+		}
+		return fmt.Sprintf("With a replication factor of %d, some zone has at least half of the copies, wherever "+
+			"they are. Use an odd number, 3 or more: %s", loss.Copies, how)
+	case sharded:
+		return "`althing ranges --endpoints=" + endpoint + "` marks the ranges that need a zone. They spread by " +
+			"themselves, unless they were placed by hand, or the members of the other zones are down or drained."
 	}
-	return "Give the zones about the same number of members, and wait until the data are rebalanced."
+	return "Let `althing ring " + endpoint + " --wait` return: it says what the labels wait for. A bucket with " +
+		"zone_n_val needs replicas in a second zone."
 }

@@ -72,3 +72,47 @@ func TestByzantineQuorumIsLessThanAllButF(t *testing.T) {
 		}
 	}
 }
+
+func TestZoneAdviceCanBeFollowed(t *testing.T) {
+	const sharded = "althing_ranges 2\n"
+	for _, x := range []struct {
+		protocol, metrics, zones string
+		replicas                 []process.ID
+		want, not                string
+	}{
+		{"dynamo", "", "aabbcc", []process.ID{1, 3}, "factor of 2", "--wait"},
+		{"dynamo", "", "aabbcc", []process.ID{1, 2, 3, 5}, "factor of 4", "--copies"},
+		{"dynamo", "", "aabbcc", []process.ID{1, 2, 3}, "--wait", "factor"},
+		{"dynamo", "", "aabbcc", []process.ID{1, 2, 3}, "majority quorums", "factor"},
+		{"raft", sharded, "aabbcc", []process.ID{1, 2, 3, 5}, "--copies 3", "by themselves"},
+		{"raft", sharded, "aabbcc", []process.ID{1, 2, 3}, "by themselves", "majority quorums"},
+		{"raft", sharded, "aabb-", []process.ID{1, 2, 3}, "Start member n5", "Restart"},
+	} {
+		cluster := of(t, slices.Repeat([]string{x.metrics}, len(x.zones))...)
+		var members []zones.Member
+		for i, m := range cluster.Members {
+			zone := strings.Trim(x.zones[i:i+1], "-")
+			if m.Protocol = x.protocol; zone == "" {
+				m.URL, m.Error = "", "it has never started"
+			}
+			members = append(members, zones.Member{ID: process.ID(i + 1), Name: m.Name, Zone: zone})
+		}
+		set := zones.Set{Name: "data", Replicas: x.replicas, Quorum: len(x.replicas)/2 + 1}
+		cluster.Members[0].zones = zones.Survey(members, []zones.Set{set})
+		if got := fmt.Sprint(checkZones(cluster)); !strings.Contains(got, x.want) || strings.Contains(got, x.not) {
+			t.Errorf("%+v: %s", x, got)
+		}
+	}
+}
+
+// A cluster that was restored without labels has no report on zones, but its buckets still declare them.
+func TestShortagesAndPendingLabels(t *testing.T) {
+	cluster := of(t, "", "", "")
+	m := cluster.Members[0]
+	m.zoneShortages, m.labelsPending, m.pendingFlags = []string{"bucket b lacks copies"}, "why", []string{"--zone"}
+	all := checkZones(cluster)
+	if len(all) != 2 || all[0].Text != "--zone of n1 has no effect yet: why" || all[1].Check != "zone-shortage" ||
+		all[1].Severity != Warning {
+		t.Errorf("got %+v", all)
+	}
+}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -22,10 +21,19 @@ var errLabelsVote = errors.New("not all members have voted to allow labels: upgr
 	"those that stay down")
 
 // labelsStale reports whether this member's record has other labels than its configuration.
-func (r *replica) labelsStale() bool {
-	return slices.ContainsFunc(r.Store.Members(), func(m kv.Member) bool {
-		return m.ID == r.Member && (m.Zone != r.Zone || m.Priority != r.Priority)
-	})
+func (r *replica) labelsStale() bool { return len(r.staleFlags()) > 0 }
+
+// staleFlags names the flags whose values this member's record does not have.
+func (r *replica) staleFlags() (flags []string) {
+	for _, m := range r.Store.Members() {
+		if m.ID == r.Member && m.Zone != r.Zone {
+			flags = append(flags, "--zone")
+		}
+		if m.ID == r.Member && m.Priority != r.Priority {
+			flags = append(flags, "--leader-priority")
+		}
+	}
+	return flags
 }
 
 // requireLabelSupport returns an error unless all members are up, and run a release that has labels. The wire version
@@ -50,12 +58,14 @@ func (r *replica) labelsObstacle() error {
 	return r.requireLabelSupport()
 }
 
-// LabelsPending says why this member's zone and leader priority cannot be published yet, or returns "".
-func (s *Server) LabelsPending() string {
-	if !s.registrar.labelsStale() {
-		return ""
+// LabelsPending names the flags whose labels this member cannot publish yet, if any, and says why.
+func (s *Server) LabelsPending() (flags []string, why string) {
+	if flags = s.registrar.staleFlags(); len(flags) > 0 {
+		if err := s.registrar.labelsObstacle(); err != nil {
+			return flags, strings.TrimPrefix(status.Convert(err).Message(), "etcdserver: ")
+		}
 	}
-	return strings.TrimPrefix(status.Convert(s.registrar.labelsObstacle()).Message(), "etcdserver: ")
+	return nil, ""
 }
 
 // publishLabels brings the zone and the leader priority in this member's record up to date.
@@ -67,7 +77,7 @@ func (r *registrar) publishLabels() {
 		if r.labelsBlocked.IsZero() {
 			r.labelsBlocked = time.Now()
 		} else if !r.labelsWarned && time.Since(r.labelsBlocked) > labelsPatience {
-			r.Log.Warn("--zone and --leader-priority have no effect yet", "reason", err)
+			r.Log.Warn("the labels of this member have no effect yet", "flags", r.staleFlags(), "reason", err)
 			r.labelsWarned = true
 		}
 		return

@@ -38,8 +38,11 @@ type Waiting struct {
 	Members []Contact `json:"members"` // all of the cluster
 
 	Zones *zones.Report `json:"zones,omitempty"` // nil if no member has a zone
-	// LabelsPending says why this member cannot publish its zone and leader priority yet.
-	LabelsPending string `json:"labelsPending,omitempty"`
+	// LabelsPending says why the PendingFlags of this member, --zone or --leader-priority, have no effect yet.
+	LabelsPending string   `json:"labelsPending,omitempty"`
+	PendingFlags  []string `json:"pendingFlags,omitempty"`
+	// ZoneShortages describe the buckets that declare more copies in a zone than it has members.
+	ZoneShortages []string `json:"zoneShortages,omitempty"`
 
 	Repairs           []deploy.Repair `json:"repairs,omitempty"` // the recent ones
 	UnfinishedRepairs []string        `json:"unfinishedRepairs,omitempty"`
@@ -108,7 +111,7 @@ func (d *diagnostics) waiting(ctx context.Context) *Waiting {
 		}
 		w.Members = append(w.Members, c)
 	}
-	w.Zones, w.LabelsPending = surveyZones(h, d.mode), h.Server.LabelsPending()
+	w.describeZones(h, d.mode)
 	why, err := h.Group.Explain(ctx)
 	if why = evidence.Named(why, names); err != nil {
 		why = fmt.Sprintf("the member is too busy to say what it waits for: %v", err)

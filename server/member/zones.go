@@ -8,6 +8,16 @@ import (
 	"althing/server/zones"
 )
 
+// describeZones fills in the fields about zones and labels.
+func (w *Waiting) describeZones(h *deploy.Host, mode deploy.Mode) {
+	w.PendingFlags, w.LabelsPending = h.Server.LabelsPending()
+	problems := mode.ZoneProblems()
+	w.Zones, w.ZoneShortages = surveyZones(h, mode), problems.Shortages
+	if problems.Pending != "" {
+		w.PendingFlags, w.LabelsPending = []string{"--zone"}, problems.Pending
+	}
+}
+
 // surveyZones computes which zone losses the member's log and the mode's data survive; nil if no member has a zone.
 func surveyZones(h *deploy.Host, mode deploy.Mode) *zones.Report {
 	if !h.Store.UsesLabels() {

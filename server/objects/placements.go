@@ -2,6 +2,7 @@ package objects
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -71,19 +72,23 @@ func (z ZoneCopies) Placement(number int) dynamo.Placement {
 	return p
 }
 
-// Shortage returns an error if a zone has fewer members in a ring than copies.
+// Shortage returns an error that names each zone with fewer members in a ring than copies, or nil.
 func (z ZoneCopies) Shortage(ring *dynamo.Ring) error {
 	members := map[string]int{}
 	for _, id := range ring.Members {
 		members[ring.Zoning.Zone(id)]++
 	}
+	var short []string
 	for _, c := range z.Placement(0).Zones {
 		if members[c.Zone] < c.Copies {
-			return fmt.Errorf("zone %s has %d of the %d members that it needs in the ring", c.Zone, members[c.Zone],
-				c.Copies)
+			short = append(short, fmt.Sprintf("zone %s has %d of the %d members that it needs in the ring", c.Zone,
+				members[c.Zone], c.Copies))
 		}
 	}
-	return nil
+	if len(short) == 0 {
+		return nil
+	}
+	return errors.New(strings.Join(short, ", and "))
 }
 
 // Placements returns the placements that the members have agreed on.

@@ -50,6 +50,8 @@ type Loss struct {
 	// Broken counts the sets that lose their quorum, and Examples names the first few.
 	Broken   int      `json:"broken,omitempty"`
 	Examples []string `json:"examples,omitempty"`
+	// Copies is the size of the first of those sets that would depend on some zone however evenly it were spread.
+	Copies int `json:"copies,omitempty"`
 }
 
 // Survey computes the loss of each zone. It returns nil if no member has a zone. A replica that is not a member counts
@@ -79,6 +81,9 @@ func Survey(members []Member, sets []Set) *Report {
 			if s.survivors(zoneOf, zone) >= s.Quorum {
 				continue
 			}
+			if loss.Copies == 0 && !s.spreadable(len(names)+len(r.Unlabelled)) {
+				loss.Copies = len(s.Replicas)
+			}
 			if loss.Broken++; loss.Broken <= maxExamples {
 				loss.Examples = append(loss.Examples, s.Name)
 			}
@@ -96,6 +101,12 @@ func (s *Set) survivors(zoneOf map[process.ID]string, lost string) (n int) {
 		}
 	}
 	return n
+}
+
+// spreadable reports whether a set would survive the loss of any of so many zones, if it were spread evenly.
+func (s *Set) spreadable(zones int) bool {
+	n := len(s.Replicas)
+	return n-(n+zones-1)/zones >= s.Quorum
 }
 
 // Fatal returns the losses that are not survived.

@@ -124,5 +124,8 @@ func (Base) Stores() []*kv.Store { return nil }
 // ReplicaSets returns none.
 func (Base) ReplicaSets() []zones.Set { return nil }
 
+// ZoneProblems returns none.
+func (Base) ZoneProblems() ZoneProblems { return ZoneProblems{} }
+
 // Sample does nothing.
 func (Base) Sample(*telemetry.Sample) {}

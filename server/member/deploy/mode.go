@@ -99,8 +99,16 @@ type Operations interface {
 	Stores() []*kv.Store
 	// ReplicaSets returns the replica sets of the data outside the member's log, for the report on zone losses.
 	ReplicaSets() []zones.Set
+	// ZoneProblems says where the mode's data do not follow the labels. It asks no other member.
+	ZoneProblems() ZoneProblems
 	// Sample adds the mode's metrics to a scrape.
 	Sample(*telemetry.Sample)
+}
+
+// ZoneProblems are the reasons why a mode's data are not in the zones where they belong.
+type ZoneProblems struct {
+	Pending   string   // why this member's published zone cannot take effect
+	Shortages []string // describe the data that declare more copies in a zone than it has members
 }
 
 // Endpoints are the servers that a mode can extend.

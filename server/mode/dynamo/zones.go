@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"althing/process"
 	protocol "althing/protocol/dynamo"
 	"althing/server/etcd"
 	"althing/server/kv"
+	"althing/server/member/deploy"
 	"althing/server/objects"
 	"althing/server/zones"
 )
@@ -119,7 +121,7 @@ func pendingZones(members []RingMember, placements int) string {
 	case moving+placements == 0:
 		return ""
 	case down != "":
-		return "zones take effect only while all members are up: start or remove member " + down
+		return waitsForMember(down)
 	case moving == 0:
 		return "the copies per zone of some buckets have yet to take effect"
 	}
@@ -147,16 +149,62 @@ func (m *Mode) bucketProperties() map[string]objects.Properties {
 	return all
 }
 
-// shortages describes the buckets that have fewer copies in some zone than they declare.
+// maxNamedBuckets bounds the names in the description of one shortage.
+const maxNamedBuckets = 10
+
+// shortages describes each declaration that has more copies in some zone than members, with the buckets that use it.
 func shortages(ring *protocol.Ring, buckets map[string]objects.Properties) (all []string) {
-	reported := map[objects.ZoneCopies]bool{}
+	users := map[objects.ZoneCopies][]string{}
 	for _, name := range slices.Sorted(maps.Keys(buckets)) {
 		z := buckets[name].ZoneCopies
-		if err := z.Shortage(ring); err != nil && !reported[z] {
-			all, reported[z] = append(all, fmt.Sprintf("bucket %s lacks copies: %v", name, err)), true
+		users[z] = append(users[z], name)
+	}
+	for _, z := range slices.Sorted(maps.Keys(users)) {
+		err := z.Shortage(ring)
+		if err == nil {
+			continue
 		}
+		text, copies := fmt.Sprintf("%s: %v", lackCopies(users[z]), err), z.Map()
+		if !slices.ContainsFunc(ring.Members, func(id process.ID) bool { return copies[ring.Zoning.Zone(id)] > 0 }) {
+			text += "; meanwhile other members hold the keys, and local_quorum is a majority of all their replicas"
+		}
+		all = append(all, text)
 	}
 	return all
+}
+
+func lackCopies(buckets []string) string {
+	switch more := len(buckets) - maxNamedBuckets; {
+	case len(buckets) == 1:
+		return "bucket " + buckets[0] + " lacks copies"
+	case more > 0:
+		return fmt.Sprintf("buckets %s and %d more lack copies", strings.Join(buckets[:maxNamedBuckets], ", "), more)
+	}
+	return "buckets " + strings.Join(buckets, ", ") + " lack copies"
+}
+
+// ZoneProblems reports the shortages of buckets, and whether this member's label waits for a member that is down.
+func (m *Mode) ZoneProblems() (p deploy.ZoneProblems) {
+	if !m.partitioned() {
+		return p
+	}
+	h := m.Host
+	ring, err := m.objects.Ring()
+	if err != nil || len(ring.Members) == 0 { // The node has stopped, or has not joined yet.
+		return p
+	}
+	p.Shortages = shortages(&ring, m.bucketProperties())
+	if len(staleLabels(&ring.Zoning, []process.ID{h.Self.Replica()}, h.Store.Members())) == 0 {
+		return p
+	}
+	if report, err := m.objects.Report(); err == nil && len(report.Down) > 0 {
+		p.Pending = waitsForMember(h.Names()[report.Down[0]])
+	}
+	return p
+}
+
+func waitsForMember(name string) string {
+	return "zones take effect only while all members are up: start or remove member " + name
 }
 
 // ReplicaSets returns the owners of each partition, or the members of a store that has all data everywhere.

@@ -101,3 +101,18 @@ func TestJoinZoning(t *testing.T) {
 		t.Errorf("with a removal: %+v", z)
 	}
 }
+
+func TestShortagesNameAllBucketsAndZones(t *testing.T) {
+	ring := &protocol.Ring{Members: []process.ID{1}}
+	ring.Zoning.Labels = []protocol.Label{ring.Zoning.Relabel(1, "c")}
+	got := shortages(ring, map[string]objects.Properties{"plain": {}, "one": {ZoneCopies: "a=1,b=2"},
+		"redis": {ZoneCopies: "a=1,b=2"}, "two": {ZoneCopies: "c=2"}, "whole": {ZoneCopies: "c=1"}})
+	if len(got) != 2 || got[1] != "bucket two lacks copies: zone c has 1 of the 2 members that it needs in the ring" {
+		t.Fatalf("got %q", got)
+	}
+	for _, part := range []string{"buckets one, redis lack", "zone a has 0", "zone b has 0", "a majority of all"} {
+		if !strings.Contains(got[0], part) {
+			t.Errorf("%q lacks %q", got[0], part)
+		}
+	}
+}

@@ -106,7 +106,8 @@ func (c *RingCommand) Run(to *terminal.Output) error {
 		}
 	}
 	for _, text := range r.Shortages {
-		fmt.Fprintf(to.Err, "The %s. Add members to that zone.\n", printable.String(text))
+		fmt.Fprintf(to.Err, "The %s. Start members with that --zone, or copy the keys to another bucket.\n",
+			printable.String(text))
 	}
 	if c.Output == "json" {
 		return to.JSON(r)
