@@ -31,6 +31,19 @@ func (r *Request) mostInRegion() int {
 // ring of another system does not know regions.
 func (p *Plan) apart() {
 	r, n := p.request, p.NRW.N
+	if p.zoned() {
+		p.note("Each key's replicas are spread over the regions, so a request that needs several may wait for " +
+			"another region. For local latency, also while the regions are partitioned, declare the replicas of each " +
+			"region with the bucket property zone_n_val: its requests use local_quorum (docs/operating/dynamo.md).")
+	}
+	if p.zoned() && r.Cluster.SurviveRegion {
+		p.note("The bucket has notfound_ok=false, so that reads find their keys while a region is lost. A read of a " +
+			"missing key then waits for all replicas.")
+	}
+	if p.zoned() && 2*r.mostInRegion() >= r.Cluster.Nodes {
+		p.note("Members, users and bucket properties need a majority of the nodes. They cannot change while the " +
+			"largest region is lost, so althing doctor reports that zone.")
+	}
 	if p.Row == stored || r.inhabited() < 2 || n > r.mostInRegion() {
 		return
 	}
@@ -50,6 +63,9 @@ func (p *Plan) Bucket() (path, properties string) {
 		return "", ""
 	}
 	props := map[string]any{"n_val": p.NRW.N, "r": p.NRW.R, "w": p.NRW.W}
+	if p.zoned() && p.request.Cluster.SurviveRegion { // Otherwise a fallback without the key would answer first.
+		props["notfound_ok"] = false
+	}
 	kind := "/buckets/BUCKET/props"
 	switch p.system.Key {
 	case "lww":
@@ -85,8 +101,8 @@ func (p *Plan) ringed() {
 	}
 }
 
-// get is how long a node at place i waits on average until k of a key's n replicas have answered. The ring draws them
-// from all nodes, wherever they are.
+// get is how long a node at place i waits on average until k of a key's n replicas have answered. A ring without zones
+// draws them from all nodes, wherever they are.
 func (d *delays) get(i, k, n int) time.Duration {
 	owns := float64(n) / float64(d.all())
 	own := time.Duration(0)
