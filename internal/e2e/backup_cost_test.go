@@ -3,6 +3,7 @@ package e2e
 import (
 	"flag"
 	"fmt"
+	"runtime/debug"
 	"slices"
 	"testing"
 	"time"
@@ -18,6 +19,9 @@ func TestContinuousBackupCost(t *testing.T) {
 	if *backupCostRounds == 0 {
 		t.Skip("a benchmark: make bench-backup")
 	}
+	// The S3 server shares a heap with the load generator, which would collect less often with a backup than without.
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(1 << 30))
 	for name, flags := range map[string][]string{"one group": nil, "ranges": {"--ranges=4"}} {
 		var ratios []float64
 		for round := range *backupCostRounds {
