@@ -332,6 +332,14 @@ func newKey(t *testing.T, older ...[]byte) ([]byte, *Key) {
 	return file, key
 }
 
+func TestAPastedKey(t *testing.T) {
+	file, want := newKey(t)
+	got, err := ParseKey(bytes.NewReader(bytes.ReplaceAll(file, []byte("\n"), []byte(" \r\t"))))
+	if err != nil || got.ID() != want.ID() {
+		t.Errorf("got key %q: %v", got.ID(), err)
+	}
+}
+
 func TestEncryption(t *testing.T) {
 	c := newCluster(t, 1)
 	file, first := newKey(t)

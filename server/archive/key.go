@@ -8,8 +8,11 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 
 	"filippo.io/age"
+
+	"althing/internal/textfile"
 )
 
 // ErrKey says that a generation cannot be read with the given key, or without one.
@@ -48,7 +51,15 @@ func LoadKey(name string) (*Key, error) {
 // ParseKey reads the contents of a key file.
 func ParseKey(r io.Reader) (*Key, error) {
 	errFile := errors.New("expected a file from althing backup keygen or age-keygen") // It quotes nothing secret.
-	identities, err := age.ParseIdentities(io.LimitReader(r, maxKeyFileBytes))
+	text, err := textfile.ReadAll(r, maxKeyFileBytes)
+	if err != nil {
+		return nil, errFile
+	}
+	var lines []string // In a disaster, the key is pasted from a password manager.
+	for line := range strings.Lines(strings.ReplaceAll(string(text), "\r", "\n")) {
+		lines = append(lines, strings.TrimSpace(line))
+	}
+	identities, err := age.ParseIdentities(strings.NewReader(strings.Join(lines, "\n")))
 	if err != nil {
 		return nil, errFile
 	}
