@@ -29,13 +29,13 @@ type Key struct {
 	ids        []string
 }
 
-// NewKeyFile returns the contents of a file with a new random key.
+// NewKeyFile returns the contents of a file with a new random key, which is post-quantum.
 func NewKeyFile() ([]byte, error) {
-	identity, err := age.GenerateX25519Identity()
+	identity, err := age.GenerateHybridIdentity()
 	if err != nil {
 		return nil, err
 	}
-	return fmt.Appendf(nil, "# Althing backup key %s\n%s\n", keyID(identity), identity), nil
+	return fmt.Appendf(nil, "# Althing backup key %s\n%s\n", keyID(identity.Recipient()), identity), nil
 }
 
 // LoadKey reads a key file.
@@ -65,20 +65,31 @@ func ParseKey(r io.Reader) (*Key, error) {
 	}
 	k := &Key{identities: identities}
 	for i, identity := range identities {
-		x, ok := identity.(*age.X25519Identity)
-		if !ok {
+		var r recipient
+		switch x := identity.(type) {
+		case *age.HybridIdentity:
+			r = x.Recipient()
+		case *age.X25519Identity:
+			r = x.Recipient()
+		default:
 			return nil, errFile
 		}
-		if k.ids = append(k.ids, keyID(x)); i == 0 {
-			k.recipient = x.Recipient()
+		if k.ids = append(k.ids, keyID(r)); i == 0 {
+			k.recipient = r
 		}
 	}
 	return k, nil
 }
 
+// A recipient is a public key.
+type recipient interface {
+	age.Recipient
+	fmt.Stringer
+}
+
 // keyID hides the public key, with which anyone could forge an object.
-func keyID(x *age.X25519Identity) string {
-	sum := sha256.Sum256([]byte(x.Recipient().String()))
+func keyID(r recipient) string {
+	sum := sha256.Sum256([]byte(r.String()))
 	return hex.EncodeToString(sum[:8])
 }
 
