@@ -95,9 +95,12 @@ func TestForceNewCluster(t *testing.T) {
 func TestForceNewClusterAsksBeforeCuttingLog(t *testing.T) {
 	t.Parallel()
 	c := start(t, althing.Raft, 0, nil)
-	c.fill("a", "command ", 6)
+	c.fill("a", "before ", 3)
+	c.Stop("a") // Damage costs a whole batch of the WAL, and a slow follower would put both sides into one.
+	c.Start("a")
+	c.fill("a", "after ", 3)
 	c.Stop(c.Names()...)
-	c.corruptLog("a", "command 3")
+	c.corruptLog("a", "after 0")
 	_, _, err := c.open("a", func(c *althing.Config) { c.ForceNewCluster = true })
 	if err == nil || !strings.Contains(err.Error(), "Nothing was changed") {
 		t.Fatal(err)
