@@ -167,12 +167,7 @@ func (s *Store) Stage(r io.Reader) (process.State, error) {
 		return process.State{}, ErrClosed
 	}
 	s.unstage()
-	number := s.dir.Number() + 1
-	dir := s.dir.Path(number)
-	if err := s.opts.FS.RemoveAll(dir); err != nil {
-		return process.State{}, fmt.Errorf("make room for a snapshot: %w", err)
-	}
-	e, err := engine.Open(s.disk, dir)
+	number, e, err := s.createNext()
 	if err != nil {
 		return process.State{}, err
 	}
@@ -191,6 +186,20 @@ func (s *Store) Stage(r io.Reader) (process.State, error) {
 	state := in.meta.state
 	state.Digest = in.digest
 	return state, nil
+}
+
+// createNext creates an empty state after the current one. It skips a directory whose lock is held: the engine of a
+// damaged store that this one has replaced may be stuck there until the process ends.
+func (s *Store) createNext() (number uint64, e *engine.State, err error) {
+	for number = s.dir.Number() + 1; ; number++ {
+		dir := s.dir.Path(number)
+		if err := s.opts.FS.RemoveAll(dir); err != nil {
+			return 0, nil, fmt.Errorf("make room for a snapshot: %w", err)
+		}
+		if e, err = engine.Open(s.disk, dir); !engine.IsLocked(err) {
+			return number, e, err
+		}
+	}
 }
 
 // StagesConcurrently implements node.ConcurrentStager: Stage writes to a database of its own.

@@ -25,6 +25,9 @@ func isDamage(err error) bool {
 		strings.Contains(err.Error(), "object size mismatch")) // which has no error of its own
 }
 
+// IsLocked reports whether Open has failed because this process has the state open. Pebble has no typed error for it.
+func IsLocked(err error) bool { return err != nil && strings.Contains(err.Error(), "lock held") }
+
 // isUnopenable is isDamage for a state that was once complete. Pebble has no typed errors for most of what it rejects
 // in its OPTIONS, MANIFEST and marker files, so every error counts that does not come from the operating system, a
 // lock or a newer release.
@@ -32,7 +35,7 @@ func isUnopenable(err error) bool {
 	var errno syscall.Errno
 	var path *fs.PathError
 	return isDamage(err) || err != nil && !errors.As(err, &errno) && !errors.As(err, &path) &&
-		!errors.Is(err, ErrStuck) && !strings.Contains(err.Error(), "lock held") &&
+		!errors.Is(err, ErrStuck) && !IsLocked(err) &&
 		!strings.Contains(err.Error(), "unknown format major version")
 }
 
