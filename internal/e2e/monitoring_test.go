@@ -145,8 +145,8 @@ func TestMonitoring(t *testing.T) {
 		t.Fatal(err)
 	}
 	rules := string(b)
-	debianPrometheus(t, "prometheus")          // before anything is started
-	c := newCluster(t, 3, "--protocol=dynamo") // it has all that others have, and the store
+	debianPrometheus(t, "prometheus")                                       // before anything is started
+	c := newCluster(t, 3, "--protocol=dynamo", "--backup-url="+t.TempDir()) // It has all metrics.
 	s, cl := c.scrape(rules), c.client()
 	c.leader(cl)
 

@@ -121,8 +121,15 @@ func TestSegmentsLostInPowerCut(t *testing.T) {
 	if got := c.same(); got != want {
 		t.Fatalf("got %q, want %q", got, want)
 	}
-	if r, err := c.group(3).Repair(t.Context(), false); err != nil || c.group(3).Abstains() {
-		t.Errorf("it abstains after its repair: %+v, %v", r, err)
+	// It may have all entries before the last peer has told it about its term and vote.
+	for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+		r, err := c.group(3).Repair(t.Context(), false)
+		if err == nil && !c.group(3).Abstains() {
+			break
+		}
+		if err != nil || time.Now().After(end) {
+			t.Fatalf("it abstains after its repair: %+v, %v", r, err)
+		}
 	}
 	if after, _ := c.group(3).Status(); after.Epoch < before.Epoch {
 		t.Errorf("the term went from %d to %d", before.Epoch, after.Epoch)

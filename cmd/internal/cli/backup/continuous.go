@@ -21,7 +21,7 @@ type Commands struct {
 }
 
 type listCommand struct {
-	URL    string `arg:"" help:"The --backup-url of a cluster."`
+	Target string `arg:"" help:"The --backup-url of a cluster."`
 	Output string `short:"o" enum:"text,json" default:"text" help:"text or json."`
 }
 
@@ -113,7 +113,7 @@ func (g *generation) traits() string {
 func (c *listCommand) Run(to *terminal.Output) error {
 	ctx, stop := terminal.Interrupted()
 	defer stop()
-	catalog, err := list(ctx, c.URL, "")
+	catalog, err := list(ctx, c.Target, "")
 	if err != nil {
 		return err
 	}

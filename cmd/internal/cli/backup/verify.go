@@ -17,7 +17,7 @@ import (
 )
 
 type verifyCommand struct {
-	URL string `arg:"" help:"The --backup-url of a cluster."`
+	Target string `arg:"" help:"The --backup-url of a cluster."`
 	PointFlags
 	Output string `short:"o" enum:"text,json" default:"text" help:"text or json."`
 }
@@ -49,7 +49,7 @@ func (c *verifyCommand) Run(to *terminal.Output) (err error) {
 	if err != nil {
 		return err
 	}
-	catalog, err := list(ctx, c.URL, c.KeyFile)
+	catalog, err := list(ctx, c.Target, c.KeyFile)
 	if err != nil {
 		return err
 	}
