@@ -189,8 +189,8 @@ func manifests(t *testing.T, text string) map[string]manifest {
 	}
 }
 
-// Manifests have as many members as the plan, with its numbers; a budget of what it
-// bears; members apart; and probes.
+// Manifests have the plan's members and settings, a disruption budget that matches its fault tolerance,
+// anti-affinity, and probes.
 func TestKubernetes(t *testing.T) {
 	for _, context := range served {
 		p := made(t, context)

@@ -21,8 +21,8 @@ func (r *Replica) Frontier() []byte {
 	return b
 }
 
-// Reached reports whether this replica has finished all transactions of a Frontier. That may be a liar's, so the caller
-// must bound its size.
+// Reached reports whether this replica has finished all transactions of a Frontier. A Byzantine member may have sent
+// it, so the caller must bound its size.
 func (r *Replica) Reached(frontier []byte) bool {
 	d := &wire.Decoder{B: frontier}
 	lines := d.Count(3)

@@ -44,7 +44,7 @@ func TestFrontier(t *testing.T) {
 	}
 }
 
-// TestPaddedFrontier: a liar must not make a replica go through more lines than the group has.
+// TestPaddedFrontier: a Byzantine member must not make a replica read more lines than the group has.
 func TestPaddedFrontier(t *testing.T) {
 	r := newCluster(t, 4, process.Config{}).replicas[1]
 	for lines, want := range map[int]bool{4: true, 5: false} {

@@ -82,7 +82,7 @@ func (o *Objects) DeclareZones(ctx context.Context, r *rng.Source) error {
 }
 
 // IsolateZones cuts all links between the zones of a healthy cluster. Each member must then write with a local quorum,
-// and the others of its zone read that. Check sees to it that the zones converge.
+// and the others of its zone read that. Check verifies that the zones converge.
 func (o *Objects) IsolateZones(ctx context.Context, r *rng.Source) error {
 	zones, err := o.ringZones(ctx, r)
 	if err != nil {
