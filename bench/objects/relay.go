@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"time"
 
 	"althing/internal/wire"
 	"althing/process"
@@ -118,6 +119,8 @@ func (w writer) Do(ctx context.Context, c *dynamo.Command) (*dynamo.Answer, erro
 func (writer) Keys(context.Context, string, uint64, int) ([]string, uint64, error) {
 	return nil, 0, nil
 }
+func (writer) Now() time.Time { return time.Now() }
+
 func (writer) Stats() map[string]any { return nil }
 
 // usual are buckets that all have the usual properties.

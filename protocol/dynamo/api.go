@@ -21,6 +21,41 @@ type Command struct {
 	Changes []Change
 	// Back has the answer to a write say what the key holds afterwards.
 	Back bool
+
+	// The remaining fields are unknown to earlier releases: see Extended.
+
+	// Deadline, unless it is 0, is when the value of a put expires.
+	Deadline Instant
+	// Batch takes the place of Changes for a key of the content Any. Its steps take effect together, as one write.
+	Batch []Step
+	// View selects what the answer shows of a key of the content Any.
+	View View
+	// Now is the time by which deadlines have passed; 0 stands for the clock of the coordinator.
+	Now Instant
+	// Unconfirmed says that the clock behind Now may be wrong. A change that would discard expired data is then refused.
+	Unconfirmed bool
+}
+
+// A View selects parts of a set or a hash, so that an answer about a large one stays small. The zero View shows all.
+type View struct {
+	// Partial allows an answer to leave out the elements and fields that are not in Names. It always has at least one,
+	// so it shows the type of the key, and it may have all.
+	Partial bool
+	Names   []string
+}
+
+// A Step is a part of a batch. It sees the effects of the steps before it. If one of its changes is refused, the step
+// ends there, and the batch continues with the next step, as a transaction of Redis does.
+type Step struct {
+	Changes []Change // A step without changes only reads.
+	Back    bool     // The result shows what the key holds after this step.
+	View    View
+}
+
+// A Result is the outcome of a Step. Its Answer has no token.
+type Result struct {
+	Answer
+	Refusal string // why a change was refused; empty if none was
 }
 
 // An Action is a change of a data type.
@@ -34,6 +69,9 @@ const (
 	Enable                      // a flag
 	Disable                     // a flag
 	Reset                       // remove a field with all below it; with a crdt.Kind as value, only one of that kind
+	Expire                      // give an existing key of the content Any a deadline; see ExpireAt
+	Persist                     // remove the deadline of such a key
+	Overwrite                   // Assign, but keep the deadline of such a key
 )
 
 // A Change changes one counter, set, register or flag.
@@ -52,8 +90,13 @@ type Answer struct {
 	Values []Shown
 	// Fields are those of a hash or a map. In the place of an inner map are its fields.
 	Fields []Field
-	// Changed counts the elements and fields that a change has added or removed, as far as the node knows.
+	// Changed counts the elements and fields that a change has added or removed, as far as the node knows. An
+	// Expire or a Persist counts 1 if it took effect.
 	Changed int
+	// Deadline, unless it is 0, is when a key of the content Any expires. It comes with Fields.
+	Deadline Instant
+	// Results has one entry for each step of a batch.
+	Results []Result
 }
 
 // Shown is a value with the write that brought it, if it is a sibling.
@@ -61,6 +104,8 @@ type Shown struct {
 	Value []byte
 	Dot   clock.Dot
 	At    clock.Hybrid
+	// Deadline, unless it is 0, is when the sibling expires.
+	Deadline Instant
 }
 
 // A Field is a part of a hash or a map.
@@ -136,7 +181,7 @@ func (a *Answer) UnmarshalBinary(b []byte) error {
 	d := &wire.Decoder{B: b}
 	*a = Answer{Token: string(d.Bytes()), Found: d.Flags(1) != 0}
 	for range d.Count(4) {
-		a.Values = append(a.Values, Shown{d.Bytes(), clock.Dot{Actor: d.Uint(), Seq: d.Uint()}, clock.Hybrid(d.Uint())})
+		a.Values = append(a.Values, Shown{d.Bytes(), clock.Dot{Actor: d.Uint(), Seq: d.Uint()}, clock.Hybrid(d.Uint()), 0})
 	}
 	for range d.Count(3) {
 		f := Field{Path: d.Strings(), Kind: crdt.Kind(d.Byte())}

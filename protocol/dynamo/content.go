@@ -53,7 +53,7 @@ func (o *Object) shown(c Content) (values []Shown, fields []Field) {
 	default:
 		for i := range o.Versions {
 			v := &o.Versions[i]
-			values = append(values, Shown{v.Value, v.Dot, hlc.Time(v.At)})
+			values = append(values, Shown{v.Value, v.Dot, hlc.Time(v.At), 0})
 		}
 	}
 	return values, fields

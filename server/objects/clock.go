@@ -55,7 +55,7 @@ func (c *clusterClock) agree(offsets []time.Duration, members int) {
 	c.agreed.Store(true)
 }
 
-// Now returns the time by which this member timestamps writes.
+// Now implements Store.
 func (l *Local) Now() time.Time {
 	t, _ := l.clock.now()
 	return time.Unix(0, int64(t))

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"strconv"
+	"time"
 
 	"althing/protocol/dynamo"
 )
@@ -20,6 +21,9 @@ type Store interface {
 	// 0 is the beginning. It returns about limit of them, in an order that stays, and the cursor for the rest; 0
 	// if there is none. A key that exists throughout the scan is returned at least once.
 	Keys(ctx context.Context, prefix string, cursor uint64, limit int) (keys []string, next uint64, err error)
+
+	// Now returns the time by which this member timestamps writes and hides expired values.
+	Now() time.Time
 
 	// Stats returns this node's statistics, by name.
 	Stats() map[string]any
@@ -55,6 +59,9 @@ type Properties struct {
 	// Quorums of requests that choose none: words as for a request, "2" or "quorum"; empty: DefaultQuorum, and for
 	// DW the same as W.
 	R, W, PR, PW, DW string
+	// NonAtomicMulti, on RedisBucket, accepts transactions on several keys. They are atomic for each key, and not across
+	// keys.
+	NonAtomicMulti bool `json:",omitempty"`
 	// Changing says that Bucket may be out of date, so that no key of the bucket can be served.
 	Changing bool `json:",omitempty"`
 }

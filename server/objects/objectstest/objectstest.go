@@ -243,6 +243,13 @@ func refusal(a *world.Answer) error {
 	return &objects.Refusal{Why: why, Text: string(a.Result)}
 }
 
+// Now implements objects.Store.
+func (n *node) Now() time.Time {
+	n.c.mu.Lock()
+	defer n.c.mu.Unlock()
+	return time.Unix(0, int64(n.c.w.Now()))
+}
+
 // Stats implements objects.Store.
 func (n *node) Stats() map[string]any {
 	n.c.mu.Lock()

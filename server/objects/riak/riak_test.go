@@ -356,6 +356,8 @@ func (s script) Keys(context.Context, string, uint64, int) ([]string, uint64, er
 	return nil, 0, nil
 }
 
+func (s script) Now() time.Time { return time.Now() }
+
 func (s script) Stats() map[string]any { return nil }
 
 func TestUsers(t *testing.T) {
