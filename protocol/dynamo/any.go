@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
+	"iter"
 	"math"
 	"slices"
 	"strconv"
@@ -22,6 +23,7 @@ import (
 //
 //	register "="           a text, after the time at which it was assigned: of concurrent ones the latest counts
 //	register "+" ACTOR     the share of a node in a number
+//	register "x"           the deadline; see expiry.go
 //	set "s"                the elements
 //	map "m", map FIELD     a text and shares, likewise
 //
@@ -237,7 +239,7 @@ func (m anything) fits(x *Change) error {
 	case x.Do == Assign || x.Do == Reset:
 		return nil
 	}
-	if !m.holds(want) && slices.ContainsFunc(types, m.holds) {
+	if !m.holds(want) && m.exists() {
 		return errWrongType
 	}
 	return nil
@@ -277,7 +279,7 @@ func (m anything) change(actor uint64, at clock.Hybrid, x *Change) (count int, e
 			s.reset(actor)
 			return differ(had, false), nil
 		}
-		had := slices.ContainsFunc(types, m.holds)
+		had := m.exists()
 		m.clear(actor)
 		s.reset(actor)
 		return differ(had, false), nil
@@ -302,19 +304,34 @@ func (m anything) clear(actor uint64) {
 	}
 }
 
-// shown returns what a client is shown: a text or number and a set have no path.
-func (m anything) shown() (all []Field) {
+// exists reports whether the key holds anything.
+func (m anything) exists() bool { return slices.ContainsFunc(types, m.holds) }
+
+// shown returns what a client is shown, in order. A string, a number and a set have no path.
+func (m anything) shown(v View) (all []Field) {
 	if text, ok := m.scalar(nil).value(); ok {
 		all = append(all, Field{Kind: crdt.Register, Values: [][]byte{[]byte(text)}})
 	}
-	if m.Has(fieldSet) {
-		f := Field{Kind: crdt.Set}
-		for e := range m.Set(fieldSet).All() {
-			f.Values = append(f.Values, []byte(e))
-		}
-		all = append(all, f)
+	set := m.Set(fieldSet)
+	var elements [][]byte
+	for e := range v.among(set.All(), set.Has) {
+		elements = append(elements, []byte(e))
 	}
-	for _, name := range m.fields() {
+	if elements != nil {
+		all = append(all, Field{Kind: crdt.Set, Values: elements})
+	}
+	names := func(yield func(string) bool) {
+		for name := range m.Fields(fieldHash) {
+			if !yield(name) {
+				return
+			}
+		}
+	}
+	has := func(name string) bool {
+		_, ok := m.scalar([]string{name}).value()
+		return ok
+	}
+	for name := range v.among(names, has) {
 		if text, ok := m.scalar([]string{name}).value(); ok {
 			all = append(all, Field{Path: []string{name}, Kind: crdt.Register, Values: [][]byte{[]byte(text)}})
 		}
@@ -322,21 +339,24 @@ func (m anything) shown() (all []Field) {
 	return all
 }
 
-// changed appends the state after some changes. It returns nil if there was nothing to remove.
-func (m anything) changed(b []byte, actor uint64, at clock.Hybrid, changes []Change) ([]byte, int, error) {
-	count, removes := 0, true
-	for i := range changes {
-		x := &changes[i]
-		n, err := m.change(actor, at, x)
-		if err != nil {
-			return nil, 0, err
+// among returns the names that the view shows, in order. all is in order, and has reports whether a name has a value.
+func (v View) among(all iter.Seq[string], has func(string) bool) iter.Seq[string] {
+	if !v.Partial {
+		return all
+	}
+	var found []string
+	for _, name := range v.Names {
+		if has(name) {
+			found = append(found, name)
 		}
-		count += n
-		removes = removes && (x.Do == Remove || x.Do == Reset)
 	}
-	if removes && count == 0 {
-		return nil, 0, nil
+	if found == nil {
+		for name := range all {
+			if has(name) {
+				return slices.Values([]string{name})
+			}
+		}
 	}
-	b, err := m.AppendBinary(b)
-	return b, count, err
+	slices.Sort(found)
+	return slices.Values(slices.Compact(found))
 }

@@ -1,11 +1,10 @@
 package dynamo
 
 import (
-	"errors"
+	"slices"
 
 	"althing/clock"
 	"althing/crdt"
-	"althing/internal/wire"
 )
 
 // A Command is what a client asks, in the form that hosts use: keys, fields and values may have any bytes.
@@ -22,7 +21,7 @@ type Command struct {
 	// Back has the answer to a write say what the key holds afterwards.
 	Back bool
 
-	// The remaining fields are unknown to earlier releases: see Extended.
+	// The remaining fields are unknown to earlier releases.
 
 	// Deadline, unless it is 0, is when the value of a put expires.
 	Deadline Instant
@@ -34,6 +33,13 @@ type Command struct {
 	Now Instant
 	// Unconfirmed says that the clock behind Now may be wrong. A change that would discard expired data is then refused.
 	Unconfirmed bool
+}
+
+// Expires reports whether the command may store a deadline, which nodes of earlier releases cannot read.
+func (c *Command) Expires() bool {
+	expire := func(x Change) bool { return x.Do == Expire }
+	return c.Deadline != 0 || slices.ContainsFunc(c.Changes, expire) ||
+		slices.ContainsFunc(c.Batch, func(s Step) bool { return slices.ContainsFunc(s.Changes, expire) })
 }
 
 // A View selects parts of a set or a hash, so that an answer about a large one stays small. The zero View shows all.
@@ -70,7 +76,7 @@ const (
 	Disable                     // a flag
 	Reset                       // remove a field with all below it; with a crdt.Kind as value, only one of that kind
 	Expire                      // give an existing key of the content Any a deadline; see ExpireAt
-	Persist                     // remove the deadline of such a key
+	Persist                     // remove the deadline of such a key; the value "string" is IfString
 	Overwrite                   // Assign, but keep the deadline of such a key
 )
 
@@ -117,81 +123,3 @@ type Field struct {
 
 // Unseen returns the token of a client that was shown nothing of a key: what it writes replaces nothing.
 func Unseen(key string) string { return string((&token{}).append(nil, key)) }
-
-// tagCommand is the first byte of a Command; a text begins with a letter.
-const tagCommand = 0
-
-var errCommand = errors.New("dynamo: not a command")
-
-// AppendBinary implements encoding.BinaryAppender.
-func (c *Command) AppendBinary(b []byte) ([]byte, error) {
-	b = append(b, tagCommand, wire.Flag(c.Back, 1))
-	b = wire.AppendStrings(b, []string{c.Verb, c.Quorums, c.Key, c.Token})
-	b = wire.AppendUints(wire.AppendBytes(b, c.Value), uint64(len(c.Changes)))
-	for i := range c.Changes {
-		x := &c.Changes[i]
-		b = wire.AppendBytes(append(wire.AppendStrings(b, x.Path), byte(x.Do)), x.Value)
-	}
-	return b, nil
-}
-
-// UnmarshalBinary reads what AppendBinary wrote. The command shares b.
-func (c *Command) UnmarshalBinary(b []byte) error {
-	d := &wire.Decoder{B: b}
-	d.Require(d.Byte() == tagCommand)
-	*c = Command{Back: d.Flags(1) != 0}
-	if d.Require(d.Count(1) == 4); d.Bad {
-		return errCommand
-	}
-	verb, quorums, key, token := d.Bytes(), d.Bytes(), d.Bytes(), d.Bytes()
-	words := string(verb) + string(quorums) + string(key) + string(token) // one allocation
-	c.Verb, words = words[:len(verb)], words[len(verb):]
-	c.Quorums, words = words[:len(quorums)], words[len(quorums):]
-	c.Key, c.Token = words[:len(key)], words[len(key):]
-	c.Value = d.Bytes()
-	for range d.Count(3) {
-		c.Changes = append(c.Changes, Change{d.Strings(), Action(d.Byte()), d.Bytes()})
-	}
-	if !d.Done() {
-		return errCommand
-	}
-	return nil
-}
-
-// AppendBinary implements encoding.BinaryAppender.
-func (a *Answer) AppendBinary(b []byte) ([]byte, error) {
-	b = wire.AppendUints(append(wire.AppendString(b, a.Token), wire.Flag(a.Found, 1)), uint64(len(a.Values)))
-	for i := range a.Values {
-		v := &a.Values[i]
-		b = wire.AppendUints(wire.AppendBytes(b, v.Value), v.Dot.Actor, v.Dot.Seq, uint64(v.At))
-	}
-	b = wire.AppendUints(b, uint64(len(a.Fields)))
-	for i := range a.Fields {
-		f := &a.Fields[i]
-		b = wire.AppendUints(append(wire.AppendStrings(b, f.Path), byte(f.Kind)), uint64(len(f.Values)))
-		for _, v := range f.Values {
-			b = wire.AppendBytes(b, v)
-		}
-	}
-	return wire.AppendUints(b, uint64(a.Changed)), nil
-}
-
-// UnmarshalBinary reads what AppendBinary wrote. The answer shares b.
-func (a *Answer) UnmarshalBinary(b []byte) error {
-	d := &wire.Decoder{B: b}
-	*a = Answer{Token: string(d.Bytes()), Found: d.Flags(1) != 0}
-	for range d.Count(4) {
-		a.Values = append(a.Values, Shown{d.Bytes(), clock.Dot{Actor: d.Uint(), Seq: d.Uint()}, clock.Hybrid(d.Uint()), 0})
-	}
-	for range d.Count(3) {
-		f := Field{Path: d.Strings(), Kind: crdt.Kind(d.Byte())}
-		for range d.Count(1) {
-			f.Values = append(f.Values, d.Bytes())
-		}
-		a.Fields = append(a.Fields, f)
-	}
-	if a.Changed = int(d.Uint()); !d.Done() {
-		return errors.New("dynamo: not an answer")
-	}
-	return nil
-}

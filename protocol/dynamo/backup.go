@@ -174,7 +174,7 @@ func Merge(p uint64, pages []*Page) (chunk []byte, keys int, next string, err er
 		if o.settle(k.Content); len(o.Versions) > 0 {
 			chunk = appendVersions(wire.AppendString(chunk, k.name), o.Versions)
 		}
-		if o.shows(k.Content) {
+		if o.shows(k.Content, 0) {
 			keys++
 		}
 	}

@@ -103,14 +103,14 @@ func BenchmarkAny(b *testing.B) {
 		{"field", Change{Do: Assign, Path: []string{"f"}, Value: []byte("x")}},
 	} {
 		b.Run(x.name, func(b *testing.B) {
-			c := command{key: key{Bucket: Bucket{Content: Any}}, changes: []Change{x.Change}}
+			c := call{command: command{key: key{Bucket: Bucket{Content: Any}}, changes: []Change{x.Change}}}
 			var all []Version
 			for n := 0; b.Loop(); n++ {
-				v, _, err := change(&c, all, nil, nil, 1, clock.Hybrid(n))
-				if err != nil {
+				v := Version{At: clock.Hybrid(n)}
+				if _, _, err := c.edit(all, 1, &v, 0); err != nil {
 					b.Fatal(err)
 				}
-				all = []Version{{Value: v}}
+				all = []Version{v}
 			}
 		})
 	}

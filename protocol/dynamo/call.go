@@ -35,6 +35,7 @@ type call struct {
 	told    bool         // the client was answered
 
 	optional bool // the read of first ends with one complete owner, or without any
+	informed bool // a write whose read has been made
 }
 
 // A reply is what is known of one node that was asked.
@@ -227,12 +228,14 @@ func (r *Replica) conclude(c *call, out *process.Output) {
 	if !c.told && !c.who && met && (c.write || c.optional || !c.token.behind(&c.object)) {
 		c.told = true
 		if !c.write && !c.first {
-			a := c.read(&c.object)
+			a := c.read(&c.object, r.instant(&c.command))
 			if c.answer = c.encode(&a); len(a.Values) > 1 && c.key.Content == Siblings {
 				r.counts.Siblings++
 			}
 		}
-		if c.first {
+		if c.first && c.verb == "reclaim" && !c.unanimous() {
+			out.RefuseOne(c.req, process.Busy, 0, "the owners of the key differ, and are being repaired: try again")
+		} else if c.first {
 			// Now: it says nothing of what is stored here.
 			out.SendNow(r.cfg.Self, &Resume{r.now, c.key.name, c.req, c.object})
 		} else {
@@ -245,11 +248,11 @@ func (r *Replica) conclude(c *call, out *process.Output) {
 }
 
 // read returns what a client is shown of an object.
-func (c *command) read(known *Object) (a Answer) {
+func (c *command) read(known *Object, now Instant) (a Answer) {
 	o := c.token.filter(known)
 	o.settle(c.key.Content)
-	a.Token, a.Found = c.shown(&o), len(o.Versions) > 0
-	a.Values, a.Fields = o.shown(c.key.Content)
+	a.Token = c.shown(&o)
+	o.show(&a, c.key.Content, c.view, now)
 	return a
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strconv"
 
-	"althing/clock"
 	"althing/crdt"
 )
 
@@ -31,7 +30,8 @@ const (
 
 var errNumber = errors.New("a counter counts whole numbers within 64 bits")
 
-var actionNames = []string{"no change", "increment", "add", "remove", "assign", "enable", "disable", "reset"}
+var actionNames = []string{"no change", "increment", "add", "remove", "assign", "enable", "disable", "reset",
+	"expire", "persist", "overwrite"}
 
 // String returns the action as a word.
 func (a Action) String() string {
@@ -68,7 +68,7 @@ func checkChanges(k *key, changes []Change) error {
 			fits, least, most = x.Do >= Increment && x.Do <= Reset, 1, maxDepth
 		case Any:
 			fits = x.Do == Increment || x.Do == Assign || x.Do == Reset
-			if most = 1; x.Do == Add || x.Do == Remove {
+			if most = 1; x.Do == Add || x.Do == Remove || x.Do >= Expire && x.Do <= Overwrite {
 				fits, most = true, 0
 			}
 		}
@@ -78,17 +78,31 @@ func checkChanges(k *key, changes []Change) error {
 		if n := len(x.Path); n < least || n > most {
 			return fmt.Errorf("%s in %s has a path of %d names: expected %d to %d", x.Do, k.name, n, least, most)
 		}
-		if _, err := strconv.ParseInt(string(x.Value), 10, 64); err != nil && x.Do == Increment {
-			return errNumber
-		}
-		if x.Do == Reset && len(x.Value) > 0 && !isKind(x.Value) {
-			return fmt.Errorf("%q is no kind of a field", x.Value)
+		if err := x.checkValue(); err != nil {
+			return err
 		}
 	}
 	if size > maxValue {
 		return fmt.Errorf("the changes have %d bytes: at most %d are allowed", size, maxValue)
 	}
 	return nil
+}
+
+// checkValue returns an error if the value of a change does not suit its action.
+func (x *Change) checkValue() (err error) {
+	switch x.Do {
+	case Increment:
+		if _, err := strconv.ParseInt(string(x.Value), 10, 64); err != nil {
+			return errNumber
+		}
+	case Reset:
+		if len(x.Value) > 0 && !isKind(x.Value) {
+			return fmt.Errorf("%q is no kind of a field", x.Value)
+		}
+	case Expire, Persist:
+		_, _, err = x.deadline()
+	}
+	return err
 }
 
 // isKind reports whether b is a crdt.Kind.
@@ -100,20 +114,12 @@ func isKind(b []byte) bool {
 	return false
 }
 
-// change returns the new version of a node whose old version is own, or nil. The versions are
-// those of all nodes, and old those that the new one replaces. fresh is the actor that the node
-// becomes if it has no version, and at the time of the write. count is how many elements and fields came and went.
-// Without b there was nothing to change.
-func change(c *command, versions []Version, own []byte, old []Version, fresh uint64,
-	at clock.Hybrid) (b []byte, count int, err error) {
-	actor := fresh
-	if own != nil {
-		actor, _ = binary.Uvarint(own)
-	}
+// change returns the value of the new version of a node that makes changes as actor. The versions are
+// those of all nodes, and old those that the new one replaces. count is how many elements and fields came
+// and went. For the content Any, see edit.
+func change(c *command, versions, old []Version, actor uint64) (b []byte, count int, err error) {
 	b = binary.AppendUvarint(nil, actor)
 	switch c.key.Content {
-	case Any:
-		return anything{joined[crdt.Map](versions)}.changed(b, actor, at, c.changes)
 	case Counter:
 		mine, all := states[crdt.PNCounter](old, versions)
 		for i := range c.changes {

@@ -2,6 +2,8 @@ package dynamo
 
 import (
 	"bytes"
+	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -57,6 +59,12 @@ type command struct {
 	changes []Change
 	back    bool
 	binary  bool // the answer is to be an Answer
+
+	deadline    Instant
+	batch       []Step
+	view        View
+	now         Instant // 0: the time of the step
+	unconfirmed bool
 }
 
 // A verb of a Command says what it is for.
@@ -66,7 +74,7 @@ type verb struct {
 }
 
 var verbs = map[string]verb{"get": {}, "who": {}, "put": {write: true, plain: true}, "del": {write: true},
-	"change": {write: true}}
+	"change": {write: true}, "reclaim": {write: true}}
 
 // read reads a command, as text or as AppendBinary wrote it. It shares cmd.
 func read(cmd []byte) (c Command, binary bool, err error) {
@@ -88,6 +96,7 @@ func parse(cmd []byte, partitions int) (c command, err error) {
 		return c, unknownVerb(x.Verb, slices.Sorted(maps.Keys(verbs)))
 	}
 	c.verb, c.value, c.changes, c.back, c.binary = x.Verb, x.Value, x.Changes, x.Back, binary
+	c.deadline, c.batch, c.view, c.now, c.unconfirmed = x.Deadline, x.Batch, x.View, x.Now, x.Unconfirmed
 	if c.key, err = parseKey(x.Key, partitions); err != nil {
 		return c, err
 	}
@@ -109,13 +118,46 @@ func parse(cmd []byte, partitions int) (c command, err error) {
 	if len(c.value) > maxValue {
 		return c, fmt.Errorf("a value has %d bytes: at most %d are allowed", len(c.value), maxValue)
 	}
-	if c.verb == "change" {
+	switch {
+	case c.deadline < 0 || c.deadline > 0 && c.verb != "put":
+		err = errors.New("only a put has a deadline, which is a time after 1970")
+	case c.batch != nil:
+		err = c.checkBatch()
+	case c.verb == "change":
 		err = checkChanges(&c.key, c.changes)
-	} else if c.needs.before != none {
+	case c.needs.before != none:
 		err = fmt.Errorf("there is no quorum \"r\" here: expected w, pw or dw, and r before changes of a data type")
+	case c.verb == "reclaim":
+		err = c.prepareReclaim()
 	}
 	return c, err
 }
+
+// checkBatch returns an error if a batch does not fit its key, or is too large.
+func (c *command) checkBatch() error {
+	if c.verb != "change" || c.key.Content != Any || len(c.changes) > 0 || c.bound {
+		return errors.New("a batch takes the place of the changes of a key of the content any, and has no token")
+	}
+	if len(c.batch) > maxChanges {
+		return fmt.Errorf("a batch has %d steps: at most %d are allowed", len(c.batch), maxChanges)
+	}
+	if changes := c.allChanges(); len(changes) > 0 {
+		return checkChanges(&c.key, changes)
+	}
+	return nil
+}
+
+// allChanges returns the changes of the command, or of all steps of its batch.
+func (c *command) allChanges() []Change {
+	changes := slices.Clip(c.changes)
+	for i := range c.batch {
+		changes = append(changes, c.batch[i].Changes...)
+	}
+	return changes
+}
+
+// instant returns the time by which deadlines have passed for a command.
+func (r *Replica) instant(c *command) Instant { return cmp.Or(c.now, Instant(r.now.Milliseconds())) }
 
 func unknownVerb(verb string, known []string) error {
 	return fmt.Errorf("there is no command %q: expected one of %s", verb, strings.Join(known, ", "))
@@ -123,7 +165,7 @@ func unknownVerb(verb string, known []string) error {
 
 // words are the changes of data types in the text form.
 var words = map[string]Action{"inc": Increment, "add": Add, "rem": Remove, "hset": Assign, "hdel": Reset,
-	"on": Enable, "off": Disable}
+	"on": Enable, "off": Disable, "expire": Expire, "persist": Persist}
 
 var space = []byte{' '}
 
@@ -137,7 +179,7 @@ func parseText(text []byte) (c Command, err error) {
 	word, quorums, _ := strings.Cut(string(head), ",")
 	c.Verb, c.Quorums, c.Key = word, quorums, string(key)
 	switch word {
-	case "get", "who", "del":
+	case "get", "who", "del", "reclaim":
 		c.Token = string(rest)
 		return c, nil
 	case "set":
@@ -152,7 +194,7 @@ func parseText(text []byte) (c Command, err error) {
 	}
 	x := Change{Do: words[word]}
 	if x.Do == 0 {
-		known := slices.AppendSeq([]string{"get", "who", "del", "set", "put"}, maps.Keys(words))
+		known := slices.AppendSeq([]string{"get", "who", "del", "reclaim", "set", "put"}, maps.Keys(words))
 		slices.Sort(known)
 		return c, unknownVerb(word, known)
 	}
@@ -174,7 +216,7 @@ func (x *Change) parse(inMap bool, word string, rest []byte) error {
 	default:
 		value, more = rest, len(rest) > 0
 	}
-	if x.Value = value; !more {
+	if x.Value = value; !more && x.Do != Persist {
 		return fmt.Errorf("%s needs a value behind the key", word)
 	}
 	return nil

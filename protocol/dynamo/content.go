@@ -35,28 +35,28 @@ func joined[T any, S crdt.State[T]](versions []Version) S {
 	return all
 }
 
-// shown returns what a reader is shown: the siblings, the elements of a set, or the fields of a hash or a map.
-func (o *Object) shown(c Content) (values []Shown, fields []Field) {
+// show fills in what a reader is shown at a time: the siblings, the elements of a set, or the fields of a hash or a map.
+func (o *Object) show(a *Answer, c Content, view View, now Instant) {
+	a.Found = len(o.Versions) > 0
 	switch {
-	case len(o.Versions) == 0:
+	case !a.Found:
 	case c == Counter:
 		n := joined[crdt.PNCounter](o.Versions).Value()
-		values = []Shown{{Value: strconv.AppendInt(nil, n, 10)}}
+		a.Values = []Shown{{Value: strconv.AppendInt(nil, n, 10)}}
 	case c == Set:
 		for e := range joined[crdt.AWSet](o.Versions).All() {
-			values = append(values, Shown{Value: []byte(e)})
+			a.Values = append(a.Values, Shown{Value: []byte(e)})
 		}
 	case c == Any:
-		fields = anything{joined[crdt.Map](o.Versions)}.shown()
+		open(o.Versions, 0, 0, now).show(a, view)
 	case c.dataType():
-		fields = below(joined[crdt.Map](o.Versions), nil, nil)
+		a.Fields = below(joined[crdt.Map](o.Versions), nil, nil)
 	default:
-		for i := range o.Versions {
-			v := &o.Versions[i]
-			values = append(values, Shown{v.Value, v.Dot, hlc.Time(v.At), 0})
+		for _, v := range unexpired(o.Versions, now) {
+			a.Values = append(a.Values, Shown{v.Value, v.Dot, hlc.Time(v.At), v.Deadline})
 		}
+		a.Found = len(a.Values) > 0
 	}
-	return values, fields
 }
 
 // below appends all fields below a path; of inner maps, their fields.
@@ -85,10 +85,11 @@ func below(m *crdt.Map, path []string, fields []Field) []Field {
 	return fields
 }
 
-// shows reports whether readers are shown anything.
-func (o *Object) shows(c Content) bool {
-	values, fields := o.shown(c)
-	return len(values)+len(fields) > 0
+// shows reports whether readers are shown anything at a time.
+func (o *Object) shows(c Content, now Instant) bool {
+	var a Answer
+	o.show(&a, c, View{Partial: true}, now)
+	return len(a.Values)+len(a.Fields) > 0
 }
 
 // text returns the answer as text: the token, and each value behind a space, quoted as in Go. Equal siblings are one,

@@ -53,21 +53,28 @@ func ExpireAt(deadline Instant, only Condition) Change {
 var errDeadline = errors.New("a deadline is a positive number of milliseconds since 1970, optionally followed by " +
 	"nx, xx, gt, lt or string")
 
-// parseExpire reads the value of an Expire.
-func parseExpire(value []byte) (deadline Instant, only Condition, err error) {
-	words := strings.Split(string(value), " ")
-	n, err := strconv.ParseInt(words[0], 10, 64)
-	if err != nil || n <= 0 || Instant(n) == never {
+// deadline reads the value of an Expire, or of a Persist, which has only conditions.
+func (x *Change) deadline() (deadline Instant, only Condition, err error) {
+	words := strings.Fields(string(x.Value))
+	if x.Do == Persist {
+		deadline, only = never, IfSome
+	} else if len(words) > 0 {
+		n, err := strconv.ParseInt(words[0], 10, 64)
+		if err == nil && Instant(n) != never {
+			deadline, words = Instant(n), words[1:]
+		}
+	}
+	if deadline <= 0 {
 		return 0, 0, errDeadline
 	}
-	for _, word := range words[1:] {
+	for _, word := range words {
 		i := index(conditions, word)
 		if i < 0 {
 			return 0, 0, errDeadline
 		}
 		only |= 1 << i
 	}
-	return Instant(n), only, nil
+	return deadline, only, nil
 }
 
 // permits reports whether a key whose deadline is current may be given the next one. It ignores IfString.

@@ -145,7 +145,12 @@ func versions(d *wire.Decoder) []Version {
 	n := d.Count(4)
 	vs := slices.Grow([]Version(nil), n)
 	for i := range n {
-		v := Version{clock.Dot{Actor: d.Uint(), Seq: d.Uint()}, clock.Hybrid(d.Uint()), d.Bytes()}
+		v := Version{Dot: clock.Dot{Actor: d.Uint(), Seq: d.Uint()}}
+		if v.Dot.Seq == 0 {
+			v.Deadline, v.Dot.Seq = Instant(d.Uint()), d.Uint()
+			d.Require(v.Deadline > 0)
+		}
+		v.At, v.Value = clock.Hybrid(d.Uint()), d.Bytes()
 		d.Require(v.Dot.Seq > 0 && (i == 0 || vs[i-1].Dot.Compare(v.Dot) < 0))
 		vs = append(vs, v)
 	}

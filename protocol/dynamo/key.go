@@ -189,12 +189,12 @@ func index(names []string, name string) int {
 }
 
 // Listed returns the key that a record belongs to, and the number of its leaf, which is above 0. Records have the order
-// of these numbers. ok is false if the key has no value there.
-func Listed(x *process.Record) (name string, leaf uint64, ok bool) {
+// of these numbers. ok is false if the key has no value there at the time now.
+func Listed(x *process.Record, now Instant) (name string, leaf uint64, ok bool) {
 	k, err := parseKey(recorded(x.Key), Partitions)
 	n, _ := strconv.ParseUint(strings.ReplaceAll(x.Key[:min(len(x.Key), len("ffff.ff.ff"))], ".", ""), 16, 64)
 	e := parseEntry(x.Value)
-	return k.name, n, err == nil && e.shows(k.Content)
+	return k.name, n, err == nil && e.shows(k.Content, now)
 }
 
 // From returns the range of the records of a leaf, and of all later ones.

@@ -340,7 +340,10 @@ func appendVersions(b []byte, vs []Version) []byte {
 	b = wire.AppendUints(b, uint64(len(vs)))
 	for i := range vs {
 		v := &vs[i]
-		b = wire.AppendBytes(wire.AppendUints(b, v.Dot.Actor, v.Dot.Seq, uint64(v.At)), v.Value)
+		if b = wire.AppendUints(b, v.Dot.Actor); v.Deadline != 0 {
+			b = wire.AppendUints(b, 0, uint64(v.Deadline)) // No dot has the number 0.
+		}
+		b = wire.AppendBytes(wire.AppendUints(b, v.Dot.Seq, uint64(v.At)), v.Value)
 	}
 	return b
 }

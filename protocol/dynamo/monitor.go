@@ -19,7 +19,7 @@ import (
 //
 //	Creation   each version was written by a client, through the node in its name
 //	Names      no dot names two writes that others or clients have heard of
-//	No loss    a version goes only if a client that had seen it replaced or deleted it; or by
+//	No loss    a version goes only if a client that had seen it replaced, deleted or reclaimed it; or by
 //	           the last writer's rule, in favour of a later one; or if an owner has it instead
 //	No return  a version that a node dropped never comes back to it, unless it has handed the key
 //	           over since, or left its place
@@ -179,6 +179,12 @@ func (m *monitor) asked(in *process.Input, effects []process.Effect) []command {
 		})
 		if err != nil || !c.writes() || refused || q.Kind != process.Command {
 			continue
+		}
+		if x, ok := in.Msg.(*Resume); c.verb == "reclaim" {
+			c.verb, c.bound = "del", true
+			if ok {
+				c.token.past = x.Object.reclaimable(c.key.Content, cmp.Or(c.now, Instant(in.Now.Milliseconds())))
+			}
 		}
 		all = append(all, c)
 		for _, n := range m.open[c.key.name] {

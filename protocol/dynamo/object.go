@@ -17,6 +17,9 @@ type Version struct {
 	Dot   clock.Dot    // names the write: the node that took it, and its number in this place
 	At    clock.Hybrid // later than all that the writer knew of the key
 	Value []byte
+	// Deadline, unless it is 0, is when a sibling expires. A key of the content Any has its deadline in the value, and
+	// this one only says from when on it may be possible to reclaim the key.
+	Deadline Instant
 }
 
 // An Object is what a replica knows of a key. Two objects of one key can always be merged.

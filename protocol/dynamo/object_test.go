@@ -137,7 +137,9 @@ func TestCommands(t *testing.T) {
 }
 
 func FuzzDecode(f *testing.F) {
-	o := Object{Versions: []Version{{clock.Dot{Actor: 1, Seq: 2}, 7, []byte("x")}}}
+	o := Object{Versions: []Version{{clock.Dot{Actor: 1, Seq: 2}, 7, []byte("x"), 0},
+		{clock.Dot{Actor: 2, Seq: 1}, 8, []byte("y"), 1000}}}
+	o.Past.Add(clock.Dot{Actor: 2, Seq: 1})
 	o.Past.Add(clock.Dot{Actor: 1, Seq: 2})
 	processtest.Fuzz(f, Protocol, &Put{ID: 7, Key: "k", Owner: 2, Back: true, Object: o},
 		&Done{ID: 1, Key: "k", Brief: true},

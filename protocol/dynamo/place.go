@@ -32,6 +32,9 @@ type holding struct {
 	hints int64    // keys that owners are to get from here
 	empty int64    // records without a version: see tidy
 
+	// deadlines counts the writes of records with a deadline since the start: see Sweep.
+	deadlines uint64
+
 	// left has the owners that know all that is here: a replica that no longer owns the place
 	// leaves it when all do. It is forgotten with each change, and in a crash.
 	left []process.ID
@@ -188,6 +191,9 @@ func (r *Replica) store(k *key, was, e *entry, out *process.Output) {
 	h.mix(k.leaf, m.Hash)
 	h.hints += m.Hints
 	h.empty += m.Empty
+	if rest.timed() {
+		h.deadlines++
+	}
 	h.left, r.session.stale = nil, r.session.stale || r.session.id != 0 && r.session.place == k.place
 	r.name(m.Lost)
 	r.since++

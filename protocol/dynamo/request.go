@@ -1,6 +1,7 @@
 package dynamo
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -77,6 +78,12 @@ func (r *Replica) coordinate(x call, out *process.Output) {
 		r.put(x, slots, slots[i].owner, out)
 		return
 	}
+	r.readFirst(x, slots, out)
+}
+
+// readFirst begins the read before a write. onResume makes the write.
+func (r *Replica) readFirst(x call, slots []slot, out *process.Output) {
+	c := &x.command
 	x.write, x.first, x.id = false, true, r.id()
 	x.any, x.durable, x.local.any = max(1, c.needs.before.of(r.replicas(c.key.place))), 0, c.needs.before == local
 	x.primary = min(x.primary, x.any) // a fallback may lack what the change is to undo, so pw holds for the read, too
@@ -87,7 +94,10 @@ func (r *Replica) coordinate(x call, out *process.Output) {
 func (r *Replica) put(x call, slots []slot, owner process.ID, out *process.Output) {
 	err := r.write(&x, owner, out)
 	switch {
-	case err == errStarting:
+	case err == errReadFirst:
+		x.needs.before = x.needs.any
+		r.readFirst(x, slots, out)
+	case err == errStarting || err == errClock:
 		out.RefuseOne(x.req, process.Busy, 0, err.Error())
 	case err == errBehind || err == errFuture:
 		out.RefuseOne(x.req, process.Behind, 0, err.Error())
@@ -112,7 +122,7 @@ func (r *Replica) onResume(m *Resume, out *process.Output) {
 		out.RefuseOne(m.Req, process.NotLeader, r.nearestMember(), "this node no longer stores the key")
 		return
 	}
-	x := call{command: c, req: m.Req, write: true}
+	x := call{command: c, req: m.Req, write: true, informed: true}
 	if err := r.size(&x); err != nil {
 		out.RefuseOne(m.Req, process.Invalid, 0, err.Error())
 		return
@@ -124,6 +134,10 @@ func (r *Replica) onResume(m *Resume, out *process.Output) {
 	}
 	was := r.load(&c.key)
 	r.merge(&c.key, &was, &m.Object, slots[i].owner, out)
+	if c.verb == "reclaim" {
+		r.reclaim(x, &m.Object, slots, slots[i].owner, out)
+		return
+	}
 	r.put(x, slots, slots[i].owner, out)
 }
 
@@ -146,47 +160,68 @@ func (r *Replica) write(c *call, owner process.ID, out *process.Output) error {
 	if err != nil {
 		return err
 	}
-	v := Version{Dot: dot, At: at, Value: c.value}
-	past := was.Past
+	past, now := was.Past, r.instant(&c.command)
 	if c.bound {
 		past = c.token.past
 	}
-	put, changed := Object{Versions: []Version{v}, Past: past.Clone()}, 0
+	put := Object{Versions: []Version{{Dot: dot, At: at, Value: c.value, Deadline: c.deadline}}, Past: past.Clone()}
+	var a Answer
 	switch {
 	case c.verb == "del":
 		put.Versions = nil
 	case c.token.behind(&was.Object) && slices.ContainsFunc(c.changes, func(x Change) bool { return x.Do.takesBack() }):
 		return errBehind
 	case c.key.Content.dataType():
-		own, old := r.part(&c.key, &was)
-		put.Past = crdt.Context{}
-		for _, x := range old {
-			put.Past.Add(x.Dot)
-		}
-		value, n, err := change(&c.command, was.Versions, own, old, r.fresh(v.Dot), v.At)
-		if err != nil {
+		if a, err = r.update(c, &was, &put); err != nil {
 			return err
 		}
-		if put.Versions[0].Value, changed = value, n; value == nil { // nothing has changed
-			a := c.read(&was.Object)
+		if put.Versions[0].Value == nil { // nothing has changed
+			a.Token, a.Found = c.shown(&was.Object), len(was.Versions) > 0
 			c.answer = c.encode(&a)
 			return nil
 		}
 	}
 	if c.verb != "del" {
-		put.Past.Add(v.Dot)
+		put.Past.Add(dot)
 		if err := fits(c.key.Content, &was, &put); err != nil {
 			return err
 		}
 	}
 	after := r.merge(&c.key, &was, &put, owner, out)
-	a := Answer{Token: c.shown(&put)}
-	if c.back {
-		a = c.read(&after.Object)
+	switch {
+	case !c.back:
+		a.Token = c.shown(&put)
+	case c.key.Content == Any && c.verb == "change": // The answer already shows the key.
+		a.Token, a.Found = c.shown(&after.Object), true
+	default:
+		changed := a.Changed
+		a = c.read(&after.Object, now)
+		a.Changed = changed
 	}
-	a.Changed = changed
 	c.object, c.answer = put, c.encode(&a)
 	return nil
+}
+
+// update makes put the new version of this node in a data type. Its value stays nil if there was nothing to change.
+func (r *Replica) update(c *call, was *entry, put *Object) (a Answer, err error) {
+	v := &put.Versions[0]
+	own, old := r.part(&c.key, was)
+	actor, timed := r.fresh(v.Dot), false
+	if own != nil {
+		actor, _ = binary.Uvarint(own)
+	}
+	if v.Value, put.Past = nil, (crdt.Context{}); c.key.Content == Any {
+		a, timed, err = c.edit(was.Versions, actor, v, r.instant(&c.command))
+	} else {
+		v.Value, a.Changed, err = change(&c.command, was.Versions, old, actor)
+	}
+	if timed { // An owner that has missed a reclaim must not take the new deadline for an extension of the old data.
+		put.Past = was.withoutVersions()
+	}
+	for _, x := range old {
+		put.Past.Add(x.Dot)
+	}
+	return a, err
 }
 
 // fresh returns a new actor for changes of a data type, named after the write d of this node. An actor has 16 bits for

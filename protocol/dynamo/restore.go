@@ -45,7 +45,7 @@ func (s *Restorer) Add(chunk []byte) (records []process.Record, err error) {
 // Check is Add for a reader that only wants the number of keys that have a value.
 func (s *Restorer) Check(chunk []byte) (keys int, err error) {
 	err = s.read(chunk, func(k *key, o *Object) {
-		if o.shows(k.Content) {
+		if o.shows(k.Content, 0) {
 			keys++
 		}
 	})

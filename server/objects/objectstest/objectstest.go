@@ -307,7 +307,7 @@ func (c *Cluster) listed(from process.ID) []listed {
 	for i := range c.w.Replicas() {
 		if id := process.ID(i + 1); c.reaches(from, id) {
 			for _, x := range c.w.Records(id) {
-				if name, leaf, ok := dynamo.Listed(&x); ok {
+				if name, leaf, ok := dynamo.Listed(&x, dynamo.Instant(c.w.Now().Milliseconds())); ok {
 					records[x.Key] = listed{leaf, name}
 				}
 			}
