@@ -32,6 +32,8 @@ func (s storedMembers) LastReplica() process.ID { return s.host.Store.LastReplic
 
 func (s storedMembers) ClusterVersion() (version, minWireVersion int) {
 	switch version = int(s.host.Store.ClusterVersion()); {
+	case s.host.MinWireVersion.Load() > etcd.VersionLabels:
+		return version, int(s.host.MinWireVersion.Load())
 	case s.host.Store.UsesLabels():
 		return version, etcd.VersionLabels
 	case version == 0:

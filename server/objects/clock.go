@@ -67,33 +67,56 @@ func (l *Local) ClockInDoubt() bool {
 	return correction != 0 || !l.clock.agreed.Load()
 }
 
-// CompareClocks asks the other members what time it is. name returns how clients know a member.
-func (l *Local) CompareClocks(ctx context.Context, name func(process.ID) string) {
+// A sighting is what a survey has found out about a member.
+type sighting struct {
+	id      process.ID
+	name    string
+	reached bool
+	offset  time.Duration // how far its system clock is ahead of this member's
+	Holding
+}
+
+// Survey asks all members for their time and their handoffs. It corrects this member's clock, and advances the time up
+// to which expired keys are reclaimed. name returns how clients know a member.
+func (l *Local) Survey(ctx context.Context, name func(process.ID) string) {
+	members, began := l.members(), l.Now()
+	if len(members) == 0 { // A member that joins does not know the others yet.
+		return
+	}
 	var work sync.WaitGroup
-	var mu sync.Mutex
-	var offsets []time.Duration
-	members := l.members()
-	for _, id := range members {
-		if id == l.self || name(id) == "" {
-			continue
-		}
-		work.Go(func() {
-			asked, began := l.clock.read()
-			h, err := l.HoldingOf(ctx, id)
-			if err != nil {
-				l.metrics.offset.DeleteLabelValues(name(id))
-				return
-			}
-			_, ended := l.clock.read()
-			offset := h.Clock.Sub(time.Unix(0, int64(asked+(ended-began)/2)))
-			l.metrics.offset.WithLabelValues(name(id)).Set(offset.Seconds())
-			mu.Lock()
-			defer mu.Unlock()
-			offsets = append(offsets, offset)
-		})
+	all := make([]sighting, len(members))
+	for i, id := range members {
+		all[i] = sighting{id: id, name: name(id)}
+		work.Go(func() { l.sight(ctx, &all[i]) })
 	}
 	work.Wait()
-	if len(members) > 0 { // a member that joins does not know the others yet
-		l.clock.agree(offsets, len(members))
+	var offsets []time.Duration
+	for _, m := range all {
+		if m.reached && m.id != l.self {
+			offsets = append(offsets, m.offset)
+		}
+	}
+	l.clock.agree(offsets, len(members))
+	if now := l.Now(); now.Before(began) { // The clock was fast when the survey began.
+		began = now
+	}
+	l.horizon.observe(all, began, !l.ClockInDoubt())
+}
+
+// sight asks one member.
+func (l *Local) sight(ctx context.Context, m *sighting) {
+	if m.name == "" { // It has been removed meanwhile.
+		return
+	}
+	asked, began := l.clock.read()
+	held, err := l.HoldingOf(ctx, m.id)
+	_, ended := l.clock.read()
+	switch m.Holding, m.reached = held, err == nil; {
+	case m.id == l.self:
+	case err != nil:
+		l.metrics.offset.DeleteLabelValues(m.name)
+	default:
+		m.offset = held.Clock.Sub(time.Unix(0, int64(asked+(ended-began)/2)))
+		l.metrics.offset.WithLabelValues(m.name).Set(m.offset.Seconds())
 	}
 }

@@ -28,7 +28,11 @@ type Local struct {
 	clock   *clusterClock
 	text    bool                     // the store understands text alone
 	agreed  atomic.Pointer[kv.Store] // that has the properties of buckets; see NewAgreed
+	upgrade upgrade
+	horizon horizon
 
+	// Releases returns those of the other members. It must be set before the first request.
+	Releases func() []Release
 	// Full, if set, returns why this node has no space for writes, or "" if it has. Deletes are always accepted.
 	Full func() string
 	// Zone is the one that this member was started with.
@@ -54,7 +58,7 @@ func NewLocal(
 // Do implements Store.
 func (l *Local) Do(ctx context.Context, c *dynamo.Command) (*dynamo.Answer, error) {
 	began := time.Now()
-	do := l.do
+	do := l.doAdapted
 	if l.text {
 		do = l.doText
 	}
@@ -74,6 +78,14 @@ func (l *Local) full(verb string) string {
 		return ""
 	}
 	return l.Full()
+}
+
+func (l *Local) doAdapted(ctx context.Context, c *dynamo.Command) (*dynamo.Answer, error) {
+	c, err := l.adapt(*c)
+	if err != nil {
+		return nil, err
+	}
+	return l.do(ctx, c)
 }
 
 func (l *Local) do(ctx context.Context, c *dynamo.Command) (*dynamo.Answer, error) {
@@ -226,7 +238,7 @@ func (l *Local) page(ctx context.Context, prefix string, cursor uint64, limit in
 			return page{}, err
 		}
 		for i := range records {
-			name, leaf, ok := dynamo.Listed(&records[i])
+			name, leaf, ok := dynamo.Listed(&records[i], dynamo.InstantOf(l.Now()))
 			if leaf != last && len(p.keys) >= limit {
 				p.next = leaf
 				return p, nil

@@ -61,6 +61,8 @@ type metrics struct {
 	correction prometheus.GaugeFunc
 	draining   prometheus.GaugeFunc
 	lost       prometheus.GaugeFunc
+	suspended  prometheus.GaugeFunc
+	reclaimed  prometheus.Counter
 }
 
 // successes caches the series of successful requests of one kind, because a lookup by labels is slow.
@@ -78,12 +80,12 @@ type reportMetric struct {
 
 // metricSources are the functions that a scrape reads the store's state with.
 type metricSources struct {
-	report                                func() (dynamo.Report, error)
-	unapplied, correction, draining, lost func() float64
+	report                                           func() (dynamo.Report, error)
+	unapplied, correction, draining, lost, suspended func() float64
 }
 
 func (l *Local) metricSources() metricSources {
-	return metricSources{report: l.Report, draining: l.draining, lost: l.lost,
+	return metricSources{report: l.Report, draining: l.draining, lost: l.lost, suspended: l.reclaimSuspended,
 		unapplied:  func() float64 { return float64(l.data.Unapplied()) },
 		correction: func() float64 { _, d := l.clock.now(); return d.Seconds() }}
 }
@@ -102,6 +104,10 @@ func newMetrics(from metricSources) *metrics {
 		lost: prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "althing_objects_writes_lost",
 			Help: "1 if disk damage may have lost writes that no other member had, until data.lost is deleted."},
 			from.lost),
+		suspended: prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "althing_objects_reclaim_suspended",
+			Help: "1 if the space of expired keys is not being reclaimed. The log has the reason."}, from.suspended),
+		reclaimed: prometheus.NewCounter(prometheus.CounterOpts{Name: "althing_objects_reclaimed_total",
+			Help: "Expired keys whose space this member has reclaimed."}),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "althing_objects_requests_total",
 			Help: "Requests to the store through this member, by outcome."}, []string{"kind", "outcome"}),
 		took: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "althing_objects_request_duration_seconds",
@@ -186,6 +192,8 @@ func (m *metrics) Describe(c chan<- *prometheus.Desc) {
 	m.correction.Describe(c)
 	m.draining.Describe(c)
 	m.lost.Describe(c)
+	m.suspended.Describe(c)
+	m.reclaimed.Describe(c)
 	for i := range m.numbers {
 		c <- m.numbers[i].desc
 	}
@@ -200,6 +208,8 @@ func (m *metrics) Collect(c chan<- prometheus.Metric) {
 	m.correction.Collect(c)
 	m.draining.Collect(c)
 	m.lost.Collect(c)
+	m.suspended.Collect(c)
+	m.reclaimed.Collect(c)
 	r, err := m.report()
 	if err != nil {
 		return // the node stops

@@ -27,6 +27,9 @@ func asText(c *dynamo.Command) (string, error) {
 	if c.Quorums != "" {
 		return "", refuse("to choose how many nodes a request waits for")
 	}
+	if c.Deadline != 0 {
+		return "", refuse("expiry")
+	}
 	key, token := url.QueryEscape(c.Key), c.Token
 	if token == dynamo.Unseen(c.Key) {
 		token = nothing

@@ -22,8 +22,8 @@ func (p *Peers) CheckIncarnation(id process.ID, incarnation uint64) error {
 	case p.wasRemoved(id):
 		return fmt.Errorf("replica %d was %w", id, transport.ErrRemoved)
 	case version == 0 && p.olderThan(id, minWireVersion):
-		return fmt.Errorf("replica %d runs an earlier release, which does not support zones and leader priorities: "+
-			"upgrade it", id)
+		return fmt.Errorf("replica %d runs an earlier release, which does not support zones, leader priorities or "+
+			"expiry as the cluster uses them: upgrade it", id)
 	case p.olderThan(id, minWireVersion):
 		return fmt.Errorf("replica %d runs an earlier release, which does not support cluster version %d: upgrade "+
 			"it, and if it has just joined, first empty its data directory except for its signing key", id, version)

@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"althing/internal/tlsconfig"
@@ -54,6 +55,10 @@ type Host struct {
 	Node     *node.Node
 	Group    *node.Group // replicates Store
 	Server   *etcd.Server
+
+	// MinWireVersion, unless it is 0, is the lowest wire version that can read the data of the mode. Peers below it are
+	// refused.
+	MinWireVersion atomic.Int64
 }
 
 // Space is the member's disk-space monitor.

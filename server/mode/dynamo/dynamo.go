@@ -93,7 +93,7 @@ func (m *Mode) Start() {
 	m.objects = objects.NewLocal(m.replica, h.Self.Replica(), members, func() (wall, monotonic time.Duration) {
 		return time.Duration(h.Clock.Date().UnixNano()), stopwatch()
 	})
-	m.objects.Zone = h.Zone
+	m.objects.Zone, m.objects.Releases = h.Zone, m.releases
 	m.objects.OnServed(leaderless.CountRequests(h))
 	m.objects.Full, m.objects.WritesLost = m.diskFull, m.hasLoss
 	m.buckets = objects.NewAgreed(h.Group, h.Store, m.objects)
@@ -135,7 +135,7 @@ func (m *Mode) ClientHandler(next http.Handler) http.Handler {
 	})
 }
 
-// Run maintains the ring, and watches the storage and its repair.
+// Run maintains the ring, reclaims expired keys, and watches the storage and its repair.
 func (m *Mode) Run(ctx context.Context) {
 	var tasks sync.WaitGroup
 	tasks.Go(func() { m.storage.Watch(ctx) })
@@ -144,6 +144,10 @@ func (m *Mode) Run(ctx context.Context) {
 			m.Host.Fail(err)
 		}
 	})
+	if m.partitioned() {
+		tasks.Go(func() { m.followUpgrade(ctx) })
+		tasks.Go(func() { m.sweep(ctx) })
+	}
 	m.followMembers(ctx)
 	tasks.Wait()
 }

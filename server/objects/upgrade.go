@@ -1,0 +1,132 @@
+package objects
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"althing/protocol/dynamo"
+	"althing/server/kv"
+)
+
+// ExpiryWireVersion is the first wire version that knows deadlines, batches and views.
+const ExpiryWireVersion = 10
+
+// expiryKey records in the store that all members agree on how far the cluster has come with expiry. Without it, a
+// member that starts while another one is down could not know the release of that one.
+const expiryKey = "/althing/features/expiry"
+
+// The values of expiryKey.
+const (
+	expirySupported = "supported" // All members have had ExpiryWireVersion. One may still be rolled back.
+	expiryUsed      = "used"      // Records have deadlines, so members of earlier releases are refused.
+)
+
+// A Release is the wire version of a member; negative if the member has not been reached since this one started.
+type Release struct {
+	Member      string
+	WireVersion int
+}
+
+// An upgrade tracks whether all members know the commands and records of ExpiryWireVersion.
+type upgrade struct {
+	complete atomic.Bool // as of the last check
+	used     atomic.Bool // This member has sent or stored a deadline, or the cluster has recorded that one did.
+}
+
+// expiryState returns the value of expiryKey and its revision; 0 if there is none.
+func (l *Local) expiryState() (state string, revision int64) {
+	if store := l.agreed.Load(); store != nil {
+		if r, err := store.Range(&kv.Range{Key: []byte(expiryKey)}); err == nil && len(r.KVs) > 0 {
+			return string(r.KVs[0].Value), r.KVs[0].Mod
+		}
+	}
+	return "", 0
+}
+
+// judgeUpgrade returns why some member is known to be too old, and why it is unknown whether one is.
+func judgeUpgrade(releases []Release, state string) (older, unknown error) {
+	for _, r := range releases {
+		switch {
+		case state == expiryUsed: // A member that is too old is not let in.
+		case r.WireVersion < 0 && state == "":
+			unknown = &Refusal{Why: Busy, Text: fmt.Sprintf("member %s has not been reached yet, so it is unknown "+
+				"whether its release supports this request: start it, or remove it", r.Member)}
+		case r.WireVersion >= 0 && r.WireVersion < ExpiryWireVersion:
+			older = &Refusal{Why: Invalid, Text: fmt.Sprintf("member %s runs an earlier release, which does not "+
+				"support this request: upgrade it first", r.Member)}
+		}
+	}
+	return older, unknown
+}
+
+func (l *Local) checkUpgrade() (older, unknown error) {
+	state, _ := l.expiryState()
+	older, unknown = judgeUpgrade(l.Releases(), state)
+	l.upgrade.complete.Store(older == nil && unknown == nil)
+	return older, unknown
+}
+
+// Upgraded returns a Refusal unless all members are known to have ExpiryWireVersion.
+func (l *Local) Upgraded() error {
+	older, unknown := l.checkUpgrade()
+	if older != nil {
+		return older
+	}
+	return unknown
+}
+
+// adapt returns the command to send for c: with the time of this member, or in a form that earlier releases know.
+func (l *Local) adapt(c dynamo.Command) (*dynamo.Command, error) {
+	expires := c.Expires()
+	has := func(a dynamo.Action) bool {
+		return slices.ContainsFunc(c.Changes, func(x dynamo.Change) bool { return x.Do == a })
+	}
+	if !l.upgrade.complete.Load() {
+		c.View = dynamo.View{}
+		if !expires && c.Batch == nil && !has(dynamo.Persist) && !has(dynamo.Overwrite) {
+			return &c, nil
+		}
+		switch older, unknown := l.checkUpgrade(); {
+		case older != nil && len(c.Changes) == 1 && has(dynamo.Overwrite): // No key has a deadline to keep.
+			c.Changes = []dynamo.Change{{Do: dynamo.Assign, Value: c.Changes[0].Value}}
+			return &c, nil
+		case older != nil:
+			return nil, older
+		case unknown != nil && expires:
+			return nil, unknown
+		}
+	}
+	if expires && !l.upgrade.used.Load() {
+		l.upgrade.used.Store(true)
+	}
+	c.Now, c.Unconfirmed = dynamo.InstantOf(l.Now()), !l.clock.agreed.Load()
+	return &c, nil
+}
+
+// FollowUpgrade keeps expiryKey up to date, and reports whether the cluster uses expiry. Each member calls it
+// periodically.
+func (a *Agreed) FollowUpgrade(ctx context.Context, leads bool) (used bool, err error) {
+	l := a.local
+	state, revision := l.expiryState()
+	older, unknown := l.checkUpgrade()
+	var op kv.Op
+	switch {
+	case state == expiryUsed:
+		l.upgrade.used.Store(true)
+		return true, nil
+	case l.upgrade.used.Load():
+		op = &kv.Put{Key: []byte(expiryKey), Value: []byte(expiryUsed)}
+	case leads && state == "" && older == nil && unknown == nil:
+		op = &kv.Put{Key: []byte(expiryKey), Value: []byte(expirySupported)}
+	case leads && state != "" && older != nil:
+		op = &kv.DeleteRange{Key: []byte(expiryKey)}
+	default:
+		return false, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, majorityWait)
+	defer cancel()
+	_, err = a.compareAndSwap(ctx, []byte(expiryKey), revision, op)
+	return l.upgrade.used.Load(), err
+}
