@@ -39,7 +39,7 @@ func open(versions []Version, actor uint64, at clock.Hybrid, now Instant) *edito
 	if !e.expiry.deadline.passed(now) {
 		return e
 	}
-	subject := subjectTo(versions, e.expiry.deadline, winner)
+	subject := subjectTo(versions, e.expiry.deadline, winner, now)
 	if len(subject) == len(versions) {
 		e.lapse()
 		return e
@@ -65,15 +65,12 @@ func (e *editor) endGeneration() {
 // startGeneration gives the key the deadline of a new value, unless it never had one.
 func (e *editor) startGeneration(deadline Instant) {
 	if e.expiry.generation = e.at; e.timed {
-		e.setDeadline(deadline)
+		e.setDeadline(deadline, false)
 	}
 }
 
-func (e *editor) setDeadline(deadline Instant) {
-	if !e.timed {
-		e.expiry.generation = max(e.expiry.generation, e.scalar(nil).assignedAt())
-	}
-	e.timed, e.expiry.deadline, e.expiry.extension = true, deadline, e.expiry.generation != e.at
+func (e *editor) setDeadline(deadline Instant, extension bool) {
+	e.timed, e.expiry.deadline, e.expiry.extension = true, deadline, extension
 	e.Register(fieldExpiry).Set(e.actor, e.expiry.encode())
 }
 
@@ -112,7 +109,9 @@ func (e *editor) changeDeadline(x *Change) int {
 	if !e.exists() || only&IfString != 0 && !e.holds(crdt.Register) || !only.permits(e.expiry.visible(), deadline) {
 		return 0
 	}
-	e.setDeadline(deadline)
+	assigned := e.scalar(nil).assignedAt()
+	e.expiry.generation = max(e.expiry.generation, assigned)
+	e.setDeadline(deadline, assigned != e.at)
 	return 1
 }
 

@@ -20,8 +20,8 @@ import (
 // Expiry changes no stored data. Whoever opens a key derives a causal delete from its versions and the time, and the
 // next write makes that delete a part of its version. The delete covers:
 //
-//  1. When the deadline has passed: all versions, except those written after it without knowing of it. Their writers
-//     meant to create the key, so what only they have stays.
+//  1. When the deadline has passed: all versions, except those that were written after it without knowing of it, and
+//     have not expired themselves. Their writers meant to create the key, so what only they have stays.
 //  2. Versions of earlier generations that have expired, as far as no other version has adopted their data. Otherwise
 //     a write that was concurrent with the start of a generation would outlive its deadline, or come back.
 
@@ -33,8 +33,8 @@ type expiry struct {
 	generation clock.Hybrid
 	deadline   Instant // never, if there is none
 	floor      Instant // the latest deadline at which an earlier generation has ended, or 0
-	// extension says that the deadline was set on its own, and not together with the value. It then also competes with
-	// the deadlines of later generations that it is concurrent with.
+	// extension says that the deadline was not set by the write that assigned the key. It then also competes with the
+	// deadlines of later generations that it is concurrent with.
 	extension bool
 }
 
@@ -112,9 +112,9 @@ func (m anything) leftBehind(versions []Version, current expiry, now Instant) (e
 }
 
 // subjectTo returns the versions that a deadline applies to. winner is its value in the register.
-func subjectTo(versions []Version, deadline Instant, winner string) (subject []Version) {
+func subjectTo(versions []Version, deadline Instant, winner string, now Instant) (subject []Version) {
 	for i, v := range versions {
-		if writtenAt(v.At) <= deadline ||
+		if writtenAt(v.At) <= deadline || v.Deadline.passed(now) ||
 			slices.Contains(anything{joined[crdt.Map](versions[i : i+1])}.expiries(), winner) {
 			subject = append(subject, v)
 		}

@@ -143,6 +143,9 @@ var expiryScripts = map[string]string{
 	"data of concurrent generations stays once it is adopted": `
 		1 w=3: add x, expire 1; at 2; split; 3 w=1: add y, expire 20; 1 w=1: add z, expire 20; heal
 		1 w=3: persist -> {y,z}; at 30; 3 get -> {y,z}`,
+	"the longest deadline of concurrent generations wins": `
+		1 w=3: add x, expire 1; at 2; split; 3 w=1: add y, expire 90; at 3; 1 w=1: add z, expire 20; at 30; heal
+		1 get -> {y,z} @90`,
 	"an assignment at a stale node has no deadline": `
 		stop; 1 w=2: assign a, expire 10; at 5; start; 3 w=2: assign b; at 11; 1 get -> b; heal; 3 get -> b`,
 	"a write after the deadline at a stale node stays": `

@@ -89,7 +89,7 @@ func (m *monitor) Stepped(id process.ID, p process.Process, in *process.Input, e
 			if err := m.changed(id, recorded(x.Key), x.Value, in, asked); err != nil {
 				return err
 			}
-			if err := m.kept(id, &x, before(x.Key, in, effects[:i]), asked); err != nil {
+			if err := m.kept(id, &x, before(x.Key, in, effects[:i]), in, asked); err != nil {
 				return err
 			}
 		}
@@ -274,7 +274,7 @@ func before(key string, in *process.Input, effects []process.Effect) []byte {
 
 // kept compares what a record holds with what it held before a client changed it: it joins both, which must add
 // nothing.
-func (m *monitor) kept(id process.ID, x *process.Record, was []byte, asked []command) error {
+func (m *monitor) kept(id process.ID, x *process.Record, was []byte, in *process.Input, asked []command) error {
 	key, changes := recorded(x.Key), false
 	for i := range asked {
 		if asked[i].key.name == key {
@@ -288,7 +288,12 @@ func (m *monitor) kept(id process.ID, x *process.Record, was []byte, asked []com
 	}
 	k, _ := parseKey(key, m.partitions)
 	now := parseEntry(x.Value).Versions
-	both := append(parseEntry(was).Versions, now...)
+	old := parseEntry(was)
+	if read, ok := in.Msg.(*Resume); ok &&
+		!slices.ContainsFunc(now, func(v Version) bool { return !old.has(v.Dot) && !read.Object.has(v.Dot) }) {
+		return nil // This is the merge of what was read, which may bring a delete. The change follows it.
+	}
+	both := append(old.Versions, now...)
 	same := false
 	switch k.Content {
 	case Counter:

@@ -1,7 +1,6 @@
 package dynamo
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -60,11 +59,9 @@ func TestLabelsInSimulation(t *testing.T) {
 // find a key that was acknowledged before it began: for local quorums, one that was in its zone. Each key is written
 // once, and read mostly after a change of a label, because any other access would repair it.
 type zoneTrial struct {
-	*cluster
-	*rand.Rand
+	chaos
 	// overlapping has labels change at any time. Quorums then need not overlap, but no write may be lost.
 	overlapping bool
-	deaf        process.ID // a third of the nodes, which this one stands for, gets no writes
 	writes      map[uint64]trialKey
 	reads       map[uint64]trialKey
 	acked       []trialKey
@@ -81,16 +78,6 @@ func (k trialKey) quorum() string {
 	}
 	return "quorum"
 }
-
-// try does what may not be possible now.
-func (z *zoneTrial) try(err error) {
-	z.t.Helper()
-	if !errors.As(err, new(world.Cannot)) {
-		z.do(err)
-	}
-}
-
-func (z *zoneTrial) node() process.ID { return process.ID(1 + z.IntN(z.w.Replicas())) }
 
 func (z *zoneTrial) submit(at process.ID, requests map[uint64]trialKey, format string, k trialKey) {
 	z.seq++
@@ -136,44 +123,6 @@ func (z *zoneTrial) check() {
 		}
 	}
 	z.w.News.Reset()
-}
-
-// steps moves random messages, and causes rarer events. action is one of these.
-func (z *zoneTrial) steps(n int, action func(at process.ID)) {
-	for range n {
-		id, flights := z.node(), z.w.Flights()
-		switch n := z.IntN(1000); {
-		case !z.w.Up(id):
-			if n < 100 {
-				z.try(z.w.Restart(id))
-			}
-		case n < 1:
-			z.try(z.w.Crash(id, z.IntN(z.w.Unsynced(id)+1)))
-		case n < 4:
-			z.try(z.w.Cut(id, z.node()))
-		case n < 64:
-			action(id)
-		case n < 70:
-			z.w.Advance(z.w.Now() + 10*time.Millisecond)
-			z.try(z.w.Timeout(id, tick))
-		case n < 350 || len(flights) == 0:
-			z.try(z.w.Sync(id, z.w.Unsynced(id)))
-		default:
-			z.transmit(flights[z.IntN(len(flights))])
-		}
-		z.check()
-	}
-}
-
-// transmit delivers a message or loses it. Most losses hit writes and comparisons, so that replicas stay divergent.
-func (z *zoneTrial) transmit(f world.Flight) {
-	_, put := f.Msg.(*Put)
-	_, compare := f.Msg.(*Compare)
-	if f.From != f.To && (put && f.To%3 == z.deaf%3 || compare && z.IntN(2) == 0 || z.IntN(30) == 0) {
-		z.try(z.w.Drop(f.ID))
-	} else {
-		z.try(z.w.Deliver(f.ID))
-	}
 }
 
 // round changes a label between writes and reads, and then lets the rebalance finish.
@@ -222,9 +171,9 @@ func TestQuorumsOverlapWhileLabelsChange(t *testing.T) {
 	found, labels := 0, 0
 	for seed := range uint64(testsuite.Size(2, 60)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			z := &zoneTrial{Rand: rand.New(rand.NewPCG(seed, 0)), overlapping: seed%4 == 1,
-				cluster: zonedCluster(t, 1, "abcab--", threeAndThree, Placement{2, []ZoneCopies{{"a", 2}, {"c", 2}}}),
-				writes:  map[uint64]trialKey{}, reads: map[uint64]trialKey{}}
+			c := zonedCluster(t, 1, "abcab--", threeAndThree, Placement{2, []ZoneCopies{{"a", 2}, {"c", 2}}})
+			z := &zoneTrial{overlapping: seed%4 == 1, writes: map[uint64]trialKey{}, reads: map[uint64]trialKey{}}
+			z.chaos = chaos{cluster: c, Rand: rand.New(rand.NewPCG(seed, 0)), afterStep: z.check}
 			z.run()
 			found, labels = found+z.found, labels+z.labels
 		})
