@@ -131,6 +131,14 @@ groups:
           summary: "{{ $labels.job }}: the clock of member {{ $labels.To }} differs from that of {{ $labels.instance }} by {{ $value | humanizeDuration }}"
           description: Last-write-wins resolution uses these clocks, so the wrong write may win. Synchronize them with NTP.
 
+      - alert: AlthingReclaimSuspended
+        expr: max by (job) (althing_objects_reclaim_suspended{job=~".*althing.*"}) == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: the space of expired keys is not being reclaimed"
+          description: A member is unreachable, has a wrong clock or is still handing off keys. The members' logs name it.
+
       - alert: AlthingStoreRefuses
         expr: |
           sum by (job, instance) (rate(althing_objects_requests_total{job=~".*althing.*",outcome=~"too_few_nodes|unknown"}[5m]))

@@ -31,7 +31,7 @@ type Command struct {
 	View View
 	// Now is the time by which deadlines have passed; 0 stands for the clock of the coordinator.
 	Now Instant
-	// Unconfirmed says that the clock behind Now may be wrong. A change that would discard expired data is then refused.
+	// Unconfirmed says that the clock behind Now may be wrong, so a change must not discard expired data.
 	Unconfirmed bool
 }
 

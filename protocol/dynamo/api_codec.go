@@ -118,7 +118,8 @@ func (a *Answer) AppendBinary(b []byte) ([]byte, error) {
 	b = wire.AppendUints(b, uint64(a.Deadline), uint64(len(a.Results)))
 	for i := range a.Results {
 		r := &a.Results[i]
-		b = wire.AppendString(wire.AppendUints(appendFields(b, r.Fields), uint64(r.Changed), uint64(r.Deadline)), r.Refusal)
+		b = wire.AppendUints(appendFields(b, r.Fields), uint64(r.Changed), uint64(r.Deadline))
+		b = wire.AppendString(b, r.Refusal)
 	}
 	return b, nil
 }

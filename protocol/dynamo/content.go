@@ -35,7 +35,7 @@ func joined[T any, S crdt.State[T]](versions []Version) S {
 	return all
 }
 
-// show fills in what a reader is shown at a time: the siblings, the elements of a set, or the fields of a hash or a map.
+// show fills in what a reader sees at a time: the siblings, the elements of a set, or the fields of a hash or a map.
 func (o *Object) show(a *Answer, c Content, view View, now Instant) {
 	a.Found = len(o.Versions) > 0
 	switch {

@@ -64,9 +64,12 @@
 //	add KEY ELEMENT, rem …        @set
 //	hset KEY FIELD VALUE          @hash; get returns fields and values by turns
 //	hdel KEY FIELD
+//	expire KEY MS, persist KEY    @any: set or remove the deadline, in milliseconds since 1970
+//	reclaim KEY                   delete what has expired; see Expiry
 //	VERB KEY PATH …               @map: inc, add, rem, hset and hdel, and on and off for flags
 //
-// A path is the names of fields, with "/" between them. The changes of one Command happen together.
+// A path is the names of fields, with "/" between them. The changes of one Command happen together,
+// and so do the steps of a batch, which may also read.
 // A remove takes what its node has seen. With a token, the node must have seen what the client has.
 //
 // Quorums follow the verb: "get,r=1,pr=1 k", "put,w=all,dw=2 k v". r and w are how many nodes
@@ -154,6 +157,14 @@
 // quorums to their own, unless they have a token or meet a rebuild. With PR and PW both local, a read sees the writes
 // that were acknowledged in its zone. While no zone of a placement has a member, local_quorum is a majority of all
 // owners. All other steps ignore zones.
+//
+// # Expiry
+//
+// Deadlines are absolute, and are replicated like data: a sibling has its own, and a key of "@any/" has one that merges
+// as expiry.go describes. Nothing happens at a deadline. Each request hides what has expired by the clock of the host
+// that received it. A write that would delete expired data reads first, because its node may have missed an extension.
+// The host frees the space later, with a reclaim: see reclaim.go. Records without a deadline, and commands and answers
+// that use no field added for expiry or batches, have the formats of earlier releases.
 //
 // # Why nothing comes back or vanishes
 //

@@ -22,12 +22,12 @@ const (
 
 // The roles of keys in an expiryTrial. Each allows only the writes under which its guarantee is simple to state.
 const (
-	// leased keys get batches that add and extend, with strict quorums. A strict read has each acknowledged element whose
-	// lease was renewed in time.
+	// leased keys get batches that add and extend, with strict quorums. A strict read has each acknowledged element
+	// whose lease was renewed in time.
 	leased = iota
 	// sloppy keys get the same at single nodes. An element that was acknowledged with trialEnd is there in the end.
 	sloppy
-	// doomed keys get one deadline. Single nodes add to them before it, and delete them later. Nothing brings them back.
+	// doomed keys get one deadline. Single nodes add to them before it, and delete them later. They never return.
 	doomed
 	// mixed keys get any change, and must converge.
 	mixed
@@ -93,8 +93,8 @@ func (e *expiryTrial) add(k *expiringKey, quorums string, deadline Instant) *tri
 func (e *expiryTrial) act(at process.ID) {
 	const strict = "r=2,w=2,pw=2"
 	if len(e.keys) == 0 || e.IntN(20) == 0 {
-		e.keys = append(e.keys, &expiringKey{name: fmt.Sprint("@any//", e.seq, ".", len(e.keys)), role: len(e.keys) % roles,
-			leases: map[string]Instant{}})
+		e.keys = append(e.keys, &expiringKey{name: fmt.Sprint("@any//", e.seq, ".", len(e.keys)),
+			role: len(e.keys) % roles, leases: map[string]Instant{}})
 	}
 	recent := 6
 	if e.IntN(4) == 0 { // Old keys are reclaimed, and written again.

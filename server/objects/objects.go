@@ -59,8 +59,8 @@ type Properties struct {
 	// Quorums of requests that choose none: words as for a request, "2" or "quorum"; empty: DefaultQuorum, and for
 	// DW the same as W.
 	R, W, PR, PW, DW string
-	// NonAtomicMulti, on RedisBucket, accepts transactions on several keys. They are atomic for each key, and not across
-	// keys.
+	// NonAtomicMulti, on RedisBucket, accepts transactions on several keys. They are atomic for each key, and not
+	// across keys.
 	NonAtomicMulti bool `json:",omitempty"`
 	// Changing says that Bucket may be out of date, so that no key of the bucket can be served.
 	Changing bool `json:",omitempty"`

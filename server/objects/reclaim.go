@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// ReclaimGrace is how long an expired key keeps its space. It exceeds the skew between two clocks that are in bounds,
-	// so by then no member accepts an extension.
+	// ReclaimGrace is how long an expired key keeps its space. It exceeds the skew between two clocks that are in
+	// bounds, so by then no member accepts an extension.
 	ReclaimGrace = time.Minute
 	// rescanAfter is how long a range that is being written is left alone after a sweep.
 	rescanAfter = ReclaimGrace / 2
@@ -22,8 +22,8 @@ const (
 	sweepBytes = 256 << 10
 	// sweepPause is how many times longer than a read took the sweep pauses, which bounds its share of a core.
 	sweepPause = 9
-	// reclaimers is how many keys are reclaimed concurrently. Their writes share disk syncs, so that reclaiming keeps up
-	// with many clients.
+	// reclaimers is how many keys are reclaimed concurrently. Their writes share disk syncs, so that reclaiming keeps
+	// up with many clients.
 	reclaimers = 64
 )
 
