@@ -84,6 +84,7 @@ tests:
       - {series: 'althing_objects_hints{job="althing-2", instance="a"}', values: '5x120'} # that is why
       - {series: 'althing_objects_members_down{job="althing-3", instance="a"}', values: '0x120'}
       - {series: 'althing_objects_hints{job="althing-3", instance="a"}', values: '5x120'}
+      - {series: 'althing_objects_reclaim_suspended{job="althing-3", instance="a"}', values: '1x120'}
       - {series: 'althing_clock_offset_seconds{job="althing-3", instance="a", To="b"}', values: '-2x120'}
       - {series: 'althing_objects_requests_total{job="althing-3", instance="a", kind="read", outcome="done"}', values: '0+100x120'}
       - {series: 'althing_objects_requests_total{job="althing-3", instance="a", kind="write", outcome="unknown"}', values: '0+4x120'}
@@ -123,4 +124,5 @@ tests:
           - {labels: '{job="althing-2", alertname="AlthingStoreMembersDown"}', value: 1}
           - {labels: '{job="althing-3", alertname="AlthingStoreHintsStay"}', value: 1}
           - {labels: '{job="althing-3", alertname="AlthingClocksDiffer"}', value: 1}
+          - {labels: '{job="althing-3", alertname="AlthingReclaimSuspended"}', value: 1}
           - {labels: '{job="althing-3", alertname="AlthingStoreRefuses"}', value: 1}

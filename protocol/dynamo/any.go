@@ -23,7 +23,7 @@ import (
 //
 //	register "="           a text, after the time at which it was assigned: of concurrent ones the latest counts
 //	register "+" ACTOR     the share of a node in a number
-//	register "x"           the deadline; see expiry.go
+//	register "x", "d"      the deadline; see expiry.go
 //	set "s"                the elements
 //	map "m", map FIELD     a text and shares, likewise
 //
@@ -190,6 +190,9 @@ func (s scalar) increment(actor uint64, by []byte) (news int, err error) {
 // An anything is the state of a key.
 type anything struct{ *crdt.Map }
 
+// join returns the state that some versions have together.
+func join(versions []Version) anything { return anything{joined[crdt.Map](versions)} }
+
 func (m anything) scalar(path []string) scalar {
 	if len(path) > 0 {
 		path = []string{fieldHash, path[0]}
@@ -280,11 +283,16 @@ func (m anything) change(actor uint64, at clock.Hybrid, x *Change) (count int, e
 			return differ(had, false), nil
 		}
 		had := m.exists()
-		m.clear(actor)
-		s.reset(actor)
+		m.erase(actor)
 		return differ(had, false), nil
 	}
 	return count, nil
+}
+
+// erase removes all known data of the key.
+func (m anything) erase(actor uint64) {
+	m.clear(actor)
+	m.scalar(nil).reset(actor)
 }
 
 // clear takes away what is known of a set and of a hash.
@@ -299,7 +307,7 @@ func (m anything) clear(actor uint64) {
 	if !hash {
 		return
 	}
-	for _, name := range m.fields() {
+	for _, name := range slices.Backward(m.fields()) { // Removing the last field moves no others.
 		m.scalar([]string{name}).reset(actor)
 	}
 }

@@ -29,6 +29,8 @@ type Command struct {
 	Batch []Step
 	// View selects what the answer shows of a key of the content Any.
 	View View
+	// Recheck is the r of the read that a change without one makes first if its key has a deadline. The default is w.
+	Recheck string
 	// Now is the time by which deadlines have passed; 0 stands for the clock of the coordinator.
 	Now Instant
 	// Unconfirmed says that the clock behind Now may be wrong, so a change must not discard expired data.

@@ -27,14 +27,15 @@ var (
 
 // AppendBinary implements encoding.BinaryAppender.
 func (c *Command) AppendBinary(b []byte) ([]byte, error) {
-	extended := c.Deadline != 0 || c.Now != 0 || c.View.Partial || len(c.Batch) > 0
+	extended := c.Deadline != 0 || c.Now != 0 || c.View.Partial || len(c.Batch) > 0 || c.Recheck != ""
 	b = append(b, tagCommand,
 		wire.Flag(c.Back, flagBack)|wire.Flag(extended, flagExtended)|wire.Flag(c.Unconfirmed, flagUnconfirmed))
 	b = wire.AppendStrings(b, []string{c.Verb, c.Quorums, c.Key, c.Token})
 	if b = appendChanges(wire.AppendBytes(b, c.Value), c.Changes); !extended {
 		return b, nil
 	}
-	b = wire.AppendUints(c.View.append(b), uint64(c.Deadline), uint64(c.Now), uint64(len(c.Batch)))
+	b = wire.AppendString(c.View.append(b), c.Recheck)
+	b = wire.AppendUints(b, uint64(c.Deadline), uint64(c.Now), uint64(len(c.Batch)))
 	for i := range c.Batch {
 		s := &c.Batch[i]
 		b = s.View.append(append(appendChanges(b, s.Changes), wire.Flag(s.Back, flagBack)))
@@ -58,7 +59,7 @@ func (c *Command) UnmarshalBinary(b []byte) error {
 	c.Key, c.Token = words[:len(key)], words[len(key):]
 	c.Value, c.Changes = d.Bytes(), decodeChanges(d)
 	if flags&flagExtended != 0 {
-		c.View, c.Deadline, c.Now = decodeView(d), Instant(d.Uint()), Instant(d.Uint())
+		c.View, c.Recheck, c.Deadline, c.Now = decodeView(d), string(d.Bytes()), Instant(d.Uint()), Instant(d.Uint())
 		for range d.Count(3) {
 			c.Batch = append(c.Batch, Step{decodeChanges(d), d.Flags(flagBack) != 0, decodeView(d)})
 		}

@@ -81,7 +81,8 @@ func TestPartialView(t *testing.T) {
 }
 
 func TestExtendedEncoding(t *testing.T) {
-	c := Command{Verb: "change", Key: "k", Deadline: 1, Now: 2, Unconfirmed: true, View: View{true, []string{"a"}},
+	c := Command{Verb: "change", Key: "k", Deadline: 1, Now: 2, Unconfirmed: true, Recheck: "all",
+		View:  View{true, []string{"a"}},
 		Batch: []Step{{Changes: []Change{ExpireAt(3, IfLater)}}, {Back: true, View: View{Partial: true}}}}
 	a := Answer{Deadline: 4, Values: []Shown{{Deadline: 5}},
 		Results: []Result{{Refusal: "no"}, {Answer: Answer{Changed: 1, Deadline: 6, Fields: []Field{{Kind: 's'}}}}}}

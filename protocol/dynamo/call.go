@@ -237,7 +237,7 @@ func (r *Replica) conclude(c *call, out *process.Output) {
 			out.RefuseOne(c.req, process.Busy, 0, "the owners of the key differ, and are being repaired: try again")
 		} else if c.first {
 			// Now: it says nothing of what is stored here.
-			out.SendNow(r.cfg.Self, &Resume{r.now, c.key.name, c.req, c.object})
+			out.SendNow(r.cfg.Self, &Resume{r.now, c.key.name, c.req, c.object, !c.optional})
 		} else {
 			out.Reply(c.req, c.answer)
 		}

@@ -65,6 +65,7 @@ type command struct {
 	view        View
 	now         Instant // 0: the time of the step
 	unconfirmed bool
+	recheck     quorum
 }
 
 // A verb of a Command says what it is for.
@@ -106,6 +107,11 @@ func parse(cmd []byte, partitions int) (c command, err error) {
 	}
 	if c.needs, err = parseNeeds(x.Quorums, v.write, usual); err != nil {
 		return c, err
+	}
+	if x.Recheck != "" {
+		if c.recheck, err = parseQuorum("r", x.Recheck); err != nil {
+			return c, err
+		}
 	}
 	if v.plain && c.key.Content.dataType() {
 		return c, fmt.Errorf("%s is not for the bucket of %s", c.verb, x.Key)
@@ -257,27 +263,34 @@ func parseNeeds(text string, write bool, usual quorum) (needs, error) {
 			return n, fmt.Errorf("there is no quorum %q here: expected r, pr, or notfound_ok or basic_quorum "+
 				"with true or false", word)
 		}
-		switch value {
-		case "one":
-			*to = 1
-		case "quorum":
-			*to = majority
-		case "local_quorum":
-			*to = local
-		case "all":
-			*to = all
-		default:
-			x, err := strconv.Atoi(value)
-			if err != nil || x < 0 || x > maxCopies {
-				return n, fmt.Errorf("%s=%s: expected a number, or one, quorum, local_quorum or all", name, value)
-			}
-			*to = quorum(x)
+		var err error
+		if *to, err = parseQuorum(name, value); err != nil {
+			return n, err
 		}
 	}
 	if !durable {
 		n.durable = n.any
 	}
 	return n, nil
+}
+
+// parseQuorum reads the value of the quorum with a name.
+func parseQuorum(name, value string) (quorum, error) {
+	switch value {
+	case "one":
+		return 1, nil
+	case "quorum":
+		return majority, nil
+	case "local_quorum":
+		return local, nil
+	case "all":
+		return all, nil
+	}
+	n, err := strconv.Atoi(value)
+	if err != nil || n < 0 || n > maxCopies {
+		return none, fmt.Errorf("%s=%s: expected a number, or one, quorum, local_quorum or all", name, value)
+	}
+	return quorum(n), nil
 }
 
 // counts returns the numbers for a key with so many copies; at least one node must answer.

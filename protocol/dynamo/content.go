@@ -48,7 +48,7 @@ func (o *Object) show(a *Answer, c Content, view View, now Instant) {
 			a.Values = append(a.Values, Shown{Value: []byte(e)})
 		}
 	case c == Any:
-		open(o.Versions, 0, 0, now).show(a, view)
+		peek(o.Versions, now).show(a, view)
 	case c.dataType():
 		a.Fields = below(joined[crdt.Map](o.Versions), nil, nil)
 	default:

@@ -79,7 +79,7 @@ func decode(d *wire.Decoder, tag byte) process.Msg {
 		kind := d.Uint()
 		d.Require(kind <= math.MaxUint8)
 		m.Req = process.Request{Kind: process.Kind(kind), Client: d.Uint(), Seq: d.Uint()}
-		m.Key, m.Req.Cmd, m.Object = string(d.Bytes()), d.Bytes(), object(d)
+		m.Key, m.Req.Cmd, m.Object, m.Informed = string(d.Bytes()), d.Bytes(), object(d), d.Flags(1) != 0
 		return m
 	}
 	return decodeRecord(d, tag)

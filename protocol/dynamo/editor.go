@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"time"
 
 	"althing/clock"
 	"althing/crdt"
@@ -12,72 +13,83 @@ import (
 // An editor has a key of the content Any as it is at one time, and applies the changes of one write to it.
 type editor struct {
 	anything
-	actor uint64
-	at    clock.Hybrid // of the write
-	now   Instant      // by which deadlines have passed
+	actor       uint64       // 0 for a reader
+	at          clock.Hybrid // of the write
+	now         Instant      // by which deadlines have passed
+	unconfirmed bool         // now may be wrong
 
 	expiry expiry
-	timed  bool // the key has or had a deadline
+	timed  bool // The key has or had a deadline.
 
-	discarded bool // expired data was deleted, which the write would make permanent
-	recreated bool // a change has started a generation without assigning the key
-	dirty     bool // there is something to write
+	discarded bool // Data had expired when the key was opened, and the write would delete it permanently.
+	recreated bool // A change has started a generation without assigning the key.
+	dirty     bool // There is something to write.
 }
 
-// open returns the editor of a key, without what has expired. A reader passes no actor and no timestamp.
-func open(versions []Version, actor uint64, at clock.Hybrid, now Instant) *editor {
-	e := &editor{anything: anything{joined[crdt.Map](versions)}, actor: actor, at: at, now: now}
-	var winner string
-	if e.expiry, winner, e.timed = e.anything.expiry(); !e.timed {
-		return e
-	}
-	if len(versions) > 1 {
-		if expired, others := e.leftBehind(versions, e.expiry, now); len(expired) > 0 {
-			e.discarded = e.discard(anything{joined[crdt.Map](expired)}, anything{joined[crdt.Map](others)}, actor)
-		}
-	}
-	if !e.expiry.deadline.passed(now) {
-		return e
-	}
-	subject := subjectTo(versions, e.expiry.deadline, winner, now)
-	if len(subject) == len(versions) {
-		e.lapse()
-		return e
-	}
-	e.discarded = e.discard(anything{joined[crdt.Map](subject)}, anything{new(crdt.Map)}, actor) || e.discarded
-	e.endGeneration()
+// peek returns a key as a reader sees it at a time.
+func peek(versions []Version, now Instant) *editor {
+	e := &editor{now: now}
+	e.open(versions)
 	return e
 }
 
-// lapse deletes all of a key whose deadline has passed.
-func (e *editor) lapse() {
-	e.discarded = e.discarded || e.exists()
-	e.clear(e.actor)
-	e.scalar(nil).reset(e.actor)
+// open loads the key, without what has expired.
+func (e *editor) open(versions []Version) {
+	e.anything = join(versions)
+	var winner string
+	if e.expiry, winner, e.timed = e.anything.expiry(); !e.timed {
+		return
+	}
+	if len(versions) > 1 {
+		if expired, others := e.leftBehind(versions, e.expiry, e.now); len(expired) > 0 {
+			e.discarded = e.discard(join(expired), join(others), e.actor)
+		}
+		if e.writtenSinceEmptied(versions) {
+			e.startGeneration(never)
+		}
+	}
+	if !e.expiry.deadline.passed(e.now) {
+		return
+	}
+	subject := subjectTo(versions, e.expiry.deadline, winner, e.now)
+	switch {
+	case len(subject) < len(versions):
+		e.discarded = e.discard(join(subject), join(nil), e.actor) || e.discarded
+	case e.actor == 0: // A reader need not delete the data piece by piece.
+		e.anything = join(nil)
+	default:
+		e.discarded = e.discarded || e.exists()
+		e.erase(e.actor)
+	}
 	e.endGeneration()
 }
 
+// endGeneration follows the deletion of the data whose deadline has passed.
 func (e *editor) endGeneration() {
-	e.expiry.floor = max(e.expiry.floor, e.expiry.deadline)
+	if !e.unconfirmed {
+		e.expiry.floor = max(e.expiry.floor, e.expiry.deadline)
+	}
 	e.startGeneration(never)
 }
 
 // startGeneration gives the key the deadline of a new value, unless it never had one.
 func (e *editor) startGeneration(deadline Instant) {
 	if e.expiry.generation = e.at; e.timed {
-		e.setDeadline(deadline, false)
+		e.setDeadline(deadline, 0)
 	}
 }
 
-func (e *editor) setDeadline(deadline Instant, extension bool) {
-	e.timed, e.expiry.deadline, e.expiry.extension = true, deadline, extension
+func (e *editor) setDeadline(deadline Instant, extended clock.Hybrid) {
+	e.timed, e.expiry.deadline, e.expiry.extended = true, deadline, extended
 	e.Register(fieldExpiry).Set(e.actor, e.expiry.encode())
+	e.RemoveKind(crdt.Register, fieldEmptied)
 }
 
 // apply makes a change, and returns how many elements, fields or deadlines came or went.
 func (e *editor) apply(x *Change) (count int, err error) {
 	if e.expiry.deadline.passed(e.now) { // An earlier change of this write has set it.
-		e.lapse()
+		e.erase(e.actor)
+		e.endGeneration()
 	}
 	if x.Do == Expire || x.Do == Persist {
 		count = e.changeDeadline(x)
@@ -86,7 +98,8 @@ func (e *editor) apply(x *Change) (count int, err error) {
 	}
 	deadline := never
 	if x.Do == Overwrite {
-		if x = (&Change{Do: Assign, Value: x.Value}); e.exists() {
+		x = &Change{Do: Assign, Value: x.Value}
+		if e.exists() {
 			deadline = e.expiry.deadline
 		}
 	}
@@ -94,9 +107,12 @@ func (e *editor) apply(x *Change) (count int, err error) {
 	if count, err = e.change(e.actor, e.at, x); err != nil {
 		return 0, err
 	}
-	if x.assignsKey() || creates {
+	switch {
+	case x.assignsKey() || creates:
 		e.recreated = e.recreated || !x.assignsKey()
 		e.startGeneration(deadline)
+	case x.Do.takesBack() && count > 0 && e.expiry.visible() != 0 && !e.exists():
+		e.Register(fieldEmptied).Set(e.actor, string(binary.BigEndian.AppendUint64(nil, uint64(e.at))))
 	}
 	// Deleting an expired key is a write, so that no slower clock and no concurrent extension shows it again.
 	e.dirty = e.dirty || count > 0 || !x.Do.takesBack() || x.replacesKey() && e.discarded
@@ -109,9 +125,12 @@ func (e *editor) changeDeadline(x *Change) int {
 	if !e.exists() || only&IfString != 0 && !e.holds(crdt.Register) || !only.permits(e.expiry.visible(), deadline) {
 		return 0
 	}
-	assigned := e.scalar(nil).assignedAt()
+	assigned, extended := e.scalar(nil).assignedAt(), e.at
+	if assigned == e.at {
+		extended = 0
+	}
 	e.expiry.generation = max(e.expiry.generation, assigned)
-	e.setDeadline(deadline, assigned != e.at)
+	e.setDeadline(deadline, extended)
 	return 1
 }
 
@@ -183,33 +202,44 @@ func (e *editor) reviewAt() Instant {
 	return e.expiry.visible()
 }
 
+// maxLag is how far an unconfirmed clock may be behind the timestamps that its node has seen, and still set a deadline.
+const maxLag = Instant(MaxClockOffset / time.Millisecond)
+
 var (
-	// errReadFirst asks for a read before a write that relies on the key being expired or empty. Other owners may have
-	// acknowledged an extension, and the write would delete the data that it has saved.
+	// errReadFirst asks for a read before a write whose effect depends on the deadline or the generation of the key.
+	// Other owners may have acknowledged a later one: the write would then delete extended data, or expire early.
 	errReadFirst = errors.New("the key must be read first")
-	errClock     = errors.New("the key seems to have expired, but most members have yet to confirm the clock of this " +
+	errFastClock = errors.New("the key seems to have expired, but most members have yet to confirm the clock of this " +
 		"one: try again, ask another member, or overwrite or delete the key")
+	errSlowClock = errors.New("the clock of this member is behind earlier writes, and most members have yet to " +
+		"confirm it: try again, or ask another member")
 )
+
+// overwrites reports whether the command starts by replacing the whole key, so that what it held makes no difference.
+func (c *command) overwrites() bool { return len(c.changes) > 0 && c.changes[0].replacesKey() }
 
 // edit executes a change or a batch on a key of the content Any. It sets the value and the deadline of v, the new
 // version, which has the timestamp. The value stays nil if there was nothing to change. timed says that the key has or
 // had a deadline.
 func (c *call) edit(versions []Version, actor uint64, v *Version, now Instant) (a Answer, timed bool, err error) {
-	e := open(versions, actor, v.At, now)
-	discarded := e.discarded
+	e := &editor{actor: actor, at: v.At, now: now, unconfirmed: c.unconfirmed}
+	e.open(versions)
+	before := e.expiry.visible()
 	if c.batch != nil {
 		a.Results, err = e.batch(c.batch)
 	} else {
 		a.Changed, err = e.step(c.changes)
 	}
-	relies := (discarded || e.recreated) && !(len(c.changes) > 0 && c.changes[0].replacesKey())
+	after := e.expiry.visible()
 	switch {
-	case relies && !c.informed:
+	case !c.informed && !c.overwrites() && (before != 0 || e.discarded || e.recreated):
 		return Answer{}, false, errReadFirst
 	case err != nil:
 		return Answer{}, false, err
-	case relies && discarded && e.dirty && c.unconfirmed:
-		return Answer{}, false, errClock
+	case c.unconfirmed && !c.overwrites() && e.discarded && e.dirty:
+		return Answer{}, false, errFastClock
+	case c.unconfirmed && after != 0 && after != before && writtenAt(v.At) > now+maxLag:
+		return Answer{}, false, errSlowClock
 	case c.back:
 		e.show(&a, c.view)
 	}

@@ -25,27 +25,31 @@ import (
 //  2. Versions of earlier generations that have expired, as far as no other version has adopted their data. Otherwise
 //     a write that was concurrent with the start of a generation would outlive its deadline, or come back.
 
-// fieldExpiry is the name of the register. Its values are encoded expiry records.
-const fieldExpiry = "x"
+const (
+	// fieldExpiry is the register of the deadline. Its values are encoded expiry records.
+	fieldExpiry = "x"
+	// fieldEmptied is the register that has the timestamp at which a key with a deadline became empty. The deadline
+	// stays, for the writes that were concurrent with that.
+	fieldEmptied = "d"
+)
 
-// An expiry is a value of that register.
+// An expiry is a value of fieldExpiry.
 type expiry struct {
 	generation clock.Hybrid
 	deadline   Instant // never, if there is none
 	floor      Instant // the latest deadline at which an earlier generation has ended, or 0
-	// extension says that the deadline was not set by the write that assigned the key. It then also competes with the
-	// deadlines of later generations that it is concurrent with.
-	extension bool
+	// extended is the timestamp of the Expire or Persist; 0 if the deadline came with a new value. An extension also
+	// competes with the deadlines of later generations that it is concurrent with, unless the key was assigned after it.
+	extended clock.Hybrid
 }
 
 func (x expiry) encode() string {
-	return string(wire.AppendUints(nil, uint64(x.generation), uint64(x.deadline), uint64(x.floor),
-		uint64(wire.Flag(x.extension, 1))))
+	return string(wire.AppendUints(nil, uint64(x.generation), uint64(x.deadline), uint64(x.floor), uint64(x.extended)))
 }
 
 func decodeExpiry(value string) expiry {
 	d := wire.Decoder{B: []byte(value)}
-	return expiry{clock.Hybrid(d.Uint()), Instant(d.Uint()), Instant(d.Uint()), d.Uint() == 1}
+	return expiry{clock.Hybrid(d.Uint()), Instant(d.Uint()), Instant(d.Uint()), clock.Hybrid(d.Uint())}
 }
 
 // expiries returns the concurrent values of the register.
@@ -59,7 +63,8 @@ func (m anything) expiry() (x expiry, winner string, ok bool) {
 	if len(values) == 0 {
 		return x, "", false
 	}
-	x.generation = m.scalar(nil).assignedAt()
+	assigned := m.scalar(nil).assignedAt()
+	x.generation = assigned
 	records := make([]expiry, len(values))
 	for i, value := range values {
 		records[i] = decodeExpiry(value)
@@ -70,7 +75,7 @@ func (m anything) expiry() (x expiry, winner string, ok bool) {
 	}
 	x.deadline = 0
 	for i, r := range records {
-		if (r.generation == x.generation || r.extension) && r.deadline > x.deadline {
+		if (r.generation == x.generation || r.extended > assigned) && r.deadline > x.deadline {
 			x.deadline, winner = r.deadline, values[i]
 		}
 	}
@@ -97,7 +102,7 @@ func (m anything) leftBehind(versions []Version, current expiry, now Instant) (e
 			others = append(others, v)
 			continue
 		}
-		one := anything{joined[crdt.Map](versions[i : i+1])}
+		one := join(versions[i : i+1])
 		own, winner, _ := one.expiry()
 		assigned := one.scalar(nil).assignedAt()
 		// The deadline that ended a generation is not for a version that has extended it, or has assigned a new value.
@@ -111,11 +116,31 @@ func (m anything) leftBehind(versions []Version, current expiry, now Instant) (e
 	return expired, others
 }
 
+// writtenSinceEmptied reports whether the key was emptied, and later written by nodes that knew neither that nor of any
+// deadline. They meant to create the key, so the old deadline is not for their data.
+func (m anything) writtenSinceEmptied(versions []Version) (written bool) {
+	marks := m.Register(fieldEmptied).Values()
+	if len(marks) == 0 {
+		return false
+	}
+	last := marks[len(marks)-1]
+	for i, v := range versions {
+		if v.At <= stamp(last) || slices.Contains(join(versions[i:i+1]).Register(fieldEmptied).Values(), last) {
+			continue
+		}
+		if v.Deadline != 0 {
+			return false
+		}
+		written = true
+	}
+	return written
+}
+
 // subjectTo returns the versions that a deadline applies to. winner is its value in the register.
 func subjectTo(versions []Version, deadline Instant, winner string, now Instant) (subject []Version) {
 	for i, v := range versions {
 		if writtenAt(v.At) <= deadline || v.Deadline.passed(now) ||
-			slices.Contains(anything{joined[crdt.Map](versions[i : i+1])}.expiries(), winner) {
+			slices.Contains(join(versions[i:i+1]).expiries(), winner) {
 			subject = append(subject, v)
 		}
 	}
@@ -129,12 +154,11 @@ func (m anything) discard(expired, kept anything, actor uint64) (discarded bool)
 	if gone = gone.Without(&spared); gone.Len() == 0 {
 		return false
 	}
-	spared = m.Seen(fieldExpiry)
+	keep := []crdt.Context{m.Seen(fieldExpiry), m.Seen(fieldEmptied)}
 	for _, path := range m.scalars() {
 		s := m.scalar(path)
 		s.shares(func(name string, x share) {
-			dots := m.Seen(s.at(name)...) // A share is never removed, because its owner would start to count again.
-			spared.Join(&dots)
+			keep = append(keep, m.Seen(s.at(name)...)) // Without its share, a node would start to count again.
 			seen, adopted := expired.scalar(path).share(name), kept.scalar(path).share(name)
 			if seen.count > x.gone && adopted.count <= x.gone {
 				x.gone, x.goneSum, discarded = seen.count, seen.sum, true
@@ -142,12 +166,22 @@ func (m anything) discard(expired, kept anything, actor uint64) (discarded bool)
 			}
 		})
 	}
+	spared = union(keep)
 	gone, removed := gone.Without(&spared), m.Removed()
 	if !removed.Covers(&gone) {
 		m.RemoveSeen(gone)
 		discarded = true
 	}
 	return discarded
+}
+
+// union joins at least one context. It does so pairwise, because each join copies all spans.
+func union(contexts []crdt.Context) crdt.Context {
+	if len(contexts) == 1 {
+		return contexts[0]
+	}
+	left, right := union(contexts[:len(contexts)/2]), union(contexts[len(contexts)/2:])
+	return left.Union(&right)
 }
 
 // scalars returns the paths of the key's own string or number, and of all fields of its hash.
@@ -163,12 +197,17 @@ func (m anything) scalars() [][]string {
 func (s scalar) share(name string) share { return parseShare(s.m.Register(s.at(name)...).Values()) }
 
 // assignedAt returns the timestamp of the string; 0 if there is none.
-func (s scalar) assignedAt() (at clock.Hybrid) {
+func (s scalar) assignedAt() clock.Hybrid {
 	if all := s.m.Register(s.at(fieldText)...).Values(); len(all) > 0 {
-		last := all[len(all)-1]
-		for _, b := range []byte(last[:min(len(last), 8)]) {
-			at = at<<8 | clock.Hybrid(b)
-		}
+		return stamp(all[len(all)-1])
+	}
+	return 0
+}
+
+// stamp returns the timestamp with which the value of a register begins.
+func stamp(value string) (at clock.Hybrid) {
+	for _, b := range []byte(value[:min(len(value), 8)]) {
+		at = at<<8 | clock.Hybrid(b)
 	}
 	return at
 }

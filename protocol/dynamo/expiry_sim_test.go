@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"althing/crdt"
 	"althing/internal/testsuite"
 	"althing/process"
 	"althing/world"
@@ -136,7 +135,7 @@ func (e *expiryTrial) fail(k *expiringKey, format string, args ...any) {
 				continue
 			}
 			for _, v := range parseEntry(x.Value).Versions {
-				m := anything{joined[crdt.Map]([]Version{v})}
+				m := join([]Version{v})
 				own, _, _ := m.expiry()
 				e.t.Logf("node %d: %v at %v has %q, %+v", id, v.Dot, v.At, slices.Collect(m.Set(fieldSet).All()), own)
 			}

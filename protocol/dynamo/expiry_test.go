@@ -125,7 +125,8 @@ var expiryScripts = map[string]string{
 		1 w=3: add x, expire 10; split; 3 w=1: expire 90; 1 w=1: expire 20; at 30; 1 get -> nothing
 		1 reclaim -> TooFew: ; heal; 1 reclaim -> 0; 1 get -> {x} @90`,
 	"a concurrent persist wins": `
-		1 w=3: assign a, expire 10; split; 3 w=1: persist; 1 w=1: assign b, expire 20; at 30; heal; 1 get -> b`,
+		1 w=3: assign a, expire 10; split; 1 w=1: assign b, expire 20; at 1; 3 w=1: persist; at 30; heal
+		1 get -> b`,
 	"the deadline of an assignment loses with it": `
 		split; 3 w=1: assign a, expire 90; at 5; 1 w=1: assign b, expire 10; at 11; heal; 3 get -> nothing`,
 	"a write before the deadline expires, although it knew none": `
@@ -155,6 +156,13 @@ var expiryScripts = map[string]string{
 		1 w=3: add x, expire 10; stop; 1 w=2: expire 90; at 11; start; 3 w=2: add y -> {x,y} @90`,
 	"a stale node reads before it starts a generation": `
 		1 w=3: add x, expire 10, reset; stop; 1 w=2: add y, expire 90; start; 3 w=2: add z -> {y,z} @90`,
+	"a stale node reads before it writes to an old generation": `
+		1 w=3: add x, expire 10; stop; 1 w=2: reset, add y; start; 3 w=2: add z -> {y,z}; at 11; 1 get -> {y,z}`,
+	"a stale node that missed the deadline and the delete creates a key": `
+		3 w=3: add x; stop; 1 w=2: expire 10; 1 w=2: remove x; at 5; start; 3 w=2: add y; 1 get -> {y}
+		at 11; heal; 1 reclaim -> 0; 2 w=3: add z -> {y,z}; 2 w=3: expire 20; 3 get -> {y,z} @20`,
+	"an assignment at a stale node overrides an earlier extension": `
+		1 w=3: assign a, expire 10; stop; 1 w=2: persist; at 5; start; 3 w=2: assign b, expire 20; 1 get -> b @20`,
 	"deleting an expired key defeats an extension": `
 		1 w=3: assign a, expire 10; split; 3 w=1: expire 90; at 11; 1 w=1: reset; heal; 3 get -> nothing`,
 	"a reclaim waits until all owners know the deadline": `
@@ -235,13 +243,34 @@ func TestUnconfirmedClockDiscardsNothing(t *testing.T) {
 	l := &timeline{cluster: newCluster(t, 3)}
 	l.run("1 w=3: add x, expire 10")
 	fast := Command{Verb: "change", Key: timedKey, Now: 99_000, Unconfirmed: true, Changes: timedChanges("add y")}
-	if _, why := l.call(2, fast); !strings.Contains(why, errClock.Error()) {
+	if _, why := l.call(2, fast); !strings.Contains(why, errFastClock.Error()) {
 		t.Errorf("the change was answered with %q", why)
 	}
 	l.run("1 get -> {x} @10")
 	fast.Changes = timedChanges("assign a")
 	l.call(2, fast)
 	l.run("1 get -> a")
+}
+
+func TestSlowClockSetsNoDeadline(t *testing.T) {
+	l := &timeline{cluster: newCluster(t, 3)}
+	l.run("at 1000")
+	l.run("1 w=3: add x")
+	slow := Command{Verb: "change", Key: timedKey, Now: 1, Unconfirmed: true, Changes: timedChanges("expire 60")}
+	if _, why := l.call(2, slow); !strings.Contains(why, errSlowClock.Error()) {
+		t.Errorf("the change was answered with %q", why)
+	}
+	l.run("1 get -> {x}")
+}
+
+// With w=1 and r=all, the read before a write must have the quorum of reads.
+func TestRecheck(t *testing.T) {
+	l := &timeline{cluster: newCluster(t, 3)}
+	for _, line := range []string{"1 w=3: add x, expire 10", "stop", "1 w=1: expire 90", "at 11", "start"} {
+		l.run(line)
+	}
+	l.call(3, Command{Verb: "change", Key: timedKey, Quorums: "w=1", Recheck: "all", Changes: timedChanges("add y")})
+	l.run("1 get -> {x,y} @90")
 }
 
 func TestSiblingsExpireOneByOne(t *testing.T) {

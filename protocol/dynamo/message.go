@@ -125,6 +125,7 @@ type Resume struct {
 	Key string
 	Req process.Request
 	Object
+	Informed bool // The read had its quorum, unlike the optional one of a rebuild.
 }
 
 // Taken is the record of a change of a key.
@@ -285,7 +286,8 @@ func (m *Open) AppendBinary(b []byte) ([]byte, error) {
 
 func (m *Resume) AppendBinary(b []byte) ([]byte, error) {
 	b = wire.AppendUints(append(b, tagResume), uint64(m.Now), uint64(m.Req.Kind), m.Req.Client, m.Req.Seq)
-	return appendObject(wire.AppendBytes(wire.AppendString(b, m.Key), m.Req.Cmd), &m.Object), nil
+	b = appendObject(wire.AppendBytes(wire.AppendString(b, m.Key), m.Req.Cmd), &m.Object)
+	return append(b, wire.Flag(m.Informed, 1)), nil
 }
 
 func (m *Taken) AppendBinary(b []byte) ([]byte, error) {

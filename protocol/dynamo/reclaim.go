@@ -76,7 +76,7 @@ func Due(x *process.Record, now Instant) (name string, due Instant) {
 		return "", 0
 	}
 	if k.Content == Any {
-		key := open(e.Versions, 0, 0, now)
+		key := peek(e.Versions, now)
 		if !key.exists() {
 			return k.name, now - 1
 		}
@@ -95,6 +95,11 @@ type Sweep struct {
 	Records process.Range
 	// Writes counts the writes of records with a deadline since the start. While it stays, Due says the same.
 	Writes uint64
+}
+
+// StoredDeadline reports whether this node has stored a deadline since its start.
+func (r *Replica) StoredDeadline() bool {
+	return slices.ContainsFunc(r.places, func(h holding) bool { return h.deadlines > 0 })
 }
 
 // Sweeps returns the ranges that this node is to sweep.

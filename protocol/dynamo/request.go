@@ -1,6 +1,7 @@
 package dynamo
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -95,9 +96,9 @@ func (r *Replica) put(x call, slots []slot, owner process.ID, out *process.Outpu
 	err := r.write(&x, owner, out)
 	switch {
 	case err == errReadFirst:
-		x.needs.before = x.needs.any
+		x.needs.before = cmp.Or(x.recheck, x.needs.any)
 		r.readFirst(x, slots, out)
-	case err == errStarting || err == errClock:
+	case err == errStarting || err == errFastClock || err == errSlowClock:
 		out.RefuseOne(x.req, process.Busy, 0, err.Error())
 	case err == errBehind || err == errFuture:
 		out.RefuseOne(x.req, process.Behind, 0, err.Error())
@@ -122,7 +123,7 @@ func (r *Replica) onResume(m *Resume, out *process.Output) {
 		out.RefuseOne(m.Req, process.NotLeader, r.nearestMember(), "this node no longer stores the key")
 		return
 	}
-	x := call{command: c, req: m.Req, write: true, informed: true}
+	x := call{command: c, req: m.Req, write: true, informed: m.Informed}
 	if err := r.size(&x); err != nil {
 		out.RefuseOne(m.Req, process.Invalid, 0, err.Error())
 		return
@@ -210,7 +211,8 @@ func (r *Replica) update(c *call, was *entry, put *Object) (a Answer, err error)
 	if own != nil {
 		actor, _ = binary.Uvarint(own)
 	}
-	if v.Value, put.Past = nil, (crdt.Context{}); c.key.Content == Any {
+	v.Value, put.Past = nil, crdt.Context{}
+	if c.key.Content == Any {
 		a, timed, err = c.edit(was.Versions, actor, v, r.instant(&c.command))
 	} else {
 		v.Value, a.Changed, err = change(&c.command, was.Versions, old, actor)

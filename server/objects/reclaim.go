@@ -117,16 +117,15 @@ func (s *Sweeper) Sweep(ctx context.Context) error {
 	var sweeps []dynamo.Sweep
 	if err := s.local.data.Inspect(func(p process.Process) {
 		if r, ok := p.(*dynamo.Replica); ok {
-			sweeps = r.Sweeps()
+			if sweeps = r.Sweeps(); r.StoredDeadline() {
+				s.local.upgrade.used.Store(true)
+			}
 		}
 	}); err != nil {
 		return err
 	}
 	known := make(map[process.Range]swept, len(sweeps)) // A range that leaves and returns is swept anew.
 	for _, x := range sweeps {
-		if x.Writes > 0 {
-			s.local.upgrade.used.Store(true)
-		}
 		if last, ok := s.ranges[x.Records]; ok {
 			known[x.Records] = last
 		}

@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -32,7 +33,7 @@ type Release struct {
 // An upgrade tracks whether all members know the commands and records of ExpiryWireVersion.
 type upgrade struct {
 	complete atomic.Bool // as of the last check
-	used     atomic.Bool // This member has sent or stored a deadline, or the cluster has recorded that one did.
+	used     atomic.Bool // This member has stored a deadline, or the cluster has recorded that one did.
 }
 
 // expiryState returns the value of expiryKey and its revision; 0 if there is none.
@@ -63,6 +64,9 @@ func judgeUpgrade(releases []Release, state string) (older, unknown error) {
 
 func (l *Local) checkUpgrade() (older, unknown error) {
 	state, _ := l.expiryState()
+	if state == expiryUsed {
+		l.upgrade.used.Store(true)
+	}
 	older, unknown = judgeUpgrade(l.Releases(), state)
 	l.upgrade.complete.Store(older == nil && unknown == nil)
 	return older, unknown
@@ -83,39 +87,44 @@ func (l *Local) adapt(c dynamo.Command) (*dynamo.Command, error) {
 	has := func(a dynamo.Action) bool {
 		return slices.ContainsFunc(c.Changes, func(x dynamo.Change) bool { return x.Do == a })
 	}
-	if !l.upgrade.complete.Load() {
-		c.View = dynamo.View{}
-		if !expires && c.Batch == nil && !has(dynamo.Persist) && !has(dynamo.Overwrite) {
-			return &c, nil
-		}
-		switch older, unknown := l.checkUpgrade(); {
-		case older != nil && len(c.Changes) == 1 && has(dynamo.Overwrite): // No key has a deadline to keep.
-			c.Changes = []dynamo.Change{{Do: dynamo.Assign, Value: c.Changes[0].Value}}
-			return &c, nil
-		case older != nil:
-			return nil, older
-		case unknown != nil && expires:
-			return nil, unknown
-		}
+	confirmed := l.clock.agreed.Load()
+	recent := expires || c.Batch != nil || has(dynamo.Persist) || has(dynamo.Overwrite)
+	var older, unknown error
+	// The last check may be a second old, or not have happened yet. That does for commands that can fall back.
+	if !confirmed || recent && !l.upgrade.used.Load() {
+		older, unknown = l.checkUpgrade()
 	}
-	if expires && !l.upgrade.used.Load() {
-		l.upgrade.used.Store(true)
+	switch {
+	case older != nil && len(c.Changes) == 1 && has(dynamo.Overwrite): // No key has a deadline to keep.
+		c.Changes, recent = []dynamo.Change{{Do: dynamo.Assign, Value: c.Changes[0].Value}}, false
+	case older != nil && recent:
+		return nil, older
+	case unknown != nil && expires:
+		return nil, unknown
 	}
-	c.Now, c.Unconfirmed = dynamo.InstantOf(l.Now()), !l.clock.agreed.Load()
+	if !recent && !l.upgrade.complete.Load() {
+		c.View, c.Recheck, c.Now = dynamo.View{}, "", 0
+		return &c, nil
+	}
+	c.Now, c.Unconfirmed = cmp.Or(c.Now, dynamo.InstantOf(l.Now())), !confirmed
 	return &c, nil
 }
 
-// FollowUpgrade keeps expiryKey up to date, and reports whether the cluster uses expiry. Each member calls it
-// periodically.
-func (a *Agreed) FollowUpgrade(ctx context.Context, leads bool) (used bool, err error) {
+// UsesExpiry reports whether the cluster is known to have stored a deadline.
+func (l *Local) UsesExpiry() bool {
+	state, _ := l.expiryState()
+	return state == expiryUsed || l.upgrade.used.Load()
+}
+
+// FollowUpgrade keeps expiryKey up to date. Each member calls it periodically.
+func (a *Agreed) FollowUpgrade(ctx context.Context, leads bool) error {
 	l := a.local
 	state, revision := l.expiryState()
 	older, unknown := l.checkUpgrade()
 	var op kv.Op
 	switch {
 	case state == expiryUsed:
-		l.upgrade.used.Store(true)
-		return true, nil
+		return nil
 	case l.upgrade.used.Load():
 		op = &kv.Put{Key: []byte(expiryKey), Value: []byte(expiryUsed)}
 	case leads && state == "" && older == nil && unknown == nil:
@@ -123,10 +132,10 @@ func (a *Agreed) FollowUpgrade(ctx context.Context, leads bool) (used bool, err 
 	case leads && state != "" && older != nil:
 		op = &kv.DeleteRange{Key: []byte(expiryKey)}
 	default:
-		return false, nil
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, majorityWait)
 	defer cancel()
-	_, err = a.compareAndSwap(ctx, []byte(expiryKey), revision, op)
-	return l.upgrade.used.Load(), err
+	_, err := a.compareAndSwap(ctx, []byte(expiryKey), revision, op)
+	return err
 }

@@ -2,6 +2,7 @@ package objects
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -54,12 +55,9 @@ func TestCommandsDuringUpgrade(t *testing.T) {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}
-	if l.upgrade.used.Load() {
-		t.Error("a refused deadline counts as used")
-	}
 	version = ExpiryWireVersion
-	for _, c := range recent {
-		if sent, err := l.adapt(c); err != nil || sent.Now != 3_600_000 || !sent.Unconfirmed || !l.upgrade.used.Load() {
+	for _, c := range slices.Insert(recent, 0, change(dynamo.Change{Do: dynamo.Add})) {
+		if sent, err := l.adapt(c); err != nil || sent.Now != 3_600_000 || !sent.Unconfirmed {
 			t.Errorf("%+v: %+v, %v", c, sent, err)
 		}
 	}

@@ -97,6 +97,7 @@ func (m *Mode) Start() {
 	m.objects.OnServed(leaderless.CountRequests(h))
 	m.objects.Full, m.objects.WritesLost = m.diskFull, m.hasLoss
 	m.buckets = objects.NewAgreed(h.Group, h.Store, m.objects)
+	m.requireRelease()
 	m.serveBackups()
 	h.Metrics.Registry().MustRegister(m.objects.Collector())
 }

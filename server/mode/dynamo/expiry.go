@@ -28,15 +28,19 @@ func (m *Mode) releases() (all []objects.Release) {
 	return all
 }
 
-// followUpgrade records when all members support expiry, and shuts out earlier releases once it is used.
+// requireRelease refuses members of earlier releases once the cluster uses expiry.
+func (m *Mode) requireRelease() {
+	if m.objects.UsesExpiry() {
+		m.Host.MinWireVersion.Store(objects.ExpiryWireVersion)
+	}
+}
+
+// followUpgrade records when all members support expiry, and when it is first used.
 func (m *Mode) followUpgrade(ctx context.Context) {
 	h := m.Host
 	for range h.Ticks(ctx, core.PollInterval) {
-		used, err := m.buckets.FollowUpgrade(ctx, h.Leads())
-		if used {
-			h.MinWireVersion.Store(objects.ExpiryWireVersion)
-		}
-		if err != nil && ctx.Err() == nil {
+		m.requireRelease()
+		if err := m.buckets.FollowUpgrade(ctx, h.Leads()); err != nil && ctx.Err() == nil {
 			h.Log.Debug("could not record the state of expiry; retrying every second", "error", err)
 		}
 	}
