@@ -282,3 +282,29 @@ func TestRedisProps(t *testing.T) {
 		}
 	}
 }
+
+func TestNonAtomicMulti(t *testing.T) {
+	buckets := objectstest.NewBuckets()
+	s := serve(t, Options{Store: objectstest.New(1).Node(1), Buckets: buckets})
+	const path, on = "/buckets/redis/props", `{"props":{"non_atomic_multi":true}}`
+	check := func(want bool) {
+		t.Helper()
+		p, _ := buckets.Properties(objects.RedisBucket)
+		if shown := propsOf(s, path)[nonAtomicMulti]; shown != want || p.NonAtomicMulti != want {
+			t.Errorf("shown as %v and stored as %t, want %t", shown, p.NonAtomicMulti, want)
+		}
+	}
+	check(false)
+	s.want(204, "", "PUT", path, on)
+	s.want(204, "", "PUT", path, `{"props":{"r":1}}`)
+	s.want(400, "non_atomic_multi: expected true or false\n", "PUT", path, `{"props":{"non_atomic_multi":"no"}}`)
+	check(true)
+	s.want(204, "", "PUT", path, `{"props":{"non_atomic_multi":false}}`)
+	check(false)
+	for _, other := range []string{"/buckets/b/props", "/types/sets/buckets/redis/props"} {
+		s.want(400, "non_atomic_multi applies to transactions of the Redis API…", "PUT", other, on)
+		if _, shown := propsOf(s, other)[nonAtomicMulti]; shown {
+			t.Errorf("%s shows %s", other, nonAtomicMulti)
+		}
+	}
+}

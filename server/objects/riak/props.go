@@ -21,6 +21,9 @@ import (
 var ignored = []string{"young_vclock", "old_vclock", "small_vclock", "big_vclock", "chash_keyfun", "linkfun",
 	"dvv_enabled", "rw"}
 
+// nonAtomicMulti is the name of objects.Properties.NonAtomicMulti.
+const nonAtomicMulti = "non_atomic_multi"
+
 // props answers requests for the properties of a bucket.
 func (q *request) props() {
 	if !q.allows(http.MethodGet, http.MethodPut, http.MethodDelete) || !q.may(q.guarded("")) {
@@ -70,6 +73,9 @@ func (q *request) described() map[string]any {
 	}
 	if p.ZoneCopies != "" {
 		m[zoneNVal] = p.ZoneCopies.Map()
+	}
+	if q.id == objects.RedisBucket {
+		m[nonAtomicMulti] = p.NonAtomicMulti
 	}
 	return m
 }
@@ -126,6 +132,9 @@ func (q *request) changedProps(body []byte) (objects.Properties, error) {
 		if name == zoneNVal || slices.Contains(ignored, name) || known && same(value, is) && !derived {
 			continue
 		}
+		if !known && name == nonAtomicMulti {
+			return wrong("%s applies to transactions of the Redis API: set it at /buckets/redis/props", name)
+		}
 		if !known && name != "datatype" {
 			return wrong("there is no property %q here: docs/operating/dynamo.md lists those there are", name)
 		}
@@ -164,6 +173,12 @@ func set(p *objects.Properties, name string, value any) string {
 		if _, ok := value.(bool); !ok {
 			return "expected true or false"
 		}
+	case name == nonAtomicMulti:
+		on, ok := value.(bool)
+		if !ok {
+			return "expected true or false"
+		}
+		p.NonAtomicMulti = on
 	case name == "notfound_ok" || name == "basic_quorum" || name == "node_confirms":
 		return "this cannot be chosen for a bucket, only for each request"
 	case name == "datatype":
