@@ -36,6 +36,7 @@ type part string
 
 const (
 	buckets   part = "buckets" // no bucket is named
+	typeProps part = "type"    // no bucket is named either
 	keys      part = "keys"
 	props     part = "props"
 	datatypes part = "datatypes"
@@ -63,7 +64,7 @@ func parseAddress(u *url.URL) (a address, err error) {
 	if escaped {
 		path = u.RawPath
 	}
-	var words [8]string
+	var words [9]string // The longest path of Riak is a range query in a typed bucket, with a slash at its end.
 	n := 0
 	for word := range strings.SplitSeq(strings.TrimPrefix(path, "/"), "/") {
 		if n == len(words) {
@@ -92,6 +93,13 @@ func (a *address) read(words []string) error {
 		}
 		a.typed, words = true, words[2:]
 	}
+	switch {
+	case a.typed && words[0] == "props" && (len(words) == 1 || len(words) == 2 && words[1] == ""):
+		a.part = typeProps
+		return nil
+	case missing[words[0]] != "":
+		return unsupported(missing[words[0]])
+	}
 	a.old = words[0] == "riak" && !a.typed
 	if words[0] != "buckets" && !a.old {
 		return &problem{http.StatusNotFound, "there is nothing at this path: " + paths}
@@ -107,6 +115,8 @@ func (a *address) read(words []string) error {
 		a.part, words = part(words[0]), words[1:]
 	}
 	switch {
+	case a.part == "index":
+		return unsupported("secondary index queries")
 	case a.part != keys && a.part != props && a.part != datatypes && a.part != counters:
 		return &problem{http.StatusNotFound, fmt.Sprintf("there is no %q of a bucket: %s", string(a.part), paths)}
 	case len(words) > 1 || a.part == props && len(words) > 0 && words[0] != "":

@@ -219,7 +219,7 @@ func TestAbout(t *testing.T) {
 	if err := json.Unmarshal([]byte(s.want(200, "{…", "GET", "/stats", "").text), &stats); err != nil {
 		t.Fatal(err)
 	}
-	if stats["nodename"] != "a" || stats["requests"] == nil {
+	if stats["nodename"] != "a" || stats["requests"] == nil || stats["riak_kv_version"] != "2.0.0" {
 		t.Errorf("%v", slices.Sorted(maps.Keys(stats)))
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 // stats answers with numbers of this node.
 func (q *request) stats() {
-	all := map[string]any{"nodename": q.Node}
+	all := map[string]any{"nodename": q.Node, "riak_kv_version": riakVersion}
 	maps.Copy(all, q.Store.Stats())
 	q.json(http.StatusOK, all)
 }

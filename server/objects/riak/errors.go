@@ -23,8 +23,13 @@ func (p *problem) Error() string { return p.text }
 
 // text answers with a line, or a few.
 func (q *request) text(status int, text string) {
+	q.send(status, "text/plain", text) // clients of Riak compare the whole word
+}
+
+// send answers with a body of a media type.
+func (q *request) send(status int, media, text string) {
 	h := q.w.Header()
-	h.Set("Content-Type", "text/plain") // clients of Riak compare the whole word
+	h.Set("Content-Type", media)
 	h.Set("Content-Length", strconv.Itoa(len(text)))
 	h["X-Content-Type-Options"] = nosniff
 	q.w.WriteHeader(status)

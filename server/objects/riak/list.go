@@ -3,12 +3,14 @@ package riak
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf16"
 )
 
 // page is how many names are asked for at a time.
@@ -125,11 +127,12 @@ func (l *list) add(names []string) {
 	}
 	text := encode(names)
 	switch {
+	case len(names) == 0:
 	case l.parts:
-		l.write(`{"` + l.name + `":` + text + `}`)
-	case len(names) > 0 && l.comma:
+		l.write(`{"` + l.name + `":` + streamSafe(text) + `}`)
+	case l.comma:
 		l.write("," + text[1:len(text)-1])
-	case len(names) > 0:
+	default:
 		l.comma = true
 		l.write(text[1 : len(text)-1])
 	}
@@ -143,7 +146,9 @@ func (l *list) end() {
 	if l.bad {
 		return
 	}
-	if l.add(nil); !l.parts {
+	if l.add(nil); l.parts {
+		l.write(`{"` + l.name + `":[]}`) // Riak ends every stream with an empty page.
+	} else {
 		l.write("]}")
 	}
 	c := http.NewResponseController(l.w)
@@ -159,6 +164,22 @@ func (l *list) write(text string) {
 	}
 }
 
+// streamSafe escapes all non-ASCII characters and closing braces in a JSON array of strings. Riak escapes the former,
+// so its Python client decodes each block that it reads by itself. It also ends an object at the first closing brace.
+func streamSafe(array string) string {
+	b := make([]byte, 0, len(array))
+	for _, r := range array {
+		if r <= unicode.MaxASCII && r != '}' {
+			b = append(b, byte(r))
+			continue
+		}
+		for _, unit := range utf16.AppendRune(nil, r) {
+			b = fmt.Appendf(b, `\u%04x`, unit)
+		}
+	}
+	return string(b)
+}
+
 // encode returns a value as JSON, with < and > as they are.
 func encode(v any) string {
 	var b strings.Builder
@@ -171,10 +192,4 @@ func encode(v any) string {
 }
 
 // json answers with a value as JSON.
-func (q *request) json(status int, v any) {
-	text := encode(v) + "\n"
-	q.w.Header().Set("Content-Type", "application/json")
-	q.w.Header().Set("Content-Length", strconv.Itoa(len(text)))
-	q.w.WriteHeader(status)
-	_, _ = io.WriteString(q.w, text) // a client that has gone needs no answer
-}
+func (q *request) json(status int, v any) { q.send(status, "application/json", encode(v)+"\n") }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"strconv"
+	"strings"
 
 	"althing/protocol/dynamo"
 	"althing/server/objects"
@@ -94,7 +95,7 @@ func (q *request) show(status int, a *dynamo.Answer) {
 			q.fail(http.StatusInternalServerError, err.Error())
 			return
 		}
-		h["Link"] = append(h["Link"], q.up())
+		q.linkUp(h)
 		h["Content-Security-Policy"], h["X-Content-Type-Options"] = sandbox, nosniff
 		h["Content-Length"] = []string{strconv.Itoa(len(body))}
 		q.w.WriteHeader(status)
@@ -114,8 +115,10 @@ func (q *request) pick(a *dynamo.Answer) int {
 	return -1
 }
 
-// up returns the link to the bucket.
-func (q *request) up() string { return "<" + q.path(buckets, "") + `>; rel="up"` }
+// linkUp adds the link to the bucket, and joins all links into one line: some clients read only one.
+func (q *request) linkUp(h http.Header) {
+	h["Link"] = []string{strings.Join(append(h["Link"], "<"+q.path(buckets, "")+`>; rel="up"`), ", ")}
+}
 
 // put writes a value.
 func (q *request) put() {

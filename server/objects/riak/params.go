@@ -96,7 +96,7 @@ func (p *params) set(name, value string) (err error) {
 	case "buckets":
 		p.all = value
 	case "vtag":
-		p.vtag = value
+		p.vtag = strings.Trim(value, `"`) // The ETag of a sibling is its vtag in quotes.
 	case "timeout":
 		ms, err := strconv.ParseInt(value, 10, 32)
 		if p.timeout = time.Duration(ms) * time.Millisecond; err != nil || ms <= 0 {

@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
-	"strings"
 
 	"althing/protocol/dynamo"
 	"althing/server/objects"
@@ -36,7 +35,7 @@ func (q *request) props() {
 	case q.old && (q.list == "true" || q.list == "stream"):
 		l := list{request: q, name: "keys", parts: q.list == "stream"}
 		if !q.noProps {
-			l.first = strings.Trim(encode(shown), "{}") + "},"
+			l.first = `"props":` + encode(shown["props"]) + ","
 		}
 		l.keys()
 	case q.noProps:
@@ -82,16 +81,19 @@ func (q *request) described() map[string]any {
 
 // setProps changes the properties, or takes the usual ones for DELETE.
 func (q *request) setProps() {
-	body, err := readBody(q.r)
-	if err != nil {
-		q.fault(err)
-		return
+	var sent map[string]any
+	var err error
+	if q.r.Method == http.MethodPut {
+		if sent, err = readProps(q.r); err != nil {
+			q.fault(err)
+			return
+		}
 	}
 	err = q.Buckets.Update(q.ctx, q.id, q.kind.usual(), func(current objects.Properties) (objects.Properties, error) {
 		q.bucket = current
 		next, err := q.kind.usual(), error(nil)
 		if q.r.Method == http.MethodPut {
-			next, err = q.changedProps(body)
+			next, err = q.changedProps(sent)
 		}
 		if err == nil { // A bucket that is known to have keys is refused without interrupting its clients.
 			err = objects.CheckUnused(q.ctx, q.Store.Keys, q.id, current.Bucket, next.Bucket)
@@ -108,25 +110,34 @@ func (q *request) setProps() {
 	}
 }
 
-// changedProps returns the properties that a PUT asks for.
-func (q *request) changedProps(body []byte) (objects.Properties, error) {
-	p := q.bucket
-	wrong := func(format string, a ...any) (objects.Properties, error) {
-		return p, &problem{http.StatusBadRequest, fmt.Sprintf(format, a...)}
+// readProps returns the properties in the body of a PUT.
+func readProps(r *http.Request) (map[string]any, error) {
+	body, err := readBody(r)
+	if err != nil {
+		return nil, err
 	}
 	var sent struct{ Props map[string]any }
 	d := json.NewDecoder(bytes.NewReader(body))
 	d.UseNumber()
 	if err := d.Decode(&sent); err != nil || sent.Props == nil || d.Decode(new(any)) != io.EOF {
-		return wrong(`the body is no JSON such as {"props":{"n_val":5}}`)
+		return nil, &problem{http.StatusBadRequest, `the body is no JSON such as {"props":{"n_val":5}}`}
 	}
-	if err := setZones(&p, sent.Props); err != nil {
+	return sent.Props, nil
+}
+
+// changedProps returns the properties that a PUT asks for.
+func (q *request) changedProps(sent map[string]any) (objects.Properties, error) {
+	p := q.bucket
+	wrong := func(format string, a ...any) (objects.Properties, error) {
+		return p, &problem{http.StatusBadRequest, fmt.Sprintf(format, a...)}
+	}
+	if err := setZones(&p, sent); err != nil {
 		return wrong("%s: %v", zoneNVal, err)
 	}
 	q.bucket = p // The zones decide the defaults with which the other properties are compared.
 	shown := q.described()
-	for _, name := range slices.Sorted(maps.Keys(sent.Props)) {
-		value := sent.Props[name]
+	for _, name := range slices.Sorted(maps.Keys(sent)) {
+		value := sent[name]
 		is, known := shown[name]
 		derived := q.id == objects.RedisBucket && (name == "pr" || name == "pw") // it would change with r or w
 		if name == zoneNVal || slices.Contains(ignored, name) || known && same(value, is) && !derived {
@@ -145,7 +156,7 @@ func (q *request) changedProps(body []byte) (objects.Properties, error) {
 	if err := checkZones(&p); err != nil {
 		return wrong("%v", err)
 	}
-	return p, q.setWinner(&p, sent.Props)
+	return p, q.setWinner(&p, sent)
 }
 
 // same reports whether a property is sent as it is shown.

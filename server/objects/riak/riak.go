@@ -71,6 +71,12 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		return
 	}
+	if r.URL.Path == "/" { // The list is the same in every cluster, and Riak needs no user for it either.
+		if q.allows(http.MethodGet) {
+			q.listResources()
+		}
+		return
+	}
 	if !q.login() {
 		return
 	}
@@ -102,6 +108,10 @@ func (q *request) route() {
 		if q.allows(http.MethodGet) {
 			q.listBuckets()
 		}
+		return
+	}
+	if q.part == typeProps {
+		q.typeProps()
 		return
 	}
 	q.id = q.bucketID()

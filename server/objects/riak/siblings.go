@@ -33,7 +33,7 @@ func (q *request) siblings(a *dynamo.Answer) {
 			q.fail(http.StatusInternalServerError, err.Error())
 			return
 		}
-		head["Link"] = append(head["Link"], q.up())
+		q.linkUp(head)
 		heads[i].WriteString("\r\n--" + boundary + "\r\n")
 		_ = head.Write(&heads[i]) // a buffer takes all
 		heads[i].WriteString("\r\n")
