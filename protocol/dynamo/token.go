@@ -130,3 +130,14 @@ func Current(text, key string, a *Answer) bool {
 	now, err := parseToken(a.Token, key)
 	return err == nil && slices.Equal(was.dots, now.dots)
 }
+
+// Absent returns the token of an answer whose versions have all expired, as it will be once they are reclaimed: it
+// covers them, but was shown none. It returns any other text unchanged.
+func Absent(text, key string) string {
+	t, err := parseToken(text, key)
+	if err != nil || len(t.dots) == 0 {
+		return text
+	}
+	t.dots = nil
+	return string(t.append(nil, key))
+}
