@@ -76,7 +76,21 @@ func TestBucketChange(t *testing.T) {
 	must(t, leader.LiftAbandonedFences(t.Context(), 2*time.Hour))
 	a.awaitRiak(t, "PUT", "/buckets/fenced/keys/k", "tea", "204")
 
+	// Once a change of the settings is acknowledged, every member has it.
+	const plusOn, plusOff = `{"plus_as_space":true}`, `{"plus_as_space":false}`
+	a.awaitRiak(t, "PUT", "/buckets/agreed/keys/a%20b", "space", "204")
+	a.awaitRiak(t, "PUT", "/settings", plusOn, "204")
+	for _, s := range seats {
+		if got := s.riak(t, "GET", "/settings", ""); got != "200 "+plusOn {
+			t.Errorf("the settings at %s: %s", s.name, got)
+		}
+	}
+	seats[1].awaitRiak(t, "GET", "/buckets/agreed/keys/a+b", "", "200 space")
+
 	must(t, members[2].Close())
+	a.awaitRiak(t, "PUT", "/settings", plusOff, "confirm the settings, and these did not: c;")
+	a.awaitRiak(t, "GET", "/settings", "", plusOn)
+	a.awaitRiak(t, "PUT", "/buckets/missed/props", `{"props":{"ttl":60}}`, "204")
 	a.awaitRiak(t, "PUT", "/buckets/missed/props", `{"props":{"r":1}}`, "204")
 	a.awaitRiak(t, "PUT", "/buckets/missed/props", twoCopies, "these did not: c;")
 	a.awaitRiak(t, "PUT", "/buckets/missed/keys/k", "jam", "204")

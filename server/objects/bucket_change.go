@@ -126,11 +126,21 @@ func (a *Agreed) rename(ctx context.Context, bucket string, old, next bucketReco
 
 // confirm returns an error unless every member has a revision on its disk.
 func (a *Agreed) confirm(ctx context.Context, revision int64) error {
+	silent, err := a.unconfirmed(ctx, revision)
+	if err == nil && len(silent) > 0 {
+		err = &Refusal{Why: Busy, Text: "every member must confirm a change of n_val, zone_n_val, allow_mult " +
+			"or last_write_wins, and these did not: " + strings.Join(silent, ", ") + "; start, upgrade or remove them"}
+	}
+	return err
+}
+
+// unconfirmed asks all members to store a revision, and returns the names of those that did not confirm it.
+func (a *Agreed) unconfirmed(ctx context.Context, revision int64) (silent []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
 	// The group must be read at that revision or later, or it could lack a member that serves without the fence.
 	if err := a.store.AwaitDurable(ctx, revision); err != nil {
-		return &Refusal{Why: Busy, Text: "store the properties of the bucket: " + err.Error()}
+		return nil, &Refusal{Why: Busy, Text: "store the change at this member: " + err.Error()}
 	}
 	group := a.store.State().Group
 	members := group.Members()
@@ -140,17 +150,12 @@ func (a *Agreed) confirm(ctx context.Context, revision int64) error {
 		work.Go(func() { confirmed[i] = id == a.local.self || a.confirms(ctx, id, revision) })
 	}
 	work.Wait()
-	var silent []string
 	for i, id := range members {
 		if !confirmed[i] {
 			silent = append(silent, a.nameOf(id))
 		}
 	}
-	if len(silent) > 0 {
-		return &Refusal{Why: Busy, Text: "every member must confirm a change of n_val, zone_n_val, allow_mult " +
-			"or last_write_wins, and these did not: " + strings.Join(silent, ", ") + "; start, upgrade or remove them"}
-	}
-	return nil
+	return silent, nil
 }
 
 // confirms asks another member to store a revision. A release without fences gives an empty answer.

@@ -77,13 +77,21 @@ func (a *Agreed) now() map[string]bucketRecord {
 	return all
 }
 
-// Properties implements Buckets.
-func (a *Agreed) Properties(bucket string) (p Properties, ok bool) {
+// hasJoined reports whether the store has everything that was agreed before this member was added.
+func (a *Agreed) hasJoined() bool {
 	if !a.joined.Load() {
 		if group := a.store.State().Group; !group.Has(a.local.self) {
-			return Properties{Changing: true}, false
+			return false
 		}
 		a.joined.Store(true)
+	}
+	return true
+}
+
+// Properties implements Buckets.
+func (a *Agreed) Properties(bucket string) (p Properties, ok bool) {
+	if !a.hasJoined() {
+		return Properties{Changing: true}, false
 	}
 	r, ok := a.now()[bucket]
 	return r.Properties, ok
@@ -113,11 +121,19 @@ func (a *Agreed) Update(ctx context.Context, bucket string, defaults Properties,
 	}
 }
 
-func (a *Agreed) tryUpdate(ctx context.Context, bucket string, defaults Properties, change Change) error {
-	read, cancel := context.WithTimeout(ctx, majorityWait)
+// awaitMajority waits until the store has all changes that were acknowledged before.
+func (a *Agreed) awaitMajority(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, majorityWait)
 	defer cancel()
-	if _, err := a.group.Barrier(read); err != nil {
-		return &Refusal{Why: Busy, Text: "a change of properties needs a majority of the members: " + err.Error()}
+	if _, err := a.group.Barrier(ctx); err != nil {
+		return &Refusal{Why: Busy, Text: "this change needs a majority of the members: " + err.Error()}
+	}
+	return nil
+}
+
+func (a *Agreed) tryUpdate(ctx context.Context, bucket string, defaults Properties, change Change) error {
+	if err := a.awaitMajority(ctx); err != nil {
+		return err
 	}
 	old, ok := a.awaitUnfenced(ctx, bucket)
 	if !ok {
@@ -127,6 +143,9 @@ func (a *Agreed) tryUpdate(ctx context.Context, bucket string, defaults Properti
 	old.Changing = false // This change supersedes an unfinished one, whose last step then fails.
 	p, err := change(old.Properties)
 	if err != nil || p == old.Properties && !fenced {
+		return err
+	}
+	if err := a.admit(old.Properties, p); err != nil {
 		return err
 	}
 	if p.Placement == Unplaced {
@@ -140,6 +159,19 @@ func (a *Agreed) tryUpdate(ctx context.Context, bucket string, defaults Properti
 	}
 	_, err = a.swap(ctx, bucket, old.revision, next)
 	return err
+}
+
+// admit refuses to turn on a property that some member would not honor. A member of an earlier release ignores TTL and
+// NonAtomicMulti, and drops them when it changes another property.
+func (a *Agreed) admit(old, next Properties) error {
+	newTTL := next.TTL != 0 && next.TTL != old.TTL
+	switch {
+	case newTTL && a.local.text:
+		return &Refusal{Why: Invalid, Text: "ttl works only with --protocol=dynamo"}
+	case newTTL, next.NonAtomicMulti && !old.NonAtomicMulti:
+		return a.local.Upgraded()
+	}
+	return nil
 }
 
 // swap replaces the record of a bucket if it was last changed at a revision, and returns the new revision.
@@ -161,11 +193,11 @@ func (a *Agreed) compareAndSwap(ctx context.Context, key []byte, revision int64,
 	txn := &kv.Txn{Compare: []kv.Compare{{Key: key, Target: kv.CompareMod, Number: revision}}, Then: []kv.Op{op}}
 	outcome, err := a.group.Do(ctx, process.Command, kv.Encode(a.store.AsRoot(txn)))
 	if err != nil {
-		return 0, fmt.Errorf("save the properties of the bucket: %w", explain(err))
+		return 0, fmt.Errorf("save %s: %w", key, explain(err))
 	}
 	r, ok := outcome.(*kv.Result)
 	if !ok {
-		return 0, fmt.Errorf("save the properties of the bucket: %w", ErrUnsure)
+		return 0, fmt.Errorf("save %s: %w", key, ErrUnsure)
 	}
 	if r.Err != nil {
 		return 0, r.Err

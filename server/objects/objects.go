@@ -59,6 +59,8 @@ type Properties struct {
 	// Quorums of requests that choose none: words as for a request, "2" or "quorum"; empty: DefaultQuorum, and for
 	// DW the same as W.
 	R, W, PR, PW, DW string
+	// TTL, unless it is 0, is how many seconds a value of the Riak API lives if its write chooses no other time.
+	TTL int64 `json:",omitempty"`
 	// NonAtomicMulti, on RedisBucket, accepts transactions on several keys. They are atomic for each key, and not across
 	// keys.
 	NonAtomicMulti bool `json:",omitempty"`

@@ -53,6 +53,27 @@ func (b *Buckets) Names() []string {
 	return slices.Sorted(maps.Keys(b.all))
 }
 
+// Settings are those of a cluster, in memory. The zero value has the defaults.
+type Settings struct {
+	mu      sync.Mutex
+	current objects.Settings
+}
+
+// Settings implements objects.SettingsStore.
+func (s *Settings) Settings() (objects.Settings, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.current, nil
+}
+
+// SetSettings implements objects.SettingsStore.
+func (s *Settings) SetSettings(_ context.Context, next objects.Settings) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.current = next
+	return nil
+}
+
 // A User may read and write the paths that begin with one of these.
 type User struct {
 	Password    string

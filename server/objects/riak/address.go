@@ -56,13 +56,16 @@ type address struct {
 }
 
 const paths = "expected /buckets/BUCKET/keys/KEY, /buckets/BUCKET/props, " +
-	"/types/{default|counters|sets|maps}/buckets/…, /ping or /stats"
+	"/types/{default|counters|sets|maps}/buckets/…, /ping, /stats or /settings"
 
-// parseAddress reads a path. Each name in it is decoded once, so %2F is a slash in a name, and + is a plus.
-func parseAddress(u *url.URL) (a address, err error) {
+// parseAddress reads a path. Each name in it is decoded once, so %2F is a slash in a name, and %2B a plus sign.
+func parseAddress(u *url.URL, plusAsSpace bool) (a address, err error) {
 	path, escaped := u.Path, u.RawPath != ""
 	if escaped {
 		path = u.RawPath
+	}
+	if plusAsSpace { // A path with %2B always has a RawPath, so these plus signs are those that the client sent.
+		path = strings.ReplaceAll(path, "+", " ")
 	}
 	var words [9]string // The longest path of Riak is a range query in a typed bucket, with a slash at its end.
 	n := 0
@@ -162,15 +165,18 @@ func (a *address) path(p part, key string) string {
 	default:
 		b = append(b, "/buckets/"...)
 	}
-	b = append(b, url.PathEscape(a.in)...)
+	b = append(b, escape(a.in)...)
 	if !a.old && p != buckets {
 		b = append(append(b, '/'), p...)
 	}
 	if key != "" {
-		b = append(append(b, '/'), url.PathEscape(key)...)
+		b = append(append(b, '/'), escape(key)...)
 	}
 	return string(b)
 }
+
+// escape returns a name as a path segment that means the same whether or not a plus sign stands for a space.
+func escape(name string) string { return strings.ReplaceAll(url.PathEscape(name), "+", "%2B") }
 
 // guarded returns the path of a key, or of props, as roles name it: the same in all styles.
 func (a *address) guarded(key string) string {

@@ -42,7 +42,7 @@ func TestAddress(t *testing.T) {
 		{"/riak/b", "default", "keys", "b", ""},
 		{"/riak/b/", "default", "keys", "b", ""},
 	} {
-		a, err := parseAddress(parseURL(t, c.path))
+		a, err := parseAddress(parseURL(t, c.path), false)
 		if err != nil {
 			t.Errorf("%s: %v", c.path, err)
 		} else if a.kind.name != c.kind || string(a.part) != c.part || a.in != c.bucket || a.key != c.key {
@@ -71,7 +71,7 @@ func TestAddressRefused(t *testing.T) {
 		{"/buckets/b/keys/%ff", http.StatusBadRequest, "UTF-8"},
 		{"/buckets/b/keys/" + long, http.StatusRequestURITooLong, "1001 bytes"},
 	} {
-		_, err := parseAddress(parseURL(t, c.path))
+		_, err := parseAddress(parseURL(t, c.path), false)
 		p, ok := err.(*problem)
 		if !ok || p.status != c.status || !strings.Contains(p.text, c.text) {
 			t.Errorf("%.50s: %v, want %d and %q", c.path, err, c.status, c.text)
@@ -117,7 +117,7 @@ func TestGuarded(t *testing.T) {
 		"/types/counters/buckets/b/datatypes/k":  "/types/counters/buckets/b/keys/k",
 		"/buckets/b/props":                       "/buckets/b/props",
 	} {
-		a, err := parseAddress(parseURL(t, path))
+		a, err := parseAddress(parseURL(t, path), false)
 		if err != nil {
 			t.Fatal(err)
 		}

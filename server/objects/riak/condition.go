@@ -66,7 +66,7 @@ func modified(values []dynamo.Shown) time.Time {
 // that kept a future date would be told that nothing has changed until then.
 func (q *request) lastModified(values []dynamo.Shown) string {
 	at := modified(values)
-	if now := q.Now(); at.After(now) {
+	if now := q.Store.Now(); at.After(now) {
 		at = now.UTC()
 	}
 	return at.Format(http.TimeFormat)
@@ -96,7 +96,7 @@ func (q *request) judge(a *dynamo.Answer) int {
 		} else if matches(none, tag) {
 			return http.StatusPreconditionFailed
 		}
-	} else if at, ok := since("If-Modified-Since"); ok && q.reading() && !at.After(q.Now()) &&
+	} else if at, ok := since("If-Modified-Since"); ok && q.reading() && !at.After(q.Store.Now()) &&
 		!modified(a.Values).Truncate(time.Second).After(at) {
 		return http.StatusNotModified
 	}

@@ -62,6 +62,22 @@ func (q *request) datatype() {
 	}
 }
 
+// datatypeAsObject refuses to treat a data type as an object, for which Riak uses its internal encoding. Clients do
+// that to see whether a key exists, so a missing one is not found.
+func (q *request) datatypeAsObject() {
+	if q.reading() {
+		if a, err := q.read(""); err != nil {
+			q.fault(err)
+			return
+		} else if !a.Found {
+			q.fail(http.StatusNotFound, "not found")
+			return
+		}
+	}
+	q.fail(http.StatusBadRequest, "a key of the type "+q.kind.name+" is read and changed under "+
+		q.path(datatypes, q.key)+", and deleted here")
+}
+
 // state returns a data type as Riak has it in JSON.
 func (q *request) state(a *dynamo.Answer) map[string]any {
 	m := map[string]any{"type": q.kind.datatype}

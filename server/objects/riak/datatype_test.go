@@ -24,6 +24,7 @@ func TestCounter(t *testing.T) {
 	s.want(400, "a data type keeps concurrent changes…", "POST", path, "1", "If-None-Match: *")
 	s.want(204, "", "DELETE", "/types/counters/buckets/page/keys/home", "")
 	s.want(404, "{…", "GET", path, "")
+	s.want(404, "not found\n", "GET", "/types/counters/buckets/page/keys/home", "")
 }
 
 // setOf returns the elements of a set and its context.

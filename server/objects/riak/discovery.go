@@ -26,7 +26,7 @@ var resources = map[string]string{
 }
 
 // roots are the first path segments that this API serves.
-var roots = []string{"buckets", "types", "riak", "ping", "stats"}
+var roots = []string{"buckets", "types", "riak", "ping", "stats", "settings"}
 
 // missing are the features of Riak that have first path segments of their own, and do not exist here.
 var missing = map[string]string{"mapred": "MapReduce", "search": "search", "solr": "search"}

@@ -16,10 +16,14 @@ func (q *request) name() string { return q.bucket.Key(q.id + "/" + q.key) }
 
 // do executes a command for the key.
 func (q *request) do(c *dynamo.Command) (*dynamo.Answer, error) {
-	return objects.DoInBucket(q.ctx, q.Store, c, func() bool {
+	a, err := objects.DoInBucket(q.ctx, q.Store, c, func() bool {
 		p := q.properties()
 		return !p.Changing && p.Bucket == q.bucket.Bucket
 	})
+	if err == nil && c.Verb == "get" && !q.kind.data() && len(a.Values) == 0 {
+		a.Token = dynamo.Absent(a.Token, c.Key) // For X-Riak-If-Not-Modified, an expired object is a deleted one.
+	}
+	return a, err
 }
 
 // read gets the key as the request asks for it.
@@ -69,6 +73,9 @@ func (q *request) notice(a *dynamo.Answer) {
 	if len(a.Values) > 0 {
 		h["Etag"] = []string{etag(a.Values)}
 		h["Last-Modified"] = []string{q.lastModified(a.Values)}
+	}
+	if len(a.Values) == 1 {
+		q.showTTL(h, &a.Values[0])
 	}
 }
 
@@ -159,9 +166,13 @@ func (q *request) delete() {
 // write has a command done that changes the key, and answers the request if that fails.
 func (q *request) write(c *dynamo.Command) (*dynamo.Answer, bool) {
 	var err error
+	var ttl int64
 	c.Key = q.name()
 	if c.Quorums, err = q.writes(&q.bucket); err == nil {
 		c.Token, err = q.token()
+	}
+	if err == nil && c.Verb != "del" {
+		ttl, err = q.ttl()
 	}
 	if err != nil {
 		q.failWith(err)
@@ -178,6 +189,9 @@ func (q *request) write(c *dynamo.Command) (*dynamo.Answer, bool) {
 	}
 	if c.Token == "" && c.Verb == "put" && q.bucket.Content == dynamo.Siblings {
 		c.Token = dynamo.Unseen(c.Key) // as in Riak: it replaces nothing
+	}
+	if ttl > 0 {
+		c.Deadline = q.now() + dynamo.Instant(ttl*1000)
 	}
 	a, err := q.do(c)
 	if err != nil {

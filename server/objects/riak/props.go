@@ -73,6 +73,9 @@ func (q *request) described() map[string]any {
 	if p.ZoneCopies != "" {
 		m[zoneNVal] = p.ZoneCopies.Map()
 	}
+	if p.TTL != 0 {
+		m[ttlProperty] = p.TTL
+	}
 	if q.id == objects.RedisBucket {
 		m[nonAtomicMulti] = p.NonAtomicMulti
 	}
@@ -134,13 +137,17 @@ func (q *request) changedProps(sent map[string]any) (objects.Properties, error) 
 	if err := setZones(&p, sent); err != nil {
 		return wrong("%s: %v", zoneNVal, err)
 	}
+	if err := q.setTTL(&p, sent); err != nil {
+		return wrong("%s: %v", ttlProperty, err)
+	}
 	q.bucket = p // The zones decide the defaults with which the other properties are compared.
 	shown := q.described()
 	for _, name := range slices.Sorted(maps.Keys(sent)) {
 		value := sent[name]
 		is, known := shown[name]
 		derived := q.id == objects.RedisBucket && (name == "pr" || name == "pw") // it would change with r or w
-		if name == zoneNVal || slices.Contains(ignored, name) || known && same(value, is) && !derived {
+		if name == zoneNVal || name == ttlProperty || slices.Contains(ignored, name) ||
+			known && same(value, is) && !derived {
 			continue
 		}
 		if !known && name == nonAtomicMulti {

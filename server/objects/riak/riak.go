@@ -24,11 +24,11 @@ import (
 
 // Options are what the API needs.
 type Options struct {
-	Store   objects.Store
-	Buckets objects.Buckets
-	Guard   objects.Guard    // nil: no request needs a user
-	Node    string           // the name of this node, for people
-	Now     func() time.Time // the clock by which the store timestamps writes; nil: the system clock
+	Store    objects.Store
+	Buckets  objects.Buckets
+	Settings objects.SettingsStore // nil: the defaults, which cannot be changed
+	Guard    objects.Guard         // nil: no request needs a user
+	Node     string                // the name of this node, for people
 }
 
 // A server answers requests.
@@ -37,12 +37,7 @@ type server struct{ Options }
 // New returns the API as a handler. It wants the path as the client sent it: in front of it belongs no
 // http.ServeMux, which would change the names of keys. Who serves it also keeps the pages of other sites away, as
 // package gateway does.
-func New(o Options) http.Handler {
-	if o.Now == nil {
-		o.Now = time.Now
-	}
-	return &server{o}
-}
+func New(o Options) http.Handler { return &server{o} }
 
 // A request is under way.
 type request struct {
@@ -86,12 +81,19 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		return
 	}
-	var err error
-	if q.address, err = parseAddress(r.URL); err == nil {
+	if r.URL.Path == settingsPath && s.Settings != nil {
+		q.settings()
+		return
+	}
+	plusAsSpace, err := q.plusAsSpace()
+	if err == nil {
+		q.address, err = parseAddress(r.URL, plusAsSpace)
+	}
+	if err == nil {
 		q.params, err = parseParams(r.URL.RawQuery)
 	}
 	if err != nil {
-		q.failWith(err)
+		q.fault(err)
 		return
 	}
 	if q.timeout > 0 {
@@ -137,8 +139,7 @@ func (q *request) route() {
 	case q.r.Method == http.MethodDelete:
 		q.delete()
 	case q.kind.data():
-		q.fail(http.StatusBadRequest, "a key of the type "+q.kind.name+" is read and changed under "+
-			q.path(datatypes, q.key)+", and deleted here")
+		q.datatypeAsObject()
 	case q.allows(http.MethodGet, http.MethodPut, http.MethodPost, http.MethodDelete):
 		if q.reading() {
 			q.get()

@@ -36,6 +36,9 @@ func serve(t *testing.T, o Options) *site {
 	if o.Buckets == nil {
 		o.Buckets = objectstest.NewBuckets()
 	}
+	if o.Settings == nil {
+		o.Settings = new(objectstest.Settings)
+	}
 	s := httptest.NewServer(New(o))
 	t.Cleanup(s.Close)
 	return &site{t, s.URL}

@@ -34,6 +34,7 @@ func (q *request) siblings(a *dynamo.Answer) {
 			return
 		}
 		q.linkUp(head)
+		q.showTTL(head, &one[0])
 		heads[i].WriteString("\r\n--" + boundary + "\r\n")
 		_ = head.Write(&heads[i]) // a buffer takes all
 		heads[i].WriteString("\r\n")
