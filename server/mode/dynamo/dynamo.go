@@ -8,8 +8,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -30,9 +28,6 @@ const (
 	// antiEntropyBytes is how much two members compare in one step, which waits for both of their disks.
 	antiEntropyBytes = 256 << 10
 )
-
-// riakRoots are the first path segments of Riak's API.
-var riakRoots = []string{"buckets", "types", "riak", "ping", "stats"}
 
 // Mode is the deployment mode of a leaderless store whose members trust each other.
 type Mode struct {
@@ -123,11 +118,10 @@ func (m *Mode) ClientHandler(next http.Handler) http.Handler {
 	h := m.Host
 	buckets, guard := m.buckets, objects.NewUsers(h.Store)
 	m.gate, m.redis = leaderless.NewListingGate(h), redis.New(m.objects, buckets, guard)
-	riakAPI := m.gate.Handler(riak.New(riak.Options{Store: m.objects, Buckets: buckets, Guard: guard, Node: h.Name,
-		Now: m.objects.Now}))
+	riakAPI := m.gate.Handler(riak.New(riak.Options{Store: m.objects, Buckets: buckets, Settings: buckets, Guard: guard,
+		Node: h.Name}))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		root, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
-		if slices.Contains(riakRoots, root) {
+		if riak.Serves(r.URL.Path) {
 			riakAPI.ServeHTTP(w, r)
 			return
 		}
