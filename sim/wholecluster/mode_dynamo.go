@@ -24,7 +24,8 @@ var dynamoMode = Mode{
 	Rows: []string{"dynamo", "multileader", "dynamo", "dynamo", "multileader-lww", "dynamo"},
 	Required: []string{workload.RingChange, workload.HintedHandoff, workload.ReadRepair, workload.AntiEntropyRepair,
 		workload.PartitionTransfer, workload.ClockCorrection, workload.SiblingsRead, workload.WriteDuringBucketChange,
-		workload.WriteOutlivesDisk, workload.LocalQuorumAlone, workload.StrictWithoutZone},
+		workload.WriteOutlivesDisk, workload.LocalQuorumAlone, workload.StrictWithoutZone,
+		workload.VisibleBeforeDeadline, workload.HiddenAfterDeadline},
 	plan: planDynamo,
 }
 

@@ -29,7 +29,9 @@ type Objects struct {
 	history  io.Writer
 	// everywhere has the documents that Check has found at every member.
 	everywhere []*document
-	bursts     sync.WaitGroup
+	// expired has the paths of the Riak objects that expireObjects has seen expire.
+	expired []string
+	bursts  sync.WaitGroup
 
 	mu        sync.Mutex
 	encodings []*encoding
@@ -116,6 +118,9 @@ func (o *Objects) Run(ctx context.Context) {
 	var all sync.WaitGroup
 	all.Go(func() { o.overwriteDuringHandoff(ctx) })
 	all.Go(func() { o.countRarePaths(ctx) })
+	if o.dynamo {
+		all.Go(func() { o.expireObjects(ctx) })
+	}
 	clients(ctx, o.cluster, "objects", 6, 400*time.Millisecond, func(ctx context.Context, _ int, r *rng.Source) {
 		m := o.cluster.Pick(r)
 		// Faults make requests fail, and violations are reported where they are found.

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -83,7 +82,6 @@ func isDown(m *rig.Machine) bool { return m.Member() == nil }
 
 // countRarePaths samples the statistics of the members.
 func (o *Objects) countRarePaths(ctx context.Context) {
-	corrected := regexp.MustCompile(`(?m)^althing_clock_correction_seconds -?[1-9]`)
 	for r := o.cluster.Random("statistics"); rig.Sleep(ctx, 2*time.Second); {
 		request, cancel := context.WithTimeout(ctx, time.Second)
 		_, _ = o.hintsAt(request, o.cluster.Pick(r)) // It counts the paths, unless the member is down.
@@ -91,7 +89,8 @@ func (o *Objects) countRarePaths(ctx context.Context) {
 			if time.Until(m.Clock.Date()).Abs() < 10*time.Second {
 				continue
 			}
-			if page, err := o.cluster.Get(request, m.MetricsURL()+"/metrics"); err == nil && corrected.Match(page) {
+			page, err := o.cluster.Get(request, m.MetricsURL()+"/metrics")
+			if err == nil && correctedClock.Match(page) {
 				o.cluster.Reach(ClockCorrection)
 			}
 		}
@@ -173,7 +172,7 @@ func (o *Objects) Check(ctx context.Context) error {
 		return nil
 	}
 	m := o.cluster.Pick(o.cluster.Random("tour"))
-	return errors.Join(o.riak.tour(ctx, m), o.redis.tour(ctx, m))
+	return errors.Join(o.stillExpired(ctx), o.riak.tour(ctx, m), o.redis.tour(ctx, m))
 }
 
 // verify checks the final state of some documents. Their replicas must converge before the first read, which would
