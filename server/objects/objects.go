@@ -61,8 +61,8 @@ type Properties struct {
 	R, W, PR, PW, DW string
 	// TTL, unless it is 0, is how many seconds a value of the Riak API lives if its write chooses no other time.
 	TTL int64 `json:",omitempty"`
-	// NonAtomicMulti, on RedisBucket, accepts transactions on several keys. They are atomic for each key, and not across
-	// keys.
+	// NonAtomicMulti, on RedisBucket, accepts transactions on several keys. They are atomic for each key, and not
+	// across keys.
 	NonAtomicMulti bool `json:",omitempty"`
 	// Changing says that Bucket may be out of date, so that no key of the bucket can be served.
 	Changing bool `json:",omitempty"`
