@@ -115,7 +115,7 @@ func (o *Objects) expireOne(ctx context.Context, path string, bound *skewBound, 
 		switch {
 		case err != nil: // Faults make requests fail.
 		case found && (expired || got.body != value), !found && alive:
-			o.cluster.Failf("%s has the TTL %v and was written %v ago, but a read gives %d %q, with a skew of at most %v",
+			o.cluster.Failf("%s has the TTL %v and was written %v ago, but a read gives %d %q (skew: up to %v)",
 				path, ttl, time.Since(sent), got.status, got.body, skew)
 		case alive:
 			o.cluster.Reach(VisibleBeforeDeadline)
