@@ -36,6 +36,7 @@ type part string
 
 const (
 	buckets   part = "buckets" // no bucket is named
+	typeProps part = "type"    // no bucket is named either
 	keys      part = "keys"
 	props     part = "props"
 	datatypes part = "datatypes"
@@ -55,15 +56,18 @@ type address struct {
 }
 
 const paths = "expected /buckets/BUCKET/keys/KEY, /buckets/BUCKET/props, " +
-	"/types/{default|counters|sets|maps}/buckets/…, /ping or /stats"
+	"/types/{default|counters|sets|maps}/buckets/…, /ping, /stats or /settings"
 
-// parseAddress reads a path. Each name in it is decoded once, so %2F is a slash in a name, and + is a plus.
-func parseAddress(u *url.URL) (a address, err error) {
+// parseAddress reads a path. Each name in it is decoded once, so %2F is a slash in a name, and %2B a plus sign.
+func parseAddress(u *url.URL, plusAsSpace bool) (a address, err error) {
 	path, escaped := u.Path, u.RawPath != ""
 	if escaped {
 		path = u.RawPath
 	}
-	var words [8]string
+	if plusAsSpace { // A path with %2B always has a RawPath, so these plus signs are those that the client sent.
+		path = strings.ReplaceAll(path, "+", " ")
+	}
+	var words [9]string // The longest path of Riak is a range query in a typed bucket, with a slash at its end.
 	n := 0
 	for word := range strings.SplitSeq(strings.TrimPrefix(path, "/"), "/") {
 		if n == len(words) {
@@ -92,6 +96,13 @@ func (a *address) read(words []string) error {
 		}
 		a.typed, words = true, words[2:]
 	}
+	switch {
+	case a.typed && words[0] == "props" && (len(words) == 1 || len(words) == 2 && words[1] == ""):
+		a.part = typeProps
+		return nil
+	case missing[words[0]] != "":
+		return unsupported(missing[words[0]])
+	}
 	a.old = words[0] == "riak" && !a.typed
 	if words[0] != "buckets" && !a.old {
 		return &problem{http.StatusNotFound, "there is nothing at this path: " + paths}
@@ -107,6 +118,8 @@ func (a *address) read(words []string) error {
 		a.part, words = part(words[0]), words[1:]
 	}
 	switch {
+	case a.part == "index":
+		return unsupported("secondary index queries")
 	case a.part != keys && a.part != props && a.part != datatypes && a.part != counters:
 		return &problem{http.StatusNotFound, fmt.Sprintf("there is no %q of a bucket: %s", string(a.part), paths)}
 	case len(words) > 1 || a.part == props && len(words) > 0 && words[0] != "":
@@ -152,15 +165,18 @@ func (a *address) path(p part, key string) string {
 	default:
 		b = append(b, "/buckets/"...)
 	}
-	b = append(b, url.PathEscape(a.in)...)
+	b = append(b, escape(a.in)...)
 	if !a.old && p != buckets {
 		b = append(append(b, '/'), p...)
 	}
 	if key != "" {
-		b = append(append(b, '/'), url.PathEscape(key)...)
+		b = append(append(b, '/'), escape(key)...)
 	}
 	return string(b)
 }
+
+// escape returns a name as a path segment that means the same whether or not a plus sign stands for a space.
+func escape(name string) string { return strings.ReplaceAll(url.PathEscape(name), "+", "%2B") }
 
 // guarded returns the path of a key, or of props, as roles name it: the same in all styles.
 func (a *address) guarded(key string) string {

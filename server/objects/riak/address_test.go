@@ -42,7 +42,7 @@ func TestAddress(t *testing.T) {
 		{"/riak/b", "default", "keys", "b", ""},
 		{"/riak/b/", "default", "keys", "b", ""},
 	} {
-		a, err := parseAddress(parseURL(t, c.path))
+		a, err := parseAddress(parseURL(t, c.path), false)
 		if err != nil {
 			t.Errorf("%s: %v", c.path, err)
 		} else if a.kind.name != c.kind || string(a.part) != c.part || a.in != c.bucket || a.key != c.key {
@@ -63,14 +63,15 @@ func TestAddressRefused(t *testing.T) {
 		{"/types/strings/buckets/b/keys/k", http.StatusNotFound, `no bucket type "strings"`},
 		{"/buckets/b", http.StatusNotFound, "ends behind the bucket"},
 		{"/buckets/b/", http.StatusNotFound, "ends behind the bucket"},
-		{"/buckets/b/index/x_bin/1", http.StatusNotFound, `no "index"`},
+		{"/buckets/b/index/x_bin/1", http.StatusNotImplemented, "secondary index queries"},
+		{"/buckets/b/type", http.StatusNotFound, `no "type"`},
 		{"/buckets/b/keys/a/b", http.StatusNotFound, "written %2F"},
 		{"/buckets/b/keys/a/b/c/d/e/f/g", http.StatusNotFound, "written %2F"},
 		{"/buckets//keys/k", http.StatusBadRequest, "the bucket is empty"},
 		{"/buckets/b/keys/%ff", http.StatusBadRequest, "UTF-8"},
 		{"/buckets/b/keys/" + long, http.StatusRequestURITooLong, "1001 bytes"},
 	} {
-		_, err := parseAddress(parseURL(t, c.path))
+		_, err := parseAddress(parseURL(t, c.path), false)
 		p, ok := err.(*problem)
 		if !ok || p.status != c.status || !strings.Contains(p.text, c.text) {
 			t.Errorf("%.50s: %v, want %d and %q", c.path, err, c.status, c.text)
@@ -116,7 +117,7 @@ func TestGuarded(t *testing.T) {
 		"/types/counters/buckets/b/datatypes/k":  "/types/counters/buckets/b/keys/k",
 		"/buckets/b/props":                       "/buckets/b/props",
 	} {
-		a, err := parseAddress(parseURL(t, path))
+		a, err := parseAddress(parseURL(t, path), false)
 		if err != nil {
 			t.Fatal(err)
 		}

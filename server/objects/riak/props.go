@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
-	"strings"
 
 	"althing/protocol/dynamo"
 	"althing/server/objects"
@@ -20,6 +19,9 @@ import (
 // keys have their place on the ring by one function.
 var ignored = []string{"young_vclock", "old_vclock", "small_vclock", "big_vclock", "chash_keyfun", "linkfun",
 	"dvv_enabled", "rw"}
+
+// nonAtomicMulti is the name of objects.Properties.NonAtomicMulti.
+const nonAtomicMulti = "non_atomic_multi"
 
 // props answers requests for the properties of a bucket.
 func (q *request) props() {
@@ -33,7 +35,7 @@ func (q *request) props() {
 	case q.old && (q.list == "true" || q.list == "stream"):
 		l := list{request: q, name: "keys", parts: q.list == "stream"}
 		if !q.noProps {
-			l.first = strings.Trim(encode(shown), "{}") + "},"
+			l.first = `"props":` + encode(shown["props"]) + ","
 		}
 		l.keys()
 	case q.noProps:
@@ -71,21 +73,30 @@ func (q *request) described() map[string]any {
 	if p.ZoneCopies != "" {
 		m[zoneNVal] = p.ZoneCopies.Map()
 	}
+	if p.TTL != 0 {
+		m[ttlProperty] = p.TTL
+	}
+	if q.id == objects.RedisBucket {
+		m[nonAtomicMulti] = p.NonAtomicMulti
+	}
 	return m
 }
 
 // setProps changes the properties, or takes the usual ones for DELETE.
 func (q *request) setProps() {
-	body, err := readBody(q.r)
-	if err != nil {
-		q.fault(err)
-		return
+	var sent map[string]any
+	var err error
+	if q.r.Method == http.MethodPut {
+		if sent, err = readProps(q.r); err != nil {
+			q.fault(err)
+			return
+		}
 	}
 	err = q.Buckets.Update(q.ctx, q.id, q.kind.usual(), func(current objects.Properties) (objects.Properties, error) {
 		q.bucket = current
 		next, err := q.kind.usual(), error(nil)
 		if q.r.Method == http.MethodPut {
-			next, err = q.changedProps(body)
+			next, err = q.changedProps(sent)
 		}
 		if err == nil { // A bucket that is known to have keys is refused without interrupting its clients.
 			err = objects.CheckUnused(q.ctx, q.Store.Keys, q.id, current.Bucket, next.Bucket)
@@ -102,29 +113,45 @@ func (q *request) setProps() {
 	}
 }
 
-// changedProps returns the properties that a PUT asks for.
-func (q *request) changedProps(body []byte) (objects.Properties, error) {
-	p := q.bucket
-	wrong := func(format string, a ...any) (objects.Properties, error) {
-		return p, &problem{http.StatusBadRequest, fmt.Sprintf(format, a...)}
+// readProps returns the properties in the body of a PUT.
+func readProps(r *http.Request) (map[string]any, error) {
+	body, err := readBody(r)
+	if err != nil {
+		return nil, err
 	}
 	var sent struct{ Props map[string]any }
 	d := json.NewDecoder(bytes.NewReader(body))
 	d.UseNumber()
 	if err := d.Decode(&sent); err != nil || sent.Props == nil || d.Decode(new(any)) != io.EOF {
-		return wrong(`the body is no JSON such as {"props":{"n_val":5}}`)
+		return nil, &problem{http.StatusBadRequest, `the body is no JSON such as {"props":{"n_val":5}}`}
 	}
-	if err := setZones(&p, sent.Props); err != nil {
+	return sent.Props, nil
+}
+
+// changedProps returns the properties that a PUT asks for.
+func (q *request) changedProps(sent map[string]any) (objects.Properties, error) {
+	p := q.bucket
+	wrong := func(format string, a ...any) (objects.Properties, error) {
+		return p, &problem{http.StatusBadRequest, fmt.Sprintf(format, a...)}
+	}
+	if err := setZones(&p, sent); err != nil {
 		return wrong("%s: %v", zoneNVal, err)
+	}
+	if err := q.setTTL(&p, sent); err != nil {
+		return wrong("%s: %v", ttlProperty, err)
 	}
 	q.bucket = p // The zones decide the defaults with which the other properties are compared.
 	shown := q.described()
-	for _, name := range slices.Sorted(maps.Keys(sent.Props)) {
-		value := sent.Props[name]
+	for _, name := range slices.Sorted(maps.Keys(sent)) {
+		value := sent[name]
 		is, known := shown[name]
 		derived := q.id == objects.RedisBucket && (name == "pr" || name == "pw") // it would change with r or w
-		if name == zoneNVal || slices.Contains(ignored, name) || known && same(value, is) && !derived {
+		if name == zoneNVal || name == ttlProperty || slices.Contains(ignored, name) ||
+			known && same(value, is) && !derived {
 			continue
+		}
+		if !known && name == nonAtomicMulti {
+			return wrong("%s applies to transactions of the Redis API: set it at /buckets/redis/props", name)
 		}
 		if !known && name != "datatype" {
 			return wrong("there is no property %q here: docs/operating/dynamo.md lists those there are", name)
@@ -136,7 +163,7 @@ func (q *request) changedProps(body []byte) (objects.Properties, error) {
 	if err := checkZones(&p); err != nil {
 		return wrong("%v", err)
 	}
-	return p, q.setWinner(&p, sent.Props)
+	return p, q.setWinner(&p, sent)
 }
 
 // same reports whether a property is sent as it is shown.
@@ -164,6 +191,12 @@ func set(p *objects.Properties, name string, value any) string {
 		if _, ok := value.(bool); !ok {
 			return "expected true or false"
 		}
+	case name == nonAtomicMulti:
+		on, ok := value.(bool)
+		if !ok {
+			return "expected true or false"
+		}
+		p.NonAtomicMulti = on
 	case name == "notfound_ok" || name == "basic_quorum" || name == "node_confirms":
 		return "this cannot be chosen for a bucket, only for each request"
 	case name == "datatype":

@@ -33,7 +33,8 @@ func (q *request) siblings(a *dynamo.Answer) {
 			q.fail(http.StatusInternalServerError, err.Error())
 			return
 		}
-		head["Link"] = append(head["Link"], q.up())
+		q.linkUp(head)
+		q.showTTL(head, &one[0])
 		heads[i].WriteString("\r\n--" + boundary + "\r\n")
 		_ = head.Write(&heads[i]) // a buffer takes all
 		heads[i].WriteString("\r\n")
