@@ -2,36 +2,49 @@ package redis
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 )
 
 // A command is an entry of the table of commands.
 type command struct {
 	name string
-	// arity is how many words a request has, with the name; negative: at least. Keys are the words from first to
-	// last, in steps; last is negative if counted from the end. These are numbers of Redis, which clients ask for.
+	// arity is the number of arguments, including the name; if negative, the minimum. Keys are the arguments from first
+	// to last, in steps; last is negative if counted from the end. Clients get these numbers from COMMAND INFO.
 	arity, first, last, step int
 	write                    bool
-	alone                    bool // it changes the connection, or sees all keys: no other runs beside it
-	stranger                 bool // for those who have not logged in, too
-	ends                     bool // it may end a transaction
+	reveals                  bool // It is a write that returns the value, so it needs both permissions.
+	alone                    bool // It changes the connection, or sees all keys: no other request runs beside it.
+	immediate                bool // It changes only the state of the connection's reader, and waits for nothing.
+	stranger                 bool // It is allowed before login.
+	inMulti                  queueing
 	group, summary           string
-	run                      func(*request)
+	// check, unless nil, returns the error reply for a variant that is not supported, or "".
+	check func(args [][]byte) string
+	// run replies, or declares operations: see operation.go.
+	run func(*request)
 }
 
-// A request is a command of a client, with its answer.
+// A request is a command of a client, with its reply.
 type request struct {
 	c    *conn
 	cmd  *command
 	args [][]byte // with the name
 	user string
 	output
+	ops        []*operation
+	reply      func()       // unless nil, writes the output once the operations have their outcomes
+	tx         *transaction // of an EXEC
 	turns      []*turn
 	done, quit bool
 }
 
-// keys returns the words that are keys.
+// keys returns the arguments that are keys; for EXEC, those of the transaction.
 func (r *request) keys() [][]byte {
+	if r.tx != nil {
+		return r.tx.keys
+	}
 	if r.cmd == nil || r.cmd.first == 0 {
 		return nil
 	}
@@ -49,83 +62,56 @@ func (r *request) keys() [][]byte {
 	return keys
 }
 
-// allowed reports whether the request is to be done. If not, it has the answer.
-func (r *request) allowed() bool {
-	guard, name := r.c.s.guard, strings.ToLower(string(r.args[0]))
+func (r *request) writes() bool { return r.cmd.write || r.tx != nil && r.tx.writes }
+func (r *request) alone() bool  { return r.cmd.alone || r.tx != nil && r.tx.alone }
+
+// objection returns the error reply for a request that must be neither executed nor queued, or "".
+func (r *request) objection() string {
 	switch {
-	case guard.Enabled() && r.user == "" && (r.cmd == nil || !r.cmd.stranger):
-		r.fail("NOAUTH Authentication required.")
-		return false
+	case r.c.s.guard.Enabled() && r.user == "" && (r.cmd == nil || !r.cmd.stranger):
+		return "NOAUTH Authentication required."
 	case r.cmd == nil:
-		r.unknown(name)
-		return false
-	case r.c.multi && !r.cmd.ends:
-		r.status("QUEUED") // see multi
-		return false
-	case r.cmd.arity > 0 && len(r.args) != r.cmd.arity || len(r.args) < -r.cmd.arity:
-		r.wrongNumber(name)
-		return false
+		return replyUnknown(strings.ToLower(string(r.args[0])))
+	case !hasArity(r.args, r.cmd.arity):
+		return replyArity(r.cmd.name)
+	case !r.permitted():
+		return "NOPERM No permissions to access a key"
+	case r.cmd.check != nil:
+		return r.cmd.check(r.args)
 	}
-	if !guard.Enabled() {
-		return true
-	}
-	for _, key := range r.keys() {
-		if !guard.Allows(r.user, path+string(key), r.cmd.write) {
-			r.fail("NOPERM No permissions to access a key")
-			return false
-		}
-	}
-	return true
+	return ""
 }
 
-// path is what the keys of this API have before them where roles name them.
+func hasArity(args [][]byte, arity int) bool {
+	return len(args) == arity || arity < 0 && len(args) >= -arity
+}
+
+// path precedes the keys of this API in the permissions of roles.
 const path = "/redis/"
 
-func (r *request) wrongNumber(name string) {
-	r.fail(fmt.Sprintf("ERR wrong number of arguments for '%s' command", name))
+// permitted reports whether the user may access all keys of the request.
+func (r *request) permitted() bool {
+	guard := r.c.s.guard
+	return !guard.Enabled() || !slices.ContainsFunc(r.keys(), func(key []byte) bool {
+		name := path + string(key)
+		return !guard.Allows(r.user, name, r.cmd.write) || r.cmd.reveals && !guard.Allows(r.user, name, false)
+	})
 }
 
-// unknown answers a command that is not in the table. If people expect it there, they are told why.
-func (r *request) unknown(name string) {
-	if why := refused[name]; why != "" {
-		r.fail(fmt.Sprintf("ERR %s is not supported: %s", strings.ToUpper(name), why))
-		return
+// subcommands returns the check of a command with these subcommands, given with their arities.
+func subcommands(arities map[string]int) func([][]byte) string {
+	supported := strings.ToUpper(strings.Join(slices.Sorted(maps.Keys(arities)), ", "))
+	return func(args [][]byte) string {
+		if len(args) == 1 {
+			return ""
+		}
+		name, sub := strings.ToLower(string(args[0])), strings.ToLower(string(args[1]))
+		switch arity, ok := arities[sub]; {
+		case !ok:
+			return replyUnsupported(strings.ToUpper(fmt.Sprintf("%s %.64s", name, sub)), "use "+supported)
+		case !hasArity(args, arity):
+			return replyArity(name + "|" + sub)
+		}
+		return ""
 	}
-	if len(name) > 64 {
-		name = name[:64]
-	}
-	r.fail(fmt.Sprintf("ERR unknown command '%s': COMMAND LIST has those that are supported", name))
-}
-
-const (
-	noExpiry = "keys do not expire here, as nodes that cannot reach each other could not agree when. Delete them"
-	noLock   = "nodes that cannot reach each other would both say yes. Locks and transactions are in the etcd API"
-	noOrder  = "concurrent changes of what has an order cannot be merged. There are strings, counters, sets and hashes"
-	noText   = "concurrent changes would lose each other's text. SET the whole value, or use a set or a hash"
-	noFloat  = "sums of fractions depend on their order. Count whole numbers, such as cents, with INCRBY"
-	noPush   = "the server pushes no messages. Watches are in the etcd API"
-	noScript = "scripts would run on different data at each node"
-	noTake   = "two clients could be given the same value"
-	noTwo    = "two keys cannot be changed together"
-)
-
-// refused says why commands that people know from Redis are not there.
-var refused = map[string]string{
-	"expire": noExpiry, "pexpire": noExpiry, "expireat": noExpiry, "pexpireat": noExpiry, "setex": noExpiry,
-	"psetex": noExpiry, "getex": noExpiry, "hexpire": noExpiry, "hpexpire": noExpiry, "hsetex": noExpiry,
-	"setnx": noLock, "msetnx": noLock, "hsetnx": noLock, "watch": noLock, "unwatch": noLock,
-	"renamenx": noLock,
-	"lpush":    noOrder, "rpush": noOrder, "lpop": noOrder, "rpop": noOrder, "lrange": noOrder, "llen": noOrder,
-	"blpop": noOrder, "brpop": noOrder, "zadd": noOrder, "zrange": noOrder, "zscore": noOrder, "zincrby": noOrder,
-	"zrem": noOrder, "xadd": noOrder, "xread": noOrder,
-	"append": noText, "setrange": noText, "setbit": noText,
-	"incrbyfloat": noFloat, "hincrbyfloat": noFloat,
-	"subscribe": noPush, "psubscribe": noPush, "ssubscribe": noPush, "publish": noPush, "monitor": noPush,
-	"eval": noScript, "evalsha": noScript, "fcall": noScript, "script": noScript,
-	"spop": noTake, "getdel": noTake, "getset": noTake,
-	"smove": noTwo, "rename": noTwo, "copy": noTwo, "sunionstore": noTwo, "sinterstore": noTwo, "sdiffstore": noTwo,
-	"dbsize": "nodes do not know how many different keys all of them have. SCAN returns the keys",
-	"flushall": "it would delete what other nodes write in the meantime, or not. SCAN returns the keys, and DEL " +
-		"deletes them",
-	"flushdb": "SCAN returns the keys, and DEL deletes them",
 }

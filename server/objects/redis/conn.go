@@ -31,11 +31,13 @@ type conn struct {
 	from  time.Time
 
 	// These belong to the reader.
-	in    input
-	user  string // "": has not logged in
-	v3    bool
-	multi bool // a transaction has begun
-	turns map[string]*turn
+	in      input
+	user    string // "": has not logged in
+	v3      bool
+	tx      *transaction // between MULTI and EXEC
+	watched bool         // A WATCH was refused since the last transaction.
+	turns   map[string]*turn
+	sweepAt int // the size of turns at which finished ones are removed
 
 	mu       sync.Mutex
 	room     sync.Cond  // the reader waits until fewer requests are under way
@@ -77,14 +79,17 @@ func (c *conn) read() {
 		switch {
 		case !open:
 			return
-		case !r.allowed():
+		case !c.admit(r):
 			c.done(r)
-		case r.cmd.alone:
+		case r.cmd.immediate:
+			r.execute()
+			c.done(r)
+		case r.alone():
 			c.idle()
-			r.cmd.run(r)
+			r.execute()
 			c.done(r)
 		case only && !c.in.buffered(): // nothing could run beside it
-			r.cmd.run(r)
+			r.execute()
 			c.answer(r)
 		default:
 			c.order(r)

@@ -4,7 +4,7 @@
 // # Which commands
 //
 // table.go lists those whose semantics survive a merge. Any other is refused with the reason and has no effect: see
-// refused in command.go. "SET k v NX" is a lock, for example, and two sides of a partition would both get it.
+// refused.go. "SET k v NX" is a lock, for example, and two sides of a partition would both get it.
 //
 // # One key
 //
@@ -22,13 +22,20 @@
 // or else a SET of 0 would bring back what one node had counted in all its life whenever that node counts in the same
 // moment. See the type share of package dynamo.
 //
-// What takes something back must come after all writes that were acknowledged, also if its node was down and has not
-// caught up: DEL, SREM, HDEL, and SET and HSET of a number. So the node first reads from a quorum.
+// A command that undoes earlier writes, or depends on them, must follow all acknowledged writes, even if its node was
+// down and has not caught up. So the node first reads from a quorum: see readsFirst.
+//
+// # Transactions
+//
+// A command declares its operations and its reply (operation.go). The operations of a request on one key form a batch,
+// which is one command of the store, and therefore atomic (batch.go). EXEC pools the operations of all queued commands.
+// Batches of different keys are independent, so a transaction with several keys needs the property NonAtomicMulti.
 //
 // # One connection
 //
-// Answers have the order of the requests, and the requests of a pipeline run side by side: those of one key one after
-// another, but for reads. Commands that see all keys, or change the connection, wait for all before them.
+// Replies are in the order of the requests. The requests of a pipeline run concurrently, except that a write is ordered
+// with the other requests for its keys. An EXEC is one request, with the keys of its transaction. Commands that see all
+// keys, or change the connection, wait for all before them.
 //
 // There are libraries for the protocol, such as redcon. It has none of the types of version 3, does the requests of a
 // connection one after another, and lets a client that has not logged in fill the memory, since it buffers whatever

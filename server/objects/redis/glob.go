@@ -42,11 +42,11 @@ func newClass(p []byte, i int) (t token, end int) {
 		i++
 	}
 	for ; i < len(p) && p[i] != ']'; i++ {
+		low, high := p[i], p[i]
 		if p[i] == '\\' && i+1 < len(p) {
 			i++
-		}
-		low, high := p[i], p[i]
-		if i+2 < len(p) && p[i+1] == '-' && p[i+2] != ']' {
+			low, high = p[i], p[i]
+		} else if i+2 < len(p) && p[i+1] == '-' { // As in Redis, a range may end with ].
 			i += 2
 			low, high = min(low, p[i]), max(low, p[i])
 		}

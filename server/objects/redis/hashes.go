@@ -2,141 +2,108 @@ package redis
 
 import (
 	"slices"
-	"strconv"
 
-	"althing/partition"
 	"althing/protocol/dynamo"
 )
 
-// hash orders elements and fields for a scan. It is never 0, which begins one. Clients of some languages keep a cursor
-// as a signed number, or as a fraction: so it has 52 bits.
-func hash(b []byte) uint64 { return uint64(partition.Hash(b))>>12 | 1 }
-
-// hset assigns fields. If one of them is a number it may begin a count anew, as with SET.
+// hset is HSET and HMSET.
 func hset(r *request) {
 	if len(r.args)%2 != 0 {
-		r.wrongNumber(r.cmd.name)
+		r.fail(replyArity(r.cmd.name))
 		return
 	}
-	var list []dynamo.Change
-	number := false
-	for i := 2; i < len(r.args); i += 2 {
-		list = append(list, dynamo.Change{Path: []string{string(r.args[i])}, Do: dynamo.Assign, Value: r.args[i+1]})
-		number = number || isNumber(r.args[i+1])
+	var changes []dynamo.Change
+	for pair := range slices.Chunk(r.args[2:], 2) {
+		changes = append(changes, dynamo.Change{Path: []string{string(pair[0])}, Do: dynamo.Assign, Value: pair[1]})
 	}
-	do := r.c.s.change
-	if number {
-		do = r.c.s.after
+	reply := r.replyChanged
+	if r.cmd.name == "hmset" {
+		reply = r.replyOK
 	}
-	e, err := do(r.args[1], list...)
-	r.reply(err, func() {
-		if r.cmd.name == "hmset" {
-			r.ok()
-		} else {
-			r.number(int64(e.changed))
-		}
-	})
+	r.do(writing(r.args[1], changes...), reply)
 }
 
 func hget(r *request) {
-	if e, ok := r.read("hash"); ok {
-		r.value(e.field(r.args[2]))
-	}
+	r.read("hash", only(r.args[2]), func(e *entry) { r.value(e.field(r.args[2])) })
 }
 
 func hmget(r *request) {
-	if e, ok := r.read("hash"); ok {
-		r.array(len(r.args) - 2)
-		for _, name := range r.args[2:] {
-			r.value(e.field(name))
-		}
-	}
+	names := r.args[2:]
+	r.read("hash", only(names...), func(e *entry) {
+		r.values(len(names), func(i int) ([]byte, bool) { return e.field(names[i]) })
+	})
 }
 
 func hgetall(r *request) {
-	if e, ok := r.read("hash"); ok {
+	r.read("hash", everything, func(e *entry) {
 		r.pairs(len(e.fields))
 		for i := range e.fields {
 			r.text(e.fields[i].Path[0])
 			r.bulk(e.fields[i].Values[0])
 		}
-	}
+	})
 }
 
 func hkeys(r *request) {
-	if e, ok := r.read("hash"); ok {
+	r.read("hash", everything, func(e *entry) {
 		r.array(len(e.fields))
 		for i := range e.fields {
 			r.text(e.fields[i].Path[0])
 		}
-	}
+	})
 }
 
 func hvals(r *request) {
-	if e, ok := r.read("hash"); ok {
+	r.read("hash", everything, func(e *entry) {
 		r.array(len(e.fields))
 		for i := range e.fields {
 			r.bulk(e.fields[i].Values[0])
 		}
-	}
+	})
 }
 
 func hlen(r *request) {
-	if e, ok := r.read("hash"); ok {
-		r.number(int64(len(e.fields)))
-	}
+	r.read("hash", everything, func(e *entry) { r.number(int64(len(e.fields))) })
 }
 
 func hexists(r *request) {
-	if e, ok := r.read("hash"); ok {
+	r.read("hash", only(r.args[2]), func(e *entry) {
 		_, has := e.field(r.args[2])
 		r.flag(has)
-	}
+	})
 }
 
 func hstrlen(r *request) {
-	if e, ok := r.read("hash"); ok {
+	r.read("hash", only(r.args[2]), func(e *entry) {
 		value, _ := e.field(r.args[2])
 		r.number(int64(len(value)))
-	}
+	})
 }
 
 func hdel(r *request) {
-	var list []dynamo.Change
+	var changes []dynamo.Change
 	for _, name := range r.args[2:] {
-		list = append(list, dynamo.Change{Path: []string{string(name)}, Do: dynamo.Reset})
+		changes = append(changes, dynamo.Change{Path: []string{string(name)}, Do: dynamo.Reset})
 	}
-	r.remove(list)
+	r.do(removing(r.args[1], changes...), r.replyChanged)
 }
 
 func hincrby(r *request) {
-	if by, ok := r.whole(r.args[3]); ok {
-		r.count([]string{string(r.args[2])}, by)
-	}
-}
-
-func hscan(r *request) {
-	x, ok := r.scanOptions(r.args[2:])
+	by, ok := r.integer(r.args[3])
 	if !ok {
 		return
 	}
-	e, ok := r.read("hash")
-	if !ok {
-		return
-	}
-	name := func(f dynamo.Field) []byte { return []byte(f.Path[0]) }
-	some, next := part(e.fields, func(f dynamo.Field) uint64 { return hash(name(f)) }, &x)
-	some = slices.DeleteFunc(some, func(f dynamo.Field) bool { return !x.pattern.matches(name(f)) })
-	r.array(2)
-	r.text(strconv.FormatUint(next, 10))
-	if x.names {
-		r.array(len(some))
-	} else {
-		r.array(2 * len(some))
-	}
-	for i := range some {
-		if r.text(some[i].Path[0]); !x.names {
-			r.bulk(some[i].Values[0])
+	op := incrementing(r.args[1], by, r.args[2])
+	r.ops, r.reply = []*operation{op}, func() {
+		switch {
+		case op.err == nil:
+			text, _ := op.entry.field(r.args[2])
+			n, _ := parseInt(text)
+			r.number(n)
+		case explain(op.err) == replyNoInteger:
+			r.fail("ERR hash value is not an integer")
+		default:
+			r.fail(explain(op.err))
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -25,30 +26,50 @@ func info(r *request) {
 		{"Replication", "role:master\r\nconnected_slaves:0\r\n"},
 		{"Cluster", "cluster_enabled:0\r\n"},
 		{"Althing", ""},
+		{"Keyspace", ""},
 	}
-	wanted := func(section string) bool {
-		return len(r.args) == 1 || slices.ContainsFunc(r.args[1:], func(w []byte) bool {
-			word := strings.ToLower(string(w))
-			return word == strings.ToLower(section) || word == "all" || word == "everything" || word == "default"
+	named := func(words ...string) bool {
+		return slices.ContainsFunc(r.args[1:], func(arg []byte) bool {
+			return slices.Contains(words, strings.ToLower(string(arg)))
 		})
 	}
-	var b strings.Builder
+	var texts []string
 	for _, s := range sections {
-		if !wanted(s.name) {
+		if len(r.args) > 1 && !named(strings.ToLower(s.name), "all", "everything", "default") {
 			continue
 		}
-		if b.Len() > 0 {
-			b.WriteString("\r\n")
-		}
-		b.WriteString("# " + s.name + "\r\n" + s.text)
-		if s.name == "Althing" {
+		switch s.name {
+		case "Althing":
 			stats := r.c.s.store.Stats()
 			for _, name := range slices.Sorted(maps.Keys(stats)) {
-				fmt.Fprintf(&b, "%s:%v\r\n", name, stats[name])
+				s.text += fmt.Sprintf("%s:%v\r\n", name, stats[name])
+			}
+		case "Keyspace":
+			var err error
+			if s.text, err = r.keyspaceSection(named("keyspace")); err != nil {
+				r.fail(explain(err))
+				return
 			}
 		}
+		texts = append(texts, "# "+s.name+"\r\n"+s.text)
 	}
-	r.text(b.String())
+	r.verbatim(strings.Join(texts, "\r\n"))
+}
+
+// serverTime is TIME: the clock by which this member hides expired keys.
+func serverTime(r *request) {
+	now := r.c.s.store.Now()
+	r.array(2)
+	r.text(strconv.FormatInt(now.Unix(), 10))
+	r.text(strconv.Itoa(now.Nanosecond() / 1000))
+}
+
+// role replies as a primary without replicas does, because each member accepts writes.
+func role(r *request) {
+	r.array(3)
+	r.text("master")
+	r.number(0)
+	r.array(0)
 }
 
 // settings are what redis-benchmark and client libraries ask for.
@@ -58,12 +79,9 @@ var settings = map[string]string{
 	"timeout": "0", "proto-max-bulk-len": fmt.Sprint(maxRequest),
 }
 
+var checkConfig = subcommands(map[string]int{"get": -3})
+
 func config(r *request) {
-	if what := strings.ToUpper(string(r.args[1])); what != "GET" || len(r.args) < 3 {
-		r.fail(fmt.Sprintf("ERR CONFIG %.64s is not supported: there is CONFIG GET. Settings are options of the server",
-			what))
-		return
-	}
 	var found []string
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		if slices.ContainsFunc(r.args[2:], func(p []byte) bool {
@@ -79,6 +97,8 @@ func config(r *request) {
 	}
 }
 
+var checkCommand = subcommands(map[string]int{"count": 2, "docs": -2, "info": -2, "list": -2})
+
 // describe is COMMAND, which tells clients what there is.
 func describe(r *request) {
 	names := slices.Sorted(maps.Keys(commands))
@@ -87,7 +107,7 @@ func describe(r *request) {
 		what = strings.ToUpper(string(r.args[1]))
 	}
 	chosen := names
-	if len(r.args) > 2 && what != "GETKEYS" {
+	if len(r.args) > 2 {
 		chosen = nil
 		for _, w := range r.args[2:] {
 			chosen = append(chosen, strings.ToLower(string(w)))
@@ -117,8 +137,6 @@ func describe(r *request) {
 			r.text("group")
 			r.text(commands[name].group)
 		}
-	default:
-		r.fail(fmt.Sprintf("ERR COMMAND %.64s is not supported: there are COUNT, DOCS, INFO and LIST", what))
 	}
 }
 

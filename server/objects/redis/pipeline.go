@@ -19,20 +19,22 @@ const maxTurns = 1024
 func (c *conn) order(r *request) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.turns) >= maxTurns {
+	if len(c.turns) >= max(maxTurns, c.sweepAt) {
 		for key, t := range c.turns {
 			if t.left == 0 {
 				delete(c.turns, key)
 			}
 		}
+		c.sweepAt = 2 * len(c.turns) // While a request with many keys runs, each of the next ones would sweep in vain.
 	}
+	writes := r.writes()
 	for _, key := range r.keys() {
 		t := c.turns[string(key)]
 		if t != nil && t.last == r {
 			continue // the key stands twice in the request
 		}
-		if t == nil || t.left == 0 || !t.reads || r.cmd.write {
-			next := &turn{reads: !r.cmd.write, over: make(chan struct{})}
+		if t == nil || t.left == 0 || !t.reads || writes {
+			next := &turn{reads: !writes, over: make(chan struct{})}
 			if t != nil && t.left > 0 {
 				next.after = t.over
 			}

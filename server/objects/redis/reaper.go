@@ -26,6 +26,13 @@ type reaper struct {
 	waiting atomic.Int64 // keys that are not in the channel, because an owner could not be reached
 }
 
+// reapIfEmptied queues a key if a step has removed the last that it held. e is the step's result.
+func (s *Server) reapIfEmptied(key []byte, step *dynamo.Step, e *entry) {
+	if step.Back && e.changed > 0 && !e.exists() {
+		s.reapLater(key)
+	}
+}
+
 // reapLater queues a key that may have no value.
 func (s *Server) reapLater(key []byte) {
 	select {
@@ -57,7 +64,7 @@ func (s *Server) reap() {
 func (s *Server) erase(key []byte) error {
 	p := s.plan()
 	name := p.name(key)
-	a, err := s.store.Do(s.ctx, &dynamo.Command{Verb: "get", Key: name, Quorums: "r=all,pr=all"})
+	a, err := s.store.Do(s.ctx, &dynamo.Command{Verb: "get", Key: name, Quorums: "r=all,pr=all", View: only()})
 	if err != nil || newEntry(a).exists() {
 		return err
 	}

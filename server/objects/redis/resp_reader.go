@@ -20,8 +20,10 @@ const (
 	firstBuffer = 4 << 10
 	// ownBuffer is the size from which a request keeps the buffer that it was read into, instead of a copy.
 	ownBuffer = 64 << 10
-	// maxLine bounds a line: the head of a word, or a request that a person types.
+	// maxLine bounds the line that announces an array or a string.
 	maxLine = 4 << 10
+	// maxInline bounds an inline command, as in Redis.
+	maxInline = 64 << 10
 )
 
 // A protocolError ends the connection, because nobody knows where the next request begins.
@@ -106,7 +108,7 @@ func (in *input) parse(size, args int) ([][]byte, error) {
 		}
 		in.at, in.words = 0, in.words[:0]
 		if in.buf[in.start] != '*' {
-			return in.typed()
+			return in.inline(min(size, maxInline))
 		}
 		n, ok, err := in.number("invalid multibulk length")
 		switch {
@@ -186,25 +188,25 @@ func (in *input) take() [][]byte {
 	return words
 }
 
-// typed reads a request that is a line of words, as people type them into telnet.
-func (in *input) typed() ([][]byte, error) {
+// inline reads a request that is a line of text, as people type it into telnet. size bounds the line.
+func (in *input) inline(size int) ([][]byte, error) {
 	b := in.buf[in.start:in.end]
-	end := bytes.IndexByte(b[:min(len(b), maxLine)], '\n')
+	end := bytes.IndexByte(b[:min(len(b), size)], '\n')
 	switch {
-	case end < 0 && len(b) >= maxLine:
+	case end < 0 && len(b) >= size:
 		return nil, protocolError("too big inline request")
 	case end < 0:
 		return nil, nil
 	}
 	in.start += end + 1
-	words := bytes.Fields(bytes.Clone(b[:end]))
+	words, err := splitInline(b[:end])
 	switch {
+	case err != nil:
+		return nil, err
 	case len(words) == 0:
 		return nothing, nil
 	case bytes.EqualFold(words[0], []byte("POST")) || bytes.EqualFold(words[0], []byte("Host:")):
 		return nil, errBrowser
-	case bytes.ContainsAny(b[:end], `"'`):
-		return nil, protocolError("inline commands do not support quotes: use redis-cli")
 	}
 	return words, nil
 }

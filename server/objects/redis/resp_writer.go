@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -56,6 +57,38 @@ func (o *output) bulk(b []byte) {
 func (o *output) text(s string) {
 	o.head('$', len(s))
 	o.b = append(append(o.b, s...), '\r', '\n')
+}
+
+// verbatim is a text for people, such as the reply to INFO.
+func (o *output) verbatim(s string) {
+	if !o.v3 {
+		o.text(s)
+		return
+	}
+	o.head('=', len("txt:")+len(s))
+	o.b = append(append(append(o.b, "txt:"...), s...), '\r', '\n')
+}
+
+// value is a bulk string if ok, and otherwise null.
+func (o *output) value(b []byte, ok bool) {
+	if ok {
+		o.bulk(b)
+	} else {
+		o.null()
+	}
+}
+
+// values is an array of n values, or an error if they are too large together.
+func (o *output) values(n int, value func(i int) ([]byte, bool)) {
+	start := len(o.b)
+	o.array(n)
+	for i := range n {
+		if o.value(value(i)); len(o.b)-start > maxOutput {
+			o.b = slices.Clone(o.b[:start])
+			o.fail(explain(errReplySize))
+			return
+		}
+	}
 }
 
 // null says that there is no value.

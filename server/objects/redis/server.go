@@ -26,6 +26,7 @@ type Server struct {
 	ctx     context.Context // ends with the server
 	end     context.CancelFunc
 	reaper  reaper
+	samples sampleCache
 	latest  atomic.Pointer[plan]
 
 	mu        sync.Mutex
@@ -163,7 +164,7 @@ func (s *Server) start(r *request) {
 func (s *Server) serve(r *request) {
 	for {
 		r.await()
-		r.cmd.run(r)
+		r.execute()
 		r.c.done(r)
 		if s.idle.Add(1) > maxIdle {
 			s.idle.Add(-1)

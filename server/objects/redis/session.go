@@ -3,7 +3,6 @@ package redis
 import (
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -14,7 +13,7 @@ import (
 
 func ping(r *request) {
 	if len(r.args) > 2 {
-		r.wrongNumber("ping")
+		r.fail(replyArity("ping"))
 	} else if len(r.args) == 2 {
 		r.bulk(r.args[1])
 	} else {
@@ -30,48 +29,24 @@ func quit(r *request) {
 }
 
 func selectDB(r *request) {
-	if string(r.args[1]) == "0" {
-		r.ok()
-	} else {
+	switch n, ok := r.integer(r.args[1]); {
+	case !ok:
+	case n != 0:
 		r.fail("ERR DB index is out of range: there is only database 0")
+	default:
+		r.ok()
 	}
 }
+
+// readonly replies as a Redis without cluster mode does.
+func readonly(r *request) { r.fail("ERR This instance has cluster support disabled") }
 
 // reset puts the connection into the state of a new one.
 func reset(r *request) {
-	r.c.user, r.c.v3, r.v3, r.c.multi = "", false, false, false
+	r.c.user, r.c.v3, r.v3 = "", false, false
+	r.c.tx, r.c.watched = nil, false
 	r.c.setName("")
 	r.status("RESET")
-}
-
-// Transactions are refused when they end. Clients send all of one without waiting for the answer to MULTI: were that an
-// error, the rest would be done, and each client would believe that nothing was.
-
-func multi(r *request) {
-	if r.c.multi {
-		r.fail("ERR MULTI calls can not be nested")
-		return
-	}
-	r.c.multi = true
-	r.ok()
-}
-
-func exec(r *request) {
-	if !r.c.multi {
-		r.fail("ERR EXEC without MULTI")
-		return
-	}
-	r.c.multi = false
-	r.fail("EXECABORT Transaction discarded, as transactions are not supported: " + noLock)
-}
-
-func discard(r *request) {
-	if !r.c.multi {
-		r.fail("ERR DISCARD without MULTI")
-		return
-	}
-	r.c.multi = false
-	r.ok()
 }
 
 // usualUser is the name that Redis takes for AUTH with a password alone.
@@ -80,11 +55,15 @@ const usualUser = "default"
 func auth(r *request) {
 	name, password := usualUser, r.args[len(r.args)-1]
 	if len(r.args) > 3 {
-		r.fail("ERR syntax error")
+		r.fail(replySyntax)
 		return
 	}
 	if len(r.args) == 3 {
 		name = string(r.args[1])
+	} else if !r.c.s.guard.Enabled() {
+		r.fail("ERR AUTH <password> called without any password configured for the default user. " +
+			"Are you sure your configuration is correct?")
+		return
 	}
 	if r.login(name, string(password)) {
 		r.ok()
@@ -95,8 +74,14 @@ func auth(r *request) {
 func (r *request) login(name, password string) bool {
 	s := r.c.s
 	if !s.guard.Enabled() {
-		r.fail("ERR AUTH called without users: this server needs no password. Connect without one")
-		return false
+		// Redis accepts any password for its default user, so that clients can get theirs before the server does. No
+		// password was verified, so the connection has to log in again once authentication is enabled.
+		if name != usualUser {
+			r.fail(replyWrongPass)
+			return false
+		}
+		r.c.user = ""
+		return true
 	}
 	err := s.guard.Login(s.ctx, name, password)
 	var refusal *objects.Refusal
@@ -105,7 +90,7 @@ func (r *request) login(name, password string) bool {
 		r.c.user = name
 		return true
 	case errors.As(err, &refusal) && refusal.Why == objects.Denied:
-		r.fail("WRONGPASS invalid username-password pair or user is disabled.")
+		r.fail(replyWrongPass)
 	default:
 		r.fail(explain(err))
 	}
@@ -116,8 +101,8 @@ func (r *request) login(name, password string) bool {
 func hello(r *request) {
 	v3 := r.c.v3
 	if len(r.args) > 1 {
-		n, err := strconv.Atoi(string(r.args[1]))
-		if err != nil {
+		n, ok := parseInt(r.args[1])
+		if !ok {
 			r.fail("ERR Protocol version is not an integer or out of range")
 			return
 		}
@@ -194,14 +179,10 @@ func (r *request) validName(name string) bool {
 	return true
 }
 
+var checkClient = subcommands(map[string]int{"id": 2, "getname": 2, "info": 2, "list": -2, "setname": 3, "setinfo": 4})
+
 func client(r *request) {
-	what := strings.ToLower(string(r.args[1]))
-	arity := map[string]int{"id": 2, "getname": 2, "info": 2, "setname": 3, "setinfo": 4}[what]
-	if arity != 0 && len(r.args) != arity {
-		r.wrongNumber("client|" + what)
-		return
-	}
-	switch what {
+	switch strings.ToLower(string(r.args[1])) {
 	case "id":
 		r.number(r.c.id)
 	case "getname":
@@ -218,7 +199,7 @@ func client(r *request) {
 	case "setinfo":
 		r.setLibrary(strings.ToUpper(string(r.args[2])), string(r.args[3]))
 	case "info":
-		r.text(r.c.describe() + "\n")
+		r.verbatim(r.c.describe() + "\n")
 	case "list":
 		if len(r.args) > 2 {
 			r.fail("ERR CLIENT LIST takes no options here")
@@ -228,10 +209,7 @@ func client(r *request) {
 		for _, c := range r.c.s.clients() {
 			b.WriteString(c.describe() + "\n")
 		}
-		r.text(b.String())
-	default:
-		r.fail(fmt.Sprintf("ERR CLIENT %.64s is not supported: there are ID, INFO, LIST, GETNAME, SETNAME and SETINFO",
-			strings.ToUpper(what)))
+		r.verbatim(b.String())
 	}
 }
 

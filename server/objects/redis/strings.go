@@ -2,229 +2,171 @@ package redis
 
 import (
 	"fmt"
-	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"althing/protocol/dynamo"
 )
 
-// reply answers with what f returns, or with the error.
-func (r *request) reply(err error, f func()) {
-	if err != nil {
-		r.fail(explain(err))
-		return
-	}
-	f()
-}
+func get(r *request) { r.read("string", only(), r.replyText) }
 
-// read reads the key of the request, and answers if that fails. want is the type that the command is for.
-func (r *request) read(want string) (*entry, bool) {
-	e, err := r.c.s.get(r.args[1])
-	if err == nil && e.exists() && !e.is(want) {
-		err = errType
-	}
-	if err != nil {
-		r.fail(explain(err))
-		return nil, false
-	}
-	return e, true
-}
-
-// is reports whether the entry has this type, maybe beside another.
-func (e *entry) is(kind string) bool {
-	return kind == "string" && e.isText || kind == "set" && e.isSet || kind == "hash" && e.isHash
-}
-
-func get(r *request) {
-	if e, ok := r.read("string"); ok {
-		r.value(e.text, e.isText)
-	}
-}
-
-func (r *request) value(b []byte, ok bool) {
-	if ok {
-		r.bulk(b)
-	} else {
-		r.null()
-	}
-}
+func (r *request) replyText(e *entry) { r.value(e.text, e.isText) }
 
 func strlen(r *request) {
-	if e, ok := r.read("string"); ok {
-		r.number(int64(len(e.text)))
-	}
+	r.read("string", only(), func(e *entry) { r.number(int64(len(e.text))) })
 }
 
-// set is SET KEY VALUE. The other words of Redis promise what this store cannot keep.
+func assign(value []byte) dynamo.Change { return dynamo.Change{Do: dynamo.Assign, Value: value} }
+
+// set is SET KEY VALUE [EX n | PX n | EXAT n | PXAT n | KEEPTTL].
 func set(r *request) {
-	for _, word := range r.args[3:] {
-		switch w := strings.ToUpper(string(word)); w {
-		case "KEEPTTL": // no key expires
+	option, amount, ok := parseExpiryOption(r.args[3:], "KEEPTTL")
+	switch {
+	case !ok:
+		r.fail(replySyntax)
+	case option == "":
+		r.do(writing(r.args[1], assign(r.args[2])), r.replyOK)
+	case option == "KEEPTTL":
+		r.do(writing(r.args[1], dynamo.Change{Do: dynamo.Overwrite, Value: r.args[2]}), r.replyOK)
+	default:
+		r.setExpiring(r.args[2], expiryOptions[option], amount)
+	}
+}
+
+// checkSet refuses the options of SET whose guarantees the store cannot give.
+func checkSet(args [][]byte) string {
+	for _, arg := range args[3:] {
+		switch option := strings.ToUpper(string(arg)); option {
 		case "NX", "XX", "IFEQ", "IFNE":
-			r.fail("ERR SET " + w + " is not supported: " + noLock)
-			return
-		case "EX", "PX", "EXAT", "PXAT":
-			r.fail("ERR SET " + w + " is not supported: " + noExpiry)
-			return
+			return replyUnsupported("SET "+option, noCondition)
 		case "GET":
-			r.fail("ERR SET GET is not supported: " + noTake)
-			return
-		default:
-			r.fail("ERR syntax error")
-			return
+			return replyUnsupported("SET GET", noTake)
 		}
 	}
-	r.reply(r.c.s.assign(r.args[1], r.args[2]), r.ok)
+	return ""
 }
 
-// assign sets a key to a text. A number may begin a count anew. Then it must come after all increments so far.
-func (s *Server) assign(key, value []byte) error {
-	x := dynamo.Change{Do: dynamo.Assign, Value: value}
-	do := s.after
-	if !isNumber(value) {
-		do = s.change
+// setex returns SETEX or PSETEX.
+func setex(unit timeUnit) func(*request) {
+	return func(r *request) { r.setExpiring(r.args[3], unit, r.args[2]) }
+}
+
+func (r *request) setExpiring(value []byte, unit timeUnit, amount []byte) {
+	deadline, problem := r.positiveDeadline(unit, amount)
+	if problem != "" {
+		r.fail(problem)
+		return
 	}
-	_, err := do(key, x)
-	return err
+	r.do(writing(r.args[1], assign(value), dynamo.ExpireAt(deadline, 0)), r.replyOK)
 }
 
-func isNumber(b []byte) bool {
-	if len(b) == 0 || len(b) > 20 || b[0] != '-' && (b[0] < '0' || b[0] > '9') {
-		return false // most values: an error of strconv would take longer than all else here
+// getex is GETEX KEY [EX n | PX n | EXAT n | PXAT n | PERSIST].
+func getex(r *request) {
+	option, amount, ok := parseExpiryOption(r.args[2:], "PERSIST")
+	if !ok {
+		r.fail(replySyntax)
+		return
 	}
-	_, err := strconv.ParseInt(string(b), 10, 64)
-	return err == nil
-}
-
-// maxFan is how many keys of one request are asked for simultaneously.
-const maxFan = 32
-
-// each calls f for each index, many of them simultaneously.
-func each(n int, f func(i int)) {
-	var wait sync.WaitGroup
-	room := make(chan struct{}, maxFan)
-	for i := range n {
-		room <- struct{}{}
-		wait.Go(func() {
-			f(i)
-			<-room
-		})
+	op, problem := reading(r.args[1], only()), ""
+	then := func(x dynamo.Change) { op.steps = append(op.steps, dynamo.Step{Changes: []dynamo.Change{x}}) }
+	switch option {
+	case "":
+	case "PERSIST":
+		then(dynamo.Change{Do: dynamo.Persist, Value: []byte("string")})
+	default:
+		var deadline dynamo.Instant
+		if deadline, problem = r.positiveDeadline(expiryOptions[option], amount); problem == "" {
+			then(dynamo.ExpireAt(deadline, dynamo.IfString))
+		}
 	}
-	wait.Wait()
-}
-
-// several reads all keys of a request, and answers if one of them fails, or if they are too large together.
-func (r *request) several() ([]*entry, bool) {
-	keys := r.keys()
-	all, errs := make([]*entry, len(keys)), make([]error, len(keys))
-	var size counter
-	each(len(keys), func(i int) {
-		if size.over(maxOutput) {
+	r.do(op, r.expecting("string", func(e *entry) {
+		if e.isText && problem != "" { // Redis looks at the key before it validates the time.
+			r.fail(problem)
 			return
 		}
-		if all[i], errs[i] = r.c.s.get(keys[i]); errs[i] == nil {
-			size.add(len(all[i].text))
-		}
-	})
-	for _, err := range errs {
-		if err != nil {
-			r.fail(explain(err))
-			return nil, false
-		}
-	}
-	if size.over(maxOutput) {
-		r.fail(fmt.Sprintf("ERR the values have more than %d bytes together: ask for fewer keys", maxOutput))
-		return nil, false
-	}
-	return all, true
+		r.replyText(e)
+	}))
 }
 
 func mget(r *request) {
-	all, ok := r.several()
-	if !ok {
-		return
-	}
-	r.array(len(all))
-	for _, e := range all {
-		r.value(e.text, e.isText)
-	}
+	ops := forKeys(r.keys(), func(key []byte) *operation { return reading(key, only()) })
+	r.doAll(ops, func() {
+		r.values(len(ops), func(i int) ([]byte, bool) { return ops[i].entry.text, ops[i].entry.isText })
+	})
 }
 
-// mset sets keys one by one: others may see some of them before the rest.
+// mset sets keys independently, so other clients may see some of them before the rest.
 func mset(r *request) {
 	if len(r.args)%2 == 0 {
-		r.wrongNumber("mset")
+		r.fail(replyArity("mset"))
 		return
 	}
-	values := map[string][]byte{} // of a key that stands twice the last one
-	for i := 1; i < len(r.args); i += 2 {
-		values[string(r.args[i])] = r.args[i+1]
+	values := map[string][]byte{} // The last value of a repeated key counts.
+	for pair := range slices.Chunk(r.args[1:], 2) {
+		values[string(pair[0])] = pair[1]
 	}
-	n, keys := len(values), slices.Collect(maps.Keys(values))
-	errs := make([]error, n)
-	each(n, func(i int) { errs[i] = r.c.s.assign([]byte(keys[i]), values[keys[i]]) })
-	done, first := 0, error(nil)
-	for _, err := range errs {
-		switch {
-		case err == nil:
-			done++
-		case first == nil:
-			first = err
+	ops := forKeys(distinct(r.keys()), func(key []byte) *operation { return writing(key, assign(values[string(key)])) })
+	r.ops, r.reply = ops, func() {
+		err := failure(ops)
+		if err == nil {
+			r.ok()
+			return
 		}
+		done := slices.DeleteFunc(slices.Clone(ops), func(op *operation) bool { return op.err != nil })
+		r.fail(fmt.Sprintf("%s (%d of %d keys are set)", explain(err), len(done), len(ops)))
 	}
-	if first != nil {
-		r.fail(fmt.Sprintf("%s (%d of %d keys are set)", explain(first), done, n))
-		return
-	}
-	r.ok()
 }
 
-// count adds to a number. The answer has what the node knew.
-func (r *request) count(path []string, by []byte) {
-	p := r.c.s.plan()
-	e, err := r.c.s.do(&dynamo.Command{Verb: "change", Key: p.name(r.args[1]), Quorums: p.write, Back: true,
-		Changes: []dynamo.Change{{Path: path, Do: dynamo.Increment, Value: by}}})
-	r.reply(err, func() {
-		text := e.text
-		if len(path) > 0 {
-			text, _ = e.field([]byte(path[0]))
-		}
-		n, _ := strconv.ParseInt(string(text), 10, 64)
+// incrementing returns the operation that adds to a number: that of the key, or that of the one field given.
+func incrementing(key []byte, by int64, field ...[]byte) *operation {
+	view := only(field...)
+	x := dynamo.Change{Path: view.Names, Do: dynamo.Increment, Value: strconv.AppendInt(nil, by, 10)}
+	return &operation{key: key, steps: []dynamo.Step{{Changes: []dynamo.Change{x}, Back: true, View: view}}}
+}
+
+// increment replies with the sum that the coordinator knows.
+func (r *request) increment(by int64) {
+	r.do(incrementing(r.args[1], by), func(e *entry) {
+		n, _ := parseInt(e.text)
 		r.number(n)
 	})
 }
 
-func incr(r *request) { r.count(nil, []byte("1")) }
-func decr(r *request) { r.count(nil, []byte("-1")) }
+func incr(r *request) { r.increment(1) }
+func decr(r *request) { r.increment(-1) }
 
 func incrby(r *request) {
-	if by, ok := r.whole(r.args[2]); ok {
-		r.count(nil, by)
+	if by, ok := r.integer(r.args[2]); ok {
+		r.increment(by)
 	}
 }
 
 func decrby(r *request) {
-	by, ok := r.whole(r.args[2])
-	if !ok {
-		return
-	}
-	n, _ := strconv.ParseInt(string(by), 10, 64)
-	if -n == n && n != 0 {
+	switch by, ok := r.integer(r.args[2]); {
+	case !ok:
+	case by == math.MinInt64:
 		r.fail("ERR decrement would overflow")
-		return
+	default:
+		r.increment(-by)
 	}
-	r.count(nil, strconv.AppendInt(nil, -n, 10))
 }
 
-// whole returns a number in the usual form.
-func (r *request) whole(word []byte) ([]byte, bool) {
-	n, err := strconv.ParseInt(string(word), 10, 64)
-	if err != nil {
-		r.fail("ERR value is not an integer or out of range")
-		return nil, false
+// integer parses an argument, and replies with an error if it is no integer.
+func (r *request) integer(arg []byte) (int64, bool) {
+	n, ok := parseInt(arg)
+	if !ok {
+		r.fail(replyNoInteger)
 	}
-	return strconv.AppendInt(nil, n, 10), true
+	return n, ok
+}
+
+// parseInt accepts only the canonical form of an integer, as Redis does: no plus sign, and no leading zeros.
+func parseInt(b []byte) (int64, bool) {
+	if len(b) == 0 || len(b) > 20 || b[0] != '-' && (b[0] < '0' || b[0] > '9') {
+		return 0, false // Most values end here, which saves the allocation of an error.
+	}
+	n, err := strconv.ParseInt(string(b), 10, 64)
+	return n, err == nil && strconv.FormatInt(n, 10) == string(b)
 }
