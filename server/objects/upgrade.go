@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -84,7 +85,7 @@ func (l *Local) adapt(c dynamo.Command) (*dynamo.Command, error) {
 		return slices.ContainsFunc(c.Changes, func(x dynamo.Change) bool { return x.Do == a })
 	}
 	if !l.upgrade.complete.Load() {
-		c.View = dynamo.View{}
+		c.View, c.Now = dynamo.View{}, 0
 		if !expires && c.Batch == nil && !has(dynamo.Persist) && !has(dynamo.Overwrite) {
 			return &c, nil
 		}
@@ -101,7 +102,7 @@ func (l *Local) adapt(c dynamo.Command) (*dynamo.Command, error) {
 	if expires && !l.upgrade.used.Load() {
 		l.upgrade.used.Store(true)
 	}
-	c.Now, c.Unconfirmed = dynamo.InstantOf(l.Now()), !l.clock.agreed.Load()
+	c.Now, c.Unconfirmed = cmp.Or(c.Now, dynamo.InstantOf(l.Now())), !l.clock.agreed.Load()
 	return &c, nil
 }
 
