@@ -46,8 +46,10 @@ MGET @a @missing @b → apple banana
 STRLEN @b → 6
 INCR @a → ERR value is not an integer.*
 SET @a x NX → ERR SET NX is not supported.*
-SET @a x EX 5 → ERR SET EX is not supported.*
-EXPIRE @a 60 → ERR EXPIRE is not supported.*
+SET @a x EX 50000 → OK
+EXPIRE @a 60000 GT → 1
+TTL @a → (59\d\d\d|60000)
+GETEX @a PERSIST → x
 NONSENSE → ERR unknown command.*
 GET → ERR wrong number of arguments.*
 TTL @a → -1
@@ -81,16 +83,21 @@ UNLINK @a @b @missing → 2
 TYPE @a → none
 MULTI → OK
 INCR @n → QUEUED
-EXEC → EXECABORT .*
+GET @n → QUEUED
+EXEC → 11 11
 MULTI → OK
+INCR @n → QUEUED
 DISCARD → OK
-GET @n → 10
+GET @n → 11
+TOUCH @n @missing → 1
+DBSIZE → [1-9]\d*
+TIME → \d+ \d+
 HELLO 4 → NOPROTO .*
 HELLO 3 SETNAME again → server redis .* proto 3 .*
 HGETALL @h → logins 4 name ann
 SMEMBERS @s → apple plum
 GET @missing →
-AUTH root wrong → (WRONGPASS|ERR AUTH called without users).*
+AUTH root wrong → WRONGPASS .*
 RESET → RESET
 QUIT → OK`
 
