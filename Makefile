@@ -19,7 +19,7 @@ EACH = for module in $(MODULES); do (cd $$module && $(1)) || exit 1; done
 PREFIX = /usr/local
 SHARE = $(DESTDIR)$(PREFIX)/share
 
-.PHONY: help build run install uninstall dist test compile-tests test-long test-examples test-library test-upgrade matrix programs lint vuln mutants seeds soak disk-faults disk-faults-etcd kubernetes kubernetes-restore kubernetes-restore-short kubernetes-server fuzz spec race bench bench-docs bench-protocols bench-parts bench-backup bench-oracle clean etcdctl prometheus ip chromium types databases
+.PHONY: help build run install uninstall dist test compile-tests test-long test-examples test-library test-upgrade matrix programs lint vuln mutants seeds soak disk-faults disk-faults-etcd kubernetes kubernetes-restore kubernetes-restore-short kubernetes-server fuzz spec race bench bench-docs bench-protocols bench-parts bench-backup bench-oracle bench-redis clean etcdctl prometheus ip chromium types databases
 
 help: ## what there is to make
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -113,10 +113,11 @@ types: # of the pages' scripts, which say them in JSDoc; the compiler changes no
 	tools/tsc/node_modules/.bin/tsc --project internal/webui
 
 # They take their time, and PostgreSQL is more than a developer may want to have installed.
-programs: etcdctl databases build ## unmodified Patroni, PostgreSQL, Redis, etcd3gw and the JavaScript client; installs them
+programs: etcdctl databases types build ## unmodified Patroni, PostgreSQL, Redis, and applications of etcd and Redis clients; installs them
 	$(call install-debian,/usr/bin/python3 -c "import etcd3gw",python3-etcd3gw)
-	$(call install-debian,command -v npm,npm)
+	$(call install-debian,/usr/bin/python3 -c "import redis",python3-redis)
 	cd internal/e2e/testdata/node && npm ci --silent --no-audit --no-fund
+	tools/tsc/node_modules/.bin/tsc --project internal/e2e/testdata/node
 	$(TEST) -count=1 -timeout 10m -v -parallel 6 -run TestProgram ./internal/e2e -programs
 
 databases:
@@ -240,6 +241,10 @@ bench-backup: build ## what continuous backup costs of the throughput of puts; d
 
 bench-oracle: build ## oracle networks of 4 and 31 operators; a table into docs/operating/oracle.md
 	cd bench && $(GO) run ./cmd/oracle --into ../docs/operating/oracle.md
+
+bench-redis: build ## redis-benchmark against one member, three members and redis-server; a table into docs/performance.md
+	$(call install-debian,command -v redis-server && command -v redis-benchmark,redis-server redis-tools)
+	cd bench && $(GO) run ./cmd/redis --into ../docs/performance.md
 
 clean: ## everything that was built
 	rm -rf bin dist

@@ -36,7 +36,12 @@ func (o *Options) relays(ctx context.Context, log *os.File, dir string) (all []*
 	return all, ports[nodes:], nil
 }
 
-func (o *Options) members(ctx context.Context, log *os.File, dir string) (all []*child.Child, addrs []string,
+func (o *Options) members(ctx context.Context, log *os.File, dir string) ([]*child.Child, []string, error) {
+	return o.cluster(ctx, log, dir, nodes)
+}
+
+// cluster starts so many members.
+func (o *Options) cluster(ctx context.Context, log *os.File, dir string, nodes int) (all []*child.Child, addrs []string,
 	err error) {
 	ports, err := child.FreeAddrs(4 * nodes)
 	if err != nil {

@@ -27,7 +27,8 @@ type batch struct {
 	ops    []*operation
 	steps  []dynamo.Step // of all operations
 	writes bool
-	atomic bool // It is part of a transaction, and must not be split.
+	atomic bool  // It is part of a transaction, and must not be split.
+	err    error // unless nil, the outcome of all operations
 }
 
 // groupByKey returns a batch for each key.
@@ -79,9 +80,16 @@ func (b *batch) view() dynamo.View {
 
 // settle gives all operations the same outcome.
 func (b *batch) settle(e *entry, err error) {
+	b.err = err
 	for _, op := range b.ops {
 		op.entry, op.err = e, err
 	}
+}
+
+// refused reports whether the store has refused the batch as a whole. A single step that is invalid, such as one for
+// another type, is only the error of its command.
+func (b *batch) refused() bool {
+	return unavailable(b.err) || b.writes && len(b.steps) > 1 && refusedOutright(b.err)
 }
 
 // submit executes batches, fan of them at a time, and gives each operation its outcome.

@@ -35,7 +35,7 @@ func TestCommands(t *testing.T) {
 			MSET a 1 b -> -ERR wrong number of arguments for 'mset' command
 			SET k -> -ERR wrong number of arguments for 'set' command
 			SET k v NX -> -ERR SET NX is not supported: …
-			SET k v EX 10 -> -ERR SET EX is not supported: …
+			INCRBY k +1 -> -ERR value is not an integer or out of range
 			SET k v GET -> -ERR SET GET is not supported: …
 			SET k v later -> -ERR syntax error
 			GET k -> 9223372036854775807`,
@@ -45,6 +45,7 @@ func TestCommands(t *testing.T) {
 			SADD s x -> 1
 			HSET h f 1 -> 1
 			EXISTS a a s x -> 3
+			TOUCH a s x -> 2
 			TYPE a -> string
 			TYPE s -> set
 			TYPE h -> hash
@@ -95,28 +96,11 @@ func TestCommands(t *testing.T) {
 			HSTRLEN h g -> 1
 			HINCRBY h f 5 -> 9
 			HINCRBY h n -2 -> -2
-			HINCRBY h g 1 -> -ERR value is not an integer or out of range
+			HINCRBY h g 1 -> -ERR hash value is not an integer
 			HDEL h f g x -> 2
 			HDEL h i n -> 2
 			EXISTS h -> 0
 			SMEMBERS h -> []`,
-		"transactions": `
-			SET k 1 -> OK
-			EXEC -> -ERR EXEC without MULTI
-			DISCARD -> -ERR DISCARD without MULTI
-			MULTI -> OK
-			MULTI -> -ERR MULTI calls can not be nested
-			INCR k -> QUEUED
-			EXEC -> -EXECABORT Transaction discarded, as transactions are not supported: …
-			GET k -> 1
-			MULTI -> OK
-			DEL k -> QUEUED
-			DISCARD -> OK
-			GET k -> 1
-			WATCH k -> -ERR WATCH is not supported: …
-			MULTI -> OK
-			RESET -> RESET
-			GET k -> 1`,
 		"connection": `
 			PING -> PONG
 			PING a -> a
@@ -134,7 +118,11 @@ func TestCommands(t *testing.T) {
 			CONFIG GET save -> [save ]
 			CONFIG GET appendonl? max* -> [appendonly yes maxclients 10000 maxmemory 0 maxmemory-policy noeviction]
 			CONFIG SET save x -> -ERR CONFIG SET is not supported…
-			AUTH x -> -ERR AUTH called without users…
+			AUTH x -> -ERR AUTH <password> called without any password configured for the default user…
+			AUTH default x -> OK
+			AUTH ann x -> -WRONGPASS…
+			ROLE -> [master 0 []]
+			TIME -> [17672256…
 			HELLO 4 -> -NOPROTO unsupported protocol version
 			HELLO 3 SETNAME you -> {server redis version 7.0.15 proto 3 id 1 mode standalone role master modules []}
 			CLIENT GETNAME -> you

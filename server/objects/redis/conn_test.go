@@ -37,13 +37,15 @@ func TestInput(t *testing.T) {
 		{"*2\r\n$1\r\na\r\n$9223372036854775807\r\n",
 			"Protocol error: invalid bulk length: a request has at most 16777216 bytes"},
 		{"*" + strings.Repeat("1", maxLine), "Protocol error: too big count string"},
-		{strings.Repeat("a ", maxLine), "Protocol error: too big inline request"},
-		{"set a \"b c\"\r\n", "Protocol error: inline commands do not support quotes: use redis-cli"},
+		{strings.Repeat("a ", maxInline/2), "Protocol error: too big inline request"},
+		{`a "b c" '' d"\x41\n\q\"\xZ" 'e\'\n'` + "\r\n", "[a b c  dA\nq\"xZ e'\\n] EOF"},
+		{"a \"b\r\n", errQuotes.Error()},
+		{"a 'b'c\r\n", errQuotes.Error()},
 		{"POST / HTTP/1.1\r\n", errBrowser.Error()},
 		{"x\r\nHost: here\r\n", "[x] " + errBrowser.Error()},
 	} {
 		for _, packet := range []int{1, 7, 1 << 20} {
-			if len(x.sent) > 2*ownBuffer && packet < 7 {
+			if len(x.sent) >= maxInline && packet < 7 {
 				continue
 			}
 			in := input{from: &packets{x.sent, packet}}

@@ -44,9 +44,13 @@ func (c *tester) print() string {
 	}
 	mark := kind[0]
 	if mark == '*' {
-		var lines []string
-		for i, word := range strings.Fields(strings.Trim(c.answer(), "[]")) {
-			lines = append(lines, fmt.Sprintf("%d) %q", i+1, word))
+		var n int
+		if _, err := fmt.Fscanf(c.from, "*%d\n", &n); err != nil {
+			c.t.Fatal(err)
+		}
+		lines := make([]string, n)
+		for i := range lines {
+			lines[i] = fmt.Sprintf("%d) %s", i+1, c.print())
 		}
 		return strings.Join(lines, "\n")
 	}

@@ -92,7 +92,12 @@ func config(r *request) {
 	}
 	r.pairs(len(found))
 	for _, name := range found {
-		r.text(name)
+		spelled := func(arg []byte) bool { return strings.EqualFold(string(arg), name) }
+		if i := slices.IndexFunc(r.args[2:], spelled); i >= 0 { // Redis keeps the client's spelling.
+			r.bulk(r.args[2+i])
+		} else {
+			r.text(name)
+		}
 		r.text(settings[name])
 	}
 }

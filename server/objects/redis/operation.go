@@ -34,7 +34,7 @@ func only(names ...[]byte) dynamo.View {
 }
 
 func reading(key []byte, view dynamo.View) *operation {
-	return &operation{key: key, steps: []dynamo.Step{{View: view}}}
+	return &operation{key: key, steps: []dynamo.Step{{Back: true, View: view}}}
 }
 
 // inspecting returns the operation that reads the type and the deadline of a key.

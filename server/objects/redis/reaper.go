@@ -64,7 +64,9 @@ func (s *Server) reap() {
 func (s *Server) erase(key []byte) error {
 	p := s.plan()
 	name := p.name(key)
-	a, err := s.store.Do(s.ctx, &dynamo.Command{Verb: "get", Key: name, Quorums: "r=all,pr=all", View: only()})
+	// The key may have been written again, with a deadline. This member's clock alone must not have that erased.
+	get := dynamo.Command{Verb: "get", Key: name, Quorums: "r=all,pr=all", View: only(), Now: longAgo}
+	a, err := s.store.Do(s.ctx, &get)
 	if err != nil || newEntry(a).exists() {
 		return err
 	}

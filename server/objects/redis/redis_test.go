@@ -86,7 +86,7 @@ func (c *tester) answer() string {
 	}
 	n := 0
 	kind, rest := line[0], strings.TrimSuffix(line[1:], "\r\n")
-	if strings.IndexByte("$*%~", kind) >= 0 {
+	if strings.IndexByte("$=*%~", kind) >= 0 {
 		if _, err := fmt.Sscan(rest, &n); err != nil {
 			c.t.Fatalf("%q: %v", line, err)
 		}
@@ -96,7 +96,7 @@ func (c *tester) answer() string {
 		return "-" + rest
 	case kind == '_' || n < 0:
 		return "nil"
-	case kind == '$':
+	case kind == '$' || kind == '=':
 		b := make([]byte, n+2)
 		for at := 0; at < len(b); {
 			n, err := c.from.Read(b[at:])

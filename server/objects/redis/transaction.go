@@ -177,8 +177,8 @@ func (t *transaction) commit(s *Server) (problem string) {
 		fan = maxUnderWay
 	}
 	s.submit(batches, fan)
-	if len(ops) > 0 && !slices.ContainsFunc(ops, func(op *operation) bool { return !unavailable(op.err) }) {
-		return explain(ops[0].err)
+	if len(batches) > 0 && !slices.ContainsFunc(batches, func(b *batch) bool { return !b.refused() }) {
+		return explain(batches[0].err)
 	}
 	return ""
 }
