@@ -50,7 +50,8 @@ func (r *peerRelay) forward(from net.Conn, member int, target string) {
 	if _, err := io.ReadFull(from, hello[:]); err != nil {
 		return
 	}
-	if !r.admit(from, member, [2]uint16{endian.LittleEndian.Uint16(hello[16:]), endian.LittleEndian.Uint16(hello[18:])}) {
+	ends := [2]uint16{endian.LittleEndian.Uint16(hello[16:]), endian.LittleEndian.Uint16(hello[18:])}
+	if !r.admit(from, member, ends) {
 		return
 	}
 	to, err := net.Dial("tcp", target)

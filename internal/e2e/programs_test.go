@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-var programs = flag.Bool("programs", false, "run programs that people use with etcd or Redis; make programs installs them")
+var programs = flag.Bool("programs", false, "run programs that use etcd or Redis; make programs installs them")
 
 // needs skips a test of programs unless they were asked for. Then they must be there.
 func needs(t *testing.T, commands ...string) {

@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -42,8 +43,9 @@ var redisPlaceholders = map[string][]string{
 	"keyless":      redisKeyless,
 	"key-value":    {"key value"},
 	"name-value":   {"name value"},
-	"set-option":   {"EX seconds", "PX millis", "EXAT unix-seconds", "PXAT unix-millis", "KEEPTTL", "KEEPTTL", "PERSIST"},
-	"getex-option": {"EX seconds", "PX millis", "EXAT unix-seconds", "PXAT unix-millis", "PERSIST", "PERSIST", "KEEPTTL"},
+	"expiry":       {"EX seconds", "PX millis", "EXAT unix-seconds", "PXAT unix-millis"},
+	"set-option":   {"expiry", "expiry", "expiry", "expiry", "KEEPTTL", "KEEPTTL", "PERSIST"},
+	"getex-option": {"expiry", "expiry", "expiry", "expiry", "PERSIST", "PERSIST", "KEEPTTL"},
 	"condition":    {"NX", "XX", "GT", "LT"},
 	"scan-option":  {"MATCH pattern", "MATCH pattern", "COUNT 1000", "COUNT 1000", "COUNT 0", "COUNT X"},
 	"scan-type":    {"TYPE STRING", "TYPE SET", "TYPE HASH", "TYPE LIST"},
@@ -110,7 +112,7 @@ func (g *redisGenerator) block() (commands [][]string) {
 func (g *redisGenerator) command(templates ...string) []string {
 	args := g.expand(g.pick(templates...))
 	switch n := g.IntN(50); {
-	case args[0] == "MULTI" || args[0] == "DISCARD" || args[0] == "HELLO" || args[0] == "CONFIG":
+	case slices.Contains([]string{"MULTI", "DISCARD", "HELLO", "INFO"}, args[0]): // They would mean something else.
 	case n == 0 && len(args) > 1:
 		args = args[:len(args)-1]
 	case n == 1:

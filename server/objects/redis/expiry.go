@@ -22,7 +22,9 @@ var (
 )
 
 // expiryOptions are the options of SET and GETEX that take a time.
-var expiryOptions = map[string]timeUnit{"EX": seconds, "PX": milliseconds, "EXAT": unixSeconds, "PXAT": unixMilliseconds}
+var expiryOptions = map[string]timeUnit{
+	"EX": seconds, "PX": milliseconds, "EXAT": unixSeconds, "PXAT": unixMilliseconds,
+}
 
 // longAgo is a deadline that has passed by every clock.
 const longAgo dynamo.Instant = 1

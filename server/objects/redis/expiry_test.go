@@ -19,7 +19,8 @@ func TestDeadline(t *testing.T) {
 		n    int64
 		want dynamo.Instant // 0: it overflows
 	}{
-		{seconds, 2, now + 2000}, {milliseconds, 1, now + 1}, {seconds, 0, longAgo}, {milliseconds, math.MinInt64, longAgo},
+		{seconds, 2, now + 2000}, {milliseconds, 1, now + 1},
+		{seconds, 0, longAgo}, {milliseconds, math.MinInt64, longAgo},
 		{unixSeconds, 51, 51_000}, {unixSeconds, 50, now - 1}, {unixMilliseconds, 7, 7}, {unixSeconds, -1, longAgo},
 		{milliseconds, math.MaxInt64 - now, math.MaxInt64}, {milliseconds, math.MaxInt64 - now + 1, 0},
 		{unixSeconds, math.MaxInt64/1000 + 1, 0}, {seconds, math.MinInt64/1000 - 1, 0},
@@ -100,7 +101,8 @@ func TestReaperIgnoresItsClock(t *testing.T) {
 // A member that was down changes the deadline of a key that it has missed.
 func TestExpiryReadsFirst(t *testing.T) {
 	for _, x := range []struct{ ask, reply, ttl string }{
-		{"EXPIRE k 50", "1", "50"}, {"PERSIST k", "1", "-1"}, {"GETEX k EX 50", "v", "50"}, {"SET k w KEEPTTL", "OK", "100"},
+		{"EXPIRE k 50", "1", "50"}, {"PERSIST k", "1", "-1"},
+		{"GETEX k EX 50", "v", "50"}, {"SET k w KEEPTTL", "OK", "100"},
 	} {
 		c := objectstest.New(3)
 		one, two := open(t, c, 1), open(t, c, 2)

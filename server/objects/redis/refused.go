@@ -7,10 +7,10 @@ import (
 
 // These are the reasons why commands of Redis are not supported, each with an alternative if there is one.
 const (
-	noCondition = "the condition could hold on both sides of a partition. Use the etcd API for locks and compare-and-set"
+	noCondition = "the condition could hold on both sides of a partition. Use locks or transactions of the etcd API"
 	noOrder     = "concurrent updates of ordered types cannot be merged. Use strings, counters, sets or hashes"
 	noEdit      = "concurrent edits of a string would overwrite each other. SET the whole value, or use a set or a hash"
-	noFloat     = "floating-point sums depend on the order of the additions. Use INCRBY with an integer unit, such as cents"
+	noFloat     = "floating-point sums depend on the order of the additions. Use INCRBY with a unit such as cents"
 	noPush      = "the server does not push messages. Use watches of the etcd API"
 	noScript    = "a script would see different data at each member. Use MULTI to update one key atomically"
 	noTake      = "two clients could receive the same value. Use a transaction of the etcd API"

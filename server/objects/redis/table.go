@@ -86,7 +86,8 @@ func keyCommands() []command {
 		{name: "persist", arity: 2, write: true, run: persist, summary: "Removes the deadline of a key."},
 		{name: "ttl", arity: 2, run: ttl(seconds), summary: "Returns the TTL in seconds."},
 		{name: "pttl", arity: 2, run: ttl(milliseconds), summary: "Returns the TTL in milliseconds."},
-		{name: "expiretime", arity: 2, run: ttl(unixSeconds), summary: "Returns the deadline as a Unix time in seconds."},
+		{name: "expiretime", arity: 2, run: ttl(unixSeconds),
+			summary: "Returns the deadline as a Unix time in seconds."},
 		{name: "pexpiretime", arity: 2, run: ttl(unixMilliseconds),
 			summary: "Returns the deadline as a Unix time in milliseconds."},
 	}
@@ -116,13 +117,15 @@ func others() []command {
 	all = append(all, in("transactions", []command{
 		{name: "multi", arity: 1, immediate: true, inMulti: executed, run: multi, summary: "Starts a transaction."},
 		{name: "exec", arity: 1, inMulti: executed, run: exec, summary: "Executes a transaction."},
-		{name: "discard", arity: 1, immediate: true, inMulti: executed, run: discard, summary: "Discards a transaction."},
+		{name: "discard", arity: 1, immediate: true, inMulti: executed, run: discard,
+			summary: "Discards a transaction."},
 		{name: "unwatch", arity: 1, alone: true, run: unwatch, summary: "Withdraws a WATCH, which was refused."},
 	})...)
 	return append(all, in("server", []command{
 		{name: "command", arity: -1, check: checkCommand, run: describe, summary: "Describes commands."},
 		{name: "config", arity: -2, check: checkConfig, run: config, summary: "Returns settings."},
-		{name: "dbsize", arity: 1, alone: true, inMulti: forbidden, run: dbsize, summary: "Estimates the number of keys."},
+		{name: "dbsize", arity: 1, alone: true, inMulti: forbidden, run: dbsize,
+			summary: "Estimates the number of keys."},
 		{name: "info", arity: -1, alone: true, run: info, summary: "Describes the server."},
 		{name: "role", arity: 1, run: role, summary: "Reports that this member accepts writes."},
 		{name: "time", arity: 1, run: serverTime, summary: "Returns this member's time."},

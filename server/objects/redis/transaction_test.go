@@ -46,7 +46,8 @@ func TestTransactions(t *testing.T) {
 	c.transact("[nil 1 1 PONG 60 -"+replyWrongType+" 2 -ERR syntax error OK me]", "GET k", "INCR k", "EXPIRE k 60",
 		"PING", "TTL k", "SADD k x", "INCR k", "SET k v later", "CLIENT SETNAME me", "CLIENT GETNAME")
 	c.transact("[-"+replyWrongType+"]", "SADD k x")
-	for _, refused := range []string{"FLY", "GET", "LPUSH k x", "SET k v NX", "KEYS *", "HELLO 3", "CLIENT KILL", "WATCH k"} {
+	for _, refused := range []string{"FLY", "GET", "LPUSH k x", "SET k v NX", "KEYS *", "HELLO 3",
+		"CLIENT KILL", "WATCH k"} {
 		c.transact("-"+previousErrors, "INCR k", refused, "INCR k")
 	}
 	c.transact("-"+discarded(replyCrossKey), "INCR k", "CLIENT SETNAME you", "GET other")
