@@ -1,6 +1,7 @@
 package crdt
 
 import (
+	"iter"
 	"slices"
 
 	"althing/clock"
@@ -65,6 +66,13 @@ func (c *causal) Removed() Context {
 	if uint64(len(dots)) == seen {
 		return Context{} // all of them exist, which is quickly seen
 	}
+	if marks := newDotMarks(&c.ctx, len(dots)/8); marks != nil {
+		for _, d := range dots {
+			i := c.ctx.upTo(d) - 1
+			marks.add(uint64(i), d.Seq-c.ctx.spans[i].first)
+		}
+		return marks.unmarked(&c.ctx)
+	}
 	left := contextOf(dots)
 	return c.ctx.Without(&left)
 }
@@ -127,11 +135,21 @@ func (c *causal) values(path []string) values {
 }
 
 // keys returns the keys at path, with what is below them.
-func (c *causal) keys(path []string) []entry {
-	if m, _ := at(c.root, path).(*dotMap); m != nil {
-		return m.entries
+func (c *causal) keys(path []string) []entry { return entriesOf(at(c.root, path)) }
+
+// names returns the keys at path.
+func (c *causal) names(path []string) iter.Seq[string] {
+	s := at(c.root, path)
+	return func(yield func(string) bool) { eachKey(s, yield) }
+}
+
+// len returns the number of keys at path.
+func (c *causal) len(path []string) int {
+	s := at(c.root, path)
+	if m, ok := s.(*packedMap); ok {
+		return m.count
 	}
-	return nil
+	return len(entriesOf(s))
 }
 
 func (c *causal) append(b []byte, tag byte) []byte {
@@ -156,10 +174,18 @@ func (s *state[K]) MarshalBinary() ([]byte, error) { return s.AppendBinary(nil) 
 // same type. It returns ErrBytes for any other bytes, and then changes nothing.
 func (s *state[K]) UnmarshalBinary(b []byte) error {
 	var k K
-	r := read(b, k.tag())
+	return s.read(read(b, k.tag()))
+}
+
+func (s *state[K]) read(r reader) error {
+	var k K
 	c := causal{ctx: r.context()}
-	c.root = r.store(&c.ctx, k.shape(), 0)
-	r.require(c.distinct())
+	if len(r.s) >= minMarkedBytes && !r.plain {
+		r.marks = newDotMarks(&c.ctx, len(r.s))
+	}
+	if c.root = r.store(&c.ctx, k.shape(), 0); r.marks == nil {
+		r.require(c.distinct())
+	}
 	if err := r.done(k.name()); err != nil {
 		return err
 	}

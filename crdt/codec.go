@@ -41,8 +41,10 @@ func appendText(b []byte, v string) []byte {
 // further value is zero: callers look once, at the end. It reads from a string
 // so that all strings of a state share the memory of one.
 type reader struct {
-	s   string
-	bad bool
+	s     string
+	bad   bool
+	marks *dotMarks // if set, a dot that is read twice is a mistake
+	plain bool      // no map stays packed; tests compare both forms
 }
 
 // read returns a reader behind the tag of a state.
@@ -157,7 +159,8 @@ func (c *Context) appendDot(b []byte, d clock.Dot) []byte {
 // dot reads what appendDot wrote.
 func (r *reader) dot(c *Context) clock.Dot {
 	i, offset := r.uint(), r.uint()
-	if !r.require(i < uint64(len(c.spans)) && offset <= c.spans[i].last-c.spans[i].first) {
+	if !r.require(i < uint64(len(c.spans)) && offset <= c.spans[i].last-c.spans[i].first &&
+		(r.marks == nil || r.marks.add(i, offset))) {
 		return clock.Dot{}
 	}
 	return clock.Dot{Actor: c.spans[i].actor, Seq: c.spans[i].first + offset}

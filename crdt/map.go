@@ -50,7 +50,7 @@ func (mapKind) shape() *shape { return mapShape }
 
 var (
 	countShape = &shape{values: isCount}
-	mapShape   = &shape{keys: fieldShape}
+	mapShape   = &shape{fields: true}
 )
 
 func fieldShape(key string) *shape {
@@ -63,7 +63,7 @@ func fieldShape(key string) *shape {
 	case Flag:
 		return ewShape
 	case Nested:
-		return &shape{keys: fieldShape}
+		return mapShape
 	case Register:
 		return mvShape
 	case Set:
@@ -106,13 +106,9 @@ func within(path []string) []string {
 // Fields returns the names and kinds of the fields of the map at path, by
 // kind, then name; without a path, of the map itself.
 func (m *Map) Fields(path ...string) iter.Seq2[string, Kind] {
-	entries := m.keys(within(path))
+	s := at(m.root, within(path))
 	return func(yield func(string, Kind) bool) {
-		for _, e := range entries {
-			if !yield(e.key[1:], Kind(e.key[0])) {
-				return
-			}
-		}
+		eachKey(s, func(key string) bool { return yield(key[1:], Kind(key[0])) })
 	}
 }
 
@@ -237,7 +233,7 @@ func (s MapSet) Remove(elem string) *Map { return newMap(s.m.clear(s.at(elem))) 
 func (s MapSet) Has(elem string) bool { return at(s.m.root, s.at(elem)) != nil }
 
 // All returns the elements in order.
-func (s MapSet) All() iter.Seq[string] { return names(s.m.keys(s.path), always) }
+func (s MapSet) All() iter.Seq[string] { return s.m.names(s.path) }
 
 // A MapRegister is a register of several values in a map.
 type MapRegister struct {
@@ -290,11 +286,11 @@ func describe(fields []entry) string {
 			} else {
 				words[i] += braces(slices.Values(values(below.list).words()))
 			}
-		case *dotMap:
+		default:
 			if Kind(e.key[0]) == Set {
-				words[i] += braces(names(below.entries, always))
+				words[i] += braces(names(entriesOf(below), always))
 			} else {
-				words[i] += describe(below.entries)
+				words[i] += describe(entriesOf(below))
 			}
 		}
 	}

@@ -98,7 +98,7 @@ func (awSet) tag() byte     { return tagAWSet }
 func (awSet) name() string  { return "AWSet" }
 func (awSet) shape() *shape { return awShape }
 
-var awShape = &shape{keys: func(string) *shape { return &shape{} }}
+var awShape = &shape{elements: &shape{}}
 
 // An AWSet is a set in which an add wins over a concurrent remove: a remove affects only
 // the adds that it has seen. A removed element leaves only its dots in the context.
@@ -130,10 +130,10 @@ func (s *AWSet) RemoveSeen(seen Context) *AWSet { return newAWSet(s.drop(&seen))
 func (s *AWSet) Has(elem string) bool { return at(s.root, []string{elem}) != nil }
 
 // All returns the elements in order.
-func (s *AWSet) All() iter.Seq[string] { return names(s.keys(nil), always) }
+func (s *AWSet) All() iter.Seq[string] { return s.names(nil) }
 
 // Len returns the number of elements in the set.
-func (s *AWSet) Len() int { return len(s.keys(nil)) }
+func (s *AWSet) Len() int { return s.len(nil) }
 
 // Join merges another state, or a delta, into this one.
 func (s *AWSet) Join(o *AWSet) { s.join(&o.causal) }
@@ -168,7 +168,7 @@ const (
 	removed = "-"
 )
 
-var rwShape = &shape{keys: func(string) *shape { return &shape{values: isMark} }}
+var rwShape = &shape{elements: &shape{values: isMark}}
 
 func isMark(v string) bool { return v == added || v == removed }
 
@@ -252,7 +252,7 @@ func (s *RWSet) Clone() *RWSet { return newRWSet(s.copy()) }
 // of the set and have marks.
 func (s *RWSet) Size() Size {
 	size := s.causal.Size()
-	size.Tombstones = len(s.keys(nil)) - s.Len()
+	size.Tombstones = s.len(nil) - s.Len()
 	size.Entries = s.Len()
 	return size
 }

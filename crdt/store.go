@@ -13,7 +13,7 @@ import (
 // a state: a dot in the context but not in the store is something that was
 // there and was removed. That is why nothing need be kept of it. A nil store
 // is the empty one; no other is. Stores in states are never changed but for
-// the entries of a dotMap, which belong to one state alone.
+// the entries of a dotMap or a packedMap, which belong to one state alone.
 type store interface {
 	// join returns what is left in the join of two states: of each store what
 	// the other has too, or has not seen. (Almeida et al. 2018: dot stores.)
@@ -41,24 +41,48 @@ func joined(own *Context, a, b store, theirs *Context) store {
 // graft is joined for a delta b that concerns no more of a than it names: so no
 // more is looked at, however large a is. It changes the maps of a.
 func graft(own *Context, a, b store, theirs *Context) store {
-	m, ok := a.(*dotMap)
+	entries := entriesOf(b)
 	switch {
 	case b == nil:
 		return a
-	case !ok:
+	case a == nil || entries == nil:
 		return joined(own, a, b, theirs)
 	}
-	for _, e := range b.(*dotMap).entries {
-		below := graft(own, at(m, []string{e.key}), e.store, theirs)
-		put(m, []string{e.key}, below)
+	for _, e := range entries {
+		path := []string{e.key}
+		a = put(a, path, graft(own, at(a, path), e.store, theirs))
 	}
-	return m.orNil()
+	return a
+}
+
+// entriesOf returns the entries of a map, and nil for any other store.
+func entriesOf(s store) []entry {
+	switch m := s.(type) {
+	case *dotMap:
+		return m.entries
+	case *packedMap:
+		return m.unpack()
+	}
+	return nil
+}
+
+// eachKey yields the keys of a map in order.
+func eachKey(s store, yield func(string) bool) {
+	if m, ok := s.(*packedMap); ok {
+		m.eachKey(yield)
+		return
+	}
+	for _, e := range entriesOf(s) {
+		if !yield(e.key) {
+			return
+		}
+	}
 }
 
 // named returns how many dots of a that theirs has are at the leaves of b.
 func named(a, b store, theirs *Context) (n int) {
-	if m, ok := b.(*dotMap); ok {
-		for _, e := range m.entries {
+	if entries := entriesOf(b); entries != nil {
+		for _, e := range entries {
 			n += named(at(a, []string{e.key}), e.store, theirs)
 		}
 		return n
@@ -210,6 +234,9 @@ func (m *dotMap) orNil() store {
 }
 
 func (m *dotMap) join(own *Context, other store, theirs *Context) store {
+	if p, ok := other.(*packedMap); ok {
+		return p.join(theirs, m, own)
+	}
 	pick := func(x, y *entry) (entry, bool) {
 		e := entry{key: cmp.Or(x, y).key}
 		switch {
@@ -268,6 +295,10 @@ func (m *dotMap) find(key string) (int, bool) {
 // at returns the store that path leads to; nil if there is none.
 func at(s store, path []string) store {
 	for _, key := range path {
+		if p, ok := s.(*packedMap); ok {
+			s = p.get(key)
+			continue
+		}
 		m, _ := s.(*dotMap)
 		if m == nil {
 			return nil
@@ -285,6 +316,10 @@ func at(s store, path []string) store {
 func put(root store, path []string, s store) store {
 	if len(path) == 0 {
 		return s
+	}
+	if p, ok := root.(*packedMap); ok {
+		p.set(path[0], put(p.get(path[0]), path[1:], s))
+		return p.orNil()
 	}
 	m, _ := root.(*dotMap)
 	if m == nil {
@@ -309,8 +344,19 @@ func put(root store, path []string, s store) store {
 
 // A shape says which stores a type is made of, for the reader.
 type shape struct {
-	values func(string) bool       // of a dotFun: is this a value?
-	keys   func(key string) *shape // of a dotMap: what is below; nil if this is no key
+	values   func(string) bool // of a dotFun: is this a value?
+	elements *shape            // of a dotMap with any keys: what is below each
+	fields   bool              // it is the dotMap of a Map, whose keys say what is below them
+}
+
+func (sh *shape) isMap() bool { return sh.elements != nil || sh.fields }
+
+// below returns the shape below a key of a map; nil if this is no key.
+func (sh *shape) below(key string) *shape {
+	if sh.fields {
+		return fieldShape(key)
+	}
+	return sh.elements
 }
 
 // store reads a store; depth bounds the maps within maps: that of the deepest
@@ -320,7 +366,7 @@ func (r *reader) store(c *Context, sh *shape, depth int) store {
 		return nil
 	}
 	switch {
-	case sh.keys != nil:
+	case sh.isMap():
 		return r.dotMap(c, sh, depth)
 	case sh.values != nil:
 		return r.dotFun(c, sh)
@@ -344,10 +390,13 @@ func (r *reader) dotFun(c *Context, sh *shape) store {
 
 func (r *reader) dotMap(c *Context, sh *shape, depth int) store {
 	n := r.count(4)
+	if n >= minPackedEntries && !r.plain {
+		return r.packedMap(c, sh, depth, n)
+	}
 	m := &dotMap{make([]entry, 0, n)}
 	for i := range n {
 		key := r.text()
-		below := sh.keys(key)
+		below := sh.below(key)
 		if !r.require(!r.bad && below != nil && (i == 0 || m.entries[i-1].key < key)) {
 			return nil
 		}
