@@ -98,6 +98,7 @@ type LeaderlessReplica struct {
 	logged       int64  // bytes of records written since the last checkpoint
 	calls        map[uint64]*leaderlessCall
 	seq          uint64
+	admission    admission
 
 	replay      []Change // read from the log at the start, and not yet applied
 	replayBytes int
@@ -133,6 +134,8 @@ type leaderlessCall struct {
 	cmd  []byte
 	seq  uint64 // assigned by the loop
 	done chan outcome
+
+	admitted bool // it has waited for its turn; see admission
 }
 
 type outcome struct {

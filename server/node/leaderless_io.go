@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"althing/process"
 )
@@ -20,8 +21,9 @@ type recordIO struct {
 	mu       sync.Mutex
 	writable sync.Cond // for the writer
 	readable sync.Cond // for the readers
-	tasks    []ioTask
-	wanted   []string // keys
+	queue    taskQueue
+	delay    *time.Timer // set while the writer waits for further versions of a record
+	wanted   []string    // keys
 	closed   bool
 }
 
@@ -76,7 +78,9 @@ func (h *recordIO) release(durable uint64) {
 	}
 	h.mu.Lock()
 	for h.gate.ready(durable) {
-		h.tasks = append(h.tasks, h.gate.release())
+		if h.queue.push(h.gate.release()) {
+			h.delayWriter()
+		}
 	}
 	h.mu.Unlock()
 	h.writable.Signal()
@@ -116,12 +120,12 @@ func (h *recordIO) runWriter() {
 	var changes []Change
 	var tasks []ioTask
 	for {
+		clear(tasks)
 		h.mu.Lock()
-		for len(h.tasks) == 0 && !h.closed {
+		for (len(h.queue.tasks) == 0 || h.delay != nil && h.queue.mayWait()) && !h.closed {
 			h.writable.Wait()
 		}
-		clear(tasks)
-		tasks, h.tasks = h.tasks, tasks[:0]
+		tasks = h.queue.take(tasks)
 		h.mu.Unlock()
 		if len(tasks) == 0 {
 			return
@@ -224,7 +228,9 @@ func (h *recordIO) load(keys []string) ([]process.Record, error) {
 // close applies the released changes and stops all goroutines.
 func (h *recordIO) close() {
 	h.mu.Lock()
-	h.closed = true
+	if h.closed = true; h.delay != nil {
+		h.delay.Stop()
+	}
 	h.mu.Unlock()
 	h.writable.Signal()
 	h.readable.Broadcast()

@@ -138,14 +138,20 @@ func (s *LeaderlessReplica) processInbox() (on bool) {
 	for _, look := range in.inspections {
 		look(s.proc)
 	}
-	if s.needsFlush {
-		s.needsFlush = false
-		s.n.log.Flush()
-	}
+	s.flush() // The disk works for the small requests while the large ones are stepped.
+	s.submitAdmitted()
+	s.flush()
 	s.records.read(s.cache.Missing())
 	s.waitForDisk()
 	in.reset()
 	return true
+}
+
+func (s *LeaderlessReplica) flush() {
+	if s.needsFlush {
+		s.needsFlush = false
+		s.n.log.Flush()
+	}
 }
 
 func (i *leaderlessInbox) reset() {
@@ -165,12 +171,16 @@ func (s *LeaderlessReplica) submitCalls(in *leaderlessInbox) {
 		s.seq++
 		c.seq = s.seq
 		s.calls[c.seq] = c
-		q := process.Request{Kind: c.kind, Client: uint64(s.n.o.Self), Seq: c.seq, Cmd: c.cmd}
-		s.input(process.Input{Kind: process.Submit, Reqs: []process.Request{q}})
+		s.submit(c)
 	}
 	for _, c := range in.abandoned {
 		delete(s.calls, c.seq)
 	}
+}
+
+func (s *LeaderlessReplica) submit(c *leaderlessCall) {
+	q := process.Request{Kind: c.kind, Client: uint64(s.n.o.Self), Seq: c.seq, Cmd: c.cmd}
+	s.input(process.Input{Kind: process.Submit, Reqs: []process.Request{q}})
 }
 
 // finish completes a request.
@@ -208,7 +218,7 @@ func (s *LeaderlessReplica) fireTimers() {
 }
 
 func (s *LeaderlessReplica) nextTimer() time.Duration {
-	next := s.now + time.Hour
+	next := s.admission.due(s.now + time.Hour)
 	for _, at := range s.timers {
 		if at != 0 {
 			next = min(next, at)

@@ -62,6 +62,9 @@ func (s *LeaderlessReplica) readInline() {
 }
 
 func (s *LeaderlessReplica) step(in process.Input) {
+	if s.postpone(&in) {
+		return
+	}
 	in.Now = s.date
 	s.proc.Step(in, &s.out)
 	for i := range s.out.Effects {

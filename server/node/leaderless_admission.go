@@ -1,0 +1,118 @@
+package node
+
+import (
+	"slices"
+	"time"
+
+	"althing/process"
+)
+
+// A request costs time in proportion to the size of its record: on the event loop, on the connections and in the WAL,
+// all of which serve their work in order. Admission control keeps the requests for large records in queues of their
+// own, so that the others never find more than a few of them ahead.
+
+const (
+	// largeRecordBytes is the size from which a record costs more than the rest of a request.
+	largeRecordBytes = 64 << 10
+	// admittedBytes bounds the record sizes of the requests that run for one key, and of all that start in one turn of
+	// the event loop. One request is always admitted.
+	admittedBytes = 512 << 10
+	// admissionTimeout is how long a running request holds back others. By then it waits for a member that is down.
+	admissionTimeout = 500 * time.Millisecond
+)
+
+// An admission decides when the requests for large records start. Keys take turns, and each is served in order.
+type admission struct {
+	lanes map[string]*lane
+	order []*lane // whose turn comes first
+}
+
+// A lane has the requests for one record.
+type lane struct {
+	key     string
+	bytes   int // of the record, when the last request came
+	waiting []uint64
+	running []runningCall // oldest first
+}
+
+type runningCall struct {
+	seq   uint64
+	until time.Duration
+}
+
+// add queues a request for a record of so many bytes.
+func (a *admission) add(seq uint64, key string, bytes int) {
+	l := a.lanes[key]
+	if l == nil {
+		if a.lanes == nil {
+			a.lanes = make(map[string]*lane)
+		}
+		l = &lane{key: key}
+		a.lanes[key], a.order = l, append(a.order, l)
+	}
+	l.bytes, l.waiting = bytes, append(l.waiting, seq)
+}
+
+// admit returns the requests that start in this turn. open reports whether a request is neither done nor abandoned.
+func (a *admission) admit(now time.Duration, open func(seq uint64) bool) (start []uint64) {
+	bytes, served := 0, 0
+	for i, l := range a.order {
+		l.running = slices.DeleteFunc(l.running, func(c runningCall) bool { return c.until <= now || !open(c.seq) })
+		for l.ready() && bytes < admittedBytes {
+			seq := l.waiting[0]
+			if l.waiting = l.waiting[1:]; open(seq) {
+				l.running = append(l.running, runningCall{seq, now + admissionTimeout})
+				start, bytes, served = append(start, seq), bytes+l.bytes, i+1
+			}
+		}
+	}
+	a.order = slices.DeleteFunc(append(a.order[served:], a.order[:served]...), func(l *lane) bool {
+		idle := len(l.waiting)+len(l.running) == 0
+		if idle {
+			delete(a.lanes, l.key)
+		}
+		return idle
+	})
+	return start
+}
+
+func (l *lane) ready() bool { return len(l.waiting) > 0 && len(l.running)*l.bytes < admittedBytes }
+
+// due returns when admit has to be called even if no request ends, unless that is after latest.
+func (a *admission) due(latest time.Duration) time.Duration {
+	for _, l := range a.order {
+		if l.ready() {
+			return 0
+		} else if len(l.waiting) > 0 {
+			latest = min(latest, l.running[0].until)
+		}
+	}
+	return latest
+}
+
+// postpone queues a request whose record is large, and reports whether it did.
+func (s *LeaderlessReplica) postpone(in *process.Input) bool {
+	if in.Kind != process.Submit || len(in.Records) != 1 || len(in.Records[0].Value) < largeRecordBytes {
+		return false
+	}
+	c := s.calls[in.Reqs[0].Seq]
+	if c == nil || c.admitted {
+		return false
+	}
+	s.admission.add(c.seq, in.Records[0].Key, len(in.Records[0].Value))
+	return true
+}
+
+// submitAdmitted submits the postponed requests whose turn has come.
+func (s *LeaderlessReplica) submitAdmitted() {
+	open := func(seq uint64) bool { return s.calls[seq] != nil }
+	start := s.admission.admit(s.now, open)
+	for _, seq := range start {
+		c := s.calls[seq]
+		c.admitted = true
+		s.submit(c)
+	}
+	if slices.ContainsFunc(start, func(seq uint64) bool { return !open(seq) }) {
+		s.wake() // A request has ended at once, so the next one can start.
+	}
+}
