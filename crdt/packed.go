@@ -209,11 +209,7 @@ func (m *packedMap) join(own *Context, other store, theirs *Context) store {
 	a, b := m.flatten(&both), o.flatten(&both)
 	w := newPacker(&both, max(len(a.bytes), len(b.bytes)), max(a.len(), b.len()))
 	for i, j := 0, 0; i < a.len() || j < b.len(); {
-		n := 0
-		for i+n < a.len() && j+n < b.len() && a.entry(i+n) == b.entry(j+n) {
-			n++
-		}
-		switch {
+		switch n := equalEntries(&a, i, &b, j); {
 		case n > 0:
 			w.copy(&a, i, i+n)
 			i, j = i+n, j+n
@@ -230,6 +226,21 @@ func (m *packedMap) join(own *Context, other store, theirs *Context) store {
 	}
 	base := w.done(a.shape)
 	return (&packedMap{base: base, count: base.len()}).orNil()
+}
+
+// equalEntries returns how many entries of a from i on are those of b from j on. It compares many at once, because the
+// states that are joined are mostly alike.
+func equalEntries(a *packed, i int, b *packed, j int) (n int) {
+	most := min(a.len()-i, b.len()-j)
+	for step := 1; step > 0 && n < most; {
+		step = min(step, most-n)
+		if a.bytes[a.starts[i+n]:a.starts[i+n+step]] == b.bytes[b.starts[j+n]:b.starts[j+n+step]] {
+			n, step = n+step, 2*step
+		} else {
+			step /= 2
+		}
+	}
+	return n
 }
 
 // A packed is the valid encoded entries of a map, in the order of their keys. It never changes.

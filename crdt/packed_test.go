@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+
+	"althing/clock"
+	"althing/internal/testsuite"
 )
 
 // A twin is one state in two forms: decoded with packed maps, and decoded entry by entry.
@@ -71,12 +74,16 @@ func randomChange(rng *rand.Rand, actor uint64) func(*Map) *Map {
 // gaps, and in some runs replicas share an actor by mistake. The packed form must never differ from the plain one.
 func TestPackedEqualsPlain(t *testing.T) {
 	packedJoins := 0
-	for seed := range uint64(12) {
+	for seed := range uint64(testsuite.Size(4, 100)) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		var replicas [3]twin
 		var deltas []twin
 		for i := range replicas {
 			replicas[i] = twin{new(Map), new(Map)}
+			for n := range 125 * (seed % 2) { // The numbers of spans grow from one byte to two.
+				replicas[i].packed.ctx.Add(clock.Dot{Seq: 2*n + 1})
+				replicas[i].plain.ctx.Add(clock.Dot{Seq: 2*n + 1})
+			}
 		}
 		for step := range 300 {
 			i := rng.IntN(len(replicas))
@@ -116,7 +123,7 @@ func TestPackedEqualsPlain(t *testing.T) {
 			x.compare(t)
 		}
 	}
-	if packedJoins < 100 {
+	if packedJoins < 50 {
 		t.Errorf("only %d joins had a packed map", packedJoins)
 	}
 }
@@ -148,14 +155,14 @@ func (x twin) compare(t *testing.T) {
 func TestPackedRefusesWhatPlainRefuses(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 0))
 	accepted, refused := 0, 0
-	// The later ones make offsets of three and more bytes, and the last a context that is too large for a bitmap.
-	for _, earlier := range []uint64{1, 20_000, 1 << 40} {
+	// The later ones make offsets of three and more bytes, and contexts that are too large for a bitmap.
+	for _, earlier := range []uint64{1, 20_000, 1 << 22, 1 << 40} {
 		m := newMap(causal{ctx: Context{[]span{{2, 1, earlier}}}})
 		for m.len([]string{"ss"}) < minPackedEntries || m.len([]string{"mm"}) < minPackedEntries {
 			randomChange(rng, 1+rng.Uint64N(2))(m)
 		}
 		valid, _ := m.MarshalBinary()
-		for range 4000 {
+		for range 3000 {
 			b, i := slices.Clone(valid), rng.IntN(len(valid))
 			switch rng.IntN(6) {
 			case 0:

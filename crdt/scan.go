@@ -2,6 +2,7 @@ package crdt
 
 import (
 	"math"
+	"math/bits"
 
 	"althing/clock"
 )
@@ -65,8 +66,15 @@ func (s *scanner) entries(at int, n uint64, sh *shape, depth int, starts []int) 
 	if depth > MaxDepth {
 		return invalid
 	}
-	in, last := s.s, ""
-	for i := range n {
+	in, last, i := s.s, "", uint64(0)
+	for ; i < n; i++ {
+		if starts != nil && sh == awShape && i > 0 {
+			done := 0
+			at, last, done = s.usualElements(at, last, starts[i:n])
+			if i += uint64(done); i == n {
+				break
+			}
+		}
 		if starts != nil {
 			starts[i] = at
 		}
@@ -94,6 +102,28 @@ func (s *scanner) entries(at int, n uint64, sh *shape, depth int, starts []int) 
 		}
 	}
 	return at
+}
+
+// usualElements is the fast path of entries for sets. It scans elements that follow last, as long as they are short and
+// have one valid dot of usual size, and leaves all else to its caller. It returns the last one, and their number.
+func (s *scanner) usualElements(at int, last string, starts []int) (next int, _ string, n int) {
+	const longest = 1 + 0x7f + 2 + 4 // the length, the key, the count and the span, and the offset
+	in, spans, marks := s.s, s.ctx.spans, s.marks
+	for ; n < len(starts) && at < len(in)-longest && in[at] < 0x80; n++ {
+		end := at + 1 + int(in[at])
+		key, dot := in[at+1:end], in[end:end+6]
+		// The length of the offset varies at random, so it is decoded without a branch.
+		word := uint32(dot[2]) | uint32(dot[3])<<8 | uint32(dot[4])<<16 | uint32(dot[5])<<24
+		width := bits.TrailingZeros32(^word&0x80808080) + 1 // in bits; 33 if it is longer than the word
+		word &= uint32(1<<(width&63) - 1)
+		span, offset := uint64(dot[1]), uint64(word&0x7f|word>>1&0x3f80|word>>2&0x1fc000|word>>3&0xfe00000)
+		if dot[0] != 1 || span >= uint64(min(len(spans), 0x80)) || width > 32 || (word|1)>>((width-8)&31) == 0 ||
+			offset > spans[span].last-spans[span].first || last >= key || !marks.add(span, offset) {
+			break
+		}
+		starts[n], at, last = at, end+2+width/8, key
+	}
+	return at, last, n
 }
 
 // dots scans the n dots of a dotSet or a dotFun.
