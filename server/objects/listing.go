@@ -126,7 +126,7 @@ func (l *Local) page(ctx context.Context, prefix string, cursor uint64, limit in
 			return page{}, err
 		}
 		for i := range records {
-			name, leaf, ok := dynamo.Listed(&records[i])
+			name, leaf, ok := dynamo.Listed(&records[i], dynamo.InstantOf(l.Now()))
 			if leaf != last && len(p.keys) >= limit {
 				p.next = leaf
 				return p, nil

@@ -24,7 +24,11 @@ type Local struct {
 	clock   *clusterClock
 	text    bool                     // the store understands text alone
 	agreed  atomic.Pointer[kv.Store] // that has the properties of buckets; see NewAgreed
+	upgrade upgrade
+	horizon horizon
 
+	// Releases returns those of the other members. It must be set before the first request.
+	Releases func() []Release
 	// Full, if set, returns why this node has no space for writes, or "" if it has. Deletes are always accepted.
 	Full func() string
 	// Zone is the one that this member was started with.
@@ -50,7 +54,7 @@ func NewLocal(
 // Do implements Store.
 func (l *Local) Do(ctx context.Context, c *dynamo.Command) (*dynamo.Answer, error) {
 	began := time.Now()
-	do := l.do
+	do := l.doAdapted
 	if l.text {
 		do = l.doText
 	}
@@ -70,6 +74,14 @@ func (l *Local) full(verb string) string {
 		return ""
 	}
 	return l.Full()
+}
+
+func (l *Local) doAdapted(ctx context.Context, c *dynamo.Command) (*dynamo.Answer, error) {
+	c, err := l.adapt(*c)
+	if err != nil {
+		return nil, err
+	}
+	return l.do(ctx, c)
 }
 
 func (l *Local) do(ctx context.Context, c *dynamo.Command) (*dynamo.Answer, error) {
