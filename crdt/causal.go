@@ -1,6 +1,7 @@
 package crdt
 
 import (
+	"encoding/binary"
 	"iter"
 	"slices"
 
@@ -214,6 +215,20 @@ type Size struct {
 	Tombstones int // what is kept of things that are no more
 	Spans      int // of the context: one for each actor if nothing is missing
 	Bytes      int // of the canonical encoding
+}
+
+// ContentBytes returns the size of the encoding without the context and the dots. Unlike Size.Bytes, it stays the same
+// if an element is added again, or a value is replaced by one of the same length.
+func (c *causal) ContentBytes() int {
+	if c.root == nil {
+		return 0
+	}
+	n := len(c.root.append(nil, &c.ctx))
+	var room [2 * binary.MaxVarintLen64]byte
+	for _, d := range c.root.dots(nil) {
+		n -= len(c.ctx.appendDot(room[:0], d))
+	}
+	return n
 }
 
 // Size returns how much the state stores. Its entries are its dots.

@@ -14,9 +14,16 @@ import (
 // allocations per element. It behaves exactly like the dotMap with the same entries.
 type packedMap struct {
 	base  packed
-	edits []entry // by key; they override base, and a nil store is a removal
-	count int     // of the entries that exist
-	last  entry   // what get has decoded last, because callers go down one path several times
+	edits []edit // by key
+	count int    // of the entries that exist
+	last  entry  // what get has decoded last, because callers go down one path several times
+}
+
+// An edit overrides the base of a packedMap. A nil store is a removal.
+type edit struct {
+	entry
+	at       int  // how many entries of the base precede it
+	replaces bool // the base has its key
 }
 
 func (m *packedMap) orNil() store {
@@ -26,7 +33,9 @@ func (m *packedMap) orNil() store {
 	return m
 }
 
-func (m *packedMap) findEdit(key string) (int, bool) { return (&dotMap{m.edits}).find(key) }
+func (m *packedMap) findEdit(key string) (int, bool) {
+	return sort.Find(len(m.edits), func(i int) int { return strings.Compare(key, m.edits[i].key) })
+}
 
 // get returns the store of a key, or nil. A caller that changes it must pass it to set.
 func (m *packedMap) get(key string) store {
@@ -46,7 +55,7 @@ func (m *packedMap) get(key string) store {
 // set replaces the store of a key. A nil store removes the key.
 func (m *packedMap) set(key string, s store) {
 	i, edited := m.findEdit(key)
-	_, inBase := m.base.find(key)
+	at, inBase := m.base.find(key)
 	if edited && m.edits[i].store != nil || !edited && inBase {
 		m.count--
 	}
@@ -59,7 +68,7 @@ func (m *packedMap) set(key string, s store) {
 	case edited:
 		m.edits = slices.Delete(m.edits, i, i+1)
 	case needed:
-		m.edits = slices.Insert(m.edits, i, entry{key, s})
+		m.edits = slices.Insert(m.edits, i, edit{entry{key, s}, at, inBase})
 	}
 }
 
@@ -75,11 +84,10 @@ func (m *packedMap) pieces() iter.Seq[piece] {
 	return func(yield func(piece) bool) {
 		from := 0
 		for _, e := range m.edits {
-			to, replaced := m.base.find(e.key)
-			if !yield(piece{from, to, e}) {
+			if (from < e.at || e.store != nil) && !yield(piece{from, e.at, e.entry}) {
 				return
 			}
-			if from = to; replaced {
+			if from = e.at; e.replaces {
 				from++
 			}
 		}
@@ -202,8 +210,10 @@ func (m *packedMap) without(seen *Context) store {
 func (m *packedMap) join(own *Context, other store, theirs *Context) store {
 	o, ok := other.(*packedMap)
 	if !ok {
-		entries := other.(*dotMap).entries
-		o = &packedMap{base: packed{starts: []int{0}, shape: m.base.shape}, edits: entries, count: len(entries)}
+		o = &packedMap{base: packed{starts: []int{0}, shape: m.base.shape}}
+		for _, e := range entriesOf(other) {
+			o.set(e.key, e.store)
+		}
 	}
 	both := own.Union(theirs)
 	a, b := m.flatten(&both), o.flatten(&both)

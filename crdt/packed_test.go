@@ -202,3 +202,19 @@ func TestPackedDepth(t *testing.T) {
 		}
 	}
 }
+
+// A store may accept any change of a full key that leaves ContentBytes as it is, although the encoding grows.
+func TestContentBytes(t *testing.T) {
+	var m Map
+	m.Set("s").Add(1, "a")
+	m.Register("r").Set(1, "old")
+	content, size := m.ContentBytes(), m.Size().Bytes
+	m.Set("s").Add(1<<60, "a")
+	if m.Register("r").Set(1<<60, "new"); m.ContentBytes() != content || m.Size().Bytes <= size {
+		t.Errorf("the content went from %d to %d bytes, and all from %d to %d", content, m.ContentBytes(), size,
+			m.Size().Bytes)
+	}
+	if m.Register("r").Set(1, "more"); m.ContentBytes() != content+1 {
+		t.Errorf("one more byte makes %d of %d", m.ContentBytes(), content)
+	}
+}
