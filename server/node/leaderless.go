@@ -252,6 +252,9 @@ func (s *LeaderlessReplica) Ask(ctx context.Context, to process.ID, text []byte)
 	return s.rpc.ask(ctx, to, append([]byte{forApp}, text...))
 }
 
+// PeerWireVersion returns the wire version of another member; negative if it is unknown.
+func (s *LeaderlessReplica) PeerWireVersion(id process.ID) int { return s.n.transport.WireVersion(id) }
+
 // forward executes a request on another node.
 func (s *LeaderlessReplica) forward(ctx context.Context, to process.ID, kind process.Kind, cmd []byte) ([]byte, error) {
 	reply, err := s.rpc.ask(ctx, to, append([]byte{byte(kind)}, cmd...))

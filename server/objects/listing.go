@@ -2,11 +2,8 @@ package objects
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -21,14 +18,9 @@ const (
 	listMost  = 10_000
 	// listTimeout bounds the wait for an unresponsive node.
 	listTimeout = 10 * time.Second
+	// keyPageWireVersion is the first wire version that knows askKeyPage.
+	keyPageWireVersion = 10
 )
-
-// A page is what one node knows of the keys from a leaf on, up to the leaf next; 0: there are no more.
-type page struct {
-	keys   []string // with the leaf of each
-	leaves []uint64
-	next   uint64
-}
 
 // Keys implements Store. All nodes are asked, for any of them may have a key that others do not have yet.
 func (l *Local) Keys(ctx context.Context, prefix string, cursor uint64, limit int) ([]string, uint64, error) {
@@ -46,126 +38,83 @@ func (l *Local) keys(ctx context.Context, prefix string, cursor uint64, limit in
 	}
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	limit = min(max(1, limit), listMost)
-	question := wire.AppendUints(wire.AppendString([]byte{askKeys}, prefix), cursor, uint64(limit))
-	var work sync.WaitGroup
-	var mu sync.Mutex
-	var pages []page
-	var own error
-	take := func(p page, err error) {
-		mu.Lock()
-		defer mu.Unlock()
-		if err == nil {
-			pages = append(pages, p)
-		}
-	}
+	q := dynamo.KeyQuery{Prefix: prefix, Cursor: cursor, Limit: min(max(1, limit), listMost),
+		Now: dynamo.InstantOf(l.Now())}
 	members := l.members()
-	for _, id := range members {
+	pages := make([]*dynamo.KeyPage, len(members))
+	var work sync.WaitGroup
+	var own error
+	for i, id := range members {
 		work.Go(func() {
 			if id == l.self {
-				p, err := l.page(ctx, prefix, cursor, limit)
-				own = err
-				take(p, err)
-				return
+				pages[i], own = l.page(ctx, q)
+			} else {
+				pages[i] = l.pageOf(ctx, id, q)
 			}
-			b, err := l.data.Ask(ctx, id, question)
-			var p page
-			if err == nil {
-				p, err = parsePage(b)
-			}
-			take(p, err)
 		})
 	}
 	work.Wait()
 	if own != nil {
 		return nil, 0, explain(own)
 	}
+	pages = slices.DeleteFunc(pages, func(p *dynamo.KeyPage) bool { return p == nil })
 	if all && len(pages) < len(members) {
 		return nil, 0, &Refusal{Why: Busy, Text: fmt.Sprintf("only %d of %d members have listed their keys: try again",
 			len(pages), len(members))}
 	}
-	keys, next := mergePages(pages)
+	keys, next := dynamo.MergeKeys(pages)
 	return keys, next, nil
 }
 
-// mergePages returns the keys of the leaves that all pages have to the end.
-func mergePages(pages []page) (keys []string, next uint64) {
-	for _, p := range pages {
-		if p.next != 0 && (next == 0 || p.next < next) {
-			next = p.next
-		}
+// pageOf returns the page of another member, or nil if that does not answer.
+func (l *Local) pageOf(ctx context.Context, id process.ID, q dynamo.KeyQuery) *dynamo.KeyPage {
+	question := wire.AppendUints(wire.AppendString([]byte{askKeys}, q.Prefix), q.Cursor, uint64(q.Limit))
+	if l.data.PeerWireVersion(id) >= keyPageWireVersion {
+		question[0] = askKeyPage
+		question = wire.AppendUints(question, uint64(q.Now))
 	}
-	all := make(map[string]uint64)
-	for _, p := range pages {
-		for i, key := range p.keys {
-			if next == 0 || p.leaves[i] < next {
-				all[key] = p.leaves[i]
-			}
-		}
-	}
-	keys = slices.Sorted(maps.Keys(all))
-	slices.SortStableFunc(keys, func(a, b string) int { return int(int64(all[a]) - int64(all[b])) })
-	return keys, next
-}
-
-// page lists what this node has, and has not handed off.
-func (l *Local) page(ctx context.Context, prefix string, cursor uint64, limit int) (p page, err error) {
-	var stale dynamo.Places
-	if err := l.data.Inspect(func(p process.Process) {
-		if d, ok := p.(*dynamo.Replica); ok {
-			stale = d.HandedOff()
-		}
-	}); err != nil {
-		return page{}, err
-	}
-	r := dynamo.From(cursor)
-	for last := uint64(0); ; {
-		r.Bytes = listBytes
-		records, rest, err := l.data.Scan(ctx, r)
-		if err != nil {
-			return page{}, err
-		}
-		for i := range records {
-			name, leaf, ok := dynamo.Listed(&records[i], dynamo.InstantOf(l.Now()))
-			if leaf != last && len(p.keys) >= limit {
-				p.next = leaf
-				return p, nil
-			}
-			if last = leaf; ok && strings.HasPrefix(name, prefix) && !stale.Has(leaf) {
-				p.keys, p.leaves = append(p.keys, name), append(p.leaves, leaf)
-			}
-		}
-		if r = rest; r.From >= r.To {
-			return p, nil
-		}
-	}
-}
-
-// answerKeys returns the page that another member asks for.
-func (l *Local) answerKeys(ctx context.Context, d *wire.Decoder) []byte {
-	prefix, cursor, limit := string(d.Bytes()), d.Uint(), d.Uint()
-	if !d.Done() || limit > listMost {
+	p := new(dynamo.KeyPage)
+	if b, err := l.data.Ask(ctx, id, question); err != nil || p.UnmarshalBinary(b) != nil {
 		return nil
 	}
-	p, err := l.page(ctx, prefix, cursor, int(limit))
+	return p
+}
+
+// answerKeys returns the page that another member asks for with askKeys or askKeyPage.
+func (l *Local) answerKeys(ctx context.Context, kind byte, d *wire.Decoder) []byte {
+	prefix, cursor, limit, now := string(d.Bytes()), d.Uint(), d.Uint(), dynamo.InstantOf(l.Now())
+	if kind == askKeyPage {
+		now = dynamo.Instant(d.Uint())
+	}
+	if !d.Done() || limit > listMost || l.text {
+		return nil
+	}
+	p, err := l.page(ctx, dynamo.KeyQuery{Prefix: prefix, Cursor: cursor, Limit: int(limit), Now: now})
 	if err != nil {
 		return nil
 	}
-	b := wire.AppendUints(nil, p.next, uint64(len(p.keys)))
-	for i := range p.keys {
-		b = wire.AppendUints(wire.AppendString(b, p.keys[i]), p.leaves[i])
+	if kind != askKeyPage {
+		return p.AppendNames(nil)
 	}
+	b, _ := p.AppendBinary(nil) // never fails
 	return b
 }
 
-func parsePage(b []byte) (p page, err error) {
-	d := wire.Decoder{B: b}
-	p.next = d.Uint()
-	for range d.Count(2) {
-		p.keys, p.leaves = append(p.keys, string(d.Bytes())), append(p.leaves, d.Uint())
+// page returns the page of this node.
+func (l *Local) page(ctx context.Context, q dynamo.KeyQuery) (page *dynamo.KeyPage, err error) {
+	if err := l.data.Inspect(func(p process.Process) { page = p.(*dynamo.Replica).BeginKeys(q) }); err != nil {
+		return nil, err
 	}
-	if !d.Done() {
-		return page{}, errors.New("objects: not a list of keys")
+	for r, more := dynamo.From(q.Cursor), true; more && r.From < r.To; {
+		var records []process.Record
+		r.Bytes = listBytes
+		if records, r, err = l.data.Scan(ctx, r); err != nil {
+			return nil, err
+		}
+		more = page.Add(records)
 	}
-	return p, nil
+	if err := l.data.Inspect(func(p process.Process) { p.(*dynamo.Replica).EndKeys(page) }); err != nil {
+		return nil, err
+	}
+	return page, nil
 }

@@ -128,12 +128,14 @@ const (
 	askKeys byte = iota + 1
 	askHolding
 	askDurable
+	askKeyPage
 )
 
 // answer handles a peer RPC.
 func (l *Local) answer(ctx context.Context, _ process.ID, question []byte) []byte {
 	d := wire.Decoder{B: question}
-	switch d.Byte() {
+	kind := d.Byte()
+	switch kind {
 	case askDurable:
 		revision, store := int64(d.Uint()), l.agreed.Load()
 		if !d.Done() || store == nil || store.AwaitDurable(ctx, revision) != nil {
@@ -148,7 +150,7 @@ func (l *Local) answer(ctx context.Context, _ process.ID, question []byte) []byt
 		}
 		return b
 	}
-	return l.answerKeys(ctx, &d)
+	return l.answerKeys(ctx, kind, &d)
 }
 
 // A Holding summarizes a node's partition replicas and pending handoffs.

@@ -7,8 +7,7 @@ package objectstest
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
+	"sort"
 	"sync"
 	"time"
 
@@ -263,59 +262,45 @@ func (n *node) Stats() map[string]any {
 		"siblings": s.Siblings, "repairs": s.Repairs, "comparisons": s.Comparisons, "handed_over": s.HandedOver}
 }
 
-// A listing has the keys that a node can reach, after so many events of the cluster.
+// A listing has the records of all nodes, after so many events of the cluster.
 type listing struct {
-	node   process.ID
-	events uint64
-	keys   []listed
-}
-
-type listed struct {
-	leaf uint64
-	name string
+	events  uint64
+	records map[process.ID][]process.Record
 }
 
 // Keys implements objects.Store. The cursor is the number of the next leaf.
 func (n *node) Keys(ctx context.Context, prefix string, cursor uint64, limit int) (keys []string, next uint64,
 	err error) {
-	n.c.mu.Lock()
-	defer n.c.mu.Unlock()
-	if !n.c.w.Up(n.id) || ctx.Err() != nil {
+	c := n.c
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.w.Up(n.id) || ctx.Err() != nil {
 		return nil, 0, &objects.Refusal{Why: objects.TooFew, Text: fmt.Sprintf("node %d is down", n.id)}
 	}
-	all := n.c.listed(n.id)
-	for i, x := range all {
-		if x.leaf < cursor {
-			continue
-		}
-		if len(keys) >= max(1, limit) && all[i-1].leaf != x.leaf {
-			return keys, x.leaf, nil
-		}
-		if len(x.name) >= len(prefix) && x.name[:len(prefix)] == prefix {
-			keys = append(keys, x.name)
+	q := dynamo.KeyQuery{Prefix: prefix, Cursor: cursor, Limit: limit, Now: dynamo.Instant(c.w.Now().Milliseconds())}
+	var pages []*dynamo.KeyPage
+	for i := range c.w.Replicas() {
+		if id := process.ID(i + 1); c.reaches(n.id, id) {
+			r := c.w.Process(id).(*dynamo.Replica)
+			p := r.BeginKeys(q)
+			p.Add(c.recordsFrom(id, dynamo.From(cursor).From))
+			r.EndKeys(p)
+			pages = append(pages, p)
 		}
 	}
-	return keys, 0, nil
+	keys, next = dynamo.MergeKeys(pages)
+	return keys, next, nil
 }
 
-// listed returns all keys that a node can reach, in the order of their records.
-func (c *Cluster) listed(from process.ID) []listed {
-	if c.list.node == from && c.list.events == c.w.Events() {
-		return c.list.keys
+// recordsFrom returns the records of a node from a key on.
+func (c *Cluster) recordsFrom(id process.ID, from string) []process.Record {
+	if c.list.records == nil || c.list.events != c.w.Events() {
+		c.list = listing{c.w.Events(), map[process.ID][]process.Record{}}
 	}
-	records := map[string]listed{}
-	for i := range c.w.Replicas() {
-		if id := process.ID(i + 1); c.reaches(from, id) {
-			for _, x := range c.w.Records(id) {
-				if name, leaf, ok := dynamo.Listed(&x, dynamo.Instant(c.w.Now().Milliseconds())); ok {
-					records[x.Key] = listed{leaf, name}
-				}
-			}
-		}
+	all, ok := c.list.records[id]
+	if !ok {
+		all = c.w.Records(id)
+		c.list.records[id] = all
 	}
-	c.list = listing{node: from, events: c.w.Events()}
-	for _, key := range slices.Sorted(maps.Keys(records)) {
-		c.list.keys = append(c.list.keys, records[key])
-	}
-	return c.list.keys
+	return all[sort.Search(len(all), func(i int) bool { return all[i].Key >= from }):]
 }

@@ -1,0 +1,41 @@
+package node
+
+import (
+	"slices"
+	"testing"
+	"time"
+)
+
+func TestAdmission(t *testing.T) {
+	var a admission
+	ended := map[uint64]bool{}
+	want := func(now time.Duration, seqs ...uint64) {
+		t.Helper()
+		if got := a.admit(now, func(seq uint64) bool { return !ended[seq] }); !slices.Equal(got, seqs) {
+			t.Fatalf("%v start, want %v", got, seqs)
+		}
+	}
+	for seq := range uint64(4) {
+		a.add(10+seq, "huge", 3*admittedBytes)
+		a.add(20+seq, "medium", admittedBytes/2)
+	}
+	want(0, 10)
+	if ended[10] = true; a.due(time.Hour) != 0 {
+		t.Error("a request could start, and the loop would sleep")
+	}
+	want(0, 20, 21) // It is the turn of the other key.
+	want(0, 11)
+	want(0)
+	if got := a.due(time.Hour); got != admissionTimeout {
+		t.Errorf("the loop wakes at %v", got)
+	}
+	ended[20], ended[22] = true, true // The second is abandoned before its start.
+	want(0, 23)
+	want(admissionTimeout, 12) // A request that waits for a member holds back no other for long.
+	for seq := range uint64(30) {
+		ended[seq] = true
+	}
+	if want(admissionTimeout); len(a.lanes)+len(a.order) > 0 || a.due(time.Hour) != time.Hour {
+		t.Errorf("all requests have ended, and %+v is left", a)
+	}
+}
