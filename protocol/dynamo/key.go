@@ -25,8 +25,6 @@ const (
 	maxKey, maxValue = 1 << 10, 1 << 20
 	// maxExtra is what Any may take beside that, for what it remembers: so a text can be as long as any value.
 	maxExtra = 1 << 12
-	// maxSiblings bounds the versions of a key: whoever writes without ever reading is stopped.
-	maxSiblings = 100
 )
 
 // A Content is what the keys of a bucket hold, and so what becomes of concurrent writes.

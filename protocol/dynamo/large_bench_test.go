@@ -3,28 +3,38 @@ package dynamo
 import (
 	"fmt"
 	"testing"
-
-	"althing/clock"
 )
+
+// nextVersion returns the version of a writer after its changes, each of which must add an element.
+func nextVersion(tb testing.TB, content Content, versions []Version, writer int, changes []Change) (v Version) {
+	c := call{command: command{key: key{Bucket: Bucket{Content: content}}, changes: changes}}
+	var a Answer
+	var err error
+	if actor := uint64(writer + 1); content == Any {
+		a, _, err = c.edit(versions, actor, &v, 0)
+	} else {
+		v.Value, a.Changed, err = change(&c.command, versions, versions[writer:writer+1], actor)
+	}
+	if err != nil || a.Changed != len(changes) {
+		tb.Fatalf("%d of %d elements were added: %v", a.Changed, len(changes), err)
+	}
+	return v
+}
 
 // largeVersions returns the versions of a key after its writers have taken turns to add so many elements.
 func largeVersions(tb testing.TB, content Content, elements, writers int, add func(int) Change) []Version {
 	const batch = 250
 	var versions []Version
 	for n := 0; n < elements; n += batch {
-		c := command{key: key{Bucket: Bucket{Content: content}}}
+		var changes []Change
 		for i := n; i < n+batch; i++ {
-			c.changes = append(c.changes, add(i))
+			changes = append(changes, add(i))
 		}
 		i := n / batch % writers
 		if i == len(versions) {
 			versions = append(versions, Version{})
 		}
-		value, _, err := change(&c, versions, versions[i].Value, versions[i:i+1], uint64(i+1), clock.Hybrid(n))
-		if err != nil {
-			tb.Fatal(err)
-		}
-		versions[i].Value = value
+		versions[i] = nextVersion(tb, content, versions, i, changes)
 	}
 	return versions
 }
@@ -46,12 +56,10 @@ func BenchmarkLargeChange(b *testing.B) {
 		for _, writers := range []int{1, 3} {
 			b.Run(fmt.Sprintf("%s/%d/writers=%d", x.name, x.elements, writers), func(b *testing.B) {
 				versions := largeVersions(b, x.content, x.elements, writers, x.add)
-				c := command{key: key{Bucket: Bucket{Content: x.content}}, changes: []Change{x.add(x.elements)}}
+				changes := []Change{x.add(x.elements)}
 				b.ReportAllocs()
 				for b.Loop() {
-					if _, n, err := change(&c, versions, versions[0].Value, versions[:1], 1, 0); n != 1 {
-						b.Fatal(n, err)
-					}
+					nextVersion(b, x.content, versions, 0, changes)
 				}
 			})
 		}

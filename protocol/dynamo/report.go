@@ -38,6 +38,9 @@ type Counts struct {
 	Comparisons uint64 // places that were compared to the end
 	Exchanged   uint64 // keys that differed
 	HandedOver  uint64 // hints that their owners took
+
+	SiblingWarnings uint64 // writes and merges that made the siblings of a key grow beyond half of a limit
+	LastWarning     SiblingWarning
 }
 
 // Report returns a summary of the node.

@@ -3,7 +3,6 @@ package dynamo
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"slices"
 
 	"althing/clock"
@@ -183,7 +182,7 @@ func (r *Replica) write(c *call, owner process.ID, out *process.Output) error {
 	}
 	if c.verb != "del" {
 		put.Past.Add(dot)
-		if err := fits(c.key.Content, &was, &put); err != nil {
+		if err := fits(&c.command, &was.Object, &put); err != nil {
 			return err
 		}
 	}
@@ -232,36 +231,19 @@ func (r *Replica) fresh(d clock.Dot) uint64 {
 
 // part returns the version of a data type that this node has made since its start, and all versions that the next one
 // replaces: that, those of earlier starts, and those of nodes that took changes for an owner once. Nobody will change
-// these again. Others may have a later state of them: then both stay, and count together.
+// these again. Others may have a later state of them: then both stay, and count together. See also maxAnyBytes.
 func (r *Replica) part(k *key, was *entry) (own []byte, old []Version) {
-	owners := r.ring.owners(k.place)
+	owners, crowded := r.ring.owners(k.place), k.Content == Any && was.bytes() > maxAnyBytes
 	for _, x := range was.Versions {
 		id := nodeOf(x.Dot.Actor)
 		if x.Dot.Actor == r.actor() {
 			own = x.Value
 		}
-		if id == r.cfg.Self || r.owns(k.place) && !slices.Contains(owners, id) {
+		if id == r.cfg.Self || crowded || r.owns(k.place) && !slices.Contains(owners, id) {
 			old = append(old, x)
 		}
 	}
 	return own, old
-}
-
-// fits returns an error if a write would make its key too large.
-func fits(c Content, was *entry, put *Object) error {
-	most := maxValue
-	if c == Any {
-		most += maxExtra
-	}
-	if n := len(put.Versions[0].Value); n > most {
-		return fmt.Errorf("the key would hold %d bytes: at most %d are allowed", n, maxValue)
-	}
-	if n := len(was.Versions); c == Siblings && n >= maxSiblings {
-		if now := merge(&was.Object, put); len(now.Versions) > n {
-			return fmt.Errorf("the key has %d siblings: read it, and write with the token of the answer", n)
-		}
-	}
-	return nil
 }
 
 // merge merges an object into the record of its key. An owner other than this node is to get
@@ -272,6 +254,7 @@ func (r *Replica) merge(k *key, was *entry, o *Object, owner process.ID, out *pr
 		e.owed = roster.Union(e.owed, []process.ID{owner})
 	}
 	r.witness(&e.Object)
+	r.counts.noteSiblings(k, &was.Object, &e.Object)
 	r.store(k, was, &e, out)
 	return e
 }
