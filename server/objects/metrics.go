@@ -139,6 +139,8 @@ func newMetrics(from metricSources) *metrics {
 		"that is more than the store accepts.", func(r *dynamo.Report) float64 { return r.Ahead.Seconds() })
 	add(counter, "althing_objects_siblings_total", "Reads that returned siblings (concurrent values).",
 		func(r *dynamo.Report) float64 { return float64(r.Siblings) })
+	add(counter, "althing_objects_sibling_warnings_total", "Writes that made the siblings of a key grow beyond half "+
+		"of a limit. The log names the key.", func(r *dynamo.Report) float64 { return float64(r.SiblingWarnings) })
 	add(counter, "althing_objects_read_repairs_total", "Replicas updated by read repair.",
 		func(r *dynamo.Report) float64 { return float64(r.Repairs) })
 	add(counter, "althing_objects_comparisons_total", "Partitions compared with a peer by Merkle-tree anti-entropy.",

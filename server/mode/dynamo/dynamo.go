@@ -147,6 +147,7 @@ func (m *Mode) Run(ctx context.Context) {
 	if m.partitioned() {
 		tasks.Go(func() { m.followUpgrade(ctx) })
 		tasks.Go(func() { m.sweep(ctx) })
+		tasks.Go(func() { m.watchSiblings(ctx) })
 	}
 	m.followMembers(ctx)
 	tasks.Wait()
