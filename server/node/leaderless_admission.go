@@ -19,12 +19,16 @@ const (
 	admittedBytes = 512 << 10
 	// admissionTimeout is how long a running request holds back others. By then it waits for a member that is down.
 	admissionTimeout = 500 * time.Millisecond
+	// restFactor is how many times its duration a request keeps its slot after its end, if its key has a backlog and
+	// requests for small records arrived meanwhile. Otherwise each of those would wait for a large one at every hop.
+	restFactor = 2
 )
 
 // An admission decides when the requests for large records start. Keys take turns, and each is served in order.
 type admission struct {
 	lanes map[string]*lane
 	order []*lane // whose turn comes first
+	small uint64  // counts the requests that were not queued
 }
 
 // A lane has the requests for one record.
@@ -32,12 +36,13 @@ type lane struct {
 	key     string
 	bytes   int // of the record, when the last request came
 	waiting []uint64
-	running []runningCall // oldest first
+	running []runningCall
 }
 
 type runningCall struct {
-	seq   uint64
-	until time.Duration
+	seq          uint64 // 0 after its end
+	began, until time.Duration
+	small        uint64 // admission.small at its start
 }
 
 // add queues a request for a record of so many bytes.
@@ -57,11 +62,11 @@ func (a *admission) add(seq uint64, key string, bytes int) {
 func (a *admission) admit(now time.Duration, open func(seq uint64) bool) (start []uint64) {
 	bytes, served := 0, 0
 	for i, l := range a.order {
-		l.running = slices.DeleteFunc(l.running, func(c runningCall) bool { return c.until <= now || !open(c.seq) })
+		l.release(now, a.small, open)
 		for l.ready() && bytes < admittedBytes {
 			seq := l.waiting[0]
 			if l.waiting = l.waiting[1:]; open(seq) {
-				l.running = append(l.running, runningCall{seq, now + admissionTimeout})
+				l.running = append(l.running, runningCall{seq, now, now + admissionTimeout, a.small})
 				start, bytes, served = append(start, seq), bytes+l.bytes, i+1
 			}
 		}
@@ -76,6 +81,20 @@ func (a *admission) admit(now time.Duration, open func(seq uint64) bool) (start 
 	return start
 }
 
+// release frees the slots of the requests that have ended and rested, or take too long.
+func (l *lane) release(now time.Duration, small uint64, open func(seq uint64) bool) {
+	for i := range l.running {
+		switch c := &l.running[i]; {
+		case c.seq == 0 || open(c.seq):
+		case len(l.waiting) > 0 && small != c.small:
+			c.seq, c.until = 0, min(c.until, now+restFactor*(now-c.began))
+		default:
+			c.until = now
+		}
+	}
+	l.running = slices.DeleteFunc(l.running, func(c runningCall) bool { return c.until <= now })
+}
+
 func (l *lane) ready() bool { return len(l.waiting) > 0 && len(l.running)*l.bytes < admittedBytes }
 
 // due returns when admit has to be called even if no request ends, unless that is after latest.
@@ -83,8 +102,9 @@ func (a *admission) due(latest time.Duration) time.Duration {
 	for _, l := range a.order {
 		if l.ready() {
 			return 0
-		} else if len(l.waiting) > 0 {
-			latest = min(latest, l.running[0].until)
+		}
+		for _, c := range l.running {
+			latest = min(latest, c.until)
 		}
 	}
 	return latest
@@ -92,7 +112,11 @@ func (a *admission) due(latest time.Duration) time.Duration {
 
 // postpone queues a request whose record is large, and reports whether it did.
 func (s *LeaderlessReplica) postpone(in *process.Input) bool {
-	if in.Kind != process.Submit || len(in.Records) != 1 || len(in.Records[0].Value) < largeRecordBytes {
+	if in.Kind != process.Submit {
+		return false
+	}
+	if len(in.Records) != 1 || len(in.Records[0].Value) < largeRecordBytes {
+		s.admission.small++
 		return false
 	}
 	c := s.calls[in.Reqs[0].Seq]

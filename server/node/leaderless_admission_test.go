@@ -32,10 +32,14 @@ func TestAdmission(t *testing.T) {
 	ended[20], ended[22] = true, true // The second is abandoned before its start.
 	want(0, 23)
 	want(admissionTimeout, 12) // A request that waits for a member holds back no other for long.
+	a.small++
+	ended[12] = true
+	want(admissionTimeout + 10) // Other keys are in use, so they get their share.
+	want(admissionTimeout+10+restFactor*10, 13)
 	for seq := range uint64(30) {
 		ended[seq] = true
 	}
-	if want(admissionTimeout); len(a.lanes)+len(a.order) > 0 || a.due(time.Hour) != time.Hour {
+	if want(time.Second); len(a.lanes)+len(a.order) > 0 || a.due(time.Hour) != time.Hour {
 		t.Errorf("all requests have ended, and %+v is left", a)
 	}
 }
