@@ -1,6 +1,8 @@
 package crdt
 
 import (
+	"encoding/binary"
+	"iter"
 	"slices"
 
 	"althing/clock"
@@ -65,6 +67,13 @@ func (c *causal) Removed() Context {
 	if uint64(len(dots)) == seen {
 		return Context{} // all of them exist, which is quickly seen
 	}
+	if marks := newDotMarks(&c.ctx, len(dots)/8); marks != nil {
+		for _, d := range dots {
+			i := c.ctx.upTo(d) - 1
+			marks.add(uint64(i), d.Seq-c.ctx.spans[i].first)
+		}
+		return marks.unmarked(&c.ctx)
+	}
 	left := contextOf(dots)
 	return c.ctx.Without(&left)
 }
@@ -127,11 +136,21 @@ func (c *causal) values(path []string) values {
 }
 
 // keys returns the keys at path, with what is below them.
-func (c *causal) keys(path []string) []entry {
-	if m, _ := at(c.root, path).(*dotMap); m != nil {
-		return m.entries
+func (c *causal) keys(path []string) []entry { return entriesOf(at(c.root, path)) }
+
+// names returns the keys at path.
+func (c *causal) names(path []string) iter.Seq[string] {
+	s := at(c.root, path)
+	return func(yield func(string) bool) { eachKey(s, yield) }
+}
+
+// len returns the number of keys at path.
+func (c *causal) len(path []string) int {
+	s := at(c.root, path)
+	if m, ok := s.(*packedMap); ok {
+		return m.count
 	}
-	return nil
+	return len(entriesOf(s))
 }
 
 func (c *causal) append(b []byte, tag byte) []byte {
@@ -156,10 +175,18 @@ func (s *state[K]) MarshalBinary() ([]byte, error) { return s.AppendBinary(nil) 
 // same type. It returns ErrBytes for any other bytes, and then changes nothing.
 func (s *state[K]) UnmarshalBinary(b []byte) error {
 	var k K
-	r := read(b, k.tag())
+	return s.read(read(b, k.tag()))
+}
+
+func (s *state[K]) read(r reader) error {
+	var k K
 	c := causal{ctx: r.context()}
-	c.root = r.store(&c.ctx, k.shape(), 0)
-	r.require(c.distinct())
+	if len(r.s) >= minMarkedBytes && !r.plain {
+		r.marks = newDotMarks(&c.ctx, len(r.s))
+	}
+	if c.root = r.store(&c.ctx, k.shape(), 0); r.marks == nil {
+		r.require(c.distinct())
+	}
 	if err := r.done(k.name()); err != nil {
 		return err
 	}
@@ -188,6 +215,20 @@ type Size struct {
 	Tombstones int // what is kept of things that are no more
 	Spans      int // of the context: one for each actor if nothing is missing
 	Bytes      int // of the canonical encoding
+}
+
+// ContentBytes returns the size of the encoding without the context and the dots. Unlike Size.Bytes, it stays the same
+// if an element is added again, or a value is replaced by one of the same length.
+func (c *causal) ContentBytes() int {
+	if c.root == nil {
+		return 0
+	}
+	n := len(c.root.append(nil, &c.ctx))
+	var room [2 * binary.MaxVarintLen64]byte
+	for _, d := range c.root.dots(nil) {
+		n -= len(c.ctx.appendDot(room[:0], d))
+	}
+	return n
 }
 
 // Size returns how much the state stores. Its entries are its dots.

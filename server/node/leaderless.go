@@ -98,6 +98,7 @@ type LeaderlessReplica struct {
 	logged       int64  // bytes of records written since the last checkpoint
 	calls        map[uint64]*leaderlessCall
 	seq          uint64
+	admission    admission
 
 	replay      []Change // read from the log at the start, and not yet applied
 	replayBytes int
@@ -133,6 +134,8 @@ type leaderlessCall struct {
 	cmd  []byte
 	seq  uint64 // assigned by the loop
 	done chan outcome
+
+	admitted bool // it has waited for its turn; see admission
 }
 
 type outcome struct {
@@ -248,6 +251,9 @@ func (s *LeaderlessReplica) SetDate(f func() time.Duration) { s.dateSource.Store
 func (s *LeaderlessReplica) Ask(ctx context.Context, to process.ID, text []byte) ([]byte, error) {
 	return s.rpc.ask(ctx, to, append([]byte{forApp}, text...))
 }
+
+// PeerWireVersion returns the wire version of another member; negative if it is unknown.
+func (s *LeaderlessReplica) PeerWireVersion(id process.ID) int { return s.n.transport.WireVersion(id) }
 
 // forward executes a request on another node.
 func (s *LeaderlessReplica) forward(ctx context.Context, to process.ID, kind process.Kind, cmd []byte) ([]byte, error) {
