@@ -25,7 +25,8 @@ var dynamoMode = Mode{
 	Required: []string{workload.RingChange, workload.HintedHandoff, workload.ReadRepair, workload.AntiEntropyRepair,
 		workload.PartitionTransfer, workload.ClockCorrection, workload.SiblingsRead, workload.WriteDuringBucketChange,
 		workload.WriteOutlivesDisk, workload.LocalQuorumAlone, workload.StrictWithoutZone,
-		workload.VisibleBeforeDeadline, workload.HiddenAfterDeadline},
+		workload.VisibleBeforeDeadline, workload.HiddenAfterDeadline, workload.ExtendedKey,
+		workload.RecreatedKey, workload.ReclaimedKeys},
 	plan: planDynamo,
 }
 

@@ -198,7 +198,8 @@ func readsFirst(changes []dynamo.Change) bool {
 // write executes a single step. Unless it must be atomic, many changes become several writes.
 func (s *Server) write(key []byte, step dynamo.Step, atomic bool) (e *entry, err error) {
 	p := s.plan()
-	c := dynamo.Command{Verb: "change", Key: p.name(key), Quorums: p.write, Back: step.Back, View: step.View}
+	c := dynamo.Command{Verb: "change", Key: p.name(key), Quorums: p.write, Recheck: p.recheck, Back: step.Back,
+		View: step.View}
 	if readsFirst(step.Changes) {
 		c.Quorums = p.remove
 	}

@@ -19,6 +19,7 @@ type plan struct {
 	of                  objects.Properties
 	begin               string // of the names of keys in the store
 	read, write, remove string // quorums, as a command has them
+	recheck             string // see dynamo.Command.Recheck
 }
 
 // name returns the name of a key in the store.
@@ -34,7 +35,8 @@ func (s *Server) plan() *plan {
 		p.read = quorums("r", x.R, "pr", x.PR)
 		p.write = quorums("w", x.W, "pw", x.PW, "dw", x.DW)
 		// The read before a change takes its number of owners from pw.
-		p.remove = quorums("r", cmp.Or(x.R, x.DefaultQuorum()), "w", x.W, "pw", cmp.Or(x.PW, x.PR), "dw", x.DW)
+		p.recheck = cmp.Or(x.R, x.DefaultQuorum())
+		p.remove = quorums("r", p.recheck, "w", x.W, "pw", cmp.Or(x.PW, x.PR), "dw", x.DW)
 		s.latest.Store(p)
 	}
 	return p

@@ -31,7 +31,9 @@ type Objects struct {
 	everywhere []*document
 	// expired has the paths of the Riak objects that expireObjects has seen expire.
 	expired []string
-	bursts  sync.WaitGroup
+	// sessions has the elements that are left in each Redis key that it has seen expire.
+	sessions []session
+	bursts   sync.WaitGroup
 
 	mu        sync.Mutex
 	encodings []*encoding
@@ -51,6 +53,8 @@ type encoding struct {
 	disks int
 	// ordered says that each element overwrites the previous one, so that a read shows only the last.
 	ordered bool
+	// timed says that the key has a deadline, which is after the end of the run.
+	timed bool
 	// copies is the replication factor in a Dynamo store; 0: the default.
 	copies int
 	// replicas is the Riak path below which the replicas of a key can be inspected; "" if there is none.
@@ -102,7 +106,7 @@ func NewObjects(c *rig.Cluster) *Objects {
 		return o
 	}
 	o.register = o.redis.register()
-	o.encodings = append(o.redis.encodings(), o.register)
+	o.encodings = append(o.redis.encodings(), o.register, o.redis.transactions(), o.redis.lasting())
 	for _, b := range []riakBucket{
 		{riakClient: o.riak, name: "sloppy", disks: 2},
 		{riakClient: o.riak, name: "one", quorums: "r=1&w=1", disks: 1},

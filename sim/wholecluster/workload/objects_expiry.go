@@ -13,7 +13,7 @@ import (
 	"althing/sim/wholecluster/rig"
 )
 
-// The reads whose outcome the deadline of a Riak object has decided.
+// The reads whose outcome a deadline has decided.
 const (
 	VisibleBeforeDeadline = "value read before its deadline"
 	HiddenAfterDeadline   = "value hidden after its deadline"
@@ -68,12 +68,16 @@ func (b *skewBound) now() (skew time.Duration, ok bool) {
 	return b.initial + drift + time.Millisecond, clockJumps(b.cluster) == b.jumps // Deadlines are in milliseconds.
 }
 
-// expireObjects lets one Riak object after the other expire.
+// expireObjects lets Riak objects and Redis keys expire, one after the other.
 func (o *Objects) expireObjects(ctx context.Context) {
 	bound := skewBound{cluster: o.cluster}
 	for n, r := 0, o.cluster.Random("expiry"); rig.Sleep(ctx, r.Around(time.Second)); n++ {
-		if bound.renew(ctx) {
+		switch {
+		case !bound.renew(ctx):
+		case r.Below(2) == 0:
 			o.expireOne(ctx, fmt.Sprint("/buckets/expiring/keys/e", n), &bound, r)
+		default:
+			o.expireSession(ctx, fmt.Sprint("session", n), &bound, r)
 		}
 	}
 }
@@ -101,29 +105,45 @@ func (o *Objects) expireOne(ctx context.Context, path string, bound *skewBound, 
 	if _, err := send(http.MethodPut, value, header, 204); err != nil {
 		return
 	}
-	earliest, latest := sent.Add(ttl), time.Now().Add(ttl)
-	for expired := false; !expired && rig.Sleep(ctx, r.Around(500*time.Millisecond)); {
-		began := time.Now()
+	if o.watchExpiry(ctx, path, sent.Add(ttl), time.Now().Add(ttl), bound, r, func() (bool, error) {
 		got, err := send(http.MethodGet, "", nil, 200, 300, 404)
-		skew, ok := bound.now()
-		if !ok {
-			return
+		found := got.status != http.StatusNotFound
+		if err == nil && found && got.body != value {
+			o.cluster.Failf("%s has %q, which an acknowledged write has replaced", path, got.body)
 		}
+		return found, err
+	}) {
+		o.expired = append(o.expired, path)
+	}
+}
+
+// watchExpiry reads a key until its deadline has certainly passed, and reports whether it has seen that. Without skew,
+// the deadline is between earliest and latest.
+func (o *Objects) watchExpiry(ctx context.Context, name string, earliest, latest time.Time, bound *skewBound,
+	r *rng.Source, read func() (found bool, err error)) bool {
+	for rig.Sleep(ctx, r.Around(500*time.Millisecond)) {
+		began := time.Now()
+		found, err := read()
+		skew, ok := bound.now()
 		// The clock of the writer's member sets the deadline, and that of the reader's member judges it.
-		expired = began.After(latest.Add(2 * skew))
-		alive, found := time.Now().Before(earliest.Add(-2*skew)), got.status != http.StatusNotFound
+		alive, expired := time.Now().Before(earliest.Add(-2*skew)), began.After(latest.Add(2*skew))
 		switch {
+		case !ok:
+			return false
 		case err != nil: // Faults make requests fail.
-		case found && (expired || got.body != value), !found && alive:
-			o.cluster.Failf("%s has the TTL %v and was written %v ago, but a read gives %d %q (skew: up to %v)",
-				path, ttl, time.Since(sent), got.status, got.body, skew)
+		case found && expired, !found && alive:
+			o.cluster.Failf("%s is found (%t) %v after its deadline, with a skew of at most %v", name, found,
+				time.Since(earliest), skew)
 		case alive:
 			o.cluster.Reach(VisibleBeforeDeadline)
 		case expired:
 			o.cluster.Reach(HiddenAfterDeadline)
-			o.expired = append(o.expired, path)
+		}
+		if expired {
+			return err == nil
 		}
 	}
+	return false
 }
 
 // stillExpired returns an error if an expired object, or the value that it had replaced, is back after all faults.

@@ -172,7 +172,8 @@ func (o *Objects) Check(ctx context.Context) error {
 		return nil
 	}
 	m := o.cluster.Pick(o.cluster.Random("tour"))
-	return errors.Join(o.stillExpired(ctx), o.riak.tour(ctx, m), o.redis.tour(ctx, m))
+	return errors.Join(o.stillExpired(ctx), o.sessionsStayExpired(ctx), o.riak.tour(ctx, m), o.redis.tour(ctx, m),
+		o.awaitReclaim(ctx, o.cluster.Random("reclaim")))
 }
 
 // verify checks the final state of some documents. Their replicas must converge before the first read, which would

@@ -50,7 +50,7 @@ func (p *redisPool) dial(ctx context.Context, m *rig.Machine) (*redisConn, error
 		conn = tls.Client(conn, config)
 	}
 	c := &redisConn{conn, bufio.NewReader(conn)}
-	// A member refuses the login while authentication is disabled.
+	// A member refuses the login of root while authentication is disabled.
 	if _, err := c.do(ctx, "AUTH", rig.RootUser, rig.RootPassword); err != nil && !errors.As(err, new(redisError)) {
 		return nil, errors.Join(err, c.Close())
 	}
@@ -58,7 +58,13 @@ func (p *redisPool) dial(ctx context.Context, m *rig.Machine) (*redisConn, error
 }
 
 // do sends a command to a machine, and returns the flattened reply.
-func (p *redisPool) do(ctx context.Context, m *rig.Machine, args ...any) (reply []string, err error) {
+func (p *redisPool) do(ctx context.Context, m *rig.Machine, args ...any) ([]string, error) {
+	return p.with(ctx, m, func(c *redisConn) ([]string, error) { return c.do(ctx, args...) })
+}
+
+// with calls f with a connection to a machine, and keeps the connection unless f fails.
+func (p *redisPool) with(ctx context.Context, m *rig.Machine, f func(*redisConn) ([]string, error)) (reply []string,
+	err error) {
 	p.mu.Lock()
 	c := p.idle[m]
 	delete(p.idle, m)
@@ -68,7 +74,7 @@ func (p *redisPool) do(ctx context.Context, m *rig.Machine, args ...any) (reply 
 			return nil, fmt.Errorf("%w: %w", errNoEffect, err)
 		}
 	}
-	reply, err = c.do(ctx, args...)
+	reply, err = f(c)
 	p.mu.Lock()
 	keep := err == nil && p.idle[m] == nil
 	if keep {
