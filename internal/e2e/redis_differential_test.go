@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	redisSeeds = flag.Uint64("redis-seeds", 10, "how many sequences TestProgramRedisDifferential compares")
+	redisSeeds = flag.Uint64("redis-seeds", 20, "how many sequences TestProgramRedisDifferential compares")
 	redisSeed  = flag.Uint64("redis-seed", 1, "the seed of the first of them")
 )
 
