@@ -8,8 +8,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -30,9 +28,6 @@ const (
 	// antiEntropyBytes is how much two members compare in one step, which waits for both of their disks.
 	antiEntropyBytes = 256 << 10
 )
-
-// riakRoots are the first path segments of Riak's API.
-var riakRoots = []string{"buckets", "types", "riak", "ping", "stats"}
 
 // Mode is the deployment mode of a leaderless store whose members trust each other.
 type Mode struct {
@@ -97,6 +92,7 @@ func (m *Mode) Start() {
 	m.objects.OnServed(leaderless.CountRequests(h))
 	m.objects.Full, m.objects.WritesLost = m.diskFull, m.hasLoss
 	m.buckets = objects.NewAgreed(h.Group, h.Store, m.objects)
+	m.requireRelease()
 	m.serveBackups()
 	h.Metrics.Registry().MustRegister(m.objects.Collector())
 }
@@ -123,11 +119,10 @@ func (m *Mode) ClientHandler(next http.Handler) http.Handler {
 	h := m.Host
 	buckets, guard := m.buckets, objects.NewUsers(h.Store)
 	m.gate, m.redis = leaderless.NewListingGate(h), redis.New(m.objects, buckets, guard)
-	riakAPI := m.gate.Handler(riak.New(riak.Options{Store: m.objects, Buckets: buckets, Guard: guard, Node: h.Name,
-		Now: m.objects.Now}))
+	riakAPI := m.gate.Handler(riak.New(riak.Options{Store: m.objects, Buckets: buckets, Settings: buckets, Guard: guard,
+		Node: h.Name}))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		root, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
-		if slices.Contains(riakRoots, root) {
+		if riak.Serves(r.URL.Path) {
 			riakAPI.ServeHTTP(w, r)
 			return
 		}
@@ -147,6 +142,7 @@ func (m *Mode) Run(ctx context.Context) {
 	if m.partitioned() {
 		tasks.Go(func() { m.followUpgrade(ctx) })
 		tasks.Go(func() { m.sweep(ctx) })
+		tasks.Go(func() { m.watchSiblings(ctx) })
 	}
 	m.followMembers(ctx)
 	tasks.Wait()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"strconv"
+	"strings"
 
 	"althing/protocol/dynamo"
 	"althing/server/objects"
@@ -15,10 +16,14 @@ func (q *request) name() string { return q.bucket.Key(q.id + "/" + q.key) }
 
 // do executes a command for the key.
 func (q *request) do(c *dynamo.Command) (*dynamo.Answer, error) {
-	return objects.DoInBucket(q.ctx, q.Store, c, func() bool {
+	a, err := objects.DoInBucket(q.ctx, q.Store, c, func() bool {
 		p := q.properties()
 		return !p.Changing && p.Bucket == q.bucket.Bucket
 	})
+	if err == nil && c.Verb == "get" && !q.kind.data() && len(a.Values) == 0 {
+		a.Token = dynamo.Absent(a.Token, c.Key) // For X-Riak-If-Not-Modified, an expired object is a deleted one.
+	}
+	return a, err
 }
 
 // read gets the key as the request asks for it.
@@ -69,6 +74,9 @@ func (q *request) notice(a *dynamo.Answer) {
 		h["Etag"] = []string{etag(a.Values)}
 		h["Last-Modified"] = []string{q.lastModified(a.Values)}
 	}
+	if len(a.Values) == 1 {
+		q.showTTL(h, &a.Values[0])
+	}
 }
 
 // A browser that shows a value must not run it as a page of this server, which could do all that its user may.
@@ -94,7 +102,7 @@ func (q *request) show(status int, a *dynamo.Answer) {
 			q.fail(http.StatusInternalServerError, err.Error())
 			return
 		}
-		h["Link"] = append(h["Link"], q.up())
+		q.linkUp(h)
 		h["Content-Security-Policy"], h["X-Content-Type-Options"] = sandbox, nosniff
 		h["Content-Length"] = []string{strconv.Itoa(len(body))}
 		q.w.WriteHeader(status)
@@ -114,8 +122,10 @@ func (q *request) pick(a *dynamo.Answer) int {
 	return -1
 }
 
-// up returns the link to the bucket.
-func (q *request) up() string { return "<" + q.path(buckets, "") + `>; rel="up"` }
+// linkUp adds the link to the bucket, and joins all links into one line: some clients read only one.
+func (q *request) linkUp(h http.Header) {
+	h["Link"] = []string{strings.Join(append(h["Link"], "<"+q.path(buckets, "")+`>; rel="up"`), ", ")}
+}
 
 // put writes a value.
 func (q *request) put() {
@@ -156,9 +166,13 @@ func (q *request) delete() {
 // write has a command done that changes the key, and answers the request if that fails.
 func (q *request) write(c *dynamo.Command) (*dynamo.Answer, bool) {
 	var err error
+	var ttl int64
 	c.Key = q.name()
 	if c.Quorums, err = q.writes(&q.bucket); err == nil {
 		c.Token, err = q.token()
+	}
+	if err == nil && c.Verb != "del" {
+		ttl, err = q.ttl()
 	}
 	if err != nil {
 		q.failWith(err)
@@ -175,6 +189,9 @@ func (q *request) write(c *dynamo.Command) (*dynamo.Answer, bool) {
 	}
 	if c.Token == "" && c.Verb == "put" && q.bucket.Content == dynamo.Siblings {
 		c.Token = dynamo.Unseen(c.Key) // as in Riak: it replaces nothing
+	}
+	if ttl > 0 {
+		c.Deadline = q.now() + dynamo.Instant(ttl*1000)
 	}
 	a, err := q.do(c)
 	if err != nil {
