@@ -54,6 +54,9 @@
 // the dots that it has seen by its own dot, or removes them. It cannot affect dots that it
 // has not seen: this is what "wins" in the table means.
 //
+// A large set or map that was decoded keeps its elements in their encoded form. To decode it,
+// change a few elements and encode it again costs one validating pass and a copy.
+//
 // # What the program must guarantee
 //
 // Actors. Each replica needs an actor of its own, and must not use it again if it may have
@@ -70,7 +73,7 @@
 // together. A [BoundedCounter] splits one such invariant in advance; for others, the
 // replicas must coordinate first.
 //
-// No type is safe for concurrent use by several goroutines.
+// No type is safe for concurrent use by several goroutines, not even for reading.
 package crdt
 
 import (

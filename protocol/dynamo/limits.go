@@ -8,9 +8,9 @@ import (
 	"althing/process"
 )
 
-// Limits apply to the writes of clients, and never to merges: nodes that cannot reach each other may each fill a key, and
-// all of that must be kept. So a key can be above its limit, and there must be a way back. A write is therefore refused
-// only if it makes a key grow beyond a limit.
+// Limits apply to the writes of clients, and never to merges: nodes that cannot reach each other may each fill a key,
+// and all of that must be kept. So a key can be above its limit, and there must be a way back. A write is therefore
+// refused only if it makes a key grow beyond a limit.
 
 const (
 	// maxSiblings and maxSiblingBytes bound the versions of a key: whoever writes without ever reading is stopped. Each

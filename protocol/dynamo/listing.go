@@ -49,8 +49,8 @@ type listedKey struct {
 	dots []clock.Dot // of its versions; none if the node runs an earlier release
 }
 
-// BeginKeys begins a page. The host then passes the records of From(q.Cursor) to Add, and calls EndKeys. The records may
-// be later than this call, but not earlier.
+// BeginKeys begins a page. The host then passes the records of From(q.Cursor) to Add, and calls EndKeys. The records
+// may be later than this call, but not earlier.
 func (r *Replica) BeginKeys(q KeyQuery) *KeyPage {
 	p := &KeyPage{query: q, ring: r.version(), handedOff: r.HandedOff(), absent: map[string]crdt.Context{},
 		seen: map[place]crdt.Context{}}
@@ -90,8 +90,8 @@ func (p *KeyPage) Add(records []process.Record) (more bool) {
 	return true
 }
 
-// EndKeys completes a page. After a change of the ring, this node may have erased a place whose records were still to be
-// read, and their absence would pass for deletes. The page then claims nothing for whole places.
+// EndKeys completes a page. After a change of the ring, this node may have erased a place whose records were still to
+// be read, and their absence would pass for deletes. The page then claims nothing for whole places.
 func (r *Replica) EndKeys(p *KeyPage) {
 	maps.DeleteFunc(p.seen, func(at place, _ crdt.Context) bool {
 		return r.version() != p.ring || p.next != 0 && at > place(p.next>>8)
@@ -101,7 +101,8 @@ func (r *Replica) EndKeys(p *KeyPage) {
 // knows reports whether the node has taken account of all versions of a key.
 func (p *KeyPage) knows(k *listedKey) bool {
 	past, seen := p.absent[k.name], p.seen[place(k.leaf>>8)]
-	return len(k.dots) > 0 && !slices.ContainsFunc(k.dots, func(d clock.Dot) bool { return !past.Has(d) && !seen.Has(d) })
+	unknown := func(d clock.Dot) bool { return !past.Has(d) && !seen.Has(d) }
+	return len(k.dots) > 0 && !slices.ContainsFunc(k.dots, unknown)
 }
 
 // MergeKeys returns the keys of the leaves that all pages cover, and the cursor for the rest; 0 if there is none.
@@ -128,7 +129,8 @@ func MergeKeys(pages []*KeyPage) (names []string, next uint64) {
 			n++
 		}
 		supersedes := func(p *KeyPage) bool {
-			return !slices.ContainsFunc(copies[:n], func(c replica) bool { return c.page == p || !p.knows(c.listedKey) })
+			stands := func(c replica) bool { return c.page == p || !p.knows(c.listedKey) }
+			return !slices.ContainsFunc(copies[:n], stands)
 		}
 		if !slices.ContainsFunc(pages, supersedes) {
 			names = append(names, copies[0].name)
