@@ -89,6 +89,17 @@ type Change struct {
 	Value []byte
 }
 
+// Size returns the bytes of data in a change, which count toward the limit of a command.
+func (x *Change) Size() (n int) {
+	if x.Do == Expire || x.Do == Persist {
+		return 0
+	}
+	for _, name := range x.Path {
+		n += len(name)
+	}
+	return n + len(x.Value)
+}
+
 // An Answer is what the client of a Command is told.
 type Answer struct {
 	Token string

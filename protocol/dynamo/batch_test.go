@@ -62,6 +62,13 @@ func TestBatchLimits(t *testing.T) {
 	l.run("1 get -> nothing")
 }
 
+func TestLargestValueTakesADeadline(t *testing.T) {
+	changes := []Change{{Do: Assign, Value: make([]byte, maxValue)}, ExpireAt(1<<41, 0)}
+	if _, why := newCluster(t, 1).call(1, Command{Verb: "change", Key: timedKey, Changes: changes}); why != "" {
+		t.Error(why)
+	}
+}
+
 func TestPartialView(t *testing.T) {
 	l := &timeline{cluster: newCluster(t, 3)}
 	check := func(want string, names ...string) {

@@ -52,10 +52,7 @@ func checkChanges(k *key, changes []Change) error {
 	size := 0
 	for i := range changes {
 		x := &changes[i]
-		size += len(x.Value)
-		for _, name := range x.Path {
-			size += len(name)
-		}
+		size += x.Size()
 		fits, least, most := false, 0, 0
 		switch k.Content {
 		case Counter:

@@ -39,7 +39,8 @@ type expiry struct {
 	deadline   Instant // never, if there is none
 	floor      Instant // the latest deadline at which an earlier generation has ended, or 0
 	// extended is the timestamp of the Expire or Persist; 0 if the deadline came with a new value. An extension also
-	// competes with the deadlines of later generations that it is concurrent with, unless the key was assigned after it.
+	// competes with the deadlines of later generations that it is concurrent with, unless a later write assigned the
+	// key.
 	extended clock.Hybrid
 }
 

@@ -60,6 +60,7 @@ func (o *Object) contentBytes(c Content) int {
 	m := joined[crdt.Map](o.Versions)
 	if c == Any {
 		m.RemoveKind(crdt.Register, fieldExpiry)
+		m.RemoveKind(crdt.Register, fieldEmptied)
 	}
 	return m.ContentBytes()
 }

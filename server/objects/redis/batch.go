@@ -54,10 +54,7 @@ func (b *batch) fits() bool {
 	for _, step := range b.steps {
 		changes += len(step.Changes)
 		for _, x := range step.Changes {
-			size += len(x.Value)
-			for _, name := range x.Path {
-				size += len(name)
-			}
+			size += x.Size()
 		}
 	}
 	return !b.writes || len(b.steps) <= maxBatch && changes <= maxBatch && size <= maxBatchBytes

@@ -85,15 +85,16 @@ type session struct {
 	left []int
 }
 
-// expireSession creates a set with a deadline in a transaction, and may extend it at another member. After the deadline,
-// a new element must be alone in the set, and have no deadline.
+// expireSession creates a set with a deadline in a transaction, and may extend it at another member. After the
+// deadline, a new element must be alone in the set, and have no deadline.
 func (o *Objects) expireSession(ctx context.Context, key string, bound *skewBound, r *rng.Source) {
 	send := func(commands ...[]any) ([]string, error) {
 		ctx, cancel := context.WithTimeout(ctx, o.cluster.RequestTimeout())
 		defer cancel()
 		m := o.cluster.Pick(r)
 		reply, err := o.redis.transact(ctx, m, commands...)
-		fmt.Fprintf(o.history, "%s %v at %s: %q: %v\n", time.Now().UTC().Format("15:04:05.000"), commands, m, reply, err)
+		fmt.Fprintf(o.history, "%s %v at %s: %q: %v\n", time.Now().UTC().Format("15:04:05.000"), commands, m, reply,
+			err)
 		return reply, err
 	}
 	ttl, sent := time.Duration(1+r.Below(2))*time.Second, time.Now()
