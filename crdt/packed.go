@@ -173,32 +173,17 @@ func (m *packedMap) flatten(c *Context) packed {
 	if len(m.edits) == 0 && c.extends(&m.base.ctx) {
 		return m.base
 	}
-	w := newPacker(c, len(m.base.bytes), m.count)
+	w := newPacker(c, &m.base)
 	m.write(&w)
-	return w.done(m.base.shape)
+	return w.done()
 }
 
 func (m *packedMap) without(seen *Context) store {
-	left := &packedMap{base: m.base}
-	w, from := packer{}, 0 // The entries from there on are unchanged so far, and not yet written.
+	w := newPacker(&m.base.ctx, &m.base)
 	for i := range m.base.len() {
-		some, all := w.seen(&m.base, i, seen)
-		if !some {
-			continue
-		}
-		if from == 0 {
-			w = newPacker(&m.base.ctx, len(m.base.bytes), m.base.len())
-		}
-		if w.copy(&m.base, from, i); !all {
-			e := m.base.decode(i)
-			w.encode(entry{e.key, e.store.without(seen)})
-		}
-		from = i + 1
+		w.keepUnseen(&m.base, i, seen)
 	}
-	if from > 0 {
-		w.copy(&m.base, from, m.base.len())
-		left.base = w.done(m.base.shape)
-	}
+	left := &packedMap{base: w.done()}
 	left.count = left.base.len()
 	for _, e := range m.edits {
 		left.set(e.key, joined(nil, e.store, nil, seen))
@@ -217,7 +202,10 @@ func (m *packedMap) join(own *Context, other store, theirs *Context) store {
 	}
 	both := own.Union(theirs)
 	a, b := m.flatten(&both), o.flatten(&both)
-	w := newPacker(&both, max(len(a.bytes), len(b.bytes)), max(a.len(), b.len()))
+	if theirs.Covers(own) && (!own.Covers(theirs) || b.len() < a.len()) {
+		a, b, own, theirs = b, a, theirs, own // The later state is the model, because it may well be the result.
+	}
+	w := newPacker(&both, &a)
 	for i, j := 0, 0; i < a.len() || j < b.len(); {
 		switch n := equalEntries(&a, i, &b, j); {
 		case n > 0:
@@ -234,7 +222,7 @@ func (m *packedMap) join(own *Context, other store, theirs *Context) store {
 			i, j = i+1, j+1
 		}
 	}
-	base := w.done(a.shape)
+	base := w.done()
 	return (&packedMap{base: base, count: base.len()}).orNil()
 }
 
@@ -290,95 +278,4 @@ func (p *packed) refs(i int, room []dotRef) []dotRef {
 func (c *Context) extends(old *Context) bool {
 	return len(old.spans) <= len(c.spans) && slices.EqualFunc(old.spans, c.spans[:len(old.spans)],
 		func(a, b span) bool { return compareSpans(a, b) == 0 })
-}
-
-// A packer writes the entries of a map, with their dots relative to ctx.
-type packer struct {
-	b      []byte
-	starts []int // nil if only the bytes are needed
-	ctx    *Context
-	refs   []dotRef // memory that is used again
-}
-
-// newPacker returns a packer for done, with room for a little more than so many bytes and entries.
-func newPacker(c *Context, bytes, entries int) packer {
-	return packer{b: make([]byte, 0, bytes+bytes/16), starts: make([]int, 0, entries+entries/16+1), ctx: c}
-}
-
-func (w *packer) done(sh *shape) packed {
-	return packed{string(w.b), append(w.starts, len(w.b)), *w.ctx, sh}
-}
-
-func (w *packer) begin() {
-	if w.starts != nil {
-		w.starts = append(w.starts, len(w.b))
-	}
-}
-
-// encode writes an entry, unless it is empty.
-func (w *packer) encode(e entry) {
-	if e.store != nil {
-		w.begin()
-		w.b = e.store.append(appendText(w.b, e.key), w.ctx)
-	}
-}
-
-// copy writes entries whose context w.ctx extends.
-func (w *packer) copy(p *packed, from, to int) {
-	if w.starts != nil {
-		shift := len(w.b) - p.starts[from]
-		for _, start := range p.starts[from:to] {
-			w.starts = append(w.starts, start+shift)
-		}
-	}
-	w.b = append(w.b, p.bytes[p.starts[from]:p.starts[to]]...)
-}
-
-// translate writes entries of any context.
-func (w *packer) translate(p *packed, from, to int) {
-	for i := from; i < to; i++ {
-		w.begin()
-		w.refs = p.refs(i, w.refs)
-		e, done := p.entry(i), 0
-		for _, x := range w.refs {
-			w.b, done = w.ctx.appendDot(append(w.b, e[done:x.from]...), x.dot(&p.ctx)), x.to
-		}
-		w.b = append(w.b, e[done:]...)
-	}
-}
-
-// seen reports whether c has some dots of an entry, and whether it has all.
-func (w *packer) seen(p *packed, i int, c *Context) (some, all bool) {
-	w.refs, all = p.refs(i, w.refs), true
-	for _, x := range w.refs {
-		has := c.Has(x.dot(&p.ctx))
-		some, all = some || has, all && has
-	}
-	return some, all
-}
-
-// keepUnseen writes what seen has not seen of an entry.
-func (w *packer) keepUnseen(p *packed, i int, seen *Context) {
-	switch some, all := w.seen(p, i, seen); {
-	case !some:
-		w.copy(p, i, i+1)
-	case !all:
-		e := p.decode(i)
-		w.encode(entry{e.key, e.store.without(seen)})
-	}
-}
-
-// join writes the join of two entries with the same key. Usually one has replaced the other, and neither is decoded.
-func (w *packer) join(own *Context, a *packed, i int, b *packed, j int, theirs *Context) {
-	someA, allA := w.seen(a, i, theirs)
-	someB, allB := w.seen(b, j, own)
-	switch {
-	case allB && !someA:
-		w.copy(a, i, i+1)
-	case allA && !someB:
-		w.copy(b, j, j+1)
-	default:
-		x, y := a.decode(i), b.decode(j)
-		w.encode(entry{x.key, x.store.join(own, y.store, theirs)})
-	}
 }

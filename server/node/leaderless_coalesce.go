@@ -13,7 +13,7 @@ const (
 	// coalescedRecordBytes is the size from which the database does not skip replaced versions of a record itself.
 	coalescedRecordBytes = 4 << 10
 	// coalesceDelay is how long the writer waits for further versions.
-	coalesceDelay = 250 * time.Millisecond
+	coalesceDelay = time.Second
 	// maxCoalescedBytes of queued records end the wait.
 	maxCoalescedBytes = 16 << 20
 	// recentKeys is how many keys of large records are remembered, to notice that one is changed again.
