@@ -307,7 +307,7 @@ func (m anything) clear(actor uint64) {
 	if !hash {
 		return
 	}
-	for _, name := range slices.Backward(m.fields()) { // Removing the last field moves no others.
+	for _, name := range m.fields() { // In this order, a large map appends each removal to its edits.
 		m.scalar([]string{name}).reset(actor)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// nextVersion returns the version of a writer after its changes, each of which must add an element.
+// nextVersion returns the version of a writer after its changes, each of which must have an effect.
 func nextVersion(tb testing.TB, content Content, versions []Version, writer int, changes []Change) (v Version) {
 	c := call{command: command{key: key{Bucket: Bucket{Content: content}}, changes: changes}}
 	var a Answer
@@ -16,7 +16,7 @@ func nextVersion(tb testing.TB, content Content, versions []Version, writer int,
 		v.Value, a.Changed, err = change(&c.command, versions, versions[writer:writer+1], actor)
 	}
 	if err != nil || a.Changed != len(changes) {
-		tb.Fatalf("%d of %d elements were added: %v", a.Changed, len(changes), err)
+		tb.Fatalf("%d of %d changes had an effect: %v", a.Changed, len(changes), err)
 	}
 	return v
 }
@@ -63,5 +63,19 @@ func BenchmarkLargeChange(b *testing.B) {
 				}
 			})
 		}
+	}
+}
+
+// BenchmarkLargeDelete deletes a large hash, field by field.
+func BenchmarkLargeDelete(b *testing.B) {
+	for _, fields := range []int{10_000, 40_000} {
+		b.Run(fmt.Sprint(fields), func(b *testing.B) {
+			versions := largeVersions(b, Any, fields, 1, func(i int) Change {
+				return Change{Do: Assign, Path: []string{fmt.Sprintf("%05x", i*40503&0xfffff)}, Value: []byte("1")}
+			})
+			for b.Loop() {
+				nextVersion(b, Any, versions, 0, []Change{{Do: Reset}})
+			}
+		})
 	}
 }

@@ -22,21 +22,36 @@ const (
 	// restFactor is how many times its duration a request keeps its slot after its end, if its key has a backlog and
 	// requests for small records arrived meanwhile. Otherwise each of those would wait for a large one at every hop.
 	restFactor = 2
+	// maxQueued bounds the requests that wait in all lanes, so that they leave most of Options.Pending to other keys.
+	maxQueued = 1024
+	// maxQueueTime bounds the wait in a lane. A client may have given up by then, and its write must not take effect
+	// after those that it sends later.
+	maxQueueTime = 3 * time.Second
 )
+
+var errLaneFull = &RefusedError{Why: process.Busy,
+	Text: "too many requests wait for large keys: try again, or spread " +
+		"the data over smaller keys"}
 
 // An admission decides when the requests for large records start. Keys take turns, and each is served in order.
 type admission struct {
-	lanes map[string]*lane
-	order []*lane // whose turn comes first
-	small uint64  // counts the requests that were not queued
+	lanes  map[string]*lane
+	order  []*lane // whose turn comes first
+	small  uint64  // counts the requests that were not queued
+	queued int     // the requests that wait in all lanes
 }
 
 // A lane has the requests for one record.
 type lane struct {
 	key     string
 	bytes   int // of the record, when the last request came
-	waiting []uint64
+	waiting []waitingCall
 	running []runningCall
+}
+
+type waitingCall struct {
+	seq   uint64
+	since time.Duration
 }
 
 type runningCall struct {
@@ -45,8 +60,12 @@ type runningCall struct {
 	small        uint64 // admission.small at its start
 }
 
-// add queues a request for a record of so many bytes.
-func (a *admission) add(seq uint64, key string, bytes int) {
+// add queues a request for a record of so many bytes, and reports whether there was room.
+func (a *admission) add(seq uint64, key string, bytes int, now time.Duration) bool {
+	if a.queued >= maxQueued {
+		return false
+	}
+	a.queued++
 	l := a.lanes[key]
 	if l == nil {
 		if a.lanes == nil {
@@ -55,7 +74,19 @@ func (a *admission) add(seq uint64, key string, bytes int) {
 		l = &lane{key: key}
 		a.lanes[key], a.order = l, append(a.order, l)
 	}
-	l.bytes, l.waiting = bytes, append(l.waiting, seq)
+	l.bytes, l.waiting = bytes, append(l.waiting, waitingCall{seq, now})
+	return true
+}
+
+// shed removes the requests that have waited too long, and returns them.
+func (a *admission) shed(now time.Duration) (late []uint64) {
+	for _, l := range a.order {
+		for ; len(l.waiting) > 0 && now-l.waiting[0].since >= maxQueueTime; l.waiting = l.waiting[1:] {
+			late = append(late, l.waiting[0].seq)
+		}
+	}
+	a.queued -= len(late)
+	return late
 }
 
 // admit returns the requests that start in this turn. open reports whether a request is neither done nor abandoned.
@@ -64,7 +95,8 @@ func (a *admission) admit(now time.Duration, open func(seq uint64) bool) (start 
 	for i, l := range a.order {
 		l.release(now, a.small, open)
 		for l.ready() && bytes < admittedBytes {
-			seq := l.waiting[0]
+			seq := l.waiting[0].seq
+			a.queued--
 			if l.waiting = l.waiting[1:]; open(seq) {
 				l.running = append(l.running, runningCall{seq, now, now + admissionTimeout, a.small})
 				start, bytes, served = append(start, seq), bytes+l.bytes, i+1
@@ -110,7 +142,7 @@ func (a *admission) due(latest time.Duration) time.Duration {
 	return latest
 }
 
-// postpone queues a request whose record is large, and reports whether it did.
+// postpone queues or refuses a request whose record is large, and reports whether it did.
 func (s *LeaderlessReplica) postpone(in *process.Input) bool {
 	if in.Kind != process.Submit {
 		return false
@@ -123,12 +155,17 @@ func (s *LeaderlessReplica) postpone(in *process.Input) bool {
 	if c == nil || c.admitted {
 		return false
 	}
-	s.admission.add(c.seq, in.Records[0].Key, len(in.Records[0].Value))
+	if !s.admission.add(c.seq, in.Records[0].Key, len(in.Records[0].Value), s.now) {
+		s.finish(&in.Reqs[0], nil, errLaneFull)
+	}
 	return true
 }
 
 // submitAdmitted submits the postponed requests whose turn has come.
 func (s *LeaderlessReplica) submitAdmitted() {
+	for _, seq := range s.admission.shed(s.now) {
+		s.finish(&process.Request{Seq: seq}, nil, errLaneFull)
+	}
 	open := func(seq uint64) bool { return s.calls[seq] != nil }
 	start := s.admission.admit(s.now, open)
 	for _, seq := range start {

@@ -16,8 +16,8 @@ func TestAdmission(t *testing.T) {
 		}
 	}
 	for seq := range uint64(4) {
-		a.add(10+seq, "huge", 3*admittedBytes)
-		a.add(20+seq, "medium", admittedBytes/2)
+		a.add(10+seq, "huge", 3*admittedBytes, 0)
+		a.add(20+seq, "medium", admittedBytes/2, 0)
 	}
 	want(0, 10)
 	if ended[10] = true; a.due(time.Hour) != 0 {
@@ -39,7 +39,25 @@ func TestAdmission(t *testing.T) {
 	for seq := range uint64(30) {
 		ended[seq] = true
 	}
-	if want(time.Second); len(a.lanes)+len(a.order) > 0 || a.due(time.Hour) != time.Hour {
+	if want(time.Second); len(a.lanes)+len(a.order)+a.queued > 0 || a.due(time.Hour) != time.Hour {
 		t.Errorf("all requests have ended, and %+v is left", a)
+	}
+}
+
+func TestLanesAreBounded(t *testing.T) {
+	var a admission
+	for seq := range uint64(maxQueued) {
+		if !a.add(1+seq, "huge", admittedBytes, time.Duration(seq)) {
+			t.Fatalf("request %d is refused", seq)
+		}
+	}
+	if a.add(maxQueued+1, "other", admittedBytes, maxQueued) {
+		t.Error("the lanes take more than their limit")
+	}
+	if late := a.shed(maxQueueTime + 1); !slices.Equal(late, []uint64{1, 2}) {
+		t.Errorf("%v are shed", late)
+	}
+	if !a.add(maxQueued+2, "other", admittedBytes, maxQueueTime) {
+		t.Error("shedding has made no room")
 	}
 }

@@ -67,6 +67,9 @@ func (l *Local) ClockInDoubt() bool {
 	return correction != 0 || !l.clock.agreed.Load()
 }
 
+// clockConfirmed reports whether Now rests on the clocks of a majority. A single member is its own majority.
+func (l *Local) clockConfirmed() bool { return l.clock.agreed.Load() || len(l.Releases()) == 0 }
+
 // A sighting is what a survey has found out about a member.
 type sighting struct {
 	id      process.ID

@@ -29,6 +29,9 @@ func (l *Local) Keys(ctx context.Context, prefix string, cursor uint64, limit in
 
 // keysOfAll is Keys, but fails unless every node answers.
 func (l *Local) keysOfAll(ctx context.Context, prefix string, cursor uint64, limit int) ([]string, uint64, error) {
+	if l.UsesExpiry() && !l.clockConfirmed() { // By a fast clock, a bucket with live keys would seem to be empty.
+		return nil, 0, &Refusal{Why: Busy, Text: "most members have yet to confirm the clock of this one: try again"}
+	}
 	return l.keys(ctx, prefix, cursor, limit, true)
 }
 

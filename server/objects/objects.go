@@ -19,7 +19,7 @@ type Store interface {
 
 	// Keys returns full names of keys that begin with prefix, of all nodes that can be reached, from cursor on;
 	// 0 is the beginning. It returns about limit of them, in an order that stays, and the cursor for the rest; 0
-	// if there is none. A key that exists throughout the scan is returned at least once.
+	// if there is none. A key is returned at least once if one of its values stays throughout the scan.
 	Keys(ctx context.Context, prefix string, cursor uint64, limit int) (keys []string, next uint64, err error)
 
 	// Now returns the time by which this member timestamps writes and hides expired values.

@@ -87,7 +87,7 @@ func (l *Local) adapt(c dynamo.Command) (*dynamo.Command, error) {
 	has := func(a dynamo.Action) bool {
 		return slices.ContainsFunc(c.Changes, func(x dynamo.Change) bool { return x.Do == a })
 	}
-	confirmed := l.clock.agreed.Load() || len(l.Releases()) == 0 // A single member is its own majority.
+	confirmed := l.clockConfirmed()
 	recent := expires || c.Batch != nil || has(dynamo.Persist) || has(dynamo.Overwrite)
 	var older, unknown error
 	// The last check may be a second old, or not have happened yet. That does for commands that can fall back.

@@ -97,6 +97,8 @@ func (s *Server) submit(batches []*batch, fan int) {
 		switch {
 		case !b.writes && full:
 			b.settle(nil, errReplySize)
+		case full && b.returnsData(): // Its write could destroy a value that the reply has no room for.
+			b.settle(nil, partialError{errReplySize})
 		case !b.writes:
 			b.settle(s.read(b.key, b.view()))
 		case len(b.steps) == 1:
@@ -104,21 +106,24 @@ func (s *Server) submit(batches []*batch, fan int) {
 		default:
 			s.writeBatch(b)
 		}
-		size.Add(int64(b.trim(full)))
+		size.Add(int64(b.trim()))
 	})
 	markPartial(batches)
 }
 
-// trim drops the data that no reply needs, or with full all that was read. It returns the size of the rest.
-func (b *batch) trim(full bool) (size int) {
+// returnsData reports whether some operation reads a value for its reply.
+func (b *batch) returnsData() bool {
+	return slices.ContainsFunc(b.ops, func(op *operation) bool { return !op.metadata && len(op.steps[0].Changes) == 0 })
+}
+
+// trim drops the data that no reply needs, and returns the size of the rest.
+func (b *batch) trim() (size int) {
 	var counted *entry // The operations of a read share one.
 	for _, op := range b.ops {
 		switch {
 		case op.err != nil || len(op.steps[0].Changes) > 0:
 		case op.metadata:
 			op.entry = op.entry.withoutData()
-		case full:
-			op.entry, op.err = nil, errReplySize
 		case op.entry != counted:
 			counted = op.entry
 			size += counted.size()

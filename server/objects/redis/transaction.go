@@ -173,7 +173,9 @@ func (t *transaction) commit(s *Server) (problem string) {
 		}
 	}
 	fan := maxFan
-	if t.alone { // It has the connection's whole share of the store.
+	// A transaction that runs alone has the connection's whole share of the store, unless the values in flight could
+	// take too much memory.
+	if t.alone && !slices.ContainsFunc(batches, func(b *batch) bool { return len(b.steps) > 1 && b.returnsData() }) {
 		fan = maxUnderWay
 	}
 	s.submit(batches, fan)
@@ -190,7 +192,7 @@ func (t *transaction) replyTo(r *request) {
 		switch {
 		case len(r.b) > maxOutput && !q.cmd.alone && (!q.cmd.write || q.cmd.reveals):
 			q.b = nil
-			q.fail(explain(errReplySize))
+			q.fail(explain(t.errReplySize()))
 		case q.cmd.first == 0:
 			q.cmd.run(q)
 		case q.reply != nil:
@@ -198,4 +200,12 @@ func (t *transaction) replyTo(r *request) {
 		}
 		r.b, q.b = append(r.b, q.b...), nil
 	}
+}
+
+// errReplySize returns the error for a read whose result does not fit into the reply to EXEC.
+func (t *transaction) errReplySize() error {
+	if t.writes {
+		return partialError{errReplySize}
+	}
+	return errReplySize
 }

@@ -120,6 +120,25 @@ func TestReplyLimit(t *testing.T) {
 	}
 }
 
+// Once the reply is full, no further key is deleted whose value the transaction was to return.
+func TestFullReplyStopsDestructiveReads(t *testing.T) {
+	s := New(objectstest.New(1).Node(1), new(objectstest.Buckets), nil)
+	defer s.Close()
+	var ops []*operation
+	for i := range maxOutput>>20 + 2 {
+		key := fmt.Append(nil, i)
+		s.submit(groupByKey([]*operation{writing(key, dynamo.Change{Do: dynamo.Assign, Value: make([]byte, 1<<20)})}),
+			1)
+		ops = append(ops, reading(key, only()), writing(key, dynamo.Change{Do: dynamo.Reset}))
+	}
+	s.submit(groupByKey(ops), 1)
+	last := ops[len(ops)-1]
+	if e, err := s.read(last.key, only()); err != nil || !e.exists() || !strings.HasPrefix(explain(last.err),
+		"PARTIAL") {
+		t.Errorf("the last DEL gives %v, and its key is gone or unreadable: %v", last.err, err)
+	}
+}
+
 // A faulty is a store that refuses the key "busy", and leaves the outcome for "lost" unknown. It counts writes.
 type faulty struct {
 	objects.Store
