@@ -73,7 +73,7 @@
 // together. A [BoundedCounter] splits one such invariant in advance; for others, the
 // replicas must coordinate first.
 //
-// No type is safe for concurrent use by several goroutines, not even for reading.
+// No type is safe for concurrent use by several goroutines.
 package crdt
 
 import (

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sort"
 	"strings"
+	"sync/atomic"
 
 	"althing/clock"
 )
@@ -16,7 +17,8 @@ type packedMap struct {
 	base  packed
 	edits []edit // by key
 	count int    // of the entries that exist
-	last  entry  // what get has decoded last, because callers go down one path several times
+	// last is what get has decoded last, because callers go down one path several times. Readers may share a state.
+	last atomic.Pointer[entry]
 }
 
 // An edit overrides the base of a packedMap. A nil store is a removal.
@@ -42,14 +44,16 @@ func (m *packedMap) get(key string) store {
 	if i, ok := m.findEdit(key); ok {
 		return m.edits[i].store
 	}
-	if m.last.store == nil || m.last.key != key {
-		i, ok := m.base.find(key)
-		if !ok {
-			return nil
-		}
-		m.last = m.base.decode(i)
+	if last := m.last.Load(); last != nil && last.key == key {
+		return last.store
 	}
-	return m.last.store
+	i, ok := m.base.find(key)
+	if !ok {
+		return nil
+	}
+	e := m.base.decode(i)
+	m.last.Store(&e)
+	return e.store
 }
 
 // set replaces the store of a key. A nil store removes the key.

@@ -29,7 +29,7 @@ type Command struct {
 	Batch []Step
 	// View selects what the answer shows of a key of the content Any.
 	View View
-	// Recheck is the r of the read that a change without one makes first if its key has a deadline. The default is w.
+	// Recheck is the r of the read that a change without one makes first if it has to. The default is w.
 	Recheck string
 	// Now is the time by which deadlines have passed; 0 stands for the clock of the coordinator.
 	Now Instant

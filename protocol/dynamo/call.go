@@ -34,8 +34,10 @@ type call struct {
 	age     uint8        // in ticks
 	told    bool         // the client was answered
 
-	optional bool // the read of first ends with one complete owner, or without any
-	informed bool // a write whose read has been made
+	optional bool   // the read of first ends with one complete owner, or without any
+	informed bool   // a write whose read has been made
+	fallback bool   // a write whose coordinator is no owner of the key
+	known    uint64 // see Get
 }
 
 // A reply is what is known of one node that was asked.
@@ -108,10 +110,10 @@ func (r *Replica) ask(c *call, to *reply, out *process.Output) {
 		// Now: no other write gets the name of this one, also if a crash takes it back here.
 		out.SendNow(to.node, m)
 	case !r.born:
-		out.Send(to.node, &Get{c.id, c.key.name})
+		out.Send(to.node, &Get{c.id, c.key.name, c.known})
 	default:
 		// Now: it says nothing of what is stored here, and the disk has the number of this life.
-		out.SendNow(to.node, &Get{c.id, c.key.name})
+		out.SendNow(to.node, &Get{c.id, c.key.name, c.known})
 	}
 }
 
@@ -392,7 +394,7 @@ func (c *call) clone() *call {
 }
 
 func (c *call) append(b []byte) []byte {
-	b = wire.AppendUints(b, uint64(c.id), uint64(c.req.Kind), c.req.Client, c.req.Seq, uint64(c.age))
+	b = wire.AppendUints(b, uint64(c.id), uint64(c.req.Kind), c.req.Client, c.req.Seq, uint64(c.age), c.known)
 	b = append(wire.AppendBytes(wire.AppendBytes(b, c.req.Cmd), c.answer),
 		wire.Flag(c.told, 1)|wire.Flag(c.first, 2)|wire.Flag(c.optional, 4))
 	b = roster.AppendIDs(appendObject(b, &c.object), c.former)

@@ -39,7 +39,12 @@ func decode(d *wire.Decoder, tag byte) process.Msg {
 		m.Early, m.Brief, m.Key, m.Object = f&1 != 0, f&2 != 0, string(d.Bytes()), object(d)
 		return m
 	case tagGet:
-		return &Get{question(d), string(d.Bytes())}
+		m := &Get{ID: question(d), Key: string(d.Bytes())}
+		if len(d.B) > 0 {
+			m.Known = d.Uint()
+			d.Require(m.Known != 0)
+		}
+		return m
 	case tagGot:
 		return &Got{question(d), object(d)}
 	case tagPing:

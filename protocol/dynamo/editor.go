@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"althing/clock"
@@ -45,7 +46,7 @@ func (e *editor) open(versions []Version) {
 			e.discarded = e.discard(join(expired), join(others), e.actor)
 		}
 		if e.writtenSinceEmptied(versions) {
-			e.startGeneration(never)
+			e.startGeneration(never, false)
 		}
 	}
 	if !e.expiry.deadline.passed(e.now) {
@@ -69,12 +70,12 @@ func (e *editor) endGeneration() {
 	if !e.unconfirmed {
 		e.expiry.floor = max(e.expiry.floor, e.expiry.deadline)
 	}
-	e.startGeneration(never)
+	e.startGeneration(never, false)
 }
 
 // startGeneration gives the key the deadline of a new value, unless it never had one.
-func (e *editor) startGeneration(deadline Instant) {
-	if e.expiry.generation = e.at; e.timed {
+func (e *editor) startGeneration(deadline Instant, inherited bool) {
+	if e.expiry.generation, e.expiry.inherited = e.at, inherited; e.timed {
 		e.setDeadline(deadline, 0)
 	}
 }
@@ -96,11 +97,11 @@ func (e *editor) apply(x *Change) (count int, err error) {
 		e.dirty = e.dirty || count > 0
 		return count, nil
 	}
-	deadline := never
+	deadline, inherited := never, false
 	if x.Do == Overwrite {
 		x = &Change{Do: Assign, Value: x.Value}
 		if e.exists() {
-			deadline = e.expiry.deadline
+			deadline, inherited = e.expiry.deadline, true
 		}
 	}
 	creates := e.timed && !x.Do.takesBack() && !e.exists()
@@ -110,7 +111,7 @@ func (e *editor) apply(x *Change) (count int, err error) {
 	switch {
 	case x.assignsKey() || creates:
 		e.recreated = e.recreated || !x.assignsKey()
-		e.startGeneration(deadline)
+		e.startGeneration(deadline, inherited)
 	case x.Do.takesBack() && count > 0 && e.expiry.visible() != 0 && !e.exists():
 		e.Register(fieldEmptied).Set(e.actor, string(binary.BigEndian.AppendUint64(nil, uint64(e.at))))
 	}
@@ -206,8 +207,8 @@ func (e *editor) reviewAt() Instant {
 const maxLag = Instant(MaxClockOffset / time.Millisecond)
 
 var (
-	// errReadFirst asks for a read before a write whose effect depends on the deadline or the generation of the key.
-	// Other owners may have acknowledged a later one: the write would then delete extended data, or expire early.
+	// errReadFirst asks for a read before a write whose effect or answer depends on what its node may have missed. With
+	// an old deadline or generation, for example, the write would delete extended data, or expire early.
 	errReadFirst = errors.New("the key must be read first")
 	errFastClock = errors.New("the key seems to have expired, but most members have yet to confirm the clock of this " +
 		"one: try again, ask another member, or overwrite or delete the key")
@@ -218,10 +219,21 @@ var (
 // overwrites reports whether the command starts by replacing the whole key, so that what it held makes no difference.
 func (c *command) overwrites() bool { return len(c.changes) > 0 && c.changes[0].replacesKey() }
 
+// mustRead reports whether a write with strict quorums needs a read first, whatever its node has. A fallback has next
+// to nothing, and clients act on the result of an increment: a rate limiter sets a deadline only if that is 1.
+func (c *call) mustRead() bool {
+	increments := slices.ContainsFunc(c.changes, func(x Change) bool { return x.Do == Increment })
+	return c.primary > 0 && (c.fallback || increments)
+}
+
 // edit executes a change or a batch on a key of the content Any. It sets the value and the deadline of v, the new
 // version, which has the timestamp. The value stays nil if there was nothing to change. timed says that the key has or
 // had a deadline.
 func (c *call) edit(versions []Version, actor uint64, v *Version, now Instant) (a Answer, timed bool, err error) {
+	blind := !c.informed && !c.overwrites()
+	if blind && c.mustRead() {
+		return Answer{}, false, errReadFirst
+	}
 	e := &editor{actor: actor, at: v.At, now: now, unconfirmed: c.unconfirmed}
 	e.open(versions)
 	before := e.expiry.visible()
@@ -232,7 +244,7 @@ func (c *call) edit(versions []Version, actor uint64, v *Version, now Instant) (
 	}
 	after := e.expiry.visible()
 	switch {
-	case !c.informed && !c.overwrites() && (before != 0 || e.discarded || e.recreated):
+	case blind && (before != 0 || e.discarded || e.recreated || err != nil && c.primary > 0):
 		return Answer{}, false, errReadFirst
 	case err != nil:
 		return Answer{}, false, err

@@ -42,15 +42,19 @@ type expiry struct {
 	// competes with the deadlines of later generations that it is concurrent with, unless a later write assigned the
 	// key.
 	extended clock.Hybrid
+	// inherited says that the value was assigned with Overwrite, which overrides no extension.
+	inherited bool
 }
 
 func (x expiry) encode() string {
-	return string(wire.AppendUints(nil, uint64(x.generation), uint64(x.deadline), uint64(x.floor), uint64(x.extended)))
+	return string(wire.AppendUints(nil, uint64(x.generation), uint64(x.deadline), uint64(x.floor), uint64(x.extended),
+		uint64(wire.Flag(x.inherited, 1))))
 }
 
 func decodeExpiry(value string) expiry {
 	d := wire.Decoder{B: []byte(value)}
-	return expiry{clock.Hybrid(d.Uint()), Instant(d.Uint()), Instant(d.Uint()), clock.Hybrid(d.Uint())}
+	return expiry{clock.Hybrid(d.Uint()), Instant(d.Uint()), Instant(d.Uint()), clock.Hybrid(d.Uint()),
+		d.Uint() == 1}
 }
 
 // expiries returns the concurrent values of the register.
@@ -71,8 +75,12 @@ func (m anything) expiry() (x expiry, winner string, ok bool) {
 		records[i] = decodeExpiry(value)
 		x.generation, x.floor = max(x.generation, records[i].generation), max(x.floor, records[i].floor)
 	}
-	if !slices.ContainsFunc(records, func(r expiry) bool { return r.generation == x.generation }) {
+	current := slices.IndexFunc(records, func(r expiry) bool { return r.generation == x.generation })
+	if current < 0 {
 		return x, "", true // The value was assigned without a deadline, by a node that knew of none.
+	}
+	if x.inherited = records[current].inherited; x.inherited {
+		assigned = 0
 	}
 	x.deadline = 0
 	for i, r := range records {
@@ -211,6 +219,12 @@ func stamp(value string) (at clock.Hybrid) {
 		at = at<<8 | clock.Hybrid(b)
 	}
 	return at
+}
+
+// supersedes reports whether a command replaces a sibling with a deadline even if its client has not seen it. Otherwise
+// expired siblings would count toward the limits until they are reclaimed.
+func (c *command) supersedes(deadline, now Instant) bool {
+	return c.verb == "put" && !c.unconfirmed && deadline.passed(now)
 }
 
 // unexpired returns the siblings that have not expired. It shares them if all are.

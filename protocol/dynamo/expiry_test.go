@@ -127,6 +127,8 @@ var expiryScripts = map[string]string{
 	"a concurrent persist wins": `
 		1 w=3: assign a, expire 10; split; 1 w=1: assign b, expire 20; at 1; 3 w=1: persist; at 30; heal
 		1 get -> b`,
+	"an assignment that keeps the deadline keeps a concurrent extension": `
+		1 w=3: assign a, expire 10; split; 3 w=1: expire 90; at 5; 1 w=1: overwrite b; at 11; heal; 1 get -> b @90`,
 	"the deadline of an assignment loses with it": `
 		split; 3 w=1: assign a, expire 90; at 5; 1 w=1: assign b, expire 10; at 11; heal; 3 get -> nothing`,
 	"a write before the deadline expires, although it knew none": `
@@ -292,6 +294,45 @@ func TestSiblingsExpireOneByOne(t *testing.T) {
 	}
 	c.ask(1, "reclaim k")
 	c.wantNoRecords()
+}
+
+// Expired siblings do not count toward the limits.
+func TestPutDropsExpiredSiblings(t *testing.T) {
+	c := newCluster(t, 3)
+	for i := range Instant(2 * maxSiblings) {
+		put := Command{Verb: "put", Key: "k", Token: Unseen("k"), Value: []byte("v"), Now: 10 + i, Deadline: 11 + i}
+		if _, why := c.call(1, put); why != "" {
+			t.Fatal(why)
+		}
+	}
+	if e := parseEntry(c.w.Records(3)[0].Value); len(e.Versions) != 2 {
+		t.Errorf("%d siblings are left, of which 2 are live", len(e.Versions))
+	}
+}
+
+// The owners send no values that the coordinator of a read before a write has.
+func TestReadBeforeWriteSendsNoKnownValues(t *testing.T) {
+	l := &timeline{cluster: newCluster(t, 3)}
+	l.run("1 w=3: add x")
+	b, _ := (&Command{Verb: "change", Key: timedKey, Quorums: "r=3", Now: 1, Changes: timedChanges("add y")}).
+		AppendBinary(nil)
+	l.begin(1, string(b))
+	for _, f := range l.w.Flights() {
+		if _, get := f.Msg.(*Get); get {
+			l.do(l.w.Deliver(f.ID))
+		}
+	}
+	answers := 0
+	for _, f := range l.w.Flights() {
+		if got, ok := f.Msg.(*Got); ok && f.From != 1 && len(got.Versions) == 1 && got.Versions[0].Value == nil {
+			answers++
+		}
+	}
+	if answers != 2 {
+		t.Errorf("%d owners have answered without the value", answers)
+	}
+	l.reply()
+	l.run("3 get -> {x,y}")
 }
 
 // The value that lost against an expired one stays lost.

@@ -42,6 +42,9 @@ type Done struct {
 type Get struct {
 	ID  Question
 	Key string
+	// Known, unless it is 0, is the digest of versions that the sender has merged already. A node that has exactly
+	// these answers without their values, which no merge then takes from its answer.
+	Known uint64
 }
 
 // Got answers a Get.
@@ -226,7 +229,10 @@ func (m *Done) AppendBinary(b []byte) ([]byte, error) {
 }
 
 func (m *Get) AppendBinary(b []byte) ([]byte, error) {
-	return wire.AppendString(wire.AppendUints(append(b, tagGet), uint64(m.ID)), m.Key), nil
+	if b = wire.AppendString(wire.AppendUints(append(b, tagGet), uint64(m.ID)), m.Key); m.Known != 0 {
+		b = wire.AppendUints(b, m.Known)
+	}
+	return b, nil
 }
 
 func (m *Got) AppendBinary(b []byte) ([]byte, error) {

@@ -46,6 +46,7 @@ type written struct {
 	key      string
 	at       clock.Hybrid
 	value    string
+	deadline Instant
 	heard    bool // by another node, or a client
 	replaced bool // by a client that had seen it
 }
@@ -180,15 +181,16 @@ func (m *monitor) asked(in *process.Input, effects []process.Effect) []command {
 		if err != nil || !c.writes() || refused || q.Kind != process.Command {
 			continue
 		}
+		now := cmp.Or(c.now, Instant(in.Now.Milliseconds()))
 		if x, ok := in.Msg.(*Resume); c.verb == "reclaim" {
 			c.verb, c.bound = "del", true
 			if ok {
-				c.token.past = x.Object.reclaimable(c.key.Content, cmp.Or(c.now, Instant(in.Now.Milliseconds())))
+				c.token.past = x.Object.reclaimable(c.key.Content, now)
 			}
 		}
 		all = append(all, c)
 		for _, n := range m.open[c.key.name] {
-			if c.bound && c.token.past.Has(n.dot) {
+			if c.bound && c.token.past.Has(n.dot) || c.supersedes(m.writes[n].deadline, now) {
 				m.replace(n)
 			}
 		}
@@ -221,7 +223,7 @@ func (m *monitor) changed(id process.ID, key string, record []byte, in *process.
 		if w != nil { // a crash took the first write of this name back
 			m.replace(n)
 		}
-		m.writes[n] = &written{key: key, at: v.At, value: string(v.Value)}
+		m.writes[n] = &written{key: key, at: v.At, value: string(v.Value), deadline: v.Deadline}
 		m.open[key] = append(slices.Clip(m.open[key]), n)
 		if last, ok := m.latest[key]; !ok || m.later(n, last) {
 			m.latest[key] = n
@@ -373,7 +375,7 @@ func (m *monitor) AppendState(b []byte) []byte {
 	b = wire.AppendUints(b, uint64(len(m.writes)))
 	for _, n := range slices.SortedFunc(maps.Keys(m.writes), order) {
 		w := m.writes[n]
-		b = wire.AppendUints(wire.AppendString(put(b, n), w.key), uint64(w.at))
+		b = wire.AppendUints(wire.AppendString(put(b, n), w.key), uint64(w.at), uint64(w.deadline))
 		b = append(wire.AppendString(b, w.value), wire.Flag(w.heard, 1)|wire.Flag(w.replaced, 2))
 	}
 	for _, id := range slices.Sorted(maps.Keys(m.lanes)) {

@@ -85,6 +85,10 @@ func (r *Replica) coordinate(x call, out *process.Output) {
 func (r *Replica) readFirst(x call, slots []slot, out *process.Output) {
 	c := &x.command
 	x.write, x.first, x.id = false, true, r.id()
+	if c.now != 0 { // A host sets that only once all nodes know Get.Known.
+		x.object = r.load(&c.key).Object
+		x.known = digest(c.key.name, x.object.Versions)
+	}
 	x.any, x.durable, x.local.any = max(1, c.needs.before.of(r.replicas(c.key.place))), 0, c.needs.before == local
 	x.primary = min(x.primary, x.any) // a fallback may lack what the change is to undo, so pw holds for the read, too
 	r.begin(x, r.readSlots(&x, slots), out)
@@ -92,6 +96,7 @@ func (r *Replica) readFirst(x call, slots []slot, out *process.Output) {
 
 // put makes a write, and has the other nodes store it.
 func (r *Replica) put(x call, slots []slot, owner process.ID, out *process.Output) {
+	x.fallback = owner != r.cfg.Self
 	err := r.write(&x, owner, out)
 	switch {
 	case err == errReadFirst:
@@ -165,6 +170,11 @@ func (r *Replica) write(c *call, owner process.ID, out *process.Output) error {
 		past = c.token.past
 	}
 	put := Object{Versions: []Version{{Dot: dot, At: at, Value: c.value, Deadline: c.deadline}}, Past: past.Clone()}
+	for _, v := range was.Versions {
+		if c.supersedes(v.Deadline, now) {
+			put.Past.Add(v.Dot)
+		}
+	}
 	var a Answer
 	switch {
 	case c.verb == "del":
@@ -305,7 +315,13 @@ func (r *Replica) onPut(from process.ID, m *Put, out *process.Output) {
 func (r *Replica) onGet(from process.ID, m Get, out *process.Output) {
 	if k, err := parseKey(m.Key, r.partitions); err == nil {
 		m.ID = r.echo(m.ID, k.place)
-		out.Send(from, r.answerGet(m.ID, &k))
+		answer := r.answerGet(m.ID, &k)
+		if got, ok := answer.(*Got); ok && m.Known != 0 && m.Known == digest(k.name, got.Versions) {
+			for i := range got.Versions {
+				got.Versions[i].Value = nil
+			}
+		}
+		out.Send(from, answer)
 	}
 }
 

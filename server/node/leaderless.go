@@ -107,6 +107,7 @@ type LeaderlessReplica struct {
 	loss        *wal.Loss // until it is replayed
 
 	pending atomic.Int64
+	freed   atomic.Int64 // see Freed
 	rpc     peerRPC
 	app     atomic.Pointer[Answerer] // of the application
 	backup  atomic.Pointer[Answerer]
@@ -313,6 +314,9 @@ func (s *LeaderlessReplica) answer(ctx context.Context, from process.ID, questio
 	}
 	return append([]byte{forwardFailed, 0, 0}, err.Error()...)
 }
+
+// Freed returns by how many bytes records have shrunk since the start, including those that were deleted.
+func (s *LeaderlessReplica) Freed() int64 { return s.freed.Load() }
 
 // Inspect calls f with the process between two steps. f must neither modify nor retain it.
 func (s *LeaderlessReplica) Inspect(f func(process.Process)) error {

@@ -68,9 +68,21 @@ func (s *LeaderlessReplica) step(in process.Input) {
 	in.Now = s.date
 	s.proc.Step(in, &s.out)
 	for i := range s.out.Effects {
+		s.countFreed(in.Records, s.out.Effects[i].Records)
 		s.effect(&s.out.Effects[i])
 	}
 	s.out.Reset()
+}
+
+// countFreed adds the bytes by which written records are smaller than those that their step was given.
+func (s *LeaderlessReplica) countFreed(given, written []process.Record) {
+	for _, w := range written {
+		for _, g := range given {
+			if freed := len(g.Value) - len(w.Value); freed > 0 && g.Key == w.Key {
+				s.freed.Add(int64(freed))
+			}
+		}
+	}
 }
 
 // effect carries out what the process asks.

@@ -73,15 +73,16 @@ func (l *Local) clockConfirmed() bool { return l.clock.agreed.Load() || len(l.Re
 // A sighting is what a survey has found out about a member.
 type sighting struct {
 	id      process.ID
-	name    string
+	name    string // for people
+	label   string // for metrics; empty if the member has been removed
 	reached bool
 	offset  time.Duration // how far its system clock is ahead of this member's
 	Holding
 }
 
 // Survey asks all members for their time and their handoffs. It corrects this member's clock, and advances the time up
-// to which expired keys are reclaimed. name returns how clients know a member.
-func (l *Local) Survey(ctx context.Context, name func(process.ID) string) {
+// to which expired keys are reclaimed. label returns the ID by which clients know a member.
+func (l *Local) Survey(ctx context.Context, names map[process.ID]string, label func(process.ID) string) {
 	members, began := l.members(), l.Now()
 	if len(members) == 0 { // A member that joins does not know the others yet.
 		return
@@ -89,7 +90,7 @@ func (l *Local) Survey(ctx context.Context, name func(process.ID) string) {
 	var work sync.WaitGroup
 	all := make([]sighting, len(members))
 	for i, id := range members {
-		all[i] = sighting{id: id, name: name(id)}
+		all[i] = sighting{id: id, name: names[id], label: label(id)}
 		work.Go(func() { l.sight(ctx, &all[i]) })
 	}
 	work.Wait()
@@ -108,7 +109,7 @@ func (l *Local) Survey(ctx context.Context, name func(process.ID) string) {
 
 // sight asks one member.
 func (l *Local) sight(ctx context.Context, m *sighting) {
-	if m.name == "" { // It has been removed meanwhile.
+	if m.label == "" {
 		return
 	}
 	asked, began := l.clock.read()
@@ -117,9 +118,9 @@ func (l *Local) sight(ctx context.Context, m *sighting) {
 	switch m.Holding, m.reached = held, err == nil; {
 	case m.id == l.self:
 	case err != nil:
-		l.metrics.offset.DeleteLabelValues(m.name)
+		l.metrics.offset.DeleteLabelValues(m.label)
 	default:
 		m.offset = held.Clock.Sub(time.Unix(0, int64(asked+(ended-began)/2)))
-		l.metrics.offset.WithLabelValues(m.name).Set(m.offset.Seconds())
+		l.metrics.offset.WithLabelValues(m.label).Set(m.offset.Seconds())
 	}
 }

@@ -19,9 +19,10 @@ const (
 	// rescanAfter is how long a range that is being written is left alone after a sweep.
 	rescanAfter = ReclaimGrace / 2
 	// sweepBytes is how much is read at a time.
-	sweepBytes = 256 << 10
-	// sweepPause is how many times longer than a read took the sweep pauses, which bounds its share of a core.
-	sweepPause = 9
+	sweepBytes = 2 << 20
+	// The sweep pauses for each record that it leaves, and for each KiB of these. That keeps the search to about a
+	// tenth of a core. Expired records cause no pause, so that reclaiming keeps up with the writers.
+	recordPause, kibPause = 30 * time.Microsecond, 10 * time.Microsecond
 	// reclaimers is how many keys are reclaimed concurrently. Their writes share disk syncs, so that reclaiming keeps
 	// up with many clients.
 	reclaimers = 64
@@ -163,21 +164,25 @@ func (s *Sweeper) report() {
 // sweep reclaims the keys of a range that had expired at the cutoff, and returns the earliest deadline that is left.
 func (s *Sweeper) sweep(ctx context.Context, r process.Range, cutoff dynamo.Instant) (next dynamo.Instant, err error) {
 	for r.From < r.To {
-		began := time.Now()
 		r.Bytes = sweepBytes
 		var records []process.Record
 		if records, r, err = s.local.data.Scan(ctx, r); err != nil {
 			return 0, err
 		}
 		var expired []string
+		var rest time.Duration
 		for i := range records {
-			if name, due := dynamo.Due(&records[i], cutoff); due != 0 && due < cutoff {
+			name, due := dynamo.Due(&records[i], cutoff)
+			if due != 0 && due < cutoff {
 				expired = append(expired, name)
-			} else if due != 0 && (next == 0 || due < next) {
+				continue
+			}
+			if due != 0 && (next == 0 || due < next) {
 				next = due
 			}
+			rest += recordPause + kibPause*time.Duration(len(records[i].Value)>>10)
 		}
-		pause := time.NewTimer(sweepPause * time.Since(began))
+		pause := time.NewTimer(rest)
 		if !s.reclaim(ctx, expired, cutoff) {
 			next = cutoff
 		}

@@ -142,6 +142,7 @@ func (m *Mode) Run(ctx context.Context) {
 	if m.partitioned() {
 		tasks.Go(func() { m.followUpgrade(ctx) })
 		tasks.Go(func() { m.sweep(ctx) })
+		tasks.Go(func() { m.storage.CollectGarbage(ctx, m.replica) })
 		tasks.Go(func() { m.watchSiblings(ctx) })
 	}
 	m.followMembers(ctx)

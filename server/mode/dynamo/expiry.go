@@ -28,10 +28,14 @@ func (m *Mode) releases() (all []objects.Release) {
 	return all
 }
 
-// requireRelease refuses members of earlier releases once the cluster uses expiry.
+// requireRelease shuts out earlier releases once the cluster uses expiry: as peers, and from this member's data.
 func (m *Mode) requireRelease() {
-	if m.objects.UsesExpiry() {
-		m.Host.MinWireVersion.Store(objects.ExpiryWireVersion)
+	if !m.objects.UsesExpiry() {
+		return
+	}
+	m.Host.MinWireVersion.Store(objects.ExpiryWireVersion)
+	if err := m.storage.AllowDeadlines(); err != nil {
+		m.Host.Fail(err)
 	}
 }
 

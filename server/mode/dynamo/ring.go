@@ -31,7 +31,7 @@ func (m *Mode) followMembers(ctx context.Context) {
 	polls, stopwatch := 0, h.Stopwatch()
 	for range h.Ticks(ctx, core.PollInterval) {
 		if polls%clockCheckPolls == 0 || m.objects.ClockInDoubt() {
-			m.objects.Survey(ctx, h.MemberID)
+			m.objects.Survey(ctx, h.Names(), h.MemberID)
 		}
 		if polls++; !h.Leads() {
 			continue

@@ -18,8 +18,11 @@ import (
 	"althing/server/node"
 )
 
-// formatVersion is that of the directory: records under their own keys.
-const formatVersion = 1
+// The versions of the directory.
+const (
+	formatVersion  = 1 // records under their own keys
+	deadlineFormat = 2 // likewise, but records may have deadlines, which earlier releases take for damage
+)
 
 const (
 	defaultMemTableBytes = 16 << 20
@@ -88,7 +91,7 @@ func Open(o Options) (*DB, error) {
 	if o.Existing {
 		openDir = engine.OpenExistingDataDir
 	}
-	p, err := openDir(files, o.Dir, formatVersion)
+	p, err := openDir(files, o.Dir, formatVersion, deadlineFormat)
 	if err != nil {
 		return nil, fmt.Errorf("open the records: %w", engine.AdviseUpgrade(err))
 	}
@@ -233,6 +236,19 @@ func (d *DB) Scan(r process.Range) (records []process.Record, rest process.Range
 		records = append(records, process.Record{Key: key, Value: append([]byte(nil), value...)})
 	}
 	return records, rest, it.Error()
+}
+
+// AllowDeadlines makes earlier releases refuse the directory.
+func (d *DB) AllowDeadlines() error { return d.dir.SetVersion(deadlineFormat) }
+
+// Reclaim returns the space of deleted and overwritten records to the file system. On its own, the engine does that
+// only as further writes arrive.
+func (d *DB) Reclaim(ctx context.Context) error {
+	if !d.state.Acquire() {
+		return nil // It is closed.
+	}
+	defer d.state.Release()
+	return d.state.Reclaim(ctx)
 }
 
 // Settle moves all files to the lowest level of the database, where nearly all are after long use.

@@ -116,6 +116,41 @@ func TestBack(t *testing.T) {
 	}
 }
 
+// A member that has missed writes replies as if it had them: a rate limiter relies on that.
+func TestRepliesOfAStaleMember(t *testing.T) {
+	for _, x := range []struct{ before, missed, ask, want string }{
+		{"INCR k", "PEXPIRE k 1", "INCR k", "1"},
+		{"INCR k", "INCR k", "INCR k", "3"},
+		{"SET k v", "PEXPIRE k 1", "SADD k x", "1"},
+	} {
+		c := objectstest.New(3)
+		one, two := open(t, c, 1), open(t, c, 2)
+		one.ask(x.before)
+		c.Stop(2)
+		one.ask(x.missed)
+		c.Pass(time.Second)
+		c.Start(2)
+		two.want(x.ask, x.want)
+	}
+}
+
+// While an owner is down, its fallback coordinates writes of keys that it does not have.
+func TestRepliesOfAFallback(t *testing.T) {
+	const keys = 20
+	c := objectstest.New(5)
+	one := open(t, c, 1)
+	for i := range keys {
+		one.ask(fmt.Sprint("INCRBY n", i, " 10"))
+		one.ask(fmt.Sprint("SADD s", i, " x"))
+	}
+	c.Stop(5)
+	c.Pass(time.Second)
+	for i := range keys {
+		one.want(fmt.Sprint("INCR n", i), "11")
+		one.want(fmt.Sprint("SADD s", i, " x"), "0")
+	}
+}
+
 // TestTooFew: a member that reaches no quorum says so, and whether something may have happened.
 func TestTooFew(t *testing.T) {
 	c := objectstest.New(3)
@@ -123,14 +158,15 @@ func TestTooFew(t *testing.T) {
 	one.want("INCR k", "1")
 	c.Stop(2)
 	c.Stop(3)
-	one.want("INCR k", "-UNSURE the outcome is unknown: the write may show later…")
+	one.want("SET k v", "-UNSURE the outcome is unknown: the write may show later…")
 	one.want("GET k", "-NOREPLICAS too few nodes can be reached: …")
+	one.want("INCR k", "-NOREPLICAS too few nodes can be reached: …")
 	one.want("DEL k", "-NOREPLICAS too few nodes can be reached: …")
 	one.want("MSET a 1 b 2", "-NOREPLICAS …")
 	one.want("PING", "PONG")
 	c.Start(2)
 	c.Pass(healing)
-	one.want("GET k", "2")
+	one.want("GET k", "v")
 }
 
 // TestErased: nothing is left of a key without a value, once all owners know that it has none.

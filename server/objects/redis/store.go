@@ -35,8 +35,11 @@ func (s *Server) plan() *plan {
 		p.read = quorums("r", x.R, "pr", x.PR)
 		p.write = quorums("w", x.W, "pw", x.PW, "dw", x.DW)
 		// The read before a change takes its number of owners from pw.
-		p.recheck = cmp.Or(x.R, x.DefaultQuorum())
-		p.remove = quorums("r", p.recheck, "w", x.W, "pw", cmp.Or(x.PW, x.PR), "dw", x.DW)
+		r := cmp.Or(x.R, x.DefaultQuorum())
+		p.remove = quorums("r", r, "w", x.W, "pw", cmp.Or(x.PW, x.PR), "dw", x.DW)
+		if x.PW != "quorum" && x.PW != objects.LocalQuorum { // Otherwise two writes overlap, so w does.
+			p.recheck = r
+		}
 		s.latest.Store(p)
 	}
 	return p

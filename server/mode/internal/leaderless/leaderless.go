@@ -74,6 +74,14 @@ func (s *Storage) Close() error {
 	return s.db.Close()
 }
 
+// AllowDeadlines makes earlier releases refuse the database.
+func (s *Storage) AllowDeadlines() error {
+	if s.db == nil {
+		return nil
+	}
+	return s.db.AllowDeadlines()
+}
+
 // Watch stops the member if the database fails before ctx ends.
 func (s *Storage) Watch(ctx context.Context) {
 	if s.db == nil {
