@@ -205,7 +205,7 @@ func TestReclaimFreesTheRecord(t *testing.T) {
 		t.Errorf("the key is due at %d and %d", at15, at25)
 	}
 	l.run("at 25")
-	if _, _, listed := Listed(&l.w.Records(1)[0], 25_000); listed {
+	if _, _, listed := listedAt(&l.w.Records(1)[0], 25_000); listed {
 		t.Error("an expired key is listed")
 	}
 	if a, why := l.call(1, Command{Verb: "reclaim", Key: timedKey, Now: 20_000}); a.Changed != 0 || why != "" {

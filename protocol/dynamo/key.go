@@ -187,8 +187,11 @@ func index(names []string, name string) int {
 }
 
 // Listed returns the key that a record belongs to, and the number of its leaf, which is above 0. Records have the order
-// of these numbers. ok is false if the key has no value there at the time now.
-func Listed(x *process.Record, now Instant) (name string, leaf uint64, ok bool) {
+// of these numbers. ok is false if the key has no value there; an expired one counts.
+func Listed(x *process.Record) (name string, leaf uint64, ok bool) { return listedAt(x, 0) }
+
+// listedAt is Listed for the values that have not expired at a time.
+func listedAt(x *process.Record, now Instant) (name string, leaf uint64, ok bool) {
 	k, err := parseKey(recorded(x.Key), Partitions)
 	n, _ := strconv.ParseUint(strings.ReplaceAll(x.Key[:min(len(x.Key), len("ffff.ff.ff"))], ".", ""), 16, 64)
 	e := parseEntry(x.Value)

@@ -69,7 +69,7 @@ func (p *KeyPage) Add(records []process.Record) (more bool) {
 		if !strings.HasPrefix(recorded(x.Key), p.query.Prefix) {
 			continue
 		}
-		name, leaf, shows := Listed(x, p.query.Now)
+		name, leaf, shows := listedAt(x, p.query.Now)
 		if leaf != p.leaf && (len(p.keys) >= max(1, p.query.Limit) || len(p.absent) >= maxAbsentKeys) {
 			p.next = leaf
 			return false

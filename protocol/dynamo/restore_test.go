@@ -134,7 +134,7 @@ func TestRetainedKeysAreNotListed(t *testing.T) {
 	c.want(1, "put,w=all @z1/k x", "")
 	r := c.replica(3)
 	r.retainUntil = c.w.Now() + time.Hour
-	_, leaf, _ := Listed(&c.w.Records(3)[0], 0)
+	_, leaf, _ := Listed(&c.w.Records(3)[0])
 	c.relabel(1, 3, "b")
 	if c.still(); r.HandedOff().Has(leaf) {
 		t.Error("the key is hidden before an owner has it from here")

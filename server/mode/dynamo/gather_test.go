@@ -178,7 +178,7 @@ func (r *simulatedRing) backUp(unreplicated string) (map[string]string, backup.S
 	info, err := g.run(r.t.Context(), func(chunk []byte) error {
 		records, err := restorer.Add(chunk)
 		for i := range records {
-			name, _, _ := protocol.Listed(&records[i], 0)
+			name, _, _ := protocol.Listed(&records[i])
 			siblings := markedValue.FindAllString(string(records[i].Value), -1)
 			values[name] = strings.Join(slices.Sorted(slices.Values(siblings)), "")
 		}

@@ -51,7 +51,7 @@ func (o *Objects) keysOf(f *backup.File) (map[string]bool, error) {
 		if o.dynamo {
 			records, err := restorer.Add(chunk)
 			for i := range records {
-				name, _, _ := dynamo.Listed(&records[i], 0)
+				name, _, _ := dynamo.Listed(&records[i])
 				add(name)
 			}
 			return err
