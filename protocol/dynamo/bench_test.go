@@ -107,7 +107,7 @@ func BenchmarkAny(b *testing.B) {
 			var all []Version
 			for n := 0; b.Loop(); n++ {
 				v := Version{At: clock.Hybrid(n)}
-				if _, _, err := c.edit(all, 1, &v, 0); err != nil {
+				if _, _, err := c.edit(&Object{Versions: all}, nil, 1, &v, 0); err != nil {
 					b.Fatal(err)
 				}
 				all = []Version{v}

@@ -102,6 +102,7 @@ type Replica struct {
 	bare    []string // deleted keys that still have a record
 	swept   bool     // all places were searched for such records, and for obsolete hints, under this ring
 
+	states stateCache
 	counts Counts
 	future sighting         // for the Report
 	now    time.Duration    // of this Step

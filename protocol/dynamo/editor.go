@@ -29,14 +29,13 @@ type editor struct {
 
 // peek returns a key as a reader sees it at a time.
 func peek(versions []Version, now Instant) *editor {
-	e := &editor{now: now}
+	e := &editor{anything: join(versions), now: now}
 	e.open(versions)
 	return e
 }
 
-// open loads the key, without what has expired.
+// open deletes what has expired from the state, which is the join of the versions.
 func (e *editor) open(versions []Version) {
-	e.anything = join(versions)
 	var winner string
 	if e.expiry, winner, e.timed = e.anything.expiry(); !e.timed {
 		return
@@ -227,15 +226,15 @@ func (c *call) mustRead() bool {
 }
 
 // edit executes a change or a batch on a key of the content Any. It sets the value and the deadline of v, the new
-// version, which has the timestamp. The value stays nil if there was nothing to change. timed says that the key has or
-// had a deadline.
-func (c *call) edit(versions []Version, actor uint64, v *Version, now Instant) (a Answer, timed bool, err error) {
+// version, which has the timestamp. The value stays nil if there was nothing to change. e has the state of that version.
+func (c *call) edit(was *Object, cache stateCache, actor uint64, v *Version, now Instant) (a Answer, e *editor,
+	err error) {
 	blind := !c.informed && !c.overwrites()
 	if blind && c.mustRead() {
-		return Answer{}, false, errReadFirst
+		return Answer{}, nil, errReadFirst
 	}
-	e := &editor{actor: actor, at: v.At, now: now, unconfirmed: c.unconfirmed}
-	e.open(versions)
+	e = &editor{anything: cache.join(c.key.name, was), actor: actor, at: v.At, now: now, unconfirmed: c.unconfirmed}
+	e.open(was.Versions)
 	before := e.expiry.visible()
 	if c.batch != nil {
 		a.Results, err = e.batch(c.batch)
@@ -245,13 +244,13 @@ func (c *call) edit(versions []Version, actor uint64, v *Version, now Instant) (
 	after := e.expiry.visible()
 	switch {
 	case blind && (before != 0 || e.discarded || e.recreated || err != nil && c.primary > 0):
-		return Answer{}, false, errReadFirst
+		return Answer{}, nil, errReadFirst
 	case err != nil:
-		return Answer{}, false, err
+		return Answer{}, nil, err
 	case c.unconfirmed && !c.overwrites() && e.discarded && e.dirty:
-		return Answer{}, false, errFastClock
+		return Answer{}, nil, errFastClock
 	case c.unconfirmed && after != 0 && after != before && writtenAt(v.At) > now+maxLag:
-		return Answer{}, false, errSlowClock
+		return Answer{}, nil, errSlowClock
 	case c.back:
 		e.show(&a, c.view)
 	}
@@ -259,5 +258,5 @@ func (c *call) edit(versions []Version, actor uint64, v *Version, now Instant) (
 		v.Deadline = e.reviewAt()
 		v.Value, err = e.AppendBinary(binary.AppendUvarint(nil, actor))
 	}
-	return a, e.timed, err
+	return a, e, err
 }

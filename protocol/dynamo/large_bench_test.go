@@ -11,7 +11,7 @@ func nextVersion(tb testing.TB, content Content, versions []Version, writer int,
 	var a Answer
 	var err error
 	if actor := uint64(writer + 1); content == Any {
-		a, _, err = c.edit(versions, actor, &v, 0)
+		a, _, err = c.edit(&Object{Versions: versions}, nil, actor, &v, 0)
 	} else {
 		v.Value, a.Changed, err = change(&c.command, versions, versions[writer:writer+1], actor)
 	}

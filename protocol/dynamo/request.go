@@ -176,13 +176,14 @@ func (r *Replica) write(c *call, owner process.ID, out *process.Output) error {
 		}
 	}
 	var a Answer
+	var edited *editor
 	switch {
 	case c.verb == "del":
 		put.Versions = nil
 	case c.token.behind(&was.Object) && slices.ContainsFunc(c.changes, func(x Change) bool { return x.Do.takesBack() }):
 		return errBehind
 	case c.key.Content.dataType():
-		if a, err = r.update(c, &was, &put); err != nil {
+		if a, edited, err = r.update(c, &was, &put); err != nil {
 			return err
 		}
 		if put.Versions[0].Value == nil { // nothing has changed
@@ -198,10 +199,13 @@ func (r *Replica) write(c *call, owner process.ID, out *process.Output) error {
 		}
 	}
 	after := r.merge(&c.key, &was, &put, owner, out)
+	if edited != nil {
+		r.states = r.states.with(c.key.name, &was.Object, &put.Versions[0], edited.Map)
+	}
 	switch {
 	case !c.back:
 		a.Token = c.shown(&put)
-	case c.key.Content == Any && c.verb == "change": // The answer already shows the key.
+	case edited != nil: // The answer already shows the key.
 		a.Token, a.Found = c.shown(&after.Object), true
 	default:
 		changed := a.Changed
@@ -213,26 +217,28 @@ func (r *Replica) write(c *call, owner process.ID, out *process.Output) error {
 }
 
 // update makes put the new version of this node in a data type. Its value stays nil if there was nothing to change.
-func (r *Replica) update(c *call, was *entry, put *Object) (a Answer, err error) {
+// edited is nil unless the key has the content Any.
+func (r *Replica) update(c *call, was *entry, put *Object) (a Answer, edited *editor, err error) {
 	v := &put.Versions[0]
 	own, old := r.part(&c.key, was)
-	actor, timed := r.fresh(v.Dot), false
+	actor := r.fresh(v.Dot)
 	if own != nil {
 		actor, _ = binary.Uvarint(own)
 	}
 	v.Value, put.Past = nil, crdt.Context{}
 	if c.key.Content == Any {
-		a, timed, err = c.edit(was.Versions, actor, v, r.instant(&c.command))
+		a, edited, err = c.edit(&was.Object, r.states, actor, v, r.instant(&c.command))
 	} else {
 		v.Value, a.Changed, err = change(&c.command, was.Versions, old, actor)
 	}
-	if timed { // An owner that has missed a reclaim must not take the new deadline for an extension of the old data.
+	// An owner that has missed a reclaim must not take the new deadline for an extension of the old data.
+	if edited != nil && edited.timed {
 		put.Past = was.withoutVersions()
 	}
 	for _, x := range old {
 		put.Past.Add(x.Dot)
 	}
-	return a, err
+	return a, edited, err
 }
 
 // fresh returns a new actor for changes of a data type, named after the write d of this node. An actor has 16 bits for
