@@ -136,12 +136,16 @@ func (e *entry) append(b []byte) []byte {
 // room returns memory of about the size of the record.
 func (e *entry) room() []byte {
 	const head, span, version = 4, 8, 20 // usual sizes
+	const largeBytes = 32 << 10
 	if len(e.Versions) == 0 {
 		return nil
 	}
 	n := head + span*e.Past.Len()
 	for i := range e.Versions {
 		n += version + len(e.Versions[i].Value)
+	}
+	if len(e.Versions) == 1 && n > largeBytes {
+		return nil // Appending the value allocates once too, and does not clear the memory first.
 	}
 	return make([]byte, 0, n)
 }
