@@ -200,7 +200,7 @@ func (r *Replica) write(c *call, owner process.ID, out *process.Output) error {
 	}
 	after := r.merge(&c.key, &was, &put, owner, out)
 	if edited != nil {
-		r.states = r.states.with(c.key.name, &was.Object, &put.Versions[0], edited.Map)
+		r.states = r.states.with(c.key.name, &was.Object, &put.Versions[0], edited.Map, len(c.allChanges()))
 	}
 	switch {
 	case !c.back:

@@ -12,8 +12,8 @@ const (
 	minCachedBytes = 16 << 10
 	// maxCachedStates bounds the cache. A state takes about twice the memory of its version.
 	maxCachedStates = 4
-	// maxStateReuses bounds the writes that build on one decoded version, because each encodes all earlier edits again.
-	maxStateReuses = 64
+	// maxStateChanges bounds the changes that build on one decoded version, because each write encodes them again.
+	maxStateChanges = 64
 )
 
 // A stateCache has the decoded states of the large versions of the content Any that this node has written last. It only
@@ -25,13 +25,13 @@ type cachedState struct {
 	dot      clock.Dot   // of the version
 	absorbed []clock.Dot // the versions from which it was made, whose states it includes
 	state    *crdt.Map
-	reuses   int
+	changes  int // since it was decoded
 }
 
 // find returns the entry for one of the versions of a key, or nil.
 func (c stateCache) find(key string, o *Object) *cachedState {
 	for i := range c {
-		if c[i].key == key && o.has(c[i].dot) && c[i].reuses < maxStateReuses {
+		if c[i].key == key && o.has(c[i].dot) && c[i].changes < maxStateChanges {
 			return &c[i]
 		}
 	}
@@ -53,14 +53,15 @@ func (c stateCache) join(key string, o *Object) anything {
 	return anything{state}
 }
 
-// with returns the cache after this node has stored v, which has a state and was made from the versions of was.
-func (c stateCache) with(key string, was *Object, v *Version, state *crdt.Map) stateCache {
+// with returns the cache after this node has stored v, which has a state and was made from the versions of was with
+// a number of changes.
+func (c stateCache) with(key string, was *Object, v *Version, state *crdt.Map, changes int) stateCache {
 	if len(v.Value) < minCachedBytes {
 		return c
 	}
-	next := stateCache{{key: key, dot: v.Dot, absorbed: was.dots(), state: state}}
+	next := stateCache{{key: key, dot: v.Dot, absorbed: was.dots(), state: state, changes: changes}}
 	if cached := c.find(key, was); cached != nil {
-		next[0].reuses = cached.reuses + 1
+		next[0].changes += cached.changes
 	}
 	for _, other := range c {
 		if other.key != key && len(next) < maxCachedStates {
