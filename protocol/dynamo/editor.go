@@ -226,7 +226,7 @@ func (c *call) mustRead() bool {
 }
 
 // edit executes a change or a batch on a key of the content Any. It sets the value and the deadline of v, the new
-// version, which has the timestamp. The value stays nil if there was nothing to change. e has the state of that version.
+// version, which has the timestamp. The value stays nil if there was nothing to change. e has its state.
 func (c *call) edit(was *Object, cache stateCache, actor uint64, v *Version, now Instant) (a Answer, e *editor,
 	err error) {
 	blind := !c.informed && !c.overwrites()
