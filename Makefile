@@ -113,11 +113,12 @@ types: # of the pages' scripts, which say them in JSDoc; the compiler changes no
 	tools/tsc/node_modules/.bin/tsc --project internal/webui
 
 # They take their time, and PostgreSQL is more than a developer may want to have installed.
-programs: etcdctl databases types build ## unmodified Patroni, PostgreSQL, Redis, and applications of etcd and Redis clients; installs them
+programs: etcdctl databases types build ## unmodified Patroni, PostgreSQL, Redis, applications of etcd and Redis clients, and an EVM node; installs them
 	$(call install-debian,/usr/bin/python3 -c "import etcd3gw",python3-etcd3gw)
 	$(call install-debian,/usr/bin/python3 -c "import redis",python3-redis)
 	cd internal/e2e/testdata/node && npm ci --silent --no-audit --no-fund
 	tools/tsc/node_modules/.bin/tsc --project internal/e2e/testdata/node
+	cd internal/e2e/testdata/evm && npm ci --silent --no-audit --no-fund --ignore-scripts
 	$(TEST) -count=1 -timeout 10m -v -parallel 6 -run TestProgram ./internal/e2e -programs
 
 databases:

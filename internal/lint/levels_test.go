@@ -34,7 +34,7 @@ var levels = map[string]int{
 	"server/archive/blob": 1, "server/archive": 5,
 	"server/member/core": 4, "server/member/deploy": 5, "server/member": 6,
 	"server/bftproxy": 5, "server/consortium/api": 5,
-	"server/consortium/client": 6,
+	"server/consortium/client": 6, "server/ethrpc": 3, "server/oraclerelay": 6,
 	// Deployment modes. A new one needs no entry.
 	"server/mode/internal": 6, "server/mode/bft": 6, "server/mode": 7,
 	// The library for a user's state machine. "." is the root package.
@@ -79,5 +79,6 @@ const upward = "trace/replay"
 var independent = map[string][]string{
 	"server/member":      {"althing/protocol", "althing/server/mode"},
 	"server/member/core": {"althing/server/kv", "google.golang.org/grpc", "go.etcd.io"},
+	"cmd/althing":        {"github.com/ethereum"},
 	".":                  {"google.golang.org", "github.com/cockroachdb", "github.com/prometheus", "go.etcd.io"},
 }
