@@ -18,6 +18,7 @@ const (
 	tagStatus
 	tagVoted
 	tagConflict
+	tagFeeds // a command of the host, never sent or saved
 )
 
 func appendReading(b []byte, r Reading) []byte {

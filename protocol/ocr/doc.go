@@ -51,7 +51,7 @@
 // takes the first.
 //
 // The report is a function of the Observations alone. Operators need not agree on earlier reports, nor on their lists
-// of feeds: a feed is added or changed at one operator after another.
+// of feeds: a feed is added or changed at one operator after another, while they run (Reconfigure).
 //
 // Operators do not echo a Report to all. Step 7 takes n messages in a round and not n², and also serves an operator
 // that was down.

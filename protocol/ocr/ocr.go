@@ -25,10 +25,10 @@ type Options struct {
 	After uint64
 }
 
-// New returns the protocol with these options. Its processes are Operators, and its commands are made by Observe.
+// New returns the protocol with these options. Its processes are Operators, and its commands are made by Observe and
+// Reconfigure.
 func New(o Options) process.Protocol {
-	o.Period, o.Feeds = max(o.Period, time.Millisecond), slices.Clone(o.Feeds)
-	slices.SortFunc(o.Feeds, func(a, b oracle.Feed) int { return strings.Compare(a.Name, b.Name) })
+	o.Period, o.Feeds = max(o.Period, time.Millisecond), sortedFeeds(o.Feeds)
 	return process.Protocol{
 		Name:  Name,
 		Paper: "Breidenbach, Cachin, Coventry, Juels and Miller, Chainlink Off-chain Reporting Protocol, 2021",
@@ -135,6 +135,11 @@ func (o *Operator) submit(q process.Request, out *process.Output) {
 		out.Refuse([]process.Request{q}, process.Unsupported, 0)
 		return
 	}
+	if feeds, ok := decodeFeeds(q.Cmd); ok {
+		o.reconfigure(feeds)
+		out.Reply(q, nil)
+		return
+	}
 	m, err := decode(q.Cmd)
 	if own, ok := m.(*Observation); err != nil || !ok || !o.observe(own.Round, own.Readings, out) {
 		out.Refuse([]process.Request{q}, process.Invalid, 0)
@@ -205,7 +210,7 @@ func (o *Operator) Clone() process.Process {
 func (o *Operator) AppendState(b []byte) []byte {
 	appendID := func(b []byte, id process.ID) []byte { return wire.AppendUints(b, uint64(id)) }
 	b = wire.AppendUints(b, uint64(o.self), o.applied, o.voted, o.settled, o.gathering, uint64(o.loggedItems))
-	b = wire.AppendUints(b, o.endorsed...)
+	b = wire.AppendUints(signed.AppendList(b, o.options.Feeds, appendFeed), o.endorsed...)
 	b = signed.AppendList(signed.AppendList(b, o.group, appendID), o.helped, appendID)
 	b = signed.AppendList(b, distinct(o.latest), signed.Append)
 	b = signed.AppendOptional(b, o.observed, appendObservation)

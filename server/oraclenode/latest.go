@@ -20,11 +20,23 @@ type reportCache struct {
 }
 
 func newReportCache(c *feeds.Config) *reportCache {
-	b := &reportCache{latest: map[string]*oracle.Report{}, missed: map[string]int{}}
-	for i := range c.Feeds {
-		b.latest[c.Feeds[i].Name] = nil
-	}
+	b := &reportCache{missed: map[string]int{}}
+	b.track(c)
 	return b
+}
+
+// track keeps the feeds of these configurations from now on, and forgets all others.
+func (c *reportCache) track(configs ...*feeds.Config) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	latest := map[string]*oracle.Report{}
+	for _, config := range configs {
+		for i := range config.Feeds {
+			latest[config.Feeds[i].Name] = c.latest[config.Feeds[i].Name]
+		}
+	}
+	c.latest = latest
+	maps.DeleteFunc(c.missed, func(feed string, _ int) bool { _, stays := latest[feed]; return !stays })
 }
 
 func (c *reportCache) post(r *oracle.Report) {

@@ -12,7 +12,7 @@ import (
 )
 
 // observe begins a round at each multiple of the period, until ctx ends. It skips rounds for which it is late.
-func (o *operator) observe(ctx context.Context) {
+func (o *operator) observe(ctx context.Context, updates <-chan Update) {
 	log := newRateLimitedLog(o.Log)
 	period := uint64(o.Config.Period.Milliseconds())
 	for began, round := time.Now(), uint64(0); ; {
@@ -21,10 +21,8 @@ func (o *operator) observe(ctx context.Context) {
 			next += period
 		}
 		round = next
-		select {
-		case <-ctx.Done():
+		if !o.await(ctx, round, updates) {
 			return
-		case <-time.After(time.Until(oracle.Time(round))):
 		}
 		if time.Since(oracle.Time(round)).Abs() >= o.Config.Period { // values of now are not those of the round
 			continue
@@ -43,12 +41,26 @@ func (o *operator) observe(ctx context.Context) {
 	}
 }
 
+// await applies updates until a round begins. It returns false if ctx ends first.
+func (o *operator) await(ctx context.Context, round uint64, updates <-chan Update) bool {
+	for begins := time.After(time.Until(oracle.Time(round))); ; {
+		select {
+		case <-ctx.Done():
+			return false
+		case u := <-updates:
+			o.apply(ctx, u)
+		case <-begins:
+			return true
+		}
+	}
+}
+
 // evaluate returns the values of all feeds, and logs the sources that are of no use.
 func (o *operator) evaluate(responses []fetch.Response, log *rateLimitedLog) []ocr.Reading {
-	contents := fetch.Contents(responses)
-	readings := make([]ocr.Reading, 0, len(o.Config.Feeds))
-	for i := range o.Config.Feeds {
-		f := &o.Config.Feeds[i]
+	c, contents := o.config(), fetch.Contents(responses)
+	readings := make([]ocr.Reading, 0, len(c.Feeds))
+	for i := range c.Feeds {
+		f := &c.Feeds[i]
 		r := f.Evaluate(contents)
 		for j, a := range r.Answers {
 			switch s := &f.Sources[j]; {
@@ -70,6 +82,6 @@ func (o *operator) evaluate(responses []fetch.Response, log *rateLimitedLog) []o
 		}
 		readings = append(readings, ocr.Reading{Feed: f.Name, Value: r.Value})
 	}
-	o.metrics.blind.Set(float64(len(o.Config.Feeds) - len(readings)))
+	o.metrics.blind.Set(float64(len(c.Feeds) - len(readings)))
 	return readings
 }

@@ -20,8 +20,10 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"althing/oracle"
@@ -38,7 +40,7 @@ const DefaultHistoryBytes = 256 << 20
 
 // Options say which operator runs, and where.
 type Options struct {
-	Config       *feeds.Config // with a network that has Key
+	Config       *feeds.Config // at the start, with a network that has Key
 	Key          ed25519.PrivateKey
 	Fetcher      *fetch.Fetcher
 	Dir          string
@@ -48,11 +50,15 @@ type Options struct {
 	// Wrap, if set, returns the process that runs in place of the honest one: a Byzantine one, for tests and
 	// demonstrations.
 	Wrap func(process.Process) process.Process
+	// Each signal on Reload makes the operator call Load, and use the result unless that needs a restart.
+	Reload <-chan os.Signal
+	Load   func() (Update, error)
 }
 
 // An operator is the state of a running oracle node.
 type operator struct {
 	Options
+	current atomic.Pointer[feeds.Config] // see config
 	network *oracle.Network
 	self    process.ID
 	node    *node.Node
@@ -69,8 +75,9 @@ const storeID = 1
 func Run(ctx context.Context, options Options) (err error) {
 	defer options.API.Close()
 	defer options.Peers.Close()
-	defer options.Fetcher.Close()
 	o := &operator{Options: options, network: options.Config.Network, reports: newReportCache(options.Config)}
+	defer func() { o.Fetcher.Close() }() // a reload may have replaced it
+	o.current.Store(options.Config)
 	o.self = process.ID(o.network.Number(o.Key.Public().(ed25519.PublicKey)))
 	id := o.network.ID()
 	o.Dir = filepath.Join(o.Dir, fmt.Sprintf("%x", id[:8]))
@@ -101,7 +108,9 @@ func (o *operator) serve(ctx context.Context) (err error) {
 	served := make(chan error, 1)
 	var running sync.WaitGroup
 	running.Go(func() { served <- server.Serve(o.API) })
-	running.Go(func() { o.observe(ctx) })
+	updates := make(chan Update)
+	running.Go(func() { o.load(ctx, updates) })
+	running.Go(func() { o.observe(ctx, updates) })
 	select {
 	case <-ctx.Done():
 	case err = <-served:
@@ -143,12 +152,16 @@ func (o *operator) openNode() error {
 	if err != nil {
 		return err
 	}
-	for _, id := range group.Voters {
+	o.setPeers()
+	return nil
+}
+
+func (o *operator) setPeers() {
+	for id := process.ID(1); int(id) <= o.network.Size(); id++ {
 		if id != o.self {
-			o.node.SetPeer(id, o.Config.Addresses[o.name(id)].Peer)
+			o.node.SetPeer(id, o.config().Addresses[o.name(id)].Peer)
 		}
 	}
-	return nil
 }
 
 func (o *operator) name(id process.ID) string { return o.network.Operator(int(id)).Name }
@@ -172,7 +185,7 @@ func (o *operator) take(after process.InputKind, news ocr.News) {
 	}
 	for _, r := range news.Reports {
 		o.history.add(r)
-		if o.reports.post(r); after != process.Start {
+		if o.reports.post(r); after == process.Receive {
 			o.metrics.delay.Observe(time.Since(oracle.Time(r.Round)).Seconds())
 			o.metrics.values.Add(float64(len(r.Entries)))
 		}

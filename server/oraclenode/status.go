@@ -50,10 +50,10 @@ func (o *operator) status() client.Status {
 	s := client.Status{Operator: o.name(o.self), Network: o.network.ID(), Period: o.Config.Period.String(),
 		Clock: time.Now().UTC(), Round: round, Unreached: o.unreached(), Trouble: o.trouble(),
 		Unobserved: o.reports.unobserved()}
-	latest := o.reports.all()
-	for i := range o.Config.Feeds {
-		f := &o.Config.Feeds[i]
-		if r := latest[f.Name]; r == nil || client.Overdue(o.Config, f, time.Since(oracle.Time(r.Round))) {
+	c, latest := o.config(), o.reports.all()
+	for i := range c.Feeds {
+		f := &c.Feeds[i]
+		if r := latest[f.Name]; r == nil || client.Overdue(c, f, time.Since(oracle.Time(r.Round))) {
 			s.Overdue = append(s.Overdue, f.Name)
 		}
 	}

@@ -46,7 +46,7 @@ func (serveCommand) FlagHelp() map[string]string {
 	}
 }
 
-// Run serves until a signal.
+// Run serves until SIGINT or SIGTERM, and reloads the file on SIGHUP.
 func (s *serveCommand) Run(to *terminal.Output) error {
 	c, err := s.network()
 	if err != nil {
@@ -54,10 +54,12 @@ func (s *serveCommand) Run(to *terminal.Output) error {
 	}
 	ctx, stop := terminal.Interrupted()
 	defer stop()
+	reload := hangups(ctx)
 	o, err := s.options(c, to)
 	if err != nil {
 		return err
 	}
+	o.Reload = reload
 	return oraclenode.Run(ctx, o)
 }
 
@@ -87,6 +89,7 @@ func (s *serveCommand) options(c *feeds.Config, to *terminal.Output) (o oracleno
 		return o, badFile(s.Config, "%w", err)
 	}
 	name := c.Network.Operator(number).Name
+	o.Load = func() (oraclenode.Update, error) { return s.reload(name, c.Addresses[name]) }
 	level, err := telemetry.ParseLevel(s.LogLevel)
 	if err != nil {
 		return o, err
