@@ -74,6 +74,7 @@ func (u *upCommand) Run(to *terminal.Output) (err error) {
 			return portInUse(err)
 		}
 	}
+	reloadOnChange(ctx, file, all)
 	for i, o := range all {
 		running.Go(func() { failures[i] = oraclenode.Run(ctx, o); stop() })
 	}
@@ -186,7 +187,7 @@ The network runs. In another terminal, in this folder:
   curl %[4]s/v1/feeds/%[1]s
 
 The example's sources make up their prices, and one is Byzantine. For feeds of your own, edit %[3]s
-and start again. Stop it with Ctrl-C.
+and save it. Stop it with Ctrl-C.
 `
 
 // quoted returns the name of a file as a shell takes it.
