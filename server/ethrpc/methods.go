@@ -1,8 +1,10 @@
 package ethrpc
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"althing/oracle/evm"
 )
@@ -116,7 +118,39 @@ func (c *Client) Send(ctx context.Context, from Account, tx Transaction) (hash B
 		err = c.Do(ctx, &hash, "eth_sendTransaction", tx.request(from.Address))
 		return hash, err
 	}
-	raw := tx.Sign(from.Key)
+	raw := tx.Sign(*from.Key)
 	sum := evm.Keccak(raw)
 	return sum[:], c.Do(ctx, nil, "eth_sendRawTransaction", Bytes(raw))
+}
+
+// Complete fills in the nonce, the gas and the fees of a single transaction. It offers at most limit per gas.
+func (c *Client) Complete(ctx context.Context, from evm.Address, tx Transaction, limit uint64) (Transaction, error) {
+	head, err := c.Head(ctx)
+	if err != nil {
+		return tx, err
+	}
+	if tx.Fees, err = c.Fees(ctx, head); err != nil {
+		return tx, err
+	}
+	if tx.Nonce, err = c.Nonce(ctx, from, Pending); err != nil {
+		return tx, err
+	}
+	gas, err := c.Estimate(ctx, from, tx, Latest)
+	tx.Gas, tx.Fees, tx.Legacy = gas+gas/4, tx.Fees.Capped(limit), head.BaseFee == nil
+	return tx, err
+}
+
+// Await polls for the receipt of a transaction until the context ends. It outlasts failures of the node.
+func (c *Client) Await(ctx context.Context, hash Bytes) (*Receipt, error) {
+	for pause := 20 * time.Millisecond; ; pause = min(2*pause, 2*time.Second) {
+		receipt, err := c.Receipt(ctx, hash)
+		if err == nil && receipt != nil {
+			return receipt, nil
+		}
+		select {
+		case <-ctx.Done():
+			return nil, cmp.Or(err, ctx.Err())
+		case <-time.After(pause):
+		}
+	}
 }

@@ -14,6 +14,9 @@ type Fees struct {
 	Tip uint64 // the most that goes to the block's builder
 }
 
+// Capped returns the fees, lowered to a limit.
+func (f Fees) Capped(limit uint64) Fees { return Fees{min(f.Max, limit), min(f.Tip, f.Max, limit)} }
+
 // A Transaction calls or creates a contract.
 type Transaction struct {
 	ChainID, Nonce, Gas uint64
@@ -27,7 +30,7 @@ type Transaction struct {
 const dynamicFeeType = 2
 
 // Sign returns the signed transaction as eth_sendRawTransaction takes it. It transfers no ether.
-func (tx Transaction) Sign(key *evm.Key) []byte {
+func (tx Transaction) Sign(key evm.Key) []byte {
 	var to []byte
 	if tx.To != nil {
 		to = tx.To[:]
@@ -44,7 +47,7 @@ func (tx Transaction) Sign(key *evm.Key) []byte {
 }
 
 // sign returns the parity of a signature, and its r and s as two RLP items.
-func sign(key *evm.Key, message []byte) (parity uint64, rs []byte) {
+func sign(key evm.Key, message []byte) (parity uint64, rs []byte) {
 	s := key.Sign(evm.Keccak(message))
 	return uint64(s[64] - 27), append(rlpNumber(s[:32]), rlpNumber(s[32:64])...)
 }

@@ -21,6 +21,7 @@ type Policy struct {
 // A progress is what a relay remembers of one job.
 type progress struct {
 	have   uint64    // the version on the chain
+	first  uint64    // the operators' version when the relay first saw the job
 	mine   uint64    // the last version that this relay delivered, or the one that it found at its start
 	behind time.Time // since when the chain has stayed at have although there is a newer version; zero if there is none
 	retry  time.Time // the job's transaction could not be prepared, and is not tried again before this time
@@ -83,7 +84,7 @@ func plan(v view, policy Policy) (steps []step) {
 	for nonce := v.nonce; nonce < v.nonce+maxInFlight && (nonce < end || len(waiting) > 0); nonce++ {
 		switch s := v.slots[nonce]; {
 		case s == nil: // Below end this is a gap, which blocks the later nonces until it is filled.
-			steps = append(steps, step{nonce, next(), capped(v.market, policy.MaxFee)})
+			steps = append(steps, step{nonce, next(), v.market.Capped(policy.MaxFee)})
 		case v.now.Sub(s.since) < policy.BumpAfter:
 			if s.foreign {
 				return steps // It may deliver what is waiting.
@@ -114,14 +115,10 @@ func (v view) waiting(policy Policy) (jobs []string) {
 	return jobs
 }
 
-func capped(f ethrpc.Fees, limit uint64) ethrpc.Fees {
-	return ethrpc.Fees{Max: min(f.Max, limit), Tip: min(f.Tip, f.Max, limit)}
-}
-
 // bump returns the fees of a replacement: a quarter more, or the market's if those are higher. Nodes require a tenth
 // more of both fees. If the limit does not allow that, bump returns the old fees.
 func bump(old, market ethrpc.Fees, limit uint64) ethrpc.Fees {
-	f := capped(ethrpc.Fees{Max: max(old.Max+old.Max/4+1, market.Max), Tip: max(old.Tip+old.Tip/4+1, market.Tip)}, limit)
+	f := ethrpc.Fees{Max: max(old.Max+old.Max/4+1, market.Max), Tip: max(old.Tip+old.Tip/4+1, market.Tip)}.Capped(limit)
 	if f.Max <= old.Max+old.Max/10 || f.Tip <= old.Tip+old.Tip/10 {
 		return old
 	}

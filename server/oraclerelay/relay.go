@@ -116,16 +116,21 @@ func (r *Relay) Step(ctx context.Context, now time.Time) error {
 	return failure
 }
 
-// Delivered reports whether the contract has, for each of the jobs, at least the version that was wanted.
-func (r *Relay) Delivered(jobs []Job) bool {
-	return !slices.ContainsFunc(jobs, func(j Job) bool { return r.jobs[j.Name].have < j.Want })
+// CaughtUp reports whether the contract has reached what the operators had when the relay first saw each job.
+func (r *Relay) CaughtUp() bool {
+	for _, p := range r.jobs {
+		if p.have < p.first {
+			return false
+		}
+	}
+	return true
 }
 
 func (r *Relay) observe(jobs []Job, now time.Time) {
 	for _, j := range jobs {
 		p, known := r.jobs[j.Name]
 		if !known {
-			p.mine = j.Have
+			p.mine, p.first = j.Have, j.Want
 		} else if j.Have < p.have {
 			r.Log.Warn("a reorganization removed an update", "job", j.Name, "from", p.have, "to", j.Have)
 		}

@@ -31,7 +31,7 @@ feeds:
 
   - name: BTC/USD
     unit: USD
-    decimals: 2
+    decimals: 8       # as most contracts expect of a price in USD
     deviation: 0.5%
     heartbeat: 1m
     sources:

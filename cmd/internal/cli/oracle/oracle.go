@@ -26,6 +26,9 @@ type Commands struct {
 	Verify verifyCommand `cmd:"" help:"Verify a report, or equivocation evidence, offline."`
 	Status statusCommand `cmd:"" help:"Show which operators take part, which feeds are dead, and who deviated."`
 	Store  storeCommand  `cmd:"" help:"Keep feeds with their signatures in a cluster with the etcd API."`
+	Deploy deployCommand `cmd:"" help:"Create the contract that verifies the network's reports on an EVM chain."`
+	Relay  relayCommand  `cmd:"" help:"Submit new reports, and rotations of the operators, to the contract."`
+	Call   callCommand   `cmd:"" help:"Read a feed from its contract, or pull a report through the contract."`
 }
 
 const (
