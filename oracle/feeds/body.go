@@ -35,7 +35,7 @@ func (d *Document) parse(body []byte) (any, error) {
 	case start[0] == '<':
 		return nil, errors.New("the answer is HTML or XML: expected JSON or CSV")
 	case d.CSV:
-		return readCSV(text)
+		return readCSV(text, d.columns())
 	case !modest(text):
 		return nil, errTooComplex
 	}
@@ -75,15 +75,18 @@ func readJSON(text []byte) (root any, err error) {
 	return root, nil
 }
 
-// readCSV takes the first row for the names of the columns. It skips comments and empty rows.
-func readCSV(text []byte) (any, error) {
+// readCSV skips titles, comments and empty rows. wanted has the columns by which the header is known.
+func readCSV(text []byte, wanted []string) (any, error) {
+	title := titleBytes(text, wanted)
+	// Empty lines take the title's place, so that errors have the right line.
+	text = append(bytes.Repeat([]byte("\n"), bytes.Count(text[:title], []byte("\n"))), text[title:]...)
 	r := csv.NewReader(bytes.NewReader(text))
 	r.Comma, r.Comment, r.FieldsPerRecord = delimiter(text), '#', -1
 	r.TrimLeadingSpace = r.Comma != '\t'
 	if bytes.Count(text, []byte{byte(r.Comma)})+bytes.Count(text, []byte("\n")) > maxValues {
 		return nil, errTooComplex
 	}
-	var names []string
+	var names [][]string
 	rows := []any{}
 	for {
 		cells, err := r.Read()
@@ -98,9 +101,9 @@ func readCSV(text []byte) (any, error) {
 		switch line, _ := r.FieldPos(0); {
 		case slices.Max(cells) == "", names == nil && strings.HasPrefix(cells[0], "sep="):
 		case names == nil:
-			names = cells
+			names = spellings(cells, wanted)
 		case len(cells) != len(names):
-			return nil, fmt.Errorf("line %d of the table has %d columns, and its first row has %d", line, len(cells),
+			return nil, fmt.Errorf("line %d of the table has %d columns, and its header has %d", line, len(cells),
 				len(names))
 		default:
 			rows = append(rows, object(names, cells))
@@ -123,13 +126,15 @@ func delimiter(text []byte) rune {
 // ambiguous stands for the cells of several columns with one name.
 type ambiguous struct{}
 
-func object(names, cells []string) map[string]any {
+func object(names [][]string, cells []string) map[string]any {
 	row := make(map[string]any, len(names))
-	for i, name := range names {
-		if _, twice := row[name]; twice {
-			row[name] = ambiguous{}
-		} else {
-			row[name] = cells[i]
+	for i, keys := range names {
+		for _, name := range keys {
+			if _, twice := row[name]; twice {
+				row[name] = ambiguous{}
+			} else {
+				row[name] = cells[i]
+			}
 		}
 	}
 	return row

@@ -3,6 +3,7 @@ package feeds
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"althing/oracle"
 	"althing/oracle/aggregate"
@@ -14,6 +15,7 @@ type Answer struct {
 	Value    oracle.Value
 	Err      error  // why there is no Value
 	Rejected string // why a filter rejects the Value; empty: none does
+	Stamp    Stamp  // zero unless the source has a max_age
 }
 
 // A Result is an operator's value of a feed, and how it came about.
@@ -27,26 +29,43 @@ type Result struct {
 func (f *Feed) Evaluate(contents []Content) Result {
 	answers := make([]Answer, len(f.Sources))
 	for i := range f.Sources {
-		s, a := &f.Sources[i], &answers[i]
-		if c := &contents[s.Document]; c.Err != nil {
-			a.Err = c.Err
-		} else if *a = c.answers[s.place]; a.Err == nil {
-			a.Value, a.Err = s.value(a.Found, f)
-		}
+		s := &f.Sources[i]
+		answers[i] = s.answer(&contents[s.Document], f)
 	}
 	return f.Combine(answers)
+}
+
+func (s *Source) answer(c *Content, f *Feed) (a Answer) {
+	var found finding
+	switch {
+	case c.Err != nil:
+		return Answer{Err: c.Err}
+	case s.word != nil:
+		found = s.word.find(c.words)
+	default:
+		found = c.found[s.place]
+	}
+	if a.Found, a.Err = found.text, found.err; a.Err == nil && s.maxAge > 0 {
+		a.Stamp, a.Err = s.fresh(c)
+	}
+	if a.Err == nil {
+		a.Value, a.Err = s.value(found, f)
+	}
+	return a
 }
 
 // Combine computes the feed's value from the answers of its sources, and marks those that are rejected.
 //
 // The filters decide whether there is a value: MinSources answers must pass. But rejected answers keep their rank in
-// the aggregate, or liars could become the majority by making an honest source look like an outlier.
+// the aggregate, or liars could become the majority by making an honest source look like an outlier. So
+// do numbers that the feed's decimals cannot express, but they are never the result.
 func (f *Feed) Combine(answers []Answer) Result {
 	r := Result{Answers: answers}
 	var given []*Answer
 	var weighted []aggregate.Weighted
 	for i := range answers {
-		if a := &answers[i]; a.Err == nil {
+		a := &answers[i]
+		if _, unfit := errors.AsType[unfitError](a.Err); a.Err == nil || unfit {
 			given = append(given, a)
 			weighted = append(weighted, aggregate.Weighted{Value: a.Value.Units, Weight: f.Sources[i].Weight})
 		}
@@ -58,7 +77,7 @@ func (f *Feed) Combine(answers []Answer) Result {
 	}
 	passed := 0
 	for _, a := range given {
-		if a.Rejected == "" {
+		if a.Err == nil && a.Rejected == "" {
 			passed++
 		}
 	}
@@ -98,8 +117,16 @@ func (f *Feed) center(given []*Answer, weighted []aggregate.Weighted) (oracle.Va
 		units, _ = aggregate.WeightedMedian(weighted)
 	}
 	f.filter(given, numbers, units)
+	if i := slices.Index(numbers, units); i >= 0 &&
+		!slices.ContainsFunc(given, func(a *Answer) bool { return a.Err == nil && a.Value.Units == units }) {
+		return oracle.Value{}, fmt.Errorf("the median: %w", given[i].Err)
+	}
 	if f.Aggregate == TrimmedMean {
-		units, _ = aggregate.TrimmedMean(tamed(given, units), f.Trim)
+		mean, err := f.trimmedMean(tamed(given, units))
+		if err != nil {
+			return oracle.Value{}, fmt.Errorf("the %s: %w", f.Aggregate, err)
+		}
+		units = mean.Units
 	}
 	if why := f.outside(units); why != "" {
 		return oracle.Value{}, fmt.Errorf("the %s, %v, is %s", f.Aggregate, f.number(units), why)
@@ -111,7 +138,7 @@ func (f *Feed) center(given []*Answer, weighted []aggregate.Weighted) (oracle.Va
 func tamed(given []*Answer, median int64) []int64 {
 	numbers := make([]int64, len(given))
 	for i, a := range given {
-		if numbers[i] = a.Value.Units; a.Rejected != "" {
+		if numbers[i] = a.Value.Units; a.Rejected != "" || a.Err != nil {
 			numbers[i] = median
 		}
 	}

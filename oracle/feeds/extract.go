@@ -3,22 +3,32 @@ package feeds
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/theory/jsonpath"
 	"github.com/theory/jsonpath/spec"
-
-	"althing/oracle"
 )
 
 // A Content is what the sources of a document have found in it, or the reason why there is no document.
 type Content struct {
 	Err     error
-	answers []Answer // with Found or Err, for each of Document.paths
+	Origin  string // the block or the beacon's round that was read
+	Receipt Receipt
+	Round   time.Time // at which ages are judged; later than Receipt.Asked if the answer is used again
+
+	found []finding // for each of Document.paths; of a beacon, the randomness
+	words []byte    // of a chain
+	dated time.Time // of the block or the beacon's round
+}
+
+// A finding is what a document has at one place.
+type finding struct {
+	text    string
+	literal bool // a number of JSON, whose point is never a separator of thousands
+	err     error
 }
 
 // Read finds the values of all sources in the body of an answer. It gives up when ctx ends.
@@ -27,29 +37,31 @@ func (d *Document) Read(ctx context.Context, body []byte) Content {
 	if err != nil {
 		return Content{Err: err}
 	}
-	answers := make([]Answer, len(d.paths))
+	found := make([]finding, len(d.paths))
 	for i, path := range d.paths {
 		if ctx.Err() != nil {
 			return Content{Err: fmt.Errorf("the answer could not be fetched and searched within %v", d.Timeout)}
 		}
-		answers[i].Found, answers[i].Err = find(path, root)
+		found[i] = find(path, root)
 	}
-	return Content{answers: answers}
+	return Content{found: found}
 }
 
 // find returns the one value at a path.
-func find(path *jsonpath.Path, root any) (string, error) {
+func find(path *jsonpath.Path, root any) finding {
 	found := path.Select(root)
 	if len(found) == 0 {
-		return "", fmt.Errorf("the answer has nothing at %s; %s", path, deepest(path, root))
+		return finding{err: fmt.Errorf("the answer has nothing at %s; %s", path, deepest(path, root))}
 	} else if len(found) > 1 {
-		return "", fmt.Errorf("the answer has %d values at %s: expected one", len(found), path)
+		return finding{err: fmt.Errorf("the answer has %d values at %s: expected one", len(found), path)}
 	}
 	switch v := found[0].(type) {
-	case string, json.Number, bool:
-		return fmt.Sprint(v), nil
+	case json.Number:
+		return finding{text: v.String(), literal: true}
+	case string, bool:
+		return finding{text: fmt.Sprint(v)}
 	}
-	return "", fmt.Errorf("%s is %s: expected a number or a text", path, describe(found[0]))
+	return finding{err: fmt.Errorf("%s is %s: expected a number or a text", path, describe(found[0]))}
 }
 
 // deepest describes the deepest place on the path that the document has.
@@ -88,30 +100,4 @@ func describe(v any) string {
 		return fmt.Sprintf("a list of %d", len(v))
 	}
 	return fmt.Sprintf("%.40q", fmt.Sprint(v))
-}
-
-// value converts what was found to the form of the feed.
-func (s *Source) value(text string, f *Feed) (v oracle.Value, err error) {
-	if f.Aggregate == Majority {
-		if v.Text = strings.TrimSpace(text); v.Text == "" || !v.Valid() {
-			return v, fmt.Errorf("%.40q: expected one line of 1 to %d bytes", text, oracle.MaxText)
-		}
-		return v, nil
-	}
-	r, err := number(text, s.decimalComma)
-	if err != nil {
-		return v, err
-	}
-	if s.invert {
-		if r.Sign() == 0 {
-			return v, errors.New("0 cannot be inverted")
-		}
-		r.Inv(r)
-	}
-	if s.scale != nil {
-		r.Mul(r, s.scale)
-	}
-	v.Decimals = f.Decimals
-	v.Units, err = round(r, f.Decimals)
-	return v, err
 }

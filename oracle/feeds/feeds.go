@@ -41,6 +41,8 @@ type Document struct {
 	URL     string            // ${NAME} stands for a variable of the environment
 	Headers map[string]string // likewise in the values
 	CSV     bool              // otherwise JSON
+	EVM     *ChainRead        // nil unless the document is read from a chain
+	Drand   *Drand            // nil unless the document is a round of a beacon
 
 	Timeout time.Duration // the shortest of its sources
 	Every   time.Duration // how long an answer is used, the shortest of its sources; 0: for one round
@@ -72,6 +74,8 @@ type Feed struct {
 	Filters    Filters
 	MinSources int // whose answers must pass the filters
 	Sources    []Source
+
+	MaxRounding aggregate.Share // by which rounding to Decimals may change a number; 0: the default
 }
 
 // Filters say which numbers are implausible. The zero value lets all pass.
@@ -87,9 +91,18 @@ type Source struct {
 	Document int // index in Config.Documents
 	Weight   uint64
 
-	path         *jsonpath.Path
-	place        int // of path in its Document
+	path  *jsonpath.Path // nil with a chain or a beacon
+	place int            // of path in its Document
+	word  *wordPlace     // with a chain
+
+	maxAge    time.Duration // 0: any age
+	timePath  *jsonpath.Path
+	timePlace int
+	zone      *time.Location // of a timestamp that names none
+
+	thousands    string // the characters that separate them
 	decimalComma bool
+	shift        int      // the decimals of an integer from a chain
 	invert       bool     // applied before scale
 	scale        *big.Rat // nil: 1
 }

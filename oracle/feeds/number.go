@@ -17,7 +17,8 @@ func number(text string, decimalComma bool) (*big.Rat, error) {
 	plain := strings.TrimSpace(text)
 	if decimalComma {
 		if strings.Contains(plain, ".") {
-			return nil, fmt.Errorf("%.40q has a point, and decimal_comma is set", text)
+			return nil, fmt.Errorf("%.40q has a point, and decimal_comma is set; if it separates thousands, add "+
+				"thousands: point", text)
 		}
 		plain = strings.Replace(plain, ",", ".", 1)
 	}
@@ -28,7 +29,10 @@ func number(text string, decimalComma bool) (*big.Rat, error) {
 	}
 	if strings.Count(plain, ",") == 1 && !strings.Contains(plain, ".") {
 		return nil, fmt.Errorf("%.40q is not a number; a source with commas before the decimals needs decimal_comma: "+
-			"true", text)
+			"true, and one with commas between thousands needs thousands: comma", text)
+	}
+	if _, err := ungrouped(plain, ",'’"+spaces); err == nil && strings.ContainsAny(plain, ",'’"+spaces) {
+		return nil, fmt.Errorf("%.40q is not a number; declare its separator, as in thousands: comma", text)
 	}
 	return nil, fmt.Errorf("%.40q is not a number such as 1234.5", text)
 }
@@ -43,8 +47,7 @@ func round(r *big.Rat, decimals uint8) (int64, error) {
 	n.Mul(n.SetUint64(factor), r.Num()).Quo(&n, r.Denom()) // in halves
 	n.Add(&n, big.NewInt(int64(r.Sign()))).Quo(&n, big.NewInt(2))
 	if !n.IsInt64() {
-		approximate, _ := r.Float64()
-		return 0, fmt.Errorf("%g is too large for %d decimals: a value has 18 digits in all", approximate, decimals)
+		return 0, fmt.Errorf("%s is too large for %d decimals: a value has 18 digits in all", approximately(r), decimals)
 	}
 	return n.Int64(), nil
 }

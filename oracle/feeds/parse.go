@@ -99,7 +99,7 @@ func located(err error) error {
 	}
 	hint := ""
 	if _, ok := errors.AsType[*yaml.UnknownFieldError](err); ok {
-		hint = nearest.Question(e.GetToken().Value, knownKeys)
+		hint = nearest.Question(e.GetToken().Value, slices.Concat(knownKeys, sourceKeys))
 	}
 	return fmt.Errorf("line %d: %s%s", e.GetToken().Position.Line, e.GetMessage(), hint)
 }

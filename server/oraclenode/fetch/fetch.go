@@ -9,11 +9,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -46,11 +44,15 @@ type Fetcher struct {
 	resolver *net.Resolver // nil: that of the system
 	secrets  *strings.Replacer
 	targets  []target
+	hosts    map[string]*host // by hostKey
 }
 
 type target struct {
 	feeds.Document
 	request  *http.Request
+	host     *host
+	blocks   *blockFinder // with EVM; shared by the documents with the same endpoint and rule
+	block    header       // with EVM, the one that last was read at
 	last     Response
 	next     time.Time     // before it, last stands for the document
 	parsing  chan struct{} // holds one while an answer is parsed
@@ -68,7 +70,7 @@ type Response struct {
 
 // New returns a fetcher, or an error if getenv lacks a secret.
 func New(c *feeds.Config, getenv func(string) string) (*Fetcher, error) {
-	f := &Fetcher{allow: c.Allow}
+	f := &Fetcher{allow: c.Allow, hosts: map[string]*host{}}
 	f.client = http.Client{CheckRedirect: redirect, Transport: &http.Transport{
 		DialContext: f.dial, ForceAttemptHTTP2: true, TLSHandshakeTimeout: connectTimeout,
 		MaxResponseHeaderBytes: maxHeaderBytes, MaxIdleConnsPerHost: len(c.Documents),
@@ -88,6 +90,7 @@ func New(c *feeds.Config, getenv func(string) string) (*Fetcher, error) {
 			return escape(secret)
 		})
 	}
+	finders := map[string]*blockFinder{}
 	for _, d := range c.Documents {
 		r, err := http.NewRequest(http.MethodGet, expand(d.URL, url.QueryEscape), nil)
 		if err != nil {
@@ -98,7 +101,15 @@ func New(c *feeds.Config, getenv func(string) string) (*Fetcher, error) {
 			r.Header.Set(name, expand(value, strings.Clone))
 		}
 		r.Host = r.Header.Get("Host")
-		f.targets = append(f.targets, target{Document: d, request: r, parsing: make(chan struct{}, 1)})
+		t := target{Document: d, request: r, host: f.host(r.URL), parsing: make(chan struct{}, 1)}
+		if d.EVM != nil {
+			key := fmt.Sprintf("%q %q %v", d.URL, d.Headers, d.EVM.BlockRule)
+			if finders[key] == nil {
+				finders[key] = newBlockFinder(d.EVM.BlockRule)
+			}
+			t.blocks = finders[key]
+		}
+		f.targets = append(f.targets, t)
 	}
 	if missing != nil {
 		return nil, missing
@@ -114,17 +125,21 @@ func (f *Fetcher) Close() { f.client.CloseIdleConnections() }
 // their longest timeout.
 func (f *Fetcher) Fetch(ctx context.Context, now time.Time) []Response {
 	responses := make([]Response, len(f.targets))
+	exchanges := make([]exchange, len(f.targets))
 	var all sync.WaitGroup
 	for i := range f.targets {
 		t := &f.targets[i]
 		all.Go(func() {
 			if wait := t.next.Sub(now); wait <= 0 || wait > max(t.Every, maxPause) { // or the clock was set back
-				f.refresh(ctx, t, now)
+				exchanges[i] = exchange{fetcher: f, target: t, round: now}
+				exchanges[i].refresh(ctx)
 			}
 			responses[i] = t.last
+			responses[i].Round = now
 		})
 	}
 	all.Wait()
+	settle(exchanges, now)
 	return responses
 }
 
@@ -138,40 +153,61 @@ func Contents(responses []Response) []feeds.Content {
 }
 
 // refresh fetches a document, and decides when that is done next.
-func (f *Fetcher) refresh(ctx context.Context, t *target, now time.Time) {
+func (x *exchange) refresh(ctx context.Context) {
+	t, secrets := x.target, x.fetcher.secrets
+	if err := t.host.paused(x.round); err != nil {
+		t.last = Response{Content: feeds.Content{Err: err}, Status: t.host.status}
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, t.Timeout)
 	defer cancel()
 	began := time.Now()
-	status, header, body, err := f.get(t.request.WithContext(ctx))
-	excerpt := f.secrets.Replace(string(body[:min(len(body), maxHeaderBytes)])) // before the cut, which may halve one
-	r := Response{Status: status, Bytes: len(body), Took: time.Since(began),
+	content := x.content(ctx)
+	excerpt := secrets.Replace(string(x.body[:min(len(x.body), maxHeaderBytes)])) // before the cut, which may halve one
+	r := Response{Content: content, Status: x.status, Bytes: len(x.body), Took: time.Since(began),
 		Excerpt: strings.Clone(excerpt[:min(len(excerpt), excerptBytes)])}
+	r.Receipt = feeds.Receipt{Asked: x.round, Took: r.Took, Age: x.header.Get("Age"),
+		LastModified: x.header.Get("Last-Modified")}
 	t.failures++
 	pause := min(t.Every, backoff.Delay(t.failures+1, 0))
-	switch {
-	case errors.Is(err, context.DeadlineExceeded):
+	switch after := x.header.Get("Retry-After"); {
+	case r.Err == nil:
+		pause, t.failures = t.Every, 0
+	case errors.Is(r.Err, context.DeadlineExceeded):
 		r.Err = fmt.Errorf("no answer within %v", t.Timeout)
-	case err != nil:
-		r.Err = errors.New(f.secrets.Replace(err.Error()))
-	case status == http.StatusTooManyRequests, status >= 500 && header.Get("Retry-After") != "":
-		pause = retryAfter(header.Get("Retry-After"), now, backoff.Delay(t.failures+1, 0))
-		r.Err = fmt.Errorf("HTTP %d %s; the next request waits for %v", status, http.StatusText(status), pause)
-	case status != http.StatusOK:
-		r.Err = fmt.Errorf("HTTP %d %s", status, http.StatusText(status))
-	default:
-		if r.Content = t.read(ctx, body); r.Err == nil {
-			pause, t.failures = t.Every, 0
-		}
+	case x.limited():
+		pause = 0 // the host's pause applies
+		r.Err = fmt.Errorf("%w; the next request to the host waits for %v", r.Err, x.hostPause())
+	case x.status >= 500 && after != "":
+		pause = retryAfter(after, x.round, backoff.Delay(t.failures+1, 0))
+		r.Err = fmt.Errorf("%w; the next request waits for %v", r.Err, pause)
 	}
-	t.last, t.next = r, now.Add(pause)
+	if r.Err != nil {
+		r.Err = errors.New(secrets.Replace(r.Err.Error()))
+	}
+	t.last, t.next = r, x.round.Add(pause)
 }
 
-// read returns when ctx ends, although a parser cannot be stopped. The next answer then waits for that parser.
-func (t *target) read(ctx context.Context, body []byte) feeds.Content {
+func (x *exchange) content(ctx context.Context) feeds.Content {
+	switch t := x.target; {
+	case t.EVM != nil:
+		return x.readChain(ctx)
+	case t.Drand != nil:
+		return x.readBeacon(ctx)
+	}
+	if err := x.do(x.target.request.WithContext(ctx)); err != nil {
+		return feeds.Content{Err: err}
+	}
+	body := x.body
+	return x.target.parse(ctx, func() feeds.Content { return x.target.Read(ctx, body) })
+}
+
+// parse returns when ctx ends, although a parser cannot be stopped. The next answer then waits for that parser.
+func (t *target) parse(ctx context.Context, read func() feeds.Content) feeds.Content {
 	content := make(chan feeds.Content, 1)
 	select {
 	case t.parsing <- struct{}{}:
-		go func() { content <- t.Read(ctx, body); <-t.parsing }()
+		go func() { content <- read(); <-t.parsing }()
 	case <-ctx.Done():
 	}
 	select {
@@ -180,27 +216,4 @@ func (t *target) read(ctx context.Context, body []byte) feeds.Content {
 	case <-ctx.Done():
 		return feeds.Content{Err: fmt.Errorf("the answer could not be fetched and parsed within %v", t.Timeout)}
 	}
-}
-
-func (f *Fetcher) get(request *http.Request) (status int, header http.Header, body []byte, err error) {
-	r, err := f.client.Do(request)
-	if err != nil {
-		return 0, nil, nil, errors.Unwrap(err) // a url.Error, which quotes the URL
-	}
-	defer r.Body.Close()
-	if body, err = io.ReadAll(io.LimitReader(r.Body, maxBodyBytes+1)); len(body) > maxBodyBytes {
-		err = fmt.Errorf("the answer is larger than %d MiB: ask the source for less", maxBodyBytes>>20)
-	}
-	return r.StatusCode, r.Header, body, err
-}
-
-// retryAfter reads seconds or a date, as RFC 9110 has them in 10.2.3.
-func retryAfter(text string, now time.Time, otherwise time.Duration) time.Duration {
-	if seconds, err := strconv.ParseUint(text, 10, 32); err == nil {
-		return min(time.Duration(seconds)*time.Second, maxPause)
-	}
-	if date, err := http.ParseTime(text); err == nil && date.After(now) {
-		return min(date.Sub(now), maxPause)
-	}
-	return otherwise
 }

@@ -35,6 +35,8 @@ type tested struct {
 
 type testedDocument struct {
 	URL          string `json:"url"`
+	Reads        string `json:"reads,omitempty"`  // the call or the balance
+	Origin       string `json:"origin,omitempty"` // the block or the beacon's round
 	Status       int    `json:"status,omitempty"`
 	Bytes        int    `json:"bytes"`
 	Milliseconds int64  `json:"milliseconds"`
@@ -52,11 +54,14 @@ type testedFeed struct {
 }
 
 type testedSource struct {
-	Name     string `json:"name"`
-	Found    string `json:"found,omitempty"`
-	Value    string `json:"value,omitempty"`
-	Rejected string `json:"rejected,omitempty"`
-	Error    string `json:"error,omitempty"`
+	Name     string    `json:"name"`
+	Found    string    `json:"found,omitempty"`
+	Value    string    `json:"value,omitempty"`
+	Time     time.Time `json:"time,omitzero"` // of the value, if the source has a max_age
+	TimeBy   string    `json:"time_by,omitempty"`
+	Age      string    `json:"age,omitempty"`
+	Rejected string    `json:"rejected,omitempty"`
+	Error    string    `json:"error,omitempty"`
 }
 
 // Run does what an operator does at the beginning of a round. It fails if a feed has no value.
@@ -86,7 +91,13 @@ func (c *testCommand) Run(to *terminal.Output) error {
 
 func evaluate(c *feeds.Config, responses []fetch.Response) (t tested, failed int) {
 	for i, r := range responses {
-		d := testedDocument{c.Documents[i].URL, r.Status, r.Bytes, r.Took.Milliseconds(), r.Excerpt, ""}
+		d := testedDocument{URL: c.Documents[i].URL, Origin: r.Origin, Status: r.Status, Bytes: r.Bytes,
+			Milliseconds: r.Took.Milliseconds(), Excerpt: r.Excerpt}
+		if e := c.Documents[i].EVM; e != nil && e.Data == "" {
+			d.Reads = "balance of " + e.Address
+		} else if e != nil {
+			d.Reads = fmt.Sprintf("call %.10s of %s", e.Data, e.Address)
+		}
 		if r.Err != nil {
 			d.Error = r.Err.Error()
 		}
@@ -102,6 +113,10 @@ func evaluate(c *feeds.Config, responses []fetch.Response) (t tested, failed int
 		}
 		for j, a := range r.Answers {
 			s := testedSource{Name: f.Sources[j].Name, Found: a.Found, Value: a.Value.String(), Rejected: a.Rejected}
+			if !a.Stamp.Time.IsZero() {
+				s.Time, s.TimeBy = a.Stamp.Time.UTC(), a.Stamp.By
+				s.Age = contents[f.Sources[j].Document].Round.Sub(s.Time).Round(time.Second).String()
+			}
 			if a.Err != nil {
 				s.Value, s.Error = "", a.Err.Error()
 			}
@@ -114,10 +129,16 @@ func evaluate(c *feeds.Config, responses []fetch.Response) (t tested, failed int
 
 func (t *tested) print(to *terminal.Output) error {
 	for _, d := range t.Documents {
+		name := d.URL
+		for _, detail := range []string{d.Reads, d.Origin} {
+			if detail != "" {
+				name += ", " + detail
+			}
+		}
 		if d.Error != "" {
-			fmt.Fprintf(to.Out, "%s: FAILED: %s\n", d.URL, client.Plain(d.Error))
+			fmt.Fprintf(to.Out, "%s: FAILED: %s\n", name, client.Plain(d.Error))
 		} else {
-			fmt.Fprintf(to.Out, "%s: %d bytes in %d ms\n", d.URL, d.Bytes, d.Milliseconds)
+			fmt.Fprintf(to.Out, "%s: %d bytes in %d ms\n", name, d.Bytes, d.Milliseconds)
 		}
 		if d.Excerpt != "" {
 			fmt.Fprintf(to.Out, "  %s\n", client.Plain(d.Excerpt))
@@ -132,6 +153,8 @@ func (t *tested) print(to *terminal.Output) error {
 				verdict = "no value: " + client.Plain(s.Error)
 			} else if s.Rejected != "" {
 				verdict = "rejected: " + s.Rejected
+			} else if s.Age != "" {
+				verdict += fmt.Sprintf(", %s old by %s", s.Age, s.TimeBy)
 			}
 			fmt.Fprintf(w, "  %s\t%.40s\t%s\t%s\n", s.Name, client.Plain(s.Found), s.Value, verdict)
 		}

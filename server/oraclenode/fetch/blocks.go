@@ -1,0 +1,148 @@
+package fetch
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"althing/oracle/feeds"
+)
+
+const (
+	hashLength = 66
+	// firstStride is how many blocks a search without a lower bound goes back at first.
+	firstStride = 16
+	// interpolations is the number of guesses after which every other one is a bisection, which bounds a search.
+	interpolations = 4
+)
+
+var errInconsistent = errors.New("the node's finalized blocks contradict each other")
+
+// A header is a block, as eth_getBlockByNumber returns it. The zero value is no block.
+type header struct {
+	Number, Timestamp quantity
+	Hash, ParentHash  string
+}
+
+// A chainNode is what a search asks.
+type chainNode interface {
+	chainID(context.Context) (quantity, error)
+	blockHeader(ctx context.Context, tag string) (header, error)
+}
+
+// A blockFinder finds the block of each round: the last whose timestamp is not after the rule's cutoff.
+//
+// The block after it must be finalized too. Until then, another block with an earlier timestamp could take its place,
+// and two operators could disagree.
+type blockFinder struct {
+	rule feeds.BlockRule
+	turn chan struct{} // holds one during a search
+
+	// low and high are finalized blocks on either side of the last cutoff. The next search begins with them, also if
+	// this one ran out of time.
+	low, high header
+	failed    time.Time // the round of err
+	err       error
+}
+
+func newBlockFinder(rule feeds.BlockRule) *blockFinder {
+	return &blockFinder{rule: rule, turn: make(chan struct{}, 1)}
+}
+
+// find searches once a round, however many documents ask.
+func (b *blockFinder) find(ctx context.Context, node chainNode, round time.Time) (header, error) {
+	select {
+	case b.turn <- struct{}{}:
+		defer func() { <-b.turn }()
+	case <-ctx.Done():
+		return header{}, ctx.Err()
+	}
+	if b.err != nil && b.failed.Equal(round) {
+		return header{}, b.err
+	}
+	err := b.search(ctx, node, quantity(b.rule.Cutoff(round)))
+	if errors.Is(err, errInconsistent) {
+		b.low, b.high = header{}, header{}
+	}
+	if ctx.Err() == nil { // another document may have a longer timeout
+		b.failed, b.err = round, err
+	}
+	return b.low, err
+}
+
+func (b *blockFinder) search(ctx context.Context, node chainNode, cutoff quantity) error {
+	if b.high.Hash != "" && b.high.Timestamp <= cutoff {
+		b.low, b.high = b.high, header{}
+	} else if b.low.Timestamp > cutoff { // the clock was set back
+		b.low, b.high = header{}, b.low
+	}
+	if !b.adjacent() {
+		if err := b.begin(ctx, node, cutoff); err != nil {
+			return err
+		}
+	}
+	for step := 0; !b.adjacent(); step++ {
+		if b.high.Number == 0 {
+			return errors.New("the chain's first block is later than the round's time minus the lag")
+		}
+		n := guess(b.low, b.high, cutoff, step)
+		h, err := node.blockHeader(ctx, fmt.Sprintf("%#x", int64(n)))
+		switch {
+		case err != nil:
+			return err
+		case h.Number != n || h.Timestamp < b.low.Timestamp || h.Timestamp > b.high.Timestamp:
+			return errInconsistent
+		case h.Timestamp <= cutoff:
+			b.low = h
+		default:
+			b.high = h
+		}
+	}
+	if b.high.ParentHash != b.low.Hash {
+		return errInconsistent
+	}
+	return nil
+}
+
+func (b *blockFinder) adjacent() bool {
+	return b.low.Hash != "" && b.high.Hash != "" && b.low.Number+1 == b.high.Number
+}
+
+// begin checks the node's chain, and that it has finalized a block after the cutoff.
+func (b *blockFinder) begin(ctx context.Context, node chainNode, cutoff quantity) error {
+	if id, err := node.chainID(ctx); err != nil {
+		return err
+	} else if uint64(id) != b.rule.ChainID {
+		return fmt.Errorf("the node is on chain %d, and chain_id is %d", id, b.rule.ChainID)
+	}
+	final, err := node.blockHeader(ctx, "finalized")
+	if err != nil {
+		return err
+	} else if final.Timestamp <= cutoff {
+		return fmt.Errorf("not finalized: the node's last finalized block, %d, is of %s, and one after %s is needed; "+
+			"raise the lag, or check the node", final.Number, utc(final.Timestamp), utc(cutoff))
+	}
+	if b.high.Hash == "" || final.Number <= b.high.Number {
+		b.high = final
+	}
+	if b.low.Number >= b.high.Number { // a development chain was started again
+		b.low = header{}
+	}
+	return nil
+}
+
+// guess returns a number between those of two blocks that are not adjacent. Without a low one it goes back in growing
+// strides, because nodes drop old blocks, and the timestamp of a genesis block says little.
+func guess(low, high header, cutoff quantity, step int) quantity {
+	if low.Hash == "" {
+		return max(0, high.Number-firstStride<<min(3*step, 57))
+	}
+	share := 0.5
+	if step < interpolations || step%2 == 1 {
+		share = (float64(cutoff-low.Timestamp) + 0.5) / float64(high.Timestamp-low.Timestamp)
+	}
+	return min(max(low.Number+quantity(share*float64(high.Number-low.Number)), low.Number+1), high.Number-1)
+}
+
+func utc(seconds quantity) string { return time.Unix(int64(seconds), 0).UTC().Format(time.RFC3339) }
