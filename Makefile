@@ -19,7 +19,7 @@ EACH = for module in $(MODULES); do (cd $$module && $(1)) || exit 1; done
 PREFIX = /usr/local
 SHARE = $(DESTDIR)$(PREFIX)/share
 
-.PHONY: help build run install uninstall dist test compile-tests test-long test-examples test-library test-upgrade matrix programs lint vuln mutants seeds soak disk-faults disk-faults-etcd kubernetes kubernetes-restore kubernetes-restore-short kubernetes-server fuzz spec race bench bench-docs bench-protocols bench-parts bench-backup bench-oracle bench-redis clean etcdctl prometheus ip chromium types databases
+.PHONY: help build run install uninstall dist test compile-tests test-long test-examples test-library test-upgrade matrix programs lint vuln mutants seeds soak disk-faults disk-faults-etcd kubernetes kubernetes-restore kubernetes-restore-short kubernetes-server fuzz spec race bench bench-docs bench-protocols bench-parts bench-backup bench-oracle bench-redis clean etcdctl prometheus ip chromium types databases contract
 
 help: ## what there is to make
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -118,7 +118,13 @@ programs: etcdctl databases types build ## unmodified Patroni, PostgreSQL, Redis
 	$(call install-debian,/usr/bin/python3 -c "import redis",python3-redis)
 	cd internal/e2e/testdata/node && npm ci --silent --no-audit --no-fund
 	tools/tsc/node_modules/.bin/tsc --project internal/e2e/testdata/node
+	$(CONTRACT)
 	$(TEST) -count=1 -timeout 10m -v -parallel 6 -run TestProgram ./internal/e2e -programs
+
+CONTRACT = cd oracle/evm/contract && npm ci --silent --no-audit --no-fund --ignore-scripts && cd .. && \
+	go test -count=1 -run TestCompiledContract . -solc contract/node_modules/.bin/solcjs
+contract: ## compile the oracle's Solidity contract into the file that is embedded
+	$(CONTRACT) -update
 
 databases:
 	$(call install-debian,ls /usr/lib/postgresql/*/bin/initdb && command -v patroni,patroni python3-etcd postgresql)

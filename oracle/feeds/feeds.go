@@ -12,6 +12,8 @@ import (
 
 	"althing/oracle"
 	"althing/oracle/aggregate"
+	"althing/oracle/evm"
+	"althing/oracle/rotation"
 )
 
 // A Config is the content of a configuration file.
@@ -22,6 +24,12 @@ type Config struct {
 	Allow     Allow
 	Feeds     []Feed
 	Documents []Document // of all sources, each once
+
+	Epoch   uint64                 // of the operators, from 1
+	Signers map[string]evm.Address // by the name of the operator; all have one if there are targets
+	Targets []evm.Target
+	// Rotations are unverified, and come from a file of their own: Parse leaves them empty.
+	Rotations []*rotation.Rotation
 }
 
 // Addresses say where an operator is reached.

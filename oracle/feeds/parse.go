@@ -20,6 +20,7 @@ import (
 	"althing/internal/signing"
 	"althing/internal/textfile"
 	"althing/oracle"
+	"althing/oracle/evm"
 )
 
 // MaxFileBytes bounds a configuration: 4 KB for each of the most feeds.
@@ -30,13 +31,16 @@ const defaultPeriod = 10 * time.Second
 
 type file struct {
 	Network, Period word
-	Operators       []struct{ Name, Key, Peer, API word }
+	Epoch           word
+	Operators       []struct{ Name, Key, Peer, API, EVM word }
+	Targets         []targetEntry
 	Allow           []word
 	Feeds           []feedEntry
 }
 
 // knownKeys are proposed for one that is mistyped.
-var knownKeys = strings.Fields(`network period operators name key peer api allow feeds unit decimals aggregate trim
+var knownKeys = strings.Fields(`epoch targets evm chain_id address
+	network period operators name key peer api allow feeds unit decimals aggregate trim
 	filters min max spread outliers min_sources deviation heartbeat tolerance sources url format path scale invert
 	weight timeout every headers decimal_comma`)
 
@@ -55,6 +59,8 @@ func Parse(text []byte) (*Config, error) {
 	if len(f.Operators) > 0 {
 		p.operators(&f)
 	}
+	p.config.Epoch = uint64(p.integer(f.Epoch, "epoch", 1, maxExactInteger, 1))
+	p.targets(f.Targets)
 	for _, w := range f.Allow {
 		p.allow(w)
 	}
@@ -106,7 +112,7 @@ func located(err error) error {
 
 func (p *parser) operators(f *file) {
 	var all []oracle.Operator
-	p.config.Addresses = map[string]Addresses{}
+	p.config.Addresses, p.config.Signers = map[string]Addresses{}, map[string]evm.Address{}
 	for i, o := range f.Operators {
 		if !o.Name.given() || !o.Key.given() {
 			p.fail(o.Name, "operator %d needs a name, and the key that althing keys new printed", i+1)
@@ -118,6 +124,7 @@ func (p *parser) operators(f *file) {
 		p.expect(key.UnmarshalText([]byte(o.Key.text)) == nil, o.Key, "key", "the 43 letters that althing keys prints")
 		all = append(all, oracle.Operator{Name: o.Name.text, Key: key[:]})
 		p.config.Addresses[o.Name.text] = Addresses{p.peer(o.Peer), p.api(o.API)}
+		p.signer(o.Name.text, o.EVM)
 	}
 	if !f.Network.given() {
 		p.fail(f.Network, "the network has no name: add a line such as \"network: prices\"")

@@ -76,6 +76,7 @@ func (o *operator) routes() http.Handler {
 		"/v1/history/{feed...}": disk(o.getHistory),
 		"/v1/reports/latest":    memory(o.getLatestReport),
 		"/v1/reports/{round}":   disk(o.getReport),
+		"/v1/rotations":         memory(o.getRotations),
 		"/v1/deviations":        memory(func(*http.Request) (any, error) { return o.tracker.list(), nil }),
 		"/v1/status":            func(*http.Request) (any, error) { return o.status(), nil },
 		"/health":               o.getHealth,
@@ -83,13 +84,15 @@ func (o *operator) routes() http.Handler {
 	} {
 		mux.Handle("GET "+path, h)
 	}
+	mux.Handle("GET /v1/evm/{chain}/{address}/{round}", newQueue()(o.getAttestation))
 	mux.Handle("GET /metrics", promhttp.HandlerFor(o.metrics.registry, promhttp.HandlerOpts{MaxRequestsInFlight: 4}))
 	return mux
 }
 
 func getUnknown(*http.Request) (any, error) {
 	return nil, refuse(http.StatusNotFound, "an oracle operator serves /v1/feeds, /v1/feeds/FEED, /v1/history/FEED, "+
-		"/v1/reports/latest, /v1/reports/ROUND, /v1/deviations, /v1/status, /health and /metrics")
+		"/v1/reports/latest, /v1/reports/ROUND, /v1/evm/CHAIN_ID/CONTRACT_ADDRESS/ROUND, /v1/rotations, "+
+		"/v1/deviations, /v1/status, /health and /metrics")
 }
 
 func (o *operator) getHealth(*http.Request) (any, error) {
@@ -192,12 +195,9 @@ func (o *operator) getReport(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, refuse(http.StatusBadRequest, "expected latest, or the number of a round")
 	}
-	reports, err := o.history.before(round+1, "", 1)
+	report, err := o.report(round)
 	if err != nil {
 		return nil, err
 	}
-	if len(reports) == 0 || reports[0].Round != round {
-		return nil, refuse(http.StatusNotFound, "this operator has no report of round %d", round)
-	}
-	return o.network.Document(reports[0]), nil
+	return o.network.Document(report), nil
 }

@@ -32,14 +32,16 @@ const maxAnswerItems = 400_000
 
 // A Client asks the operators of one network.
 type Client struct {
+	config  *feeds.Config
 	network *oracle.Network
 	urls    map[string]string // by operator
 	http    http.Client
+	cache   attestedCache
 }
 
 // New returns a client for the operators that have an API in the configuration. It waits so long for each answer.
 func New(c *feeds.Config, timeout time.Duration) (*Client, error) {
-	client := &Client{network: c.Network, urls: map[string]string{}, http: http.Client{Timeout: timeout,
+	client := &Client{config: c, network: c.Network, urls: map[string]string{}, http: http.Client{Timeout: timeout,
 		// A lying operator must not send the reader to other addresses.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}
 	for name, a := range c.Addresses {
@@ -108,12 +110,26 @@ func (c *Client) get(ctx context.Context, address string, into any) error {
 		if json.Unmarshal(body, &p) != nil || p.Error == "" {
 			return fmt.Errorf("HTTP %d %s", r.StatusCode, http.StatusText(r.StatusCode))
 		}
-		return errors.New(Plain(p.Error))
+		return problem{r.StatusCode, Plain(p.Error)}
 	}
 	if err := json.Unmarshal(body, into); err != nil {
 		return fmt.Errorf("the answer is not that of an oracle operator: %w", err)
 	}
 	return nil
+}
+
+// A problem is an operator's explanation of an HTTP status.
+type problem struct {
+	status int
+	text   string
+}
+
+// errNotFound matches a problem with the status 404.
+var errNotFound = errors.New("not found")
+
+func (p problem) Error() string { return p.text }
+func (p problem) Is(target error) bool {
+	return target == errNotFound && p.status == http.StatusNotFound
 }
 
 // Plain returns an operator's unsigned text so that it can be printed: short, and without control characters.

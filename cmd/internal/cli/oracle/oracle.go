@@ -2,6 +2,7 @@
 package oracle
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -26,6 +27,9 @@ type Commands struct {
 	Verify verifyCommand `cmd:"" help:"Verify a report, or equivocation evidence, offline."`
 	Status statusCommand `cmd:"" help:"Show which operators take part, which feeds are dead, and who deviated."`
 	Store  storeCommand  `cmd:"" help:"Keep feeds with their signatures in a cluster with the etcd API."`
+
+	Address addressCommand `cmd:"" help:"Print the address with which an operator signs for contracts."`
+	Rotate  rotateCommand  `cmd:"" help:"Sign the handover to the next operators, which readers and contracts follow."`
 }
 
 const (
@@ -52,7 +56,8 @@ func load(name string) (*feeds.Config, string, error) {
 	if err != nil {
 		return nil, name, badFile(name, "%w", err)
 	}
-	return c, name, nil
+	c.Rotations, err = loadRotations(rotationsBeside(name))
+	return c, name, err
 }
 
 func badFile(name, format string, args ...any) error {
@@ -97,7 +102,18 @@ func (f *readerFlags) connect() (*feeds.Config, *client.Client, error) {
 	if err != nil {
 		return nil, nil, badFile(f.Config, "%w", err)
 	}
-	return c, reader, nil
+	reader = f.follow(context.Background(), reader)
+	return reader.Config(), reader, nil
+}
+
+// follow returns the reader for the current operators. It saves the rotations that it learns of, so that the former
+// operators cannot hide them later, and need not keep answering.
+func (f *readerFlags) follow(ctx context.Context, reader *client.Client) *client.Client {
+	next := reader.Follow(ctx)
+	if rotations := next.Config().Rotations; len(rotations) > len(reader.Config().Rotations) {
+		_ = replaceFile(rotationsBeside(f.Config), rotations) // In a read-only directory, each run learns them again.
+	}
+	return next
 }
 
 type outputFlag struct {

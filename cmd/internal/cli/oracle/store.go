@@ -46,10 +46,9 @@ const (
 // A relay copies reports from the operators to a store.
 type relay struct {
 	*storeCommand
-	network *oracle.Network
-	reader  *client.Client
-	kv      clientv3.KV
-	stored  map[string]uint64 // by feed: the store has this round, or a later one
+	reader *client.Client
+	kv     clientv3.KV
+	stored map[string]uint64 // by feed: the store has this round, or a later one
 }
 
 // Run copies until a signal. It outlasts failures of the operators and of the store.
@@ -65,7 +64,7 @@ func (s *storeCommand) Run(to *terminal.Output) error {
 		return err
 	}
 	defer kv.Close()
-	r := relay{s, c.Network, reader, kv, map[string]uint64{}}
+	r := relay{s, reader, kv, map[string]uint64{}}
 	log, said := logger("store", telemetry.Text, slog.LevelInfo, to), ""
 	for poll, recheck := time.Tick(min(c.Period/2, 5*time.Second)), time.Tick(recheckTime); ; {
 		switch err := r.copy(ctx); {
@@ -94,6 +93,8 @@ func (s *storeCommand) Run(to *terminal.Output) error {
 
 // copy writes what is new, and returns one of the errors.
 func (r *relay) copy(ctx context.Context) error {
+	r.reader = r.follow(ctx, r.reader)
+	network := r.reader.Config().Network
 	latest, err := r.reader.Latest(ctx, r.Feeds...)
 	if err != nil {
 		return err
@@ -109,7 +110,7 @@ func (r *relay) copy(ctx context.Context) error {
 		failures := make([]error, len(chunk))
 		var writes sync.WaitGroup
 		for i, feed := range chunk {
-			writes.Go(func() { _, failures[i] = client.Store(ctx, r.kv, r.Prefix, r.network, latest[feed]) })
+			writes.Go(func() { _, failures[i] = client.Store(ctx, r.kv, r.Prefix, network, latest[feed]) })
 		}
 		writes.Wait()
 		cancel()

@@ -2,6 +2,7 @@ package oracle
 
 import (
 	"context"
+	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,6 +17,7 @@ import (
 	"althing/internal/signing"
 	"althing/internal/terminal"
 	"althing/oracle"
+	"althing/oracle/evm"
 	"althing/oracle/feeds"
 	"althing/server/member/core"
 	"althing/server/oraclenode"
@@ -138,22 +140,26 @@ func (u *upCommand) found(file string) error {
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(&operators, "\n  - name: o%d\n    key: %q\n    api: http://%s\n    peer: %s", i+1, key,
-			loopback(port+1+2*i), loopback(port+2+2*i))
+		fmt.Fprintf(&operators, "\n  - name: o%d\n    key: %q\n    evm: %s\n    api: http://%s\n    peer: %s", i+1,
+			signing.Of(key), evm.OperatorKey(key).Address(), loopback(port+1+2*i), loopback(port+2+2*i))
 	}
 	text := strings.NewReplacer(" OPERATORS", operators.String(), "SOURCES", loopback(port)).Replace(exampleConfig)
 	return os.WriteFile(file, []byte(text), 0o644)
 }
 
-// keyIn returns the public key of the operator in a directory, and creates both if need be.
-func keyIn(dir string) (signing.Public, error) {
-	if key, err := signing.Load(filepath.Join(dir, keyName)); err == nil {
-		return signing.Of(key), nil
+// keyIn returns the key of the operator in a directory, and creates both if need be.
+func keyIn(dir string) (ed25519.PrivateKey, error) {
+	file := filepath.Join(dir, keyName)
+	if key, err := signing.Load(file); err == nil {
+		return key, nil
 	}
 	if err := (core.Dir{FS: core.OS{}, Path: dir}).Create(); err != nil {
-		return signing.Public{}, err
+		return nil, err
 	}
-	return signing.Create(filepath.Join(dir, keyName))
+	if _, err := signing.Create(file); err != nil {
+		return nil, err
+	}
+	return signing.Load(file)
 }
 
 // greet prints what to try as soon as it works, and then waits for the end.

@@ -11,6 +11,8 @@ import (
 	"althing/internal/terminal"
 	"althing/internal/textfile"
 	"althing/oracle"
+	"althing/oracle/feeds"
+	"althing/oracle/rotation"
 	"althing/server/oraclenode/client"
 )
 
@@ -41,8 +43,16 @@ func (v *verifyCommand) Run(to *terminal.Output) error {
 	if err := found.read(text); err != nil {
 		return badFile(v.File, "%w; expected a report in JSON, as althing oracle get -o json prints it", err)
 	}
+	current := c.Follow()
+	c = found.signedIn(c)
 	if err := found.verify(c.Network); err != nil {
 		return fmt.Errorf("NOT VALID for the network in %s: %w", v.Config, err)
+	}
+	if retired := c.Network.ID() != current.Network.ID(); retired && v.MaxAge != nil {
+		return fmt.Errorf("it is signed by the operators of epoch %d, who have handed over: they cannot vouch for its "+
+			"age", c.Epoch)
+	} else if retired {
+		fmt.Fprintf(to.Err, "The operators of epoch %d have signed it, and have since handed over.\n", c.Epoch)
 	}
 	if err := v.fresh(found.Reports...); err != nil {
 		return err
@@ -59,6 +69,24 @@ func (v *verifyCommand) Run(to *terminal.Output) error {
 	}
 	fmt.Fprintf(to.Out, "Valid: signed by a quorum of network %s.\n\n", c.Network.Name())
 	return printValues(c.Network, found.Reports, to)
+}
+
+// signedIn returns the configuration of the epoch that the first claim names: that of the file, or a later one.
+func (c *claims) signedIn(first *feeds.Config) *feeds.Config {
+	var id oracle.Hash
+	if len(c.Reports) > 0 {
+		id = c.Reports[0].Network
+	} else {
+		id = c.Lies[0].Network
+	}
+	epoch := *first
+	epoch.Rotations = nil
+	for _, r := range rotation.Follow(first.Set(), first.Rotations) {
+		if epoch = *epoch.Follow(r); epoch.Network.ID() == id {
+			return &epoch
+		}
+	}
+	return first
 }
 
 func (c *claims) verify(n *oracle.Network) error {
