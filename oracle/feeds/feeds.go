@@ -12,6 +12,8 @@ import (
 
 	"althing/oracle"
 	"althing/oracle/aggregate"
+	"althing/oracle/evm"
+	"althing/oracle/rotation"
 )
 
 // A Config is the content of a configuration file.
@@ -22,6 +24,12 @@ type Config struct {
 	Allow     Allow
 	Feeds     []Feed
 	Documents []Document // of all sources, each once
+
+	Epoch   uint64                 // of the operators, from 1
+	Signers map[string]evm.Address // by the name of the operator; all have one if there are targets
+	Targets []evm.Target
+	// Rotations are unverified, and come from a file of their own: Parse leaves them empty.
+	Rotations []*rotation.Rotation
 }
 
 // Addresses say where an operator is reached.
@@ -41,6 +49,8 @@ type Document struct {
 	URL     string            // ${NAME} stands for a variable of the environment
 	Headers map[string]string // likewise in the values
 	CSV     bool              // otherwise JSON
+	EVM     *ChainRead        // nil unless the document is read from a chain
+	Drand   *Drand            // nil unless the document is a round of a beacon
 
 	Timeout time.Duration // the shortest of its sources
 	Every   time.Duration // how long an answer is used, the shortest of its sources; 0: for one round
@@ -72,6 +82,8 @@ type Feed struct {
 	Filters    Filters
 	MinSources int // whose answers must pass the filters
 	Sources    []Source
+
+	MaxRounding aggregate.Share // by which rounding to Decimals may change a number; 0: the default
 }
 
 // Filters say which numbers are implausible. The zero value lets all pass.
@@ -87,9 +99,18 @@ type Source struct {
 	Document int // index in Config.Documents
 	Weight   uint64
 
-	path         *jsonpath.Path
-	place        int // of path in its Document
+	path  *jsonpath.Path // nil with a chain or a beacon
+	place int            // of path in its Document
+	word  *wordPlace     // with a chain
+
+	maxAge    time.Duration // 0: any age
+	timePath  *jsonpath.Path
+	timePlace int
+	zone      *time.Location // of a timestamp that names none
+
+	thousands    string // the characters that separate them
 	decimalComma bool
+	shift        int      // the decimals of an integer from a chain
 	invert       bool     // applied before scale
 	scale        *big.Rat // nil: 1
 }
