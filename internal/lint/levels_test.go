@@ -21,7 +21,7 @@ var levels = map[string]int{
 	"plan": 3, "plan/prove": 6,
 	"lab/internal/plain": 0, "lab/playground": 5, "lab": 6,
 	// An oracle network, and parts of oracles that programs can import on their own.
-	"oracle": 2, "oracle/evm": 2, "oracle/rotation": 2, "oracle/feeds": 3, "sim/oraclesim": 5, "server/oraclenode": 5,
+	"oracle": 2, "oracle/evm": 2, "oracle/rotation": 3, "oracle/feeds": 4, "sim/oraclesim": 5, "server/oraclenode": 5,
 	"oracle/attack": 1, "oracle/attest": 1, "oracle/beacon": 1, "oracle/reputation": 1, "oracle/reveal": 1,
 	"oracle/twap": 1, "oracle/vrf": 1, "oracle/optimistic": 2,
 	// A running member.

@@ -10,7 +10,7 @@
 //	domain     name "Althing oracle", version "1", and the chain ID and address of the target
 //	message    Report(uint64 epoch,uint64 round,bytes32 root), or Rotation(uint64 epoch,address[] operators)
 //	leaf       H(H(feed) ‖ int256 value ‖ uint8 decimals), for each number of the report, ascending by feed
-//	root       of the leaves: a node is H(smaller child ‖ larger child), and the last of an odd number moves up as it is
+//	root       of the leaves: a node is H(smaller child ‖ larger child), and one without a sibling moves up
 //
 // A contract needs signatures of ⌊(n+f)/2⌋+1 of its n operators, ascending by address.
 package evm

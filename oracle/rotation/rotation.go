@@ -196,8 +196,9 @@ func (r *Rotation) Call(t evm.Target) (data []byte, ok bool) {
 
 // Follow returns the complete rotations that lead on from a trusted set, in order. It ignores all other candidates.
 func Follow(trusted *Set, candidates []*Rotation) (chain []*Rotation) {
+	follows := func(r *Rotation) bool { return r != nil && r.From.Is(trusted) && r.Complete() }
 	for {
-		i := slices.IndexFunc(candidates, func(r *Rotation) bool { return r != nil && r.From.Is(trusted) && r.Complete() })
+		i := slices.IndexFunc(candidates, follows)
 		if i < 0 {
 			return chain
 		}

@@ -14,7 +14,7 @@ import (
 // getAttestation signs a report for a contract. It signs only reports that a quorum has certified, and only for the
 // configured targets, so the signature needs no state: there is nothing else that it could be asked to sign.
 func (o *operator) getAttestation(r *http.Request) (any, error) {
-	c := o.Config
+	c := o.config()
 	var address evm.Address
 	chain, badChain := strconv.ParseUint(r.PathValue("chain"), 10, 64)
 	round, badRound := strconv.ParseUint(r.PathValue("round"), 10, 63)
@@ -23,8 +23,8 @@ func (o *operator) getAttestation(r *http.Request) (any, error) {
 	}
 	i := slices.IndexFunc(c.Targets, func(t evm.Target) bool { return t.ChainID == chain && t.Address == address })
 	if i < 0 {
-		return nil, refuse(http.StatusNotFound, "the contract %s on chain %d is not among this operator's targets: add "+
-			"it to the configuration, and reload that", address, chain)
+		return nil, refuse(http.StatusNotFound, "the contract %s on chain %d is not among this operator's targets: "+
+			"add it to the configuration, and reload that", address, chain)
 	}
 	report, err := o.report(round)
 	if err != nil {
@@ -52,5 +52,5 @@ func (o *operator) report(round uint64) (*oracle.Report, error) {
 }
 
 func (o *operator) getRotations(*http.Request) (any, error) {
-	return append([]*rotation.Rotation{}, o.Config.Rotations...), nil
+	return append([]*rotation.Rotation{}, o.config().Rotations...), nil
 }

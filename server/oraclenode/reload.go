@@ -29,6 +29,8 @@ func reloadable(old, next *feeds.Config) error {
 		return fmt.Errorf("the network changes from %s to %s"+restart, old.Network.Name(), next.Network.Name())
 	case !reflect.DeepEqual(next.Network, old.Network):
 		return errors.New("the operators' names or keys change" + restart)
+	case next.Epoch != old.Epoch:
+		return fmt.Errorf("the epoch changes from %d to %d"+restart, old.Epoch, next.Epoch)
 	case next.Period != old.Period:
 		return fmt.Errorf("the period changes from %v to %v"+restart, old.Period, next.Period)
 	}

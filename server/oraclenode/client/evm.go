@@ -135,7 +135,7 @@ func (c *Client) gather(ctx context.Context, key attestedKey, root evm.Hash) ([]
 		case a.Value.Epoch != set.Epoch:
 			failures = append(failures, fmt.Sprintf("%s: it signs for epoch %d", a.Operator, a.Value.Epoch))
 		case signer != expected || signer == evm.Address{}:
-			failures = append(failures, fmt.Sprintf("%s: the signature is not of its evm address, %s", a.Operator, expected))
+			failures = append(failures, fmt.Sprintf("%s: the signature is not by %s", a.Operator, expected))
 		default:
 			if signatures = append(signatures, a.Value.Signature); len(signatures) == c.network.Quorum() {
 				quorum, _ := evm.Quorum(digest, signatures, set.Signers(), len(signatures))

@@ -1,23 +1,26 @@
 package oracle
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"os/signal"
 	"syscall"
 	"time"
 
+	"althing/oracle/evm"
 	"althing/oracle/feeds"
 	"althing/server/oraclenode"
 	"althing/server/oraclenode/fetch"
 )
 
 // reload reads the file again for the operator with a name, which listens as the addresses say.
-func (s *serveCommand) reload(name string, listening feeds.Addresses) (u oraclenode.Update, err error) {
+func (s *serveCommand) reload(name string, signer evm.Address, listening feeds.Addresses) (u oraclenode.Update,
+	err error) {
 	if u.Config, err = s.network(); err != nil {
 		return u, err
 	}
-	if err := s.check(u.Config); err != nil {
+	if err := cmp.Or(s.check(u.Config), s.checkSigner(u.Config, name, signer)); err != nil {
 		return u, err
 	}
 	own, listed := u.Config.Addresses[name]

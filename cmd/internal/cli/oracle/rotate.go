@@ -134,8 +134,8 @@ func propose(current, next *feeds.Config) (all []*rotation.Rotation, proposed *r
 		case r.Digest() == proposed.Digest():
 			proposed = r
 		default:
-			return nil, nil, fmt.Errorf("the %s beside it has another rotation to epoch %d: all who sign need the same "+
-				"names, keys, evm and api in both files", rotationsName, next.Epoch)
+			return nil, nil, fmt.Errorf("the %s beside it has another rotation to epoch %d: all who sign need the "+
+				"same names, keys, evm and api in both files", rotationsName, next.Epoch)
 		}
 		all = append(all, r)
 	}
@@ -160,8 +160,8 @@ func (r *rotateCommand) commit(proposed *rotation.Rotation) error {
 		return err
 	}
 	if len(signed) > 0 && signed[0].Digest() != proposed.Digest() {
-		return fmt.Errorf("this operator has signed another rotation to epoch %d, which is in %s: complete that one and "+
-			"rotate again, or, only if all copies of it are destroyed, delete the file", proposed.To.Epoch, file)
+		return fmt.Errorf("this operator has signed another rotation to epoch %d, which is in %s: complete that "+
+			"one and rotate again, or, only if all copies of it are destroyed, delete the file", proposed.To.Epoch, file)
 	}
 	return replaceFile(file, []*rotation.Rotation{proposed})
 }

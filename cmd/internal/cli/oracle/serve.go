@@ -15,6 +15,7 @@ import (
 	"althing/internal/fdlimit"
 	"althing/internal/signing"
 	"althing/internal/terminal"
+	"althing/oracle/evm"
 	"althing/oracle/feeds"
 	"althing/process"
 	"althing/server/oraclenode"
@@ -89,7 +90,11 @@ func (s *serveCommand) options(c *feeds.Config, to *terminal.Output) (o oracleno
 		return o, badFile(s.Config, "%w", err)
 	}
 	name := c.Network.Operator(number).Name
-	o.Load = func() (oraclenode.Update, error) { return s.reload(name, c.Addresses[name]) }
+	signer := evm.OperatorKey(o.Key).Address()
+	if err := s.checkSigner(c, name, signer); err != nil {
+		return o, err
+	}
+	o.Load = func() (oraclenode.Update, error) { return s.reload(name, signer, c.Addresses[name]) }
 	level, err := telemetry.ParseLevel(s.LogLevel)
 	if err != nil {
 		return o, err
@@ -118,6 +123,14 @@ func (s *serveCommand) check(c *feeds.Config) error {
 			return badFile(s.Config, "operators %s and %s have the same peer, %s", other, name, peer)
 		}
 		owners[peer] = name
+	}
+	return nil
+}
+
+// checkSigner returns an error if the configuration has another EVM address for this operator than its key gives.
+func (s *serveCommand) checkSigner(c *feeds.Config, name string, signer evm.Address) error {
+	if listed, ok := c.Signers[name]; ok && listed != signer {
+		return badFile(s.Config, "operator %s has \"evm: %s\", but signs as %s: correct that line", name, listed, signer)
 	}
 	return nil
 }
