@@ -20,17 +20,18 @@ type Policy struct {
 
 // A progress is what a relay remembers of one job.
 type progress struct {
-	have   uint64    // the version on the chain
-	first  uint64    // the operators' version when the relay first saw the job
-	mine   uint64    // the last version that this relay delivered, or the one that it found at its start
-	behind time.Time // since when the chain has stayed at have although there is a newer version; zero if there is none
-	retry  time.Time // the job's transaction could not be prepared, and is not tried again before this time
+	have    uint64    // the version on the chain
+	first   uint64    // the operators' version when the relay first saw the job
+	mine    uint64    // the last version that this relay delivered, or the one that it found at its start
+	behind  time.Time // since when the chain has stayed at have although there is a newer version; zero if there is none
+	retry   time.Time // the job's transaction could not be prepared, and is not tried again before this time
+	failure error     // why; nil once it is prepared, or no longer needed
 }
 
 // observe returns the progress after a look at the chain and the operators.
 func (p progress) observe(j Job, now time.Time) progress {
 	if j.Want <= j.Have {
-		p.behind = time.Time{}
+		p.behind, p.failure = time.Time{}, nil
 	} else if p.behind.IsZero() || j.Have > p.have {
 		p.behind = now
 	}

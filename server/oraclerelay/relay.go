@@ -49,7 +49,7 @@ type Relay struct {
 	Source  Source
 	Target  evm.Target
 	Account ethrpc.Account
-	Policy  Policy
+	Policy  Policy // its BumpAfter must be positive
 	Log     *slog.Logger
 
 	slots map[uint64]*slot
@@ -88,32 +88,41 @@ func (r *Relay) Step(ctx context.Context, now time.Time) error {
 	if len(jobs) == 0 && failure != nil {
 		return failure
 	}
-	r.observe(jobs, now)
-	v := view{now: now, nonce: nonce, slots: r.slots, jobs: r.jobs}
+	r.observe(jobs, failure == nil, now)
+	if err := r.act(ctx, view{now: now, nonce: nonce, slots: r.slots, jobs: r.jobs}, head); err != nil {
+		return err
+	}
+	for _, j := range jobs {
+		failure = cmp.Or(failure, r.jobs[j.Name].failure)
+	}
+	return failure
+}
+
+// act plans anew after each transaction, because a job that cannot be prepared leaves its nonce to the next one.
+func (r *Relay) act(ctx context.Context, v view, head ethrpc.Block) (err error) {
 	if len(plan(v, r.Policy)) == 0 {
-		return failure
+		return nil
 	}
 	if v.market, err = r.Chain.Fees(ctx, head); err != nil {
 		return err
 	}
-	// Each step is planned anew, because a job that cannot be prepared leaves its nonce to the next one.
-	for range 2 * maxInFlight {
-		steps := plan(v, r.Policy)
-		if len(steps) == 0 {
-			break
-		}
-		tx, a, err := r.prepare(ctx, steps[0], head, now)
-		if err != nil && steps[0].job != "" {
-			failure = cmp.Or(failure, err)
-			continue
+	for steps := plan(v, r.Policy); len(steps) > 0; steps = plan(v, r.Policy) {
+		tx, a, err := r.prepare(ctx, steps[0], head)
+		if p, ok := r.jobs[steps[0].job]; ok {
+			if p.failure = nil; err != nil {
+				p.retry, p.failure = v.now.Add(retryTime), fmt.Errorf("%s: %w", steps[0].job, Explain(err))
+			}
+			r.jobs[steps[0].job] = p
 		} else if err != nil {
 			return err
 		}
-		if sent, err := r.send(ctx, tx, a, now); !sent {
-			return cmp.Or(err, failure)
+		if err == nil {
+			if sent, err := r.send(ctx, tx, a, v.now); !sent {
+				return err
+			}
 		}
 	}
-	return failure
+	return nil
 }
 
 // CaughtUp reports whether the contract has reached what the operators had when the relay first saw each job.
@@ -126,9 +135,14 @@ func (r *Relay) CaughtUp() bool {
 	return true
 }
 
-func (r *Relay) observe(jobs []Job, now time.Time) {
+// observe updates the progress of the jobs. If they are all, it forgets the others.
+func (r *Relay) observe(jobs []Job, all bool, now time.Time) {
+	before := r.jobs
+	if all {
+		r.jobs = make(map[string]progress, len(jobs))
+	}
 	for _, j := range jobs {
-		p, known := r.jobs[j.Name]
+		p, known := before[j.Name]
 		if !known {
 			p.mine, p.first = j.Have, j.Want
 		} else if j.Have < p.have {
@@ -191,8 +205,8 @@ func (r *Relay) conclude(ctx context.Context, nonce uint64) error {
 	return nil
 }
 
-// prepare returns the transaction of a step. If a job's transaction cannot be had, it pauses the job.
-func (r *Relay) prepare(ctx context.Context, s step, head ethrpc.Block, now time.Time) (
+// prepare returns the transaction of a step. A replacement carries the newest report if it can, or else the old one.
+func (r *Relay) prepare(ctx context.Context, s step, head ethrpc.Block) (
 	tx ethrpc.Transaction, a attempt, err error) {
 	old := r.slots[s.nonce]
 	tx = ethrpc.Transaction{ChainID: r.Target.ChainID, Nonce: s.nonce, Fees: s.fees, Legacy: head.BaseFee == nil,
@@ -209,16 +223,11 @@ func (r *Relay) prepare(ctx context.Context, s step, head ethrpc.Block, now time
 	if err == nil {
 		tx.Gas, err = r.estimate(ctx, tx, old != nil)
 	}
-	if err == nil || s.job == "" {
-		return tx, a, err
-	} else if old != nil && old.job == s.job {
+	if err != nil && s.job != "" && old != nil && old.job == s.job {
 		tx.Data, tx.Gas = old.tx.Data, old.tx.Gas
 		return tx, old.last(), nil
 	}
-	p := r.jobs[s.job]
-	p.retry = now.Add(retryTime)
-	r.jobs[s.job] = p
-	return tx, a, fmt.Errorf("%s: %w", s.job, Explain(err))
+	return tx, a, err
 }
 
 func (s *slot) last() attempt {

@@ -109,7 +109,7 @@ func (k *callCommand) stored(ctx context.Context, node *ethrpc.Client, target ev
 func (k *callCommand) decimals(ctx context.Context, c *feeds.Config, reader *client.Client) (uint8, error) {
 	for _, f := range c.Feeds {
 		if f.Name == k.Feed {
-			return uint8(f.Decimals), nil
+			return f.Decimals, nil
 		}
 	}
 	documents, err := reader.History(ctx, k.Feed, 1)

@@ -44,7 +44,8 @@ func (d *deployCommand) Run(to *terminal.Output) error {
 	c, err := d.network()
 	if err != nil {
 		return err
-	} else if len(c.Signers) != c.Network.Size() {
+	}
+	if c = c.Follow(); len(c.Signers) != c.Network.Size() {
 		return badFile(d.Config, "not every operator has an evm address: add what althing oracle address prints")
 	} else if d.Wait <= 0 {
 		return terminal.Wrong("wait", d.Wait, "expected more than 0")
@@ -65,7 +66,7 @@ func (d *deployCommand) Run(to *terminal.Output) error {
 	} else if _, err := d.extended(evm.Target{Name: d.Name, ChainID: chainID, Address: evm.Address{1}}); err != nil {
 		return terminal.Wrong("name", d.Name, "%v", err)
 	}
-	tx := ethrpc.Transaction{ChainID: chainID, Data: evm.Deployment(c.Epoch, c.Signers, maxAge)}
+	tx := ethrpc.Transaction{ChainID: chainID, Data: evm.Deployment(c.Epoch, c.Set().Signers(), maxAge)}
 	if target.Address, err = d.create(ctx, node, tx, to); err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"althing/internal/terminal"
 	"althing/oracle/evm"
 	"althing/server/ethrpc"
+	"althing/server/oraclenode/client"
 	"althing/server/oraclerelay"
 	"althing/server/telemetry"
 )
@@ -105,7 +106,11 @@ func (r *relayCommand) start(ctx context.Context, log *slog.Logger) (*oraclerela
 		return nil, err
 	}
 	log.Info("relaying", "target", target.Name, "contract", target.Address.String(), "account", payer.Address.String())
+	operators := func(ctx context.Context) *client.Client {
+		reader = r.follow(ctx, reader)
+		return reader
+	}
 	return &oraclerelay.Relay{Chain: node, Target: target, Account: payer, Log: log,
-		Source: &oraclerelay.Reports{Node: node, Operators: reader, Target: target, Feeds: r.Feeds},
+		Source: &oraclerelay.Reports{Node: node, Operators: operators, Target: target, Feeds: r.Feeds},
 		Policy: oraclerelay.Policy{MaxFee: limit, BumpAfter: r.BumpAfter, Takeover: r.Takeover}}, nil
 }
