@@ -252,7 +252,7 @@ func TestProgramOracleRelayRotation(t *testing.T) {
 		n.run("oracle", "rotate", "next/feeds.yaml", "--data-dir=oracle-data/"+name)
 	}
 	n.up.stop()
-	n.write(upConfig, next)
+	n.write(upConfig, next) // The new operator takes the directory and the ports of the one that it replaces.
 	n.write("oracle-data/rotations.json", n.read("next/rotations.json"))
 	n.write("oracle-data/o4/signing.key", n.read("o5/signing.key"))
 	n.start("oracle", "up")

@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"regexp"
+	"slices"
+	"strings"
 	"time"
 
 	"althing/internal/terminal"
@@ -29,6 +32,8 @@ type relayCommand struct {
 const (
 	// repeatTime is how often a lasting failure is logged.
 	repeatTime = time.Minute
+	// maxCauses bounds the failures that are logged in that time.
+	maxCauses = 16
 	// maxFailures is how many consecutive steps may fail with --once. Operators need a moment to sign a new target.
 	maxFailures = 10
 )
@@ -42,7 +47,8 @@ func (r *relayCommand) Run(to *terminal.Output) error {
 		return err
 	}
 	var failures int
-	var logged time.Time
+	var warned bool
+	var causes recentCauses
 	for poll := time.Tick(r.Poll); ; {
 		err := relay.Step(ctx, time.Now())
 		switch {
@@ -54,15 +60,15 @@ func (r *relayCommand) Run(to *terminal.Output) error {
 			_, err = fmt.Fprintf(to.Out, "The contract at %v has the current reports.\n", relay.Target.Address)
 			return err
 		case err == nil:
-			if failures > 0 && !logged.IsZero() {
+			if failures = 0; warned {
+				warned = false
 				relay.Log.Info("relaying again")
 			}
-			failures, logged = 0, time.Time{}
 		case r.Once && failures >= maxFailures:
 			return err
 		default:
-			if failures++; time.Since(logged) >= repeatTime {
-				logged = time.Now()
+			if failures++; causes.add(err, time.Now()) {
+				warned = true
 				relay.Log.Warn("could not relay everything: trying again", "error", err)
 			}
 		}
@@ -71,6 +77,29 @@ func (r *relayCommand) Run(to *terminal.Output) error {
 		case <-poll:
 		}
 	}
+}
+
+// recentCauses are the kinds of failure that were logged in the current period of repeatTime.
+type recentCauses struct {
+	since time.Time
+	kinds []string
+}
+
+// numbers matches what differs between failures of one kind: rounds, nonces, fees and hashes.
+var numbers = regexp.MustCompile(`0x[[:xdigit:]]+|[0-9]+`)
+
+// add reports whether a failure is of a new kind, and should be logged.
+func (c *recentCauses) add(err error, now time.Time) bool {
+	if now.Sub(c.since) >= repeatTime {
+		c.since, c.kinds = now, nil
+	}
+	summary, _, _ := strings.Cut(err.Error(), "\n")
+	kind := numbers.ReplaceAllString(summary, "")
+	if len(c.kinds) >= maxCauses || slices.Contains(c.kinds, kind) {
+		return false
+	}
+	c.kinds = append(c.kinds, kind)
+	return true
 }
 
 // start checks the flags, the node and the contract.

@@ -193,7 +193,8 @@ The network runs. In another terminal, in this folder:
   curl %[4]s/v1/feeds/%[1]s
 
 The example's sources make up their prices, and one is Byzantine. For feeds of your own, edit %[3]s
-and save it. Stop it with Ctrl-C.
+and save it. To read them in a contract, start an EVM node, and see althing oracle deploy --help.
+Stop it with Ctrl-C.
 `
 
 // quoted returns the name of a file as a shell takes it.
