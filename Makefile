@@ -19,7 +19,7 @@ EACH = for module in $(MODULES); do (cd $$module && $(1)) || exit 1; done
 PREFIX = /usr/local
 SHARE = $(DESTDIR)$(PREFIX)/share
 
-.PHONY: help build run install uninstall dist test compile-tests test-long test-examples test-library test-upgrade matrix programs lint vuln mutants seeds soak disk-faults disk-faults-etcd kubernetes kubernetes-restore kubernetes-restore-short kubernetes-server fuzz spec race bench bench-docs bench-protocols bench-parts bench-backup bench-oracle bench-redis clean etcdctl prometheus ip chromium types databases contract
+.PHONY: help build run install uninstall dist test compile-tests test-long test-examples test-library test-upgrade matrix programs lint vuln mutants seeds soak disk-faults disk-faults-etcd kubernetes kubernetes-restore kubernetes-restore-short kubernetes-server fuzz spec race bench bench-docs bench-protocols bench-parts bench-backup bench-oracle bench-gas bench-redis clean etcdctl prometheus ip chromium types databases contract
 
 help: ## what there is to make
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -118,10 +118,11 @@ programs: etcdctl databases types build ## unmodified Patroni, PostgreSQL, Redis
 	$(call install-debian,/usr/bin/python3 -c "import redis",python3-redis)
 	cd internal/e2e/testdata/node && npm ci --silent --no-audit --no-fund
 	tools/tsc/node_modules/.bin/tsc --project internal/e2e/testdata/node
-	cd internal/e2e/testdata/evm && npm ci --silent --no-audit --no-fund --ignore-scripts
+	$(EVM_NODE)
 	$(CONTRACT)
 	$(TEST) -count=1 -timeout 10m -v -parallel 6 -run TestProgram ./internal/e2e -programs
 
+EVM_NODE = cd internal/e2e/testdata/evm && npm ci --silent --no-audit --no-fund --ignore-scripts
 CONTRACT = cd oracle/evm/contract && npm ci --silent --no-audit --no-fund --ignore-scripts && cd .. && \
 	go test -count=1 -run TestCompiledContract . -solc contract/node_modules/.bin/solcjs
 contract: ## compile the oracle's Solidity contract into the file that is embedded
@@ -248,6 +249,12 @@ bench-backup: build ## what continuous backup costs of the throughput of puts; d
 
 bench-oracle: build ## oracle networks of 4 and 31 operators; a table into docs/operating/oracle.md
 	cd bench && $(GO) run ./cmd/oracle --into ../docs/operating/oracle.md
+
+LIBOCR = github.com/smartcontractkit/libocr@v0.0.0-20260810200708-618b5bf7f342
+bench-gas: ## the gas of the oracle's contract beside Chainlink's OCR2Aggregator; docs/operating/oracle-chains.md
+	$(EVM_NODE)
+	$(GO) mod download $(LIBOCR)
+	$(TEST) -count=1 -timeout 5m -v ./internal/e2e -run TestOracleGas -programs -libocr "$$($(GO) env GOMODCACHE)/$(LIBOCR)"
 
 bench-redis: build ## redis-benchmark against one member, three members and redis-server; a table into docs/performance.md
 	$(call install-debian,command -v redis-server && command -v redis-benchmark,redis-server redis-tools)

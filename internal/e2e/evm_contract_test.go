@@ -55,7 +55,6 @@ func newTestContract(t *testing.T) *testContract {
 	c := &testContract{devChain: newDevChain(t), operators: newSignerSet(t, 1, 4), epoch: 1, feeds: 2}
 	c.signers = c.operators[:3]
 	receipt := c.transact(nil, evm.Deployment(1, c.operators.addresses(), time.Hour))
-	t.Logf("gas of the deployment: %d", receipt.GasUsed)
 	c.target = evm.Target{ChainID: c.id, Address: evm.Address(receipt.ContractAddress)}
 	return c
 }
@@ -147,7 +146,6 @@ func TestProgramOracleContractRotation(t *testing.T) {
 	c.reverts("replayed after its signers have returned", first, "WrongEpoch")
 }
 
-// The test also prints the table of docs/operating/oracle-chains.md.
 func TestProgramOracleContractPushAndPull(t *testing.T) {
 	t.Parallel()
 	c := newTestContract(t)
@@ -159,15 +157,11 @@ func TestProgramOracleContractPushAndPull(t *testing.T) {
 	}
 	older, stored, newer := c.update(-1, -30*time.Minute), c.update(2, -20*time.Minute), c.update(3, -10*time.Minute)
 	pulls(older, -1)
-	t.Logf("gas of a feed's first update: %d", c.submit(stored))
+	c.submit(stored)
 	pulls(older, 2)
 	pulls(newer, 3)
-	for i, feeds := range []int{1, 2, 1000} {
-		c.feeds = feeds
-		u := c.update(2500e8, time.Duration(i-5)*time.Minute)
-		pull := c.transact(&c.target.Address, u.Read()).GasUsed
-		t.Logf("gas with %d feeds in the report: push %d, pull %d", feeds, c.submit(u), pull)
-	}
+	c.feeds = 1000
+	c.submit(c.update(2500e8, 0))
 	feed := viewOf(c.devChain, c.target.Address, evm.Aggregator("ETH/USD", 8), evm.DecodeAddress)
 	price := c.aave(feed)
 	c.do("evm_increaseTime", 86400)

@@ -52,6 +52,14 @@ func (n *evmNetwork) run(args ...string) string {
 	return string(out)
 }
 
+func (n *evmNetwork) refuses(want string, args ...string) {
+	n.t.Helper()
+	out, err := exec.Command("env", append(n.shell("oracle"), args...)...).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), want) {
+		n.t.Errorf("althing oracle %s: %v\n%s\nwant an error with %q", strings.Join(args, " "), err, out, want)
+	}
+}
+
 func (n *evmNetwork) startUp(args ...string) {
 	n.up = n.start(append(args, "--port", strconv.Itoa(freeport.Block(n.t, 9)))...)
 	n.up.await("The network runs")
@@ -134,10 +142,16 @@ func TestProgramOracleQuickStartAndAave(t *testing.T) {
 		t.Fatalf("the quick start is %q", lines)
 	}
 	n.startUp(strings.Fields(lines[0])[1:]...)
-	var out string
-	for _, line := range lines[2:] {
-		out = n.run(strings.Fields(line)[1:]...)
-	}
+	n.refuses("althing oracle deploy", "call", "BTC/USD")
+	n.run(strings.Fields(lines[2])[1:]...)
+	n.refuses("run althing oracle relay", "call", "BTC/USD")
+	n.run(strings.Fields(lines[3])[1:]...)
+	out := n.run(strings.Fields(lines[4])[1:]...)
+	n.refuses("--target: chain-31337", "relay", "--target=other")
+	n.refuses("with a number", "relay", "market/state", "--once", "--poll=1ms")
+	n.refuses("not a key", "relay", "--key-file="+strings.Repeat("1", 64))
+	n.refuses("--max-fee", "deploy", "--max-fee=0")
+	n.refuses("no other target has", "deploy", "--name=chain-31337")
 	called, stored := n.call("BTC/USD"), n.stored("BTC/USD", 8)
 	if !strings.Contains(out, called.Contract.String()) || !strings.Contains(out, called.Value) {
 		t.Errorf("the last command printed\n%s\nwant %+v", out, called)
