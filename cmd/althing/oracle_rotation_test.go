@@ -31,11 +31,15 @@ func TestOracleRotation(t *testing.T) {
 		fmt.Sprintf("o5, key: %q", strings.TrimSpace(key)))
 	rotate := func(code int, says, file string, operator int) {
 		t.Helper()
-		n.expect(code, says, "rotate", file, n.config, "--data-dir", filepath.Join(n.dir, fmt.Sprint(operator)))
+		args := []string{"rotate", file, n.config, "--data-dir", filepath.Join(n.dir, fmt.Sprint(operator))}
+		_, shown, _ := command(append([]string{"oracle"}, args...)...)
+		_, digest, _ := strings.Cut(shown, "--digest ")
+		n.expect(code, says, append(args, "--digest="+strings.TrimSpace(digest))...)
 	}
 	rotate(exitUsage, `"epoch: 2"`, n.write("next/feeds.yaml", text), 1)
 	next := n.write("next/feeds.yaml", "epoch: 2\n"+text)
 	rotate(exitUsage, "not that of an operator of epoch 1", next, 5)
+	n.expect(exitUsage, "has another one", "rotate", next, n.config, "--digest=00")
 	rotate(exitOK, "1 of the 3", next, 1)
 	rotate(exitBad, "has signed another rotation", n.write("other/feeds.yaml", "epoch: 2\n"+string(first)), 1)
 	rotate(exitOK, "2 of the 3", next, 2)

@@ -48,7 +48,8 @@ type Tree struct {
 	levels [][]Hash // from the leaves to the root
 }
 
-// NewTree returns the tree of a report's entries, which ascend by feed. Strings are left out.
+// NewTree returns the tree of a report's entries, which ascend by feed. Strings that are no numbers are left
+// out.
 func NewTree(entries []oracle.Entry) *Tree {
 	t := new(Tree)
 	var level []Hash

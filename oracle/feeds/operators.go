@@ -10,9 +10,6 @@ import (
 	"althing/oracle/rotation"
 )
 
-// MaxTargets bounds the contracts of a network, for each of which operators sign.
-const MaxTargets = 64
-
 type targetEntry struct {
 	Name, Address word
 	ChainID       word `yaml:"chain_id"`
@@ -43,9 +40,9 @@ func (p *parser) signer(name string, w word) {
 func (p *parser) targets(entries []targetEntry) {
 	c := &p.config
 	for i, e := range entries {
-		if !e.Name.given() || !e.ChainID.given() || !e.Address.given() || i >= MaxTargets {
+		if !e.Name.given() || !e.ChainID.given() || !e.Address.given() || i >= rotation.MaxContracts {
 			p.fail(e.Name, "target %d needs a name, a chain_id and an address, and there can be at most %d; althing "+
-				"oracle deploy prints them", i+1, MaxTargets)
+				"oracle deploy prints them", i+1, rotation.MaxContracts)
 		}
 		t := evm.Target{Name: e.Name.text, ChainID: uint64(p.integer(e.ChainID, "chain_id", 1, maxExactInteger, 0)),
 			Address: p.evmAddress(e.Address, "address")}

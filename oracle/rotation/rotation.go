@@ -27,8 +27,12 @@ import (
 // Format is the version of a Rotation.
 const Format = 1
 
-// maxAPIBytes bounds the URL of an operator.
-const maxAPIBytes = 1024
+const (
+	// MaxContracts bounds the targets of a network, for each of which operators sign.
+	MaxContracts = 64
+	// maxAPIBytes bounds the URL of an operator.
+	maxAPIBytes = 1024
+)
 
 // An Operator is a member of a Set.
 type Operator struct {
@@ -118,6 +122,13 @@ func (r *Rotation) open() (*oracle.Network, error) {
 	if r.From.Epoch == 0 || r.To.Epoch != r.From.Epoch+1 {
 		return nil, fmt.Errorf("epoch %d cannot follow epoch %d: expected %d", r.To.Epoch, r.From.Epoch, r.From.Epoch+1)
 	}
+	// The digest does not cover these lists, so whoever passes a rotation on could pad them.
+	n := len(r.From.Operators)
+	long := func(s oracle.Signature) bool { return len(s.Bytes) > ed25519.SignatureSize }
+	if len(r.Signatures) > n || len(r.Contracts) > MaxContracts || slices.ContainsFunc(r.Signatures, long) ||
+		slices.ContainsFunc(r.Contracts, func(c Contract) bool { return len(c.Signatures) > n }) {
+		return nil, errors.New("it has more signatures than operators: use the copy that the last honest signer made")
+	}
 	if _, err := r.To.Open(); err != nil {
 		return nil, err
 	}
@@ -134,8 +145,8 @@ func (r *Rotation) Sign(key ed25519.PrivateKey, targets []evm.Target) error {
 	if number == 0 {
 		return fmt.Errorf("the key is not that of an operator of epoch %d", r.From.Epoch)
 	}
-	if len(targets) > 0 && r.To.Signers() == nil {
-		return errors.New("each new operator needs an evm address, because the network has targets")
+	if err := r.usable(key, len(targets) > 0); err != nil {
+		return err
 	}
 	r.Signatures = slices.DeleteFunc(r.Signatures, func(s oracle.Signature) bool { return s.Operator == number })
 	r.Signatures = append(r.Signatures, oracle.Signature{Operator: number, Bytes: network.Sign(key, r.Digest())})
@@ -149,6 +160,28 @@ func (r *Rotation) Sign(key ed25519.PrivateKey, targets []evm.Target) error {
 		}
 	}
 	return nil
+}
+
+// usable returns an error if readers or contracts could not use the new set, as far as the holder of a key can tell.
+func (r *Rotation) usable(key ed25519.PrivateKey, contracts bool) error {
+	if contracts && r.To.Signers() == nil {
+		return errors.New("each new operator needs an evm address, because the network has targets")
+	}
+	if !slices.ContainsFunc(r.To.Operators, func(o Operator) bool { return o.API != "" }) {
+		return errors.New("no new operator has an api, so readers could not follow")
+	}
+	own := evm.OperatorKey(key).Address()
+	for _, o := range r.To.Operators {
+		if o.Key.Equal(key.Public()) && o.EVM != own && o.EVM != (evm.Address{}) {
+			return fmt.Errorf("operator %s has \"evm: %s\", but signs as %s: correct that line", o.Name, o.EVM, own)
+		}
+	}
+	return nil
+}
+
+// Forks reports whether two rotations of one set hand over to different keys. An operator must not sign both.
+func (r *Rotation) Forks(other *Rotation) bool {
+	return !r.To.Is(&other.To) || !slices.Equal(r.To.Signers(), other.To.Signers())
 }
 
 func (r *Rotation) contract(t evm.Target) *Contract {
@@ -167,7 +200,7 @@ func (r *Rotation) Approvals() (names []string, needed int, err error) {
 		return nil, 0, err
 	}
 	digest := r.Digest()
-	for _, s := range r.Signatures[:min(len(r.Signatures), oracle.MaxOperators)] {
+	for _, s := range r.Signatures {
 		if name := network.Operator(s.Operator).Name; !slices.Contains(names, name) && network.Signed(digest, s) {
 			names = append(names, name)
 		}
@@ -189,8 +222,7 @@ func (r *Rotation) Call(t evm.Target) (data []byte, ok bool) {
 	if err != nil || c == nil || next == nil {
 		return nil, false
 	}
-	signatures := c.Signatures[:min(len(c.Signatures), 2*oracle.MaxOperators)]
-	quorum, ok := evm.Quorum(t.RotationDigest(r.To.Epoch, next), signatures, r.From.Signers(), network.Quorum())
+	quorum, ok := evm.Quorum(t.RotationDigest(r.To.Epoch, next), c.Signatures, r.From.Signers(), network.Quorum())
 	return evm.Rotate(r.To.Epoch, next, quorum), ok
 }
 

@@ -21,7 +21,7 @@ func set(epoch uint64, size int) rotation.Set {
 	for i, k := range keys[:size] {
 		s.Operators = append(s.Operators, rotation.Operator{Name: fmt.Sprint("o", i),
 			Key: k.Public().(ed25519.PublicKey),
-			EVM: evm.OperatorKey(k).Address()})
+			EVM: evm.OperatorKey(k).Address(), API: "http://old.example"})
 	}
 	return s
 }
@@ -65,6 +65,7 @@ func TestForgedRotations(t *testing.T) {
 		"skipped epoch":   func(r *rotation.Rotation) { r.To.Epoch++ },
 		"later format":    func(r *rotation.Rotation) { r.Format++ },
 		"short key":       func(r *rotation.Rotation) { r.To.Operators[0].Key = nil },
+		"padded":          func(r *rotation.Rotation) { r.Contracts[0].Signatures = make([]evm.Signature, 5) },
 		"own quorum":      func(r *rotation.Rotation) { *r = *signed(t, set(1, 1), set(2, 1), 0) },
 	} {
 		r := signed(t, set(1, 4), set(2, 3), 0, 1, 2)
@@ -76,5 +77,18 @@ func TestForgedRotations(t *testing.T) {
 		t.Error("signing twice counts twice")
 	} else if _, ok := r.Call(target); ok {
 		t.Error("signing twice counts twice for the contract")
+	}
+}
+
+func TestUnusableSuccessorIsNotSigned(t *testing.T) {
+	for name, spoil := range map[string]func(o *rotation.Operator){
+		"no API":        func(o *rotation.Operator) { o.API = "" },
+		"no address":    func(o *rotation.Operator) { o.EVM = evm.Address{} },
+		"wrong address": func(o *rotation.Operator) { o.EVM[0]++ },
+	} {
+		r := signed(t, set(1, 4), set(2, 1))
+		if spoil(&r.To.Operators[0]); r.Sign(keys[0], []evm.Target{target}) == nil {
+			t.Errorf("%s: it is signed", name)
+		}
 	}
 }

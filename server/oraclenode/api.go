@@ -84,7 +84,7 @@ func (o *operator) routes() http.Handler {
 	} {
 		mux.Handle("GET "+path, h)
 	}
-	mux.Handle("GET /v1/evm/{chain}/{address}/{round}", newQueue()(o.getAttestation))
+	mux.Handle("GET /v1/evm/{chain}/{address}/{round}", handler((&attester{operator: o, queue: newQueue()}).get))
 	mux.Handle("GET /metrics", promhttp.HandlerFor(o.metrics.registry, promhttp.HandlerOpts{MaxRequestsInFlight: 4}))
 	return mux
 }

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"sync"
 
 	"althing/oracle"
 	"althing/oracle/evm"
@@ -11,10 +12,27 @@ import (
 	"althing/server/oraclenode/client"
 )
 
-// getAttestation signs a report for a contract. It signs only reports that a quorum has certified, and only for the
+// maxAttestations bounds the signatures that are cached, at 200 bytes each.
+const maxAttestations = 4096
+
+// An attester signs reports for contracts. Anybody may ask, so it signs one at a time, and each only once.
+type attester struct {
+	*operator
+	queue func(handler) handler
+
+	mu     sync.Mutex
+	signed map[attestationKey]client.Attestation
+}
+
+type attestationKey struct {
+	target evm.Target
+	round  uint64
+}
+
+// get signs a report for a contract. It signs only reports that a quorum has certified, and only for the
 // configured targets, so the signature needs no state: there is nothing else that it could be asked to sign.
-func (o *operator) getAttestation(r *http.Request) (any, error) {
-	c := o.config()
+func (a *attester) get(r *http.Request) (any, error) {
+	c := a.config()
 	var address evm.Address
 	chain, badChain := strconv.ParseUint(r.PathValue("chain"), 10, 64)
 	round, badRound := strconv.ParseUint(r.PathValue("round"), 10, 63)
@@ -26,12 +44,37 @@ func (o *operator) getAttestation(r *http.Request) (any, error) {
 		return nil, refuse(http.StatusNotFound, "the contract %s on chain %d is not among this operator's targets: "+
 			"add it to the configuration, and reload that", address, chain)
 	}
-	report, err := o.report(round)
-	if err != nil {
-		return nil, err
+	key := attestationKey{c.Targets[i], round}
+	if signed, ok := a.find(key); ok {
+		return signed, nil
 	}
-	digest := c.Targets[i].ReportDigest(c.Set().Epoch, round, evm.NewTree(report.Entries).Root())
-	return client.Attestation{Epoch: c.Set().Epoch, Signature: evm.OperatorKey(o.Key).Sign(digest)}, nil
+	return a.queue(func(*http.Request) (any, error) {
+		report, err := a.report(round)
+		if err != nil {
+			return nil, err
+		}
+		epoch := c.Set().Epoch
+		digest := key.target.ReportDigest(epoch, round, evm.NewTree(report.Entries).Root())
+		signed := client.Attestation{Epoch: epoch, Signature: evm.OperatorKey(a.Key).Sign(digest)}
+		a.remember(key, signed)
+		return signed, nil
+	})(r)
+}
+
+func (a *attester) find(key attestationKey) (client.Attestation, bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	signed, ok := a.signed[key]
+	return signed, ok
+}
+
+func (a *attester) remember(key attestationKey, signed client.Attestation) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.signed == nil || len(a.signed) >= maxAttestations {
+		a.signed = map[attestationKey]client.Attestation{}
+	}
+	a.signed[key] = signed
 }
 
 // report returns the report of a round. The latest one of a feed may not be in the history yet, or any more.

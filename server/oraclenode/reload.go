@@ -34,6 +34,20 @@ func reloadable(old, next *feeds.Config) error {
 	case next.Period != old.Period:
 		return fmt.Errorf("the period changes from %v to %v"+restart, old.Period, next.Period)
 	}
+	if len(old.Targets) == 0 {
+		return nil
+	}
+	before := map[string]*feeds.Feed{}
+	for i := range old.Feeds {
+		before[old.Feeds[i].Name] = &old.Feeds[i]
+	}
+	for i := range next.Feeds {
+		if f, was := &next.Feeds[i], before[next.Feeds[i].Name]; was != nil &&
+			(was.Unit != f.Unit || was.Decimals != f.Decimals) {
+			return fmt.Errorf("the unit or the decimals of %s change, on which the consumers of its contract rely: "+
+				"add a feed with another name", f.Name)
+		}
+	}
 	return nil
 }
 

@@ -154,7 +154,7 @@ contract AlthingOracle {
     }
 
     /// Pull: returns the newer of a report and the stored value. The consumer names the feed, because the report comes
-    /// from its caller. That caller can choose among the valid reports, so the consumer must check updatedAt.
+    /// from its caller. That caller can choose among the values up to maxAge, so the consumer should check updatedAt.
     function read(string calldata feed, uint8 decimals, Update calldata u)
         external
         view
@@ -164,6 +164,7 @@ contract AlthingOracle {
         uint64 round;
         (value, updatedAt, round) = latest(feed, decimals);
         if (round == 0 || u.round > round) return (u.value, verify(u));
+        if (updatedAt + maxAge < block.timestamp) revert StaleReport();
     }
 
     /// Replaces the operators, ascending by address, with the signatures of a quorum of the current ones.

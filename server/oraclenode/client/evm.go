@@ -68,8 +68,9 @@ func (c *Client) UpdateAt(ctx context.Context, t evm.Target, feed string, round 
 
 func (c *Client) attested(ctx context.Context, key attestedKey) (a attested, err error) {
 	c.cache.mu.Lock()
-	defer c.cache.mu.Unlock()
-	if a, ok := c.cache.reports[key]; ok {
+	a, ok := c.cache.reports[key]
+	c.cache.mu.Unlock()
+	if ok {
 		return a, nil
 	}
 	if a.tree, err = c.tree(ctx, key.round); err != nil {
@@ -83,6 +84,8 @@ func (c *Client) attested(ctx context.Context, key attestedKey) (a attested, err
 	if err != nil {
 		return a, err
 	}
+	c.cache.mu.Lock()
+	defer c.cache.mu.Unlock()
 	if c.cache.reports == nil || len(c.cache.reports) >= maxAttested {
 		c.cache.reports = map[attestedKey]attested{}
 	}

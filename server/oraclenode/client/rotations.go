@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -31,13 +32,19 @@ func (c *Client) rotations(ctx context.Context) (all []*rotation.Rotation) {
 	for i := 0; i < len(c.urls) && answered < enough; i++ {
 		a := <-arriving
 		if a.Err == nil {
-			all = append(all, a.Value...)
+			all = append(all, onePerEpoch(a.Value)...)
 		}
 		if a.Err == nil || errors.Is(a.Err, errNotFound) { // An earlier release knows no rotations.
 			answered++
 		}
 	}
 	return all
+}
+
+// onePerEpoch bounds the signatures that a Byzantine operator can have a reader verify.
+func onePerEpoch(list []*rotation.Rotation) []*rotation.Rotation {
+	slices.SortStableFunc(list, func(a, b *rotation.Rotation) int { return cmp.Compare(a.From.Epoch, b.From.Epoch) })
+	return slices.CompactFunc(list, func(a, b *rotation.Rotation) bool { return a.From.Epoch == b.From.Epoch })
 }
 
 // Follow returns the client for the operators to whom those of c have handed over, or c if they have not. A program
@@ -48,7 +55,7 @@ func (c *Client) Follow(ctx context.Context) *Client {
 			config = c.config.Follow(c.rotations(ctx)...)
 		}
 		next, err := New(config, c.http.Timeout)
-		if config == c.config || err != nil { // If no new operator has an API, the old ones may still answer.
+		if config == c.config || err != nil { // Honest operators sign no rotation without an API.
 			return c
 		}
 		c = next

@@ -61,8 +61,12 @@ type operatorKeyFlags struct {
 	SigningKey string `placeholder:"FILE" help:"Private key (default: signing.key in the data directory)."`
 }
 
+func (f *operatorKeyFlags) file() string {
+	return cmp.Or(f.SigningKey, filepath.Join(f.DataDir, keyName))
+}
+
 func (f *operatorKeyFlags) key() (ed25519.PrivateKey, error) {
-	file := cmp.Or(f.SigningKey, filepath.Join(f.DataDir, keyName))
+	file := f.file()
 	key, err := signing.Load(file)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, terminal.Wrong("signing-key", file, "the file does not exist; name this operator's --data-dir")
@@ -84,10 +88,14 @@ func (a *addressCommand) Run(to *terminal.Output) error {
 }
 
 type rotateCommand struct {
-	Next string `arg:"" help:"Configuration with the next operators, and the next epoch."`
+	Next   string `arg:"" help:"Configuration with the next operators, and the next epoch."`
+	Digest string `placeholder:"HEX" help:"Sign the rotation with this digest. Without it, only show the rotation."`
 	networkFlags
 	operatorKeyFlags
 }
+
+// digestBytes is how much of a digest operators compare: too much for a collision.
+const digestBytes = 20
 
 // Run adds this operator's signatures to the rotations beside the next configuration.
 func (r *rotateCommand) Run(to *terminal.Output) error {
@@ -103,67 +111,83 @@ func (r *rotateCommand) Run(to *terminal.Output) error {
 		return badFile(r.Next, "it has epoch %d, and %s has %d: give it the line \"epoch: %d\"", next.Epoch, r.Config,
 			current.Epoch, current.Epoch+1)
 	}
+	if i := slices.IndexFunc(next.Targets, func(t evm.Target) bool { return !hasTarget(current, t) }); i >= 0 {
+		return badFile(r.Next, "%s lacks the target %s, whose contract would stay with the old operators: add it there",
+			r.Config, next.Targets[i].Name)
+	}
+	earlier, proposed := propose(current, next)
+	sum := proposed.Digest()
+	switch digest := fmt.Sprintf("%x", sum[:digestBytes]); r.Digest {
+	case "":
+		listOperators(&proposed.To, to)
+		_, err := fmt.Fprintf(to.Out, "\nNothing is signed yet. Check that all operators see the same digest, and "+
+			"then add\n\n    --digest %s\n", digest)
+		return err
+	case digest:
+	default:
+		return terminal.Wrong("digest", r.Digest, "this rotation has another one: all who sign need the same names, "+
+			"keys, evm and api in both files")
+	}
 	key, err := r.key()
 	if err != nil {
 		return err
 	}
-	all, proposed, err := propose(current, next)
-	if err == nil {
-		err = proposed.Sign(key, current.Targets)
-	}
-	if err != nil {
+	if err := proposed.Sign(key, current.Targets); err != nil {
 		return badFile(r.Next, "%w", err)
 	}
 	if err := r.commit(proposed); err != nil {
 		return err
 	}
-	if err := replaceFile(rotationsBeside(r.Next), all); err != nil {
+	if err := replaceFile(rotationsBeside(r.Next), append(earlier, proposed)); err != nil {
 		return err
 	}
 	return describeRotation(proposed, current.Targets, rotationsBeside(r.Next), to)
 }
 
-// propose returns all rotations, and among them the one between two configurations.
-func propose(current, next *feeds.Config) (all []*rotation.Rotation, proposed *rotation.Rotation, err error) {
-	proposed = &rotation.Rotation{Format: rotation.Format, From: *current.Set(), To: *next.Set()}
-	for _, r := range slices.Concat(next.Rotations, current.Rotations) {
-		switch {
-		case slices.ContainsFunc(all, func(other *rotation.Rotation) bool { return other.To.Epoch == r.To.Epoch }):
-			continue
-		case r.To.Epoch != next.Epoch:
-		case r.Digest() == proposed.Digest():
-			proposed = r
-		default:
-			return nil, nil, fmt.Errorf("the %s beside it has another rotation to epoch %d: all who sign need the "+
-				"same names, keys, evm and api in both files", rotationsName, next.Epoch)
-		}
-		all = append(all, r)
-	}
-	if !slices.Contains(all, proposed) {
-		all = append(all, proposed)
-	}
-	slices.SortFunc(all, func(a, b *rotation.Rotation) int { return cmp.Compare(a.To.Epoch, b.To.Epoch) })
-	return all, proposed, nil
+func hasTarget(c *feeds.Config, t evm.Target) bool {
+	same := func(x evm.Target) bool { return x.ChainID == t.ChainID && x.Address == t.Address }
+	return slices.ContainsFunc(c.Targets, same)
 }
 
-// commit records the successor that this operator signs for an epoch, and refuses another one. With two, readers and
-// contracts could follow different operators.
-func (r *rotateCommand) commit(proposed *rotation.Rotation) error {
-	network, err := proposed.From.Open()
-	if err != nil {
-		return err
+// propose returns the rotation between two configurations, with the signatures that the next one has beside it. The
+// earlier rotations are this operator's own copies, because another signer could have damaged those that it passed on.
+func propose(current, next *feeds.Config) (earlier []*rotation.Rotation, proposed *rotation.Rotation) {
+	proposed = &rotation.Rotation{Format: rotation.Format, From: *current.Set(), To: *next.Set()}
+	same := func(r *rotation.Rotation) bool { return r.Digest() == proposed.Digest() }
+	if i := slices.IndexFunc(next.Rotations, same); i >= 0 {
+		proposed = next.Rotations[i]
 	}
-	id := network.ID()
-	file := filepath.Join(r.DataDir, fmt.Sprintf("rotation-%x-%d.json", id[:8], proposed.To.Epoch))
+	return slices.DeleteFunc(slices.Clone(current.Rotations), func(r *rotation.Rotation) bool {
+		return r.To.Epoch > current.Epoch || !r.Complete()
+	}), proposed
+}
+
+// commit records, beside the key, the successor that this operator signs for an epoch, and refuses another one. With
+// two, readers and contracts could follow different operators.
+func (r *rotateCommand) commit(proposed *rotation.Rotation) error {
+	file := fmt.Sprintf("%s.rotation-%d.json", r.file(), proposed.To.Epoch)
 	signed, err := loadRotations(file)
 	if err != nil {
 		return err
 	}
-	if len(signed) > 0 && signed[0].Digest() != proposed.Digest() {
-		return fmt.Errorf("this operator has signed another rotation to epoch %d, which is in %s: complete that "+
-			"one and rotate again, or, only if all copies of it are destroyed, delete the file", proposed.To.Epoch, file)
+	if len(signed) > 0 && signed[0].Forks(proposed) {
+		return fmt.Errorf("this operator has signed another rotation to epoch %d, which is in %s: complete that one, "+
+			"and then rotate again", proposed.To.Epoch, file)
 	}
 	return replaceFile(file, []*rotation.Rotation{proposed})
+}
+
+func listOperators(s *rotation.Set, to *terminal.Output) {
+	w := table(to)
+	fmt.Fprintf(w, "operator of epoch %d\tkey\tevm\tapi\n", s.Epoch)
+	for _, o := range s.Operators {
+		address := "none"
+		if o.EVM != (evm.Address{}) {
+			address = o.EVM.String()
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", o.Name, signing.Public(o.Key), address, o.API)
+	}
+	w.Flush()
 }
 
 func describeRotation(r *rotation.Rotation, targets []evm.Target, file string, to *terminal.Output) error {
@@ -171,27 +195,19 @@ func describeRotation(r *rotation.Rotation, targets []evm.Target, file string, t
 	if err != nil {
 		return err
 	}
-	w := table(to)
-	fmt.Fprintf(w, "operator of epoch %d\tkey\tevm\tapi\n", r.To.Epoch)
-	for _, o := range r.To.Operators {
-		address := "none"
-		if o.EVM != (evm.Address{}) {
-			address = o.EVM.String()
-		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", o.Name, signing.Public(o.Key), address, o.API)
-	}
-	fmt.Fprintf(w, "\nSigned by %s: %d of the %d that it needs.\n", strings.Join(names, ", "), len(names), needed)
+	fmt.Fprintf(to.Out, "Signed by %s: %d of the %d that it needs.\n", strings.Join(names, ", "), len(names), needed)
 	complete := len(names) >= needed
 	for _, t := range targets {
-		if _, ok := r.Call(t); complete && !ok {
+		if _, ok := r.Call(t); len(names) >= needed && !ok {
 			complete = false
-			fmt.Fprintf(w, "Too few have signed for the target %s, which some lack in their configuration.\n", t.Name)
+			fmt.Fprintf(to.Out, "Too few have signed for the target %s: they must add it, and sign again.\n", t.Name)
 		}
 	}
-	if complete {
-		fmt.Fprintf(w, "It is complete. Start the new operators with the new configuration, and %s beside it.\n", file)
-	} else {
-		fmt.Fprintf(w, "Pass %s on to another operator.\n", file)
+	if !complete {
+		_, err = fmt.Fprintf(to.Out, "Pass %s on to another operator.\n", file)
+		return err
 	}
-	return w.Flush()
+	_, err = fmt.Fprintf(to.Out, "It is complete. Give %s to all old and new operators, to put beside their "+
+		"configuration.\n", file)
+	return err
 }

@@ -130,7 +130,8 @@ func (s *serveCommand) check(c *feeds.Config) error {
 // checkSigner returns an error if the configuration has another EVM address for this operator than its key gives.
 func (s *serveCommand) checkSigner(c *feeds.Config, name string, signer evm.Address) error {
 	if listed, ok := c.Signers[name]; ok && listed != signer {
-		return badFile(s.Config, "operator %s has \"evm: %s\", but signs as %s: correct that line", name, listed, signer)
+		return badFile(s.Config, "operator %s has \"evm: %s\", but signs as %s: correct that line", name, listed,
+			signer)
 	}
 	return nil
 }
