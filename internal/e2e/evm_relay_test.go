@@ -262,8 +262,10 @@ func TestProgramOracleRelayRotation(t *testing.T) {
 	next := "epoch: 2\n" + regexp.MustCompile(`o4\s+key: \S+\s+evm: \S+`).ReplaceAllLiteralString(first,
 		fmt.Sprintf("o5\n    key: %q\n    %s", key, line))
 	n.write("next/feeds.yaml", next)
+	proposal := n.run("oracle", "rotate", "next/feeds.yaml", "--data-dir=oracle-data/o1")
+	digest := "--digest=" + regexp.MustCompile(`--digest[ =](\w+)`).FindStringSubmatch(proposal)[1]
 	for _, name := range []string{"o1", "o2", "o3"} {
-		n.run("oracle", "rotate", "next/feeds.yaml", "--data-dir=oracle-data/"+name)
+		n.run("oracle", "rotate", "next/feeds.yaml", digest, "--data-dir=oracle-data/"+name)
 	}
 	n.up.stop()
 	n.write(upConfig, next) // The new operator takes the directory and the ports of the one that it replaces.

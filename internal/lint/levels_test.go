@@ -79,6 +79,5 @@ const upward = "trace/replay"
 var independent = map[string][]string{
 	"server/member":      {"althing/protocol", "althing/server/mode"},
 	"server/member/core": {"althing/server/kv", "google.golang.org/grpc", "go.etcd.io"},
-	"cmd/althing":        {"github.com/ethereum"},
 	".":                  {"google.golang.org", "github.com/cockroachdb", "github.com/prometheus", "go.etcd.io"},
 }

@@ -23,7 +23,7 @@ type progress struct {
 	have    uint64    // the version on the chain
 	first   uint64    // the operators' version when the relay first saw the job
 	mine    uint64    // the last version that this relay delivered, or the one that it found at its start
-	behind  time.Time // since when the chain has stayed at have although there is a newer version; zero if there is none
+	behind  time.Time // since when the chain has stayed at have despite a newer version; zero if there is none
 	retry   time.Time // the job's transaction could not be prepared, and is not tried again before this time
 	failure error     // why; nil once it is prepared, or no longer needed
 }
@@ -48,6 +48,7 @@ func (p progress) due(policy Policy, now time.Time) bool {
 // A slot is a nonce that is in use but not mined.
 type slot struct {
 	job      string             // "" for a cancellation
+	version  uint64             // that tx delivers
 	foreign  bool               // the node has a transaction that this process did not send
 	tx       ethrpc.Transaction // the last one offered
 	since    time.Time          // of that offer

@@ -214,7 +214,7 @@ func (r *Relay) prepare(ctx context.Context, s step, head ethrpc.Block) (
 	// A node that still has the old transaction would refuse another at the same fees. One that dropped it takes it.
 	if old != nil && !old.foreign && s.fees == old.tx.Fees {
 		r.Log.Warn("the fee has reached its limit: raise --max-fee, or wait for lower prices", "nonce", s.nonce)
-		return old.tx, old.last(), nil
+		return old.tx, attempt{job: old.job, version: old.version}, nil
 	}
 	if a.job = s.job; s.job != "" {
 		tx.To = &r.Target.Address
@@ -225,16 +225,9 @@ func (r *Relay) prepare(ctx context.Context, s step, head ethrpc.Block) (
 	}
 	if err != nil && s.job != "" && old != nil && old.job == s.job {
 		tx.Data, tx.Gas = old.tx.Data, old.tx.Gas
-		return tx, old.last(), nil
+		return tx, attempt{job: old.job, version: old.version}, nil
 	}
 	return tx, a, err
-}
-
-func (s *slot) last() attempt {
-	if len(s.attempts) == 0 {
-		return attempt{job: s.job}
-	}
-	return s.attempts[len(s.attempts)-1]
 }
 
 // estimate returns a gas limit, or an error if the transaction would revert. The pending state shows what other relays
@@ -253,7 +246,7 @@ func (r *Relay) estimate(ctx context.Context, tx ethrpc.Transaction, replacement
 // send broadcasts a transaction, and reports whether the node has it.
 func (r *Relay) send(ctx context.Context, tx ethrpc.Transaction, a attempt, now time.Time) (sent bool, err error) {
 	old := r.slots[tx.Nonce]
-	s := &slot{job: a.job, tx: tx, since: now}
+	s := &slot{job: a.job, version: a.version, tx: tx, since: now}
 	if old != nil {
 		s.attempts = old.attempts[max(0, len(old.attempts)-maxAttempts+1):]
 	}
@@ -284,7 +277,9 @@ func (r *Relay) send(ctx context.Context, tx ethrpc.Transaction, a attempt, now 
 	r.slots[tx.Nonce] = s
 	if err == nil {
 		verb := "sent"
-		if old != nil {
+		if old != nil && old.tx.Fees == tx.Fees {
+			verb = "sent again"
+		} else if old != nil {
 			verb = "replaced a transaction that was not mined"
 		}
 		r.Log.Info(verb, "job", cmp.Or(a.job, "cancellation"), "version", a.version, "nonce", tx.Nonce,

@@ -86,8 +86,8 @@ func (s *Reports) Data(ctx context.Context, job string) (data []byte, version ui
 	}
 	latest, ok := s.latest[job]
 	if epoch := s.reader.Config().Epoch; epoch != s.epoch {
-		return nil, 0, fmt.Errorf("waiting for a rotation: the contract is in epoch %d, and the operators in %d", s.epoch,
-			epoch)
+		return nil, 0, fmt.Errorf("waiting for a rotation: the contract is in epoch %d, and the operators in %d",
+			s.epoch, epoch)
 	} else if !ok {
 		return nil, 0, errors.New("the operators gave no report")
 	}
