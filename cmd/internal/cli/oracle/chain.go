@@ -18,7 +18,7 @@ import (
 
 // chainFlags are for commands that call a node of an EVM chain.
 type chainFlags struct {
-	RPC string `env:"ALTHING_ORACLE_RPC" default:"http://127.0.0.1:8545" placeholder:"URL" help:"Node of the chain."`
+	RPC string `env:"ALTHING_ORACLE_RPC" default:"http://127.0.0.1:8545" help:"URL of a node of the chain."`
 }
 
 // rpcTimeout is the time to wait for each response of a node.
@@ -68,7 +68,7 @@ func (f *targetFlags) choose(c *feeds.Config, chainID uint64) (target evm.Target
 // payerFlags are for commands that send transactions.
 type payerFlags struct {
 	KeyFile string  `placeholder:"FILE" help:"File with the paying account's private key (default: $ALTHING_ORACLE_KEY)."`
-	MaxFee  float64 `default:"200" placeholder:"GWEI" help:"The most to pay for a unit of gas."`
+	MaxFee  float64 `default:"200" help:"The most to pay for a unit of gas, in gwei."`
 }
 
 const (

@@ -23,7 +23,7 @@ type deployCommand struct {
 	networkFlags
 	chainFlags
 	payerFlags
-	Name   string         `help:"Name of the new target (default: chain-ID)."`
+	Name   string         `placeholder:"NAME" help:"Name of the new target (default: chain-ID)."`
 	MaxAge *time.Duration `placeholder:"TIME"`
 	Write  bool           `help:"Add the target to the configuration. That of althing oracle up always gets it."`
 	Wait   time.Duration  `default:"5m" help:"Time to wait for the transaction."`
