@@ -58,6 +58,8 @@ func newOracleNet(t *testing.T) *oracleNet {
 	n := &oracleNet{t: t, dir: t.TempDir(), port: freeport.Block(t, 10)}
 	sources := httptest.NewServer(http.HandlerFunc(n.source))
 	t.Cleanup(sources.Close)
+	limited := httptest.NewServer(http.HandlerFunc(n.source)) // a 429 pauses all sources of its server
+	t.Cleanup(limited.Close)
 	text := "network: test\nperiod: 1s\nallow: [127.0.0.1]\noperators:\n"
 	for i := 1; i <= 4; i++ {
 		_, key, _ := command("keys", "new", filepath.Join(n.dir, fmt.Sprint(i), "signing.key"))
@@ -66,9 +68,10 @@ func newOracleNet(t *testing.T) *oracleNet {
 	}
 	text += fmt.Sprintf("feeds:\n- {name: final, aggregate: majority, sources: [{url: '%s/result', path: winner}]}\n"+
 		"- name: A/B\n  decimals: 2\n  heartbeat: 1s\n  filters: {spread: 5%%}\n  sources:\n", sources.URL)
-	for name := range strings.FieldsSeq("slow lying limited changing 1 2 3 4 5") {
+	for name := range strings.FieldsSeq("slow lying changing 1 2 3 4 5") {
 		text += fmt.Sprintf("  - {name: %s, url: '%s/%[1]s', path: price}\n", name, sources.URL)
 	}
+	text += fmt.Sprintf("  - {name: limited, url: '%s/limited', path: price}\n", limited.URL)
 	n.config = "--config=" + n.write("feeds.yaml", text)
 	for i := 1; i <= 4; i++ {
 		n.start(i)

@@ -78,8 +78,10 @@ func (s *Source) fresh(c *Content) (Stamp, error) {
 			ahead.Round(time.Second), stamp.By)
 	}
 	if age := c.Round.Sub(stamp.Time); age > s.maxAge {
-		return stamp, fmt.Errorf("stale: %v old by %s, and max_age is %v", (age + time.Second - 1).Truncate(time.Second),
-			stamp.By, s.maxAge)
+		if rounded := age.Round(time.Second); rounded > s.maxAge {
+			age = rounded
+		}
+		return stamp, fmt.Errorf("stale: %v old by %s, and max_age is %v", age, stamp.By, s.maxAge)
 	}
 	return stamp, nil
 }

@@ -9,13 +9,10 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/crypto/sha3"
+	"althing/oracle/evm"
 )
 
-const (
-	addressBytes  = 20
-	selectorBytes = 4
-)
+const selectorBytes = 4
 
 var (
 	functionSignature = regexp.MustCompile(`^([A-Za-z_$][\w$]*)\(([\w\s,]*)\)$`)
@@ -48,9 +45,7 @@ func (p *parser) callData(c *callEntry) []byte {
 		p.fail(c.Function, "%s takes %d arguments, and args has %d", m[1], len(types), len(c.Args))
 		return nil
 	}
-	h := sha3.NewLegacyKeccak256()
-	fmt.Fprintf(h, "%s(%s)", m[1], strings.Join(types, ","))
-	data := h.Sum(nil)[:selectorBytes]
+	data := evm.Selector(m[1] + "(" + strings.Join(types, ",") + ")")
 	for i, w := range c.Args {
 		encoded, err := argument(types[i], w.text)
 		p.expect(err == nil, w, "args", "%v", err)
@@ -64,11 +59,11 @@ func argument(kind, text string) ([]byte, error) {
 	encoded := make([]byte, wordBytes)
 	switch kind {
 	case "address":
-		b, ok := hexBytes(text)
-		if !ok || len(b) != addressBytes {
-			return nil, errors.New("an address: 0x and 40 hexadecimal digits")
+		var a evm.Address
+		if err := a.UnmarshalText([]byte(text)); err != nil {
+			return nil, fmt.Errorf("an address (%w)", err)
 		}
-		copy(encoded[wordBytes-addressBytes:], b)
+		copy(encoded[wordBytes-len(a):], a[:])
 		return encoded, nil
 	case "bool":
 		if text == "true" {

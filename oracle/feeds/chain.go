@@ -8,6 +8,8 @@ import (
 	"math/big"
 	"strconv"
 	"time"
+
+	"althing/oracle/evm"
 )
 
 const (
@@ -20,7 +22,7 @@ const (
 // A ChainRead is a call or a balance on an EVM chain. The URL of its Document is a JSON-RPC endpoint.
 type ChainRead struct {
 	BlockRule
-	Address string // 0x and 40 digits
+	Address evm.Address
 	Data    string // of a call: 0x and its digits; empty: the balance of Address is read
 }
 
@@ -106,7 +108,7 @@ func (p *parser) chainRead(source *sourceEntry, s *Source, f *Feed) *ChainRead {
 	s.shift = p.integer(e.Decimals, "decimals", 0, maxChainDecimals, etherDecimals)
 	c := e.Call
 	if c == nil {
-		r.Address = p.contract(e.Balance, "balance")
+		r.Address = p.account(e.Balance, "balance")
 		return r
 	}
 	if !c.To.given() || c.Data.given() == c.Function.given() || c.Data.given() && len(c.Args) > 0 {
@@ -121,14 +123,12 @@ func (p *parser) chainRead(source *sourceEntry, s *Source, f *Feed) *ChainRead {
 	p.onlyIf(!s.word.raw, f, c.Signed)
 	s.word.value, s.word.signed = p.integer(c.Word, "word", 0, maxWord, 0), p.flag(c.Signed, "signed")
 	s.word.time = p.integer(c.TimeWord, "time_word", 0, maxWord, -1)
-	r.Address, r.Data = p.contract(c.To, "to"), "0x"+hex.EncodeToString(p.callData(c))
+	r.Address, r.Data = p.account(c.To, "to"), "0x"+hex.EncodeToString(p.callData(c))
 	return r
 }
 
-func (p *parser) contract(w word, key string) string {
-	b, err := argument("address", w.text)
-	if p.expect(err == nil, w, key, "%v", err); err != nil {
-		return ""
-	}
-	return "0x" + hex.EncodeToString(b[wordBytes-addressBytes:])
+func (p *parser) account(w word, key string) (a evm.Address) {
+	err := a.UnmarshalText([]byte(w.text))
+	p.expect(err == nil, w, key, "an address (%v)", err)
+	return a
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"althing/oracle/feeds"
@@ -14,7 +15,7 @@ const (
 	// firstStride is how many blocks a search without a lower bound goes back at first.
 	firstStride = 16
 	// interpolations is the number of guesses after which every other one is a bisection, which bounds a search.
-	interpolations = 4
+	interpolations = 10
 )
 
 var errInconsistent = errors.New("the node's finalized blocks contradict each other")
@@ -82,11 +83,11 @@ func (b *blockFinder) search(ctx context.Context, node chainNode, cutoff quantit
 			return err
 		}
 	}
-	for step := 0; !b.adjacent(); step++ {
+	for step, run := 0, 0; !b.adjacent(); step++ {
 		if b.high.Number == 0 {
 			return errors.New("the chain's first block is later than the round's time minus the lag")
 		}
-		n := guess(b.low, b.high, cutoff, step)
+		n := guess(b.low, b.high, cutoff, step, run)
 		h, err := node.blockHeader(ctx, fmt.Sprintf("%#x", int64(n)))
 		switch {
 		case err != nil:
@@ -94,9 +95,9 @@ func (b *blockFinder) search(ctx context.Context, node chainNode, cutoff quantit
 		case h.Number != n || h.Timestamp < b.low.Timestamp || h.Timestamp > b.high.Timestamp:
 			return errInconsistent
 		case h.Timestamp <= cutoff:
-			b.low = h
+			b.low, run = h, max(run, 0)+1
 		default:
-			b.high = h
+			b.high, run = h, min(run, 0)-1
 		}
 	}
 	if b.high.ParentHash != b.low.Hash {
@@ -134,15 +135,24 @@ func (b *blockFinder) begin(ctx context.Context, node chainNode, cutoff quantity
 
 // guess returns a number between those of two blocks that are not adjacent. Without a low one it goes back in growing
 // strides, because nodes drop old blocks, and the timestamp of a genesis block says little.
-func guess(low, high header, cutoff quantity, step int) quantity {
+//
+// run counts the guesses in a row that were too low, or if negative too high. Interpolation alone would creep towards
+// the block from one side, so each further guess of a run goes twice as far.
+func guess(low, high header, cutoff quantity, step, run int) quantity {
 	if low.Hash == "" {
 		return max(0, high.Number-firstStride<<min(3*step, 57))
 	}
-	share := 0.5
-	if step < interpolations || step%2 == 1 {
-		share = (float64(cutoff-low.Timestamp) + 0.5) / float64(high.Timestamp-low.Timestamp)
+	span := float64(high.Number - low.Number)
+	offset := span * (float64(cutoff-low.Timestamp) + 0.5) / float64(high.Timestamp-low.Timestamp)
+	switch {
+	case step >= interpolations && step%2 == 0:
+		offset = span / 2
+	case run > 1:
+		offset = min(math.Ldexp(max(offset, 1), run-1), span/2)
+	case run < -1:
+		offset = span - min(math.Ldexp(max(span-offset, 1), -run-1), span/2)
 	}
-	return min(max(low.Number+quantity(share*float64(high.Number-low.Number)), low.Number+1), high.Number-1)
+	return min(max(low.Number+quantity(offset), low.Number+1), high.Number-1)
 }
 
 func utc(seconds quantity) string { return time.Unix(int64(seconds), 0).UTC().Format(time.RFC3339) }

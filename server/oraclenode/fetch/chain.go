@@ -29,7 +29,7 @@ func (x *exchange) readChain(ctx context.Context) feeds.Content {
 	if t.EVM.Data == "" {
 		err = x.call(ctx, &text, "eth_getBalance", t.EVM.Address, at)
 	} else {
-		err = x.call(ctx, &text, "eth_call", map[string]string{"to": t.EVM.Address, "data": t.EVM.Data}, at)
+		err = x.call(ctx, &text, "eth_call", map[string]any{"to": t.EVM.Address, "data": t.EVM.Data}, at)
 	}
 	if err != nil {
 		return feeds.Content{Err: fmt.Errorf("block %d: %w", block.Number, err)}

@@ -94,7 +94,7 @@ func evaluate(c *feeds.Config, responses []fetch.Response) (t tested, failed int
 		d := testedDocument{URL: c.Documents[i].URL, Origin: r.Origin, Status: r.Status, Bytes: r.Bytes,
 			Milliseconds: r.Took.Milliseconds(), Excerpt: r.Excerpt}
 		if e := c.Documents[i].EVM; e != nil && e.Data == "" {
-			d.Reads = "balance of " + e.Address
+			d.Reads = "balance of " + e.Address.String()
 		} else if e != nil {
 			d.Reads = fmt.Sprintf("call %.10s of %s", e.Data, e.Address)
 		}
