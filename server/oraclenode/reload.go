@@ -73,8 +73,9 @@ func (o *operator) apply(ctx context.Context, u Update) {
 		return
 	}
 	o.reports.track(u.Config)
-	// The old fetcher knows which sources have asked for a pause.
+	// The old fetcher has the answers that are kept, and knows which sources have asked for a pause.
 	if !reflect.DeepEqual(old.Documents, u.Config.Documents) || !reflect.DeepEqual(old.Allow, u.Config.Allow) {
+		u.Fetcher.Inherit(o.Fetcher)
 		o.Fetcher.Close()
 		o.Fetcher = u.Fetcher
 	}
