@@ -108,7 +108,7 @@ func timestamp(text string, zone *time.Location) (time.Time, error) {
 	}
 	for _, layout := range localLayouts {
 		if _, err := time.Parse(layout, upper); err == nil && zone == nil {
-			return time.Time{}, fmt.Errorf("%.40q has no time zone: add the source's time_zone, such as UTC or +02:00", text)
+			return time.Time{}, fmt.Errorf("%.40q has no time zone: add time_zone, such as UTC or +02:00", text)
 		} else if err == nil {
 			return time.ParseInLocation(layout, upper, zone)
 		}

@@ -100,7 +100,8 @@ func (p *parser) chainRead(source *sourceEntry, s *Source, f *Feed) *ChainRead {
 	}
 	id, err := strconv.ParseUint(e.ChainID.text, 10, 64)
 	p.expect(err == nil && id > 0, e.ChainID, "chain_id", "a decimal number, such as 1 for Ethereum")
-	r := &ChainRead{BlockRule: BlockRule{id, p.duration(e.Lag, "lag", 0), p.duration(e.Interval, "interval", time.Second)}}
+	r := &ChainRead{BlockRule: BlockRule{ChainID: id, Lag: p.duration(e.Lag, "lag", 0),
+		Interval: p.duration(e.Interval, "interval", time.Second)}}
 	p.expect(r.Interval%time.Second == 0, e.Interval, "interval", "whole seconds")
 	p.expect(s.maxAge == 0 || s.maxAge > r.Lag, source.MaxAge, "max_age", "more than the lag, %v", r.Lag)
 	s.word = &wordPlace{time: -1, raw: f.Aggregate == Majority}

@@ -80,7 +80,8 @@ func (p *parser) drand(source *sourceEntry, f *Feed) *Drand {
 func (p *parser) pinnedKey(e *drandEntry) beacon.Chain {
 	// Validate requires a seed, which is part of a chain's hash but not of the verification of a round.
 	c := beacon.Chain{Scheme: beacon.Scheme(e.Scheme.text), Seed: make([]byte, 32)}
-	p.expect(c.PublicKey.UnmarshalText([]byte(e.PublicKey.text)) == nil, e.PublicKey, "public_key", "hexadecimal digits")
+	p.expect(c.PublicKey.UnmarshalText([]byte(e.PublicKey.text)) == nil, e.PublicKey, "public_key",
+		"hexadecimal digits")
 	period := p.duration(e.Period, "period", 0)
 	p.expect(period%time.Second == 0 && period/time.Second <= math.MaxUint32, e.Period, "period", "whole seconds")
 	genesis, err := strconv.ParseInt(e.GenesisTime.text, 10, 64)

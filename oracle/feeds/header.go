@@ -43,7 +43,8 @@ func titleBytes(text []byte, wanted []string) (length int) {
 		cells = slices.DeleteFunc(cells, func(cell string) bool { return strings.TrimSpace(cell) == "" })
 		score := 0
 		for _, name := range wanted {
-			if slices.ContainsFunc(cells, func(c string) bool { return strings.EqualFold(strings.TrimSpace(c), name) }) {
+			named := func(cell string) bool { return strings.EqualFold(strings.TrimSpace(cell), name) }
+			if slices.ContainsFunc(cells, named) {
 				score += 2
 			}
 		}

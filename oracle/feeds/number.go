@@ -17,8 +17,8 @@ func number(text string, decimalComma bool) (*big.Rat, error) {
 	plain := strings.TrimSpace(text)
 	if decimalComma {
 		if strings.Contains(plain, ".") {
-			return nil, fmt.Errorf("%.40q has a point, and decimal_comma is set; if it separates thousands, add "+
-				"thousands: point", text)
+			return nil, fmt.Errorf("%.40q has a point, and decimal_comma is set; if it separates thousands, "+
+				"add thousands: point", text)
 		}
 		plain = strings.Replace(plain, ",", ".", 1)
 	}

@@ -2,6 +2,8 @@ package feeds
 
 import (
 	"cmp"
+	"math"
+	"math/big"
 	"regexp"
 	"slices"
 	"time"
@@ -95,17 +97,24 @@ func (p *parser) onlyIf(used bool, f *Feed, settings ...word) {
 }
 
 func (p *parser) filters(e *feedEntry, decimals uint8) Filters {
-	bound := func(w word, key string) *int64 {
+	// A bound between two of the feed's values moves inwards, so that it rejects what the exact one would.
+	bound := func(w word, key string, inwards int) *int64 {
 		if !w.given() {
 			return nil
 		}
 		n, err := scaled(w.text, decimals)
 		if err != nil {
 			p.fail(w, "%s: %v", key, err)
+			return nil
+		}
+		exact, _ := number(w.text, false)
+		if exact.Mul(exact, powerOfTen(int(decimals))).Cmp(big.NewRat(n, 1)) == inwards {
+			p.expect(n != math.MaxInt64 && n != math.MinInt64, w, key, "at most 18 digits")
+			n += int64(inwards)
 		}
 		return &n
 	}
-	f := Filters{Min: bound(e.Filters.Min, "min"), Max: bound(e.Filters.Max, "max"),
+	f := Filters{Min: bound(e.Filters.Min, "min", 1), Max: bound(e.Filters.Max, "max", -1),
 		Spread: p.share(e.Filters.Spread, "spread", 0)}
 	p.expect(f.Spread > 0 || !e.Filters.Spread.given(), e.Filters.Spread, "spread", "more than 0%%")
 	p.expect(f.Min == nil || f.Max == nil || *f.Min <= *f.Max, e.Filters.Max, "max", "at least min")

@@ -58,13 +58,16 @@ func TestUnfitNumbersKeepTheirRank(t *testing.T) {
 		{"decimals: 0", "11.6,12,900", "12"},
 		{"decimals: 0", "12,12.6,900", "!the median: 12.6 would be rounded"},
 		{"decimals: 0", "100,101,1e30", "101"},
+		{"decimals: 0, filters: {min: 0.001}", "0,0,0", "!0 of 3"},
+		{"decimals: 0, filters: {max: 9.9}", "10,10,10", "!0 of 3"},
 		{"decimals: 0, min_sources: 1", "1,1e30,1e30", "!too large"},
 		{"decimals: 0, aggregate: trimmed-mean, trim: 0", "0,0,1", "!rounded to 0"},
 		{"decimals: 0, aggregate: trimmed-mean, trim: 0", "100,100,1e30", "100"},
 		{"decimals: 0, aggregate: trimmed-mean, trim: 0", "-100,-100,-101", "-100"},
 		{"decimals: 0, aggregate: trimmed-mean, trim: 0", "9e18,9e18,9e18", "9000000000000000000"},
 	} {
-		config := parsed(t, oneSource(c[0], `path: "[0]"}, {url: "http://a", path: "[1]"}, {url: "http://a", path: "[2]"`))
+		const three = `path: "[0]"}, {url: "http://a", path: "[1]"}, {url: "http://a", path: "[2]"`
+		config := parsed(t, oneSource(c[0], three))
 		r := config.Feeds[0].Evaluate([]Content{config.Documents[0].Read(t.Context(), []byte("["+c[1]+"]"))})
 		if !matches(r.Value, r.Err, c[2]) {
 			t.Errorf("%q: %v, %v", c, r.Value, r.Err)
@@ -146,7 +149,7 @@ func TestCallData(t *testing.T) {
 		`function: "latestAnswer()"`: "0x50d25bcd",
 		`function: "balanceOf(address owner)", args: [` + holder + `]`: "0x70a08231" + zeros[:24] +
 			strings.ToLower(holder[2:]),
-		`function: "baz(uint32, bool)", args: [69, true]`: "0xcdcd77c0" + zeros + "45" + zeros + "01", // Solidity's manual
+		`function: "baz(uint32, bool)", args: [69, true]`: "0xcdcd77c0" + zeros + "45" + zeros + "01",
 	} {
 		if got := parsed(t, oneSource("unit: U", callSource(call))).Documents[0].EVM.Data; got != want {
 			t.Errorf("%s: %s", call, got)
