@@ -12,7 +12,8 @@ var decimal = regexp.MustCompile(`^[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d{1,3})?$`)
 
 const maxDigits = 100
 
-// number reads a decimal number exactly. It refuses separators of thousands: 1,234 has two meanings.
+// number reads a decimal number exactly. It refuses separators of thousands, which must be declared: 1,234 has
+// two meanings.
 func number(text string, decimalComma bool) (*big.Rat, error) {
 	plain := strings.TrimSpace(text)
 	if decimalComma {
@@ -28,8 +29,8 @@ func number(text string, decimalComma bool) (*big.Rat, error) {
 		}
 	}
 	if strings.Count(plain, ",") == 1 && !strings.Contains(plain, ".") {
-		return nil, fmt.Errorf("%.40q is not a number; a source with commas before the decimals needs decimal_comma: "+
-			"true, and one with commas between thousands needs thousands: comma", text)
+		return nil, fmt.Errorf("%.40q is not a number; a comma before the decimals needs decimal_comma: true, and "+
+			"one between thousands needs thousands: comma", text)
 	}
 	if _, err := ungrouped(plain, ",'’"+spaces); err == nil && strings.ContainsAny(plain, ",'’"+spaces) {
 		return nil, fmt.Errorf("%.40q is not a number; declare its separator, as in thousands: comma", text)
@@ -47,7 +48,8 @@ func round(r *big.Rat, decimals uint8) (int64, error) {
 	n.Mul(n.SetUint64(factor), r.Num()).Quo(&n, r.Denom()) // in halves
 	n.Add(&n, big.NewInt(int64(r.Sign()))).Quo(&n, big.NewInt(2))
 	if !n.IsInt64() {
-		return 0, fmt.Errorf("%s is too large for %d decimals: a value has 18 digits in all", approximately(r), decimals)
+		return 0, fmt.Errorf("%s is too large for %d decimals: a value has 18 digits in all", approximately(r),
+			decimals)
 	}
 	return n.Int64(), nil
 }
