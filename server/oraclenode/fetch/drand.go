@@ -33,16 +33,7 @@ func (x *exchange) readBeacon(ctx context.Context) feeds.Content {
 	}
 	request.URL = request.URL.JoinPath(route, strconv.FormatUint(due, 10))
 	request.URL.Path = "/" + strings.TrimPrefix(request.URL.Path, "/")
-	err := x.do(request)
-	for wait := firstPoll; x.status == http.StatusNotFound || x.status == http.StatusTooEarly; wait *= 2 {
-		select {
-		case <-ctx.Done():
-			return feeds.Content{Err: fmt.Errorf("drand round %d: %w; check the url, or give a late beacon a lag", due,
-				err)}
-		case <-time.After(wait):
-		}
-		err = x.do(request)
-	}
+	err := x.poll(request)
 	if err == nil && len(x.body) > maxRoundBytes {
 		err = fmt.Errorf("the answer has %d bytes, too many for a round", len(x.body))
 	}
@@ -50,4 +41,22 @@ func (x *exchange) readBeacon(ctx context.Context) feeds.Content {
 		return feeds.Content{Err: fmt.Errorf("drand round %d: %w", due, err)}
 	}
 	return t.Drand.Read(x.body, due)
+}
+
+// poll repeats a request while the answer is that the round does not exist yet.
+func (x *exchange) poll(request *http.Request) error {
+	ctx := request.Context()
+	err := x.do(request)
+	for wait := firstPoll; x.status == http.StatusNotFound || x.status == http.StatusTooEarly; wait *= 2 {
+		missing := err
+		select {
+		case <-ctx.Done():
+		case <-time.After(wait):
+			err = x.do(request)
+		}
+		if err != nil && ctx.Err() != nil {
+			return fmt.Errorf("%w until the timeout; check the url, or give a late beacon a lag", missing)
+		}
+	}
+	return err
 }
