@@ -22,6 +22,8 @@ type Config struct {
 	Allow     Allow
 	Feeds     []Feed
 	Documents []Document // of all sources, each once
+
+	computed []int // the feeds with a Computation, each after its inputs
 }
 
 // Addresses say where an operator is reached.
@@ -72,6 +74,8 @@ type Feed struct {
 	Filters    Filters
 	MinSources int // whose answers must pass the filters
 	Sources    []Source
+
+	Computation *Computation // in place of Sources; see Config.Compute
 }
 
 // Filters say which numbers are implausible. The zero value lets all pass.

@@ -38,6 +38,7 @@ type file struct {
 // knownKeys are proposed for one that is mistyped.
 var knownKeys = strings.Fields(`network period operators name key peer api allow feeds unit decimals aggregate trim
 	filters min max spread outliers min_sources deviation heartbeat tolerance sources url format path scale invert
+	expression twap feed window
 	weight timeout every headers decimal_comma`)
 
 // Parse reads a configuration in YAML or JSON. An error names the line, and what is expected there.

@@ -33,6 +33,9 @@ type feedEntry struct {
 	MinSources                            word `yaml:"min_sources"`
 	Filters                               struct{ Min, Max, Spread, Outliers word }
 	Sources                               []sourceEntry
+
+	Expression word
+	TWAP       *twapEntry `yaml:"twap"`
 }
 
 type sourceEntry struct {
@@ -50,8 +53,8 @@ func (p *parser) feeds(entries []feedEntry) {
 	lines := map[string]int{}
 	for i := range entries {
 		e := &entries[i]
-		if !e.Name.given() || len(e.Sources) == 0 {
-			p.fail(e.Name, "feed %d needs a name and sources", i+1)
+		if !e.Name.given() || len(e.Sources) == 0 && !e.computed() {
+			p.fail(e.Name, "feed %d needs a name and sources, or an expression or a twap in their place", i+1)
 		}
 		p.expect(feedName.MatchString(e.Name.text) && len(e.Name.text) <= oracle.MaxName, e.Name, "name",
 			"letters, digits and / . : _ -, at most %d bytes, such as ETH/USD", oracle.MaxName)
@@ -65,6 +68,7 @@ func (p *parser) feeds(entries []feedEntry) {
 		p.fail(word{}, "it has %d feeds from %d documents, and a network takes at most %d from %d: divide them "+
 			"between networks", len(entries), len(p.config.Documents), oracle.MaxFeeds, maxDocuments)
 	}
+	p.computations(entries)
 }
 
 func (p *parser) feed(e *feedEntry) Feed {

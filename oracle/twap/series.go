@@ -63,9 +63,18 @@ func (s *Series) Observe(time uint64, value int64) error {
 // Mean returns the time-weighted mean over [from, to), rounded towards minus infinity. It returns
 // ErrWindow unless each moment of the window has a valid observation.
 func (s *Series) Mean(from, to uint64) (int64, error) {
+	mean, err := s.ExactMean(from, to)
+	if err != nil {
+		return 0, err
+	}
+	return new(big.Int).Div(mean.Num(), mean.Denom()).Int64(), nil
+}
+
+// ExactMean is Mean without rounding.
+func (s *Series) ExactMean(from, to uint64) (*big.Rat, error) {
 	first := sort.Search(len(s.points), func(i int) bool { return s.points[i].time > from }) - 1
 	if first < 0 || to <= from {
-		return 0, fmt.Errorf("%w from %d to %d", ErrWindow, from, to)
+		return nil, fmt.Errorf("%w from %d to %d", ErrWindow, from, to)
 	}
 	sum := new(big.Int)
 	for i := first; i < len(s.points) && s.points[i].time < to; i++ {
@@ -74,11 +83,11 @@ func (s *Series) Mean(from, to uint64) (int64, error) {
 			end = min(to, s.points[i+1].time)
 		}
 		if end-p.time > s.maxAge {
-			return 0, fmt.Errorf("%w: there is none between %d and %d", ErrWindow, p.time, end)
+			return nil, fmt.Errorf("%w: there is none between %d and %d", ErrWindow, p.time, end)
 		}
 		sum.Add(sum, times(big.NewInt(p.value), end-max(from, p.time)))
 	}
-	return sum.Div(sum, new(big.Int).SetUint64(to-from)).Int64(), nil
+	return new(big.Rat).SetFrac(sum, new(big.Int).SetUint64(to-from)), nil
 }
 
 // times returns x·n as a new number.
