@@ -1,7 +1,9 @@
 package oracle
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -49,6 +51,9 @@ type testedFeed struct {
 	Value     string          `json:"value,omitempty"`
 	Unit      string          `json:"unit,omitempty"`
 	Error     string          `json:"error,omitempty"`
+
+	Computed     string `json:"computed,omitempty"`      // how; such a feed has no sources
+	NeedsHistory bool   `json:"needs_history,omitempty"` // only a running operator has its value
 }
 
 type testedSource struct {
@@ -93,11 +98,20 @@ func evaluate(c *feeds.Config, responses []fetch.Response) (t tested, failed int
 		t.Documents = append(t.Documents, d)
 	}
 	contents := fetch.Contents(responses)
+	results := make([]feeds.Result, len(c.Feeds))
 	for i := range c.Feeds {
+		results[i] = c.Feeds[i].Evaluate(contents)
+	}
+	c.Compute(results, 0, func(string) ([]feeds.Sample, bool) { return nil, false })
+	for i, r := range results {
 		f := &c.Feeds[i]
-		r := f.Evaluate(contents)
 		shown := testedFeed{Name: f.Name, Aggregate: f.Aggregate, Value: r.Value.String(), Unit: f.Unit}
-		if r.Err != nil {
+		if f.Computation != nil {
+			shown.Computed, shown.Sources, shown.Aggregate = f.Computation.String(), []testedSource{}, "computed"
+		}
+		if errors.Is(r.Err, feeds.ErrNoHistory) {
+			shown.Value, shown.NeedsHistory = "", true
+		} else if r.Err != nil {
 			shown.Value, shown.Error, failed = "", r.Err.Error(), failed+1
 		}
 		for j, a := range r.Answers {
@@ -125,7 +139,7 @@ func (t *tested) print(to *terminal.Output) error {
 	}
 	w := table(to)
 	for _, f := range t.Feeds {
-		fmt.Fprintf(w, "\n%s\n  source\tfound\tvalue\tfilters\n", f.Name)
+		fmt.Fprintf(w, "\n%s\n  %s\n", f.Name, cmp.Or(f.Computed, "source\tfound\tvalue\tfilters"))
 		for _, s := range f.Sources {
 			verdict := "passed"
 			if s.Error != "" {
@@ -135,7 +149,9 @@ func (t *tested) print(to *terminal.Output) error {
 			}
 			fmt.Fprintf(w, "  %s\t%.40s\t%s\t%s\n", s.Name, client.Plain(s.Found), s.Value, verdict)
 		}
-		if f.Error != "" {
+		if f.NeedsHistory {
+			fmt.Fprintln(w, "  not computed here: an average needs the reports that a running operator has")
+		} else if f.Error != "" {
 			fmt.Fprintf(w, "  NO VALUE: %s\n", f.Error)
 		} else {
 			fmt.Fprintf(w, "  %s: %s\n", f.Aggregate, strings.TrimSpace(f.Value+" "+f.Unit))
