@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"althing/oracle"
+	"althing/oracle/feeds"
 	"althing/process"
 	"althing/protocol/ocr"
 	"althing/server/oraclenode/fetch"
@@ -31,7 +32,8 @@ func (o *operator) observe(ctx context.Context, updates <-chan Update) {
 		if ctx.Err() != nil {
 			return
 		}
-		_, err := o.node.Leaderless(storeID).Do(ctx, process.Command, ocr.Observe(round, o.evaluate(responses, log)))
+		readings := o.evaluate(round, responses, log)
+		_, err := o.node.Leaderless(storeID).Do(ctx, process.Command, ocr.Observe(round, readings))
 		if err != nil && ctx.Err() == nil {
 			log.warn("submit", "could not begin a round", "round", round, "error", err)
 		}
@@ -56,12 +58,17 @@ func (o *operator) await(ctx context.Context, round uint64, updates <-chan Updat
 }
 
 // evaluate returns the values of all feeds, and logs the sources that are of no use.
-func (o *operator) evaluate(responses []fetch.Response, log *rateLimitedLog) []ocr.Reading {
+func (o *operator) evaluate(round uint64, responses []fetch.Response, log *rateLimitedLog) []ocr.Reading {
 	c, contents := o.config(), fetch.Contents(responses)
-	readings := make([]ocr.Reading, 0, len(c.Feeds))
+	results := make([]feeds.Result, len(c.Feeds))
 	for i := range c.Feeds {
+		results[i] = c.Feeds[i].Evaluate(contents)
+	}
+	c.Compute(results, round, o.samples.past)
+	o.failing.Store(new(failures(c, results, responses)))
+	readings := make([]ocr.Reading, 0, len(c.Feeds))
+	for i, r := range results {
 		f := &c.Feeds[i]
-		r := f.Evaluate(contents)
 		for j, a := range r.Answers {
 			switch s := &f.Sources[j]; {
 			case a.Err != nil:

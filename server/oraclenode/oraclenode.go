@@ -32,6 +32,7 @@ import (
 	"althing/protocol/ocr"
 	"althing/server/member/core"
 	"althing/server/node"
+	"althing/server/oraclenode/client"
 	"althing/server/oraclenode/fetch"
 )
 
@@ -66,6 +67,9 @@ type operator struct {
 	history *history
 	tracker *deviationTracker
 	metrics *metrics
+	samples *sampleStore
+	scores  *scoreboard
+	failing atomic.Pointer[[]client.Failure] // in the last round
 }
 
 // storeID is the number of the protocol's process on its node.
@@ -86,6 +90,8 @@ func Run(ctx context.Context, options Options) (err error) {
 		return fmt.Errorf("create the data directory: %w", err)
 	}
 	o.metrics = newMetrics(o.reports)
+	o.samples = newSampleStore(o.Config, uint64(time.Now().UnixMilli()))
+	o.scores = newScoreboard(o.network, o.Config.Period)
 	o.tracker = newDeviationTracker(o)
 	o.history, err = openHistory(filepath.Join(o.Dir, "history.db"), cmp.Or(o.HistoryBytes, DefaultHistoryBytes), o.Log)
 	if err != nil {
@@ -108,6 +114,7 @@ func (o *operator) serve(ctx context.Context) (err error) {
 	served := make(chan error, 1)
 	var running sync.WaitGroup
 	running.Go(func() { served <- server.Serve(o.API) })
+	running.Go(func() { o.backfill(ctx) })
 	updates := make(chan Update)
 	running.Go(func() { o.load(ctx, updates) })
 	running.Go(func() { o.observe(ctx, updates) })
@@ -179,12 +186,15 @@ func (w watched) Step(in process.Input, out *process.Output) {
 
 // take runs in the loop of the process. A report is served before it is durable here: its signatures make it final.
 func (o *operator) take(after process.InputKind, news ocr.News) {
+	o.scores.note(news)
 	if news.Settled != 0 {
+		o.samples.settle(news.Settled)
 		o.reports.settle(news.Settled)
 		o.metrics.rounds.Inc()
 	}
 	for _, r := range news.Reports {
 		o.history.add(r)
+		o.samples.add(r.Round, r.Entries...)
 		if o.reports.post(r); after == process.Receive {
 			o.metrics.delay.Observe(time.Since(oracle.Time(r.Round)).Seconds())
 			o.metrics.values.Add(float64(len(r.Entries)))

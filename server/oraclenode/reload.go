@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"time"
 
 	"althing/oracle/feeds"
 	"althing/process"
@@ -79,6 +80,7 @@ func (o *operator) apply(ctx context.Context, u Update) {
 		o.Fetcher = u.Fetcher
 	}
 	o.current.Store(u.Config)
+	o.samples.track(u.Config, uint64(time.Now().UnixMilli()))
 	o.setPeers()
 	o.Log.Info("reloaded the configuration", "feeds", len(u.Config.Feeds))
 }

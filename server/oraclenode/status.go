@@ -49,7 +49,10 @@ func (o *operator) status() client.Status {
 	round, _ := o.reports.settled()
 	s := client.Status{Operator: o.name(o.self), Network: o.network.ID(), Period: o.Config.Period.String(),
 		Clock: time.Now().UTC(), Round: round, Unreached: o.unreached(), Trouble: o.trouble(),
-		Unobserved: o.reports.unobserved()}
+		Unobserved: o.reports.unobserved(), Reputation: o.scores.points()}
+	if failing := o.failing.Load(); failing != nil {
+		s.Failing = *failing
+	}
 	c, latest := o.config(), o.reports.all()
 	for i := range c.Feeds {
 		f := &c.Feeds[i]

@@ -28,6 +28,17 @@ type Status struct {
 	// report within their heartbeat.
 	Unobserved []string `json:"unobserved,omitempty"`
 	Overdue    []string `json:"overdue,omitempty"`
+	// Failing has the sources that were of no use in its last round.
+	Failing []Failure `json:"failing,omitempty"`
+	// Reputation is its view of each operator, by name, in millionths; see package reputation.
+	Reputation map[string]uint64 `json:"reputation,omitempty"`
+}
+
+// A Failure says what kind of problem an operator has with a source of a feed. It quotes no URL and no response.
+type Failure struct {
+	Feed    string `json:"feed"`
+	Source  string `json:"source"`
+	Problem string `json:"problem"`
 }
 
 // Patience returns how long a healthy network can go without agreement: each Byzantine operator may spoil a round, one

@@ -180,8 +180,14 @@ func (c *Client) Latest(ctx context.Context, feeds ...string) (map[string]*oracl
 }
 
 // History returns up to so many reports of a feed, the newest first. One operator fills the gaps of another.
-func (c *Client) History(ctx context.Context, feed string, most int) (all []*oracle.Document, err error) {
-	for before := uint64(math.MaxUint64); len(all) < most; {
+func (c *Client) History(ctx context.Context, feed string, most int) ([]*oracle.Document, error) {
+	return c.HistorySince(ctx, feed, 0, most)
+}
+
+// HistorySince is History that stops after the page that reaches back to a round.
+func (c *Client) HistorySince(ctx context.Context, feed string, round uint64,
+	most int) (all []*oracle.Document, err error) {
+	for before := uint64(math.MaxUint64); len(all) < most && before > round; {
 		limit := min(MaxPage, most-len(all))
 		page, err := c.verified(ctx,
 			fmt.Sprintf("/v1/history/%s?before=%d&limit=%d", url.PathEscape(feed), before, limit))

@@ -16,6 +16,9 @@ type feedState struct {
 	Name    string `json:"name"`
 	Round   uint64 `json:"round,omitempty"` // of its last verified report
 	Trouble string `json:"trouble,omitempty"`
+
+	AgeMs   *int64          `json:"age_ms,omitempty"` // of that report
+	Failing []failingSource `json:"failing_sources,omitempty"`
 }
 
 // feedStates checks the feeds of the reader's configuration, which may list none, and those of the operators. What
@@ -37,11 +40,11 @@ func feedStates(c *feeds.Config, statuses []client.Answer[client.Status], latest
 	for i := range c.Feeds {
 		known[c.Feeds[i].Name] = &c.Feeds[i]
 	}
-	all := []feedState{}
+	all, failing := []feedState{}, failingSources(statuses)
 	for _, name := range slices.Sorted(maps.Keys(known)) {
-		s, report := feedState{Name: client.Plain(name)}, latest[name]
+		s, report := feedState{Name: client.Plain(name), Failing: failing[name]}, latest[name]
 		if report != nil {
-			s.Round = report.Round
+			s.Round, s.AgeMs = report.Round, new(now.Sub(report.Time).Milliseconds())
 		}
 		switch observers := c.Network.Size() - down - unobserved[name]; {
 		case unobserved[name] > 0 && observers < 2*f+1:

@@ -32,6 +32,8 @@ type standing struct {
 	Round   uint64 `json:"round,omitempty"`
 	ClockMs *int64 `json:"clock_offset_ms,omitempty"` // from this machine's, without the way of the answer
 	Trouble string `json:"trouble,omitempty"`
+
+	Reputation *float64 `json:"reputation,omitempty"` // see reputationOf
 }
 
 // A complaint joins what all operators say of one kind of deviation by one of them.
@@ -57,6 +59,7 @@ func (s *statusCommand) Run(to *terminal.Output) error {
 	o.Feeds = feedStates(c, statuses, latest, time.Now())
 	for _, a := range statuses {
 		st := standingOf(c, &a)
+		st.Reputation = reputationOf(c.Network, a.Operator, statuses)
 		if o.Operators = append(o.Operators, st); st.Trouble != "" {
 			troubled++
 		}
@@ -76,7 +79,8 @@ func standingOf(c *feeds.Config, a *client.Answer[client.Status]) standing {
 	if a.Err != nil {
 		return standing{Name: a.Operator, Trouble: "no answer: " + a.Err.Error()}
 	}
-	s := standing{a.Operator, a.Value.Round, new(a.Value.Clock.Sub(a.Arrived).Milliseconds()), a.Value.Trouble}
+	s := standing{Name: a.Operator, Round: a.Value.Round, Trouble: a.Value.Trouble,
+		ClockMs: new(a.Value.Clock.Sub(a.Arrived).Milliseconds())}
 	switch {
 	case a.Value.Network != c.Network.ID():
 		s.Trouble = "its configuration has another network name or other operators"
@@ -127,19 +131,22 @@ func (o *overview) print(n *oracle.Network, to *terminal.Output) error {
 	w := table(to)
 	fmt.Fprintf(w, "Network %s: a report needs %d of %d operators, and %d may be Byzantine.\n\n", n.Name(), n.Quorum(),
 		n.Size(), n.Faults())
-	fmt.Fprintln(w, "operator\tlast round\tclock\tstate")
+	fmt.Fprintln(w, "operator\tlast round\tclock\treputation\tstate")
 	for _, s := range o.Operators {
-		clock := "-"
+		clock, score := "-", "-"
 		if s.ClockMs != nil {
 			clock = (time.Duration(*s.ClockMs) * time.Millisecond).String()
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", s.Name, ago(s.Round), clock, cmp.Or(s.Trouble, "takes part"))
+		if s.Reputation != nil {
+			score = fmt.Sprintf("%.2f", *s.Reputation)
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", s.Name, ago(s.Round), clock, score, cmp.Or(s.Trouble, "takes part"))
 	}
 	if len(o.Feeds) > 0 {
-		fmt.Fprintln(w, "\nfeed\tlast report\tstate")
+		fmt.Fprintln(w, "\nfeed\tlast report\tstate\tfailing sources")
 	}
 	for _, f := range o.Feeds {
-		fmt.Fprintf(w, "%s\t%s\t%s\n", f.Name, ago(f.Round), cmp.Or(f.Trouble, "alive"))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", f.Name, ago(f.Round), cmp.Or(f.Trouble, "alive"), describeFailing(f.Failing))
 	}
 	if len(o.Deviations) > 0 {
 		fmt.Fprintln(w, "\ndeviated\thow\tseen by\tlast case")
