@@ -1,6 +1,7 @@
 package feeds
 
 import (
+	"errors"
 	"fmt"
 	"math/big"
 	"strconv"
@@ -78,11 +79,14 @@ func (s *Source) fresh(c *Content) (Stamp, error) {
 			ahead.Round(time.Second), stamp.By)
 	}
 	if age := c.Round.Sub(stamp.Time); age > s.maxAge {
-		return stamp, fmt.Errorf("stale: %v old by %s, and max_age is %v", (age + time.Second - 1).Truncate(time.Second),
-			stamp.By, s.maxAge)
+		return stamp, fmt.Errorf("%w: %v old by %s, and max_age is %v", ErrStale,
+			(age + time.Second - 1).Truncate(time.Second), stamp.By, s.maxAge)
 	}
 	return stamp, nil
 }
+
+// ErrStale says that an answer is older than the max_age of its source.
+var ErrStale = errors.New("stale")
 
 // Layouts of times. None takes the abbreviation of a zone but GMT and UTC: package time would read any other as UTC.
 var (
