@@ -108,19 +108,15 @@ func (c *Computation) average(input *Feed, samples []Sample, round uint64) (*big
 }
 
 // fromUnits divides r by 10^decimals, and returns it.
-func fromUnits(r *big.Rat, decimals uint8) *big.Rat {
-	return r.Quo(r, new(big.Rat).SetInt(new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(decimals)), nil)))
-}
+func fromUnits(r *big.Rat, decimals uint8) *big.Rat { return r.Quo(r, powerOfTen(int(decimals))) }
 
 // rounded returns the value of a computed feed. This is the only rounding of a computation.
 func (f *Feed) rounded(exact *big.Rat) (oracle.Value, error) {
-	units, err := round(exact, f.Decimals)
+	v, err := f.Fit(exact)
 	if err != nil {
 		return oracle.Value{}, err
-	} else if units == 0 && exact.Sign() != 0 {
-		return oracle.Value{}, fmt.Errorf("the result would be rounded to 0: it needs more than %d decimals", f.Decimals)
-	} else if why := f.outside(units); why != "" {
-		return oracle.Value{}, fmt.Errorf("the result, %v, is %s", f.number(units), why)
+	} else if why := f.outside(v.Units); why != "" {
+		return oracle.Value{}, fmt.Errorf("the result, %v, is %s", v, why)
 	}
-	return f.number(units), nil
+	return v, nil
 }

@@ -58,7 +58,7 @@ func TestExpressions(t *testing.T) {
 		"max(1, min(" + eth + "/1_000, 2, 3))":     "=2.000000000000000000.",
 		"1 / (" + eth + " - 2526.04)":              "divides by zero",
 		eth:                                        "too large",
-		eth + " / 1e30":                            "rounded to 0",
+		eth + " / 1e30":                            "decimals",
 		eth + strings.Repeat(" * 1e300", 5):        "more than 4096 bits",
 		eth + strings.Repeat(" + 1", 2000):         "more than 4096 bytes",
 		eth + " ** 2":                              "line 8: expression: at character 17: expected",

@@ -1,6 +1,7 @@
 package oraclenode
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 
@@ -33,6 +34,8 @@ func problem(a *feeds.Answer, from *fetch.Response) string {
 		return ""
 	case a.Err == nil:
 		return "rejected by a filter"
+	case errors.Is(a.Err, feeds.ErrStale):
+		return "stale"
 	case from.Err != nil && from.Status == 0:
 		return "no answer"
 	case from.Err != nil && from.Status != http.StatusOK:

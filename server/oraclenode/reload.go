@@ -76,8 +76,9 @@ func (o *operator) apply(ctx context.Context, u Update) {
 		return
 	}
 	o.reports.track(u.Config)
-	// The old fetcher knows which sources have asked for a pause.
+	// The old fetcher has open connections, and the answers of sources that are not asked in each round.
 	if !reflect.DeepEqual(old.Documents, u.Config.Documents) || !reflect.DeepEqual(old.Allow, u.Config.Allow) {
+		u.Fetcher.Inherit(o.Fetcher)
 		o.Fetcher.Close()
 		o.Fetcher = u.Fetcher
 	}

@@ -1,0 +1,63 @@
+package oraclenode
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"althing/oracle"
+	"althing/oracle/feeds"
+	"althing/oracle/oracletest"
+)
+
+// TestAverageAfterRestart: the operator was down for the second of three reports. One peer has it, and one forges it.
+func TestAverageAfterRestart(t *testing.T) {
+	n, now := oracletest.New("net"), uint64(time.Now().Unix())*1000
+	reports := []*oracle.Report{n.Report(now-10_000, "x=30"), n.Report(now-40_000, "x=70"),
+		n.Report(now-90_000, "x=10"), n.Report(now-99_000, "x=999")}
+	forged := n.Report(now-30_000, "x=1")
+	forged.Entries[0].Value = "5000"
+	peer := func(reports ...*oracle.Report) feeds.Addresses {
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			var documents []*oracle.Document
+			for _, r := range reports {
+				documents = append(documents, n.Document(r))
+			}
+			json.NewEncoder(w).Encode(documents)
+		}))
+		t.Cleanup(s.Close)
+		return feeds.Addresses{API: s.URL}
+	}
+	c := must(feeds.Parse([]byte(`{period: 1s, feeds: [
+  {name: x, decimals: 0, sources: [{url: "https://a.example", path: x}]},
+  {name: mean, decimals: 3, twap: {feed: x, window: 1m}}]}`)))
+	c.Network, c.Addresses = n.Network, map[string]feeds.Addresses{"o2": peer(reports...), "o3": peer(forged)}
+	o := &operator{Options: Options{Config: c}, samples: newSampleStore(c, now),
+		history: must(openHistory(filepath.Join(t.TempDir(), "history.db"), 1<<20, discard))}
+	defer o.history.close()
+	o.current.Store(c)
+	o.history.add(reports[2])
+	o.history.add(reports[0])
+	expect := func(want string) {
+		t.Helper()
+		results := make([]feeds.Result, 2)
+		c.Compute(results, now, o.samples.past)
+		if got := fmt.Sprint(results[1].Value, results[1].Err); got != want {
+			t.Errorf("%s, expected %s", got, want)
+		}
+	}
+	expect("0 " + feeds.ErrNoHistory.Error())
+	o.samples.fill(func(feed string, since uint64) { must(0, o.loadOwn(feed, since)) })
+	expect("13.333 <nil>") // (50·10 + 10·30) / 60
+
+	o.samples.settle(now + 5000) // after missed rounds
+	o.samples.fill(func(feed string, since uint64) { must(0, o.loadOthers(t.Context(), feed, since)) })
+	expect("43.333 <nil>") // (20·10 + 30·70 + 10·30) / 60
+	if samples, _ := o.samples.past("x"); len(samples) != 3 {
+		t.Errorf("it keeps more than the window needs: %v", samples)
+	}
+}
