@@ -44,7 +44,8 @@ func (s *session) call(method, path string, body []byte, answer any) {
 		return
 	}
 	var r *http.Response
-	if r, s.err = http.DefaultClient.Do(must(http.NewRequest(method, s.url+path, bytes.NewReader(body)))); s.err != nil {
+	request := must(http.NewRequest(method, s.url+path, bytes.NewReader(body)))
+	if r, s.err = http.DefaultClient.Do(request); s.err != nil {
 		return
 	}
 	defer r.Body.Close()

@@ -64,7 +64,7 @@ func (o *operator) evaluate(round uint64, responses []fetch.Response, log *rateL
 	for i := range c.Feeds {
 		results[i] = c.Feeds[i].Evaluate(contents)
 	}
-	c.Compute(results, round, o.samples.past)
+	c.Compute(results, round, func(feed string) ([]feeds.Sample, bool) { return o.samples.past(feed, round) })
 	o.failing.Store(new(failures(c, results, responses)))
 	readings := make([]ocr.Reading, 0, len(c.Feeds))
 	for i, r := range results {

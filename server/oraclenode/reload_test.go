@@ -28,7 +28,7 @@ func TestReloadable(t *testing.T) {
 	old := feeds.Config{Network: n, Period: time.Second, Epoch: 1}
 	fewer := must(oracle.NewNetwork("net", []oracle.Operator{n.Operator(1)}))
 	for want, change := range map[string]func(*feeds.Config){
-		"<nil>":     func(c *feeds.Config) { c.Network, c.Feeds = oracletest.New("net").Network, make([]feeds.Feed, 1) },
+		"<nil>":     func(c *feeds.Config) { c.Network, c.Feeds = oracletest.New("net").Network, []feeds.Feed{{}} },
 		"network":   func(c *feeds.Config) { c.Network = oracletest.New("other").Network },
 		"operators": func(c *feeds.Config) { c.Network = fewer },
 		"epoch":     func(c *feeds.Config) { c.Epoch++ },

@@ -16,24 +16,27 @@ import (
 // A sampleStore keeps the reported values that the time-weighted averages need. It is safe for concurrent use.
 type sampleStore struct {
 	period uint64        // in milliseconds
+	slack  uint64        // the longest time between two settled rounds, if only Byzantine leaders spoil any
 	wake   chan struct{} // says that there is something to load
 
 	mu      sync.Mutex
 	inputs  map[string]*input
-	settled uint64 // the last round in which this operator took part
+	started uint64 // a round before this operator's start
+	settled uint64 // the last round in which it took part; 0: none
 }
 
 // An input is a feed of which there is an average.
 type input struct {
 	window  uint64         // the longest, in milliseconds
 	samples []feeds.Sample // ascending: those in the window, and the last one before it
-	loaded  bool           // the histories were read for the whole window
 	missing uint64         // the round from which reports may be missing, until a load begins; 0: none
+	// The samples are used only when loads have covered all outages. The time before the input was added is the first.
+	outages, covered int
 }
 
 func newSampleStore(c *feeds.Config, now uint64) *sampleStore {
 	s := &sampleStore{period: uint64(c.Period.Milliseconds()), wake: make(chan struct{}, 1)}
-	s.settled = now - s.period
+	s.started, s.slack = now-s.period, uint64(c.Network.Faults()+1)*s.period
 	s.track(c, now)
 	return s
 }
@@ -53,7 +56,7 @@ func (s *sampleStore) track(c *feeds.Config, now uint64) {
 	for name, window := range windows {
 		in := s.inputs[name]
 		if in == nil || in.window < window {
-			in = &input{missing: now - min(now-1, window)}
+			in = &input{outages: 1, missing: now - min(now-1, window)}
 		}
 		in.window, inputs[name] = window, in
 	}
@@ -74,7 +77,9 @@ func (s *sampleStore) settle(round uint64) {
 	defer s.mu.Unlock()
 	if round > s.settled+s.period {
 		for _, in := range s.inputs {
-			in.missing = cmp.Or(in.missing, s.settled)
+			if in.missing = cmp.Or(in.missing, s.settled, s.started); round > s.settled+s.slack {
+				in.outages++
+			}
 		}
 		s.request()
 	}
@@ -105,11 +110,11 @@ func (in *input) add(sample feeds.Sample) {
 	}
 }
 
-// past returns the samples of a feed, as feeds.Config.Compute asks for them.
-func (s *sampleStore) past(feed string) ([]feeds.Sample, bool) {
+// past returns the samples of a feed, unless this operator has been out of the rounds, and has not caught up by this one.
+func (s *sampleStore) past(feed string, round uint64) ([]feeds.Sample, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if in := s.inputs[feed]; in != nil && in.loaded {
+	if in := s.inputs[feed]; in != nil && in.covered == in.outages && round <= s.settled+s.slack {
 		return slices.Clone(in.samples), true
 	}
 	return nil, false
@@ -122,7 +127,7 @@ func (s *sampleStore) fill(read func(feed string, since uint64)) {
 	s.mu.Unlock()
 	for feed, in := range inputs {
 		s.mu.Lock()
-		since := in.missing
+		since, outages := in.missing, in.outages
 		in.missing = 0
 		s.mu.Unlock()
 		if since == 0 {
@@ -130,7 +135,7 @@ func (s *sampleStore) fill(read func(feed string, since uint64)) {
 		}
 		read(feed, since)
 		s.mu.Lock()
-		in.loaded = true
+		in.covered = outages
 		s.mu.Unlock()
 	}
 }

@@ -45,19 +45,33 @@ func TestAverageAfterRestart(t *testing.T) {
 	expect := func(want string) {
 		t.Helper()
 		results := make([]feeds.Result, 2)
-		c.Compute(results, now, o.samples.past)
+		c.Compute(results, now, func(feed string) ([]feeds.Sample, bool) { return o.samples.past(feed, now) })
 		if got := fmt.Sprint(results[1].Value, results[1].Err); got != want {
 			t.Errorf("%s, expected %s", got, want)
 		}
 	}
 	expect("0 " + feeds.ErrNoHistory.Error())
 	o.samples.fill(func(feed string, since uint64) { must(0, o.loadOwn(feed, since)) })
-	expect("13.333 <nil>") // (50·10 + 10·30) / 60
-
-	o.samples.settle(now + 5000) // after missed rounds
+	expect("0 " + feeds.ErrNoHistory.Error()) // it misses reports until it takes part in a round
+	if samples := o.samples.inputs["x"].samples; len(samples) != 2 {
+		t.Errorf("from its own history: %v", samples)
+	}
+	o.samples.settle(now - 1000)
+	expect("0 " + feeds.ErrNoHistory.Error())
 	o.samples.fill(func(feed string, since uint64) { must(0, o.loadOthers(t.Context(), feed, since)) })
 	expect("43.333 <nil>") // (20·10 + 30·70 + 10·30) / 60
-	if samples, _ := o.samples.past("x"); len(samples) != 3 {
+	if samples, _ := o.samples.past("x", now); len(samples) != 3 {
 		t.Errorf("it keeps more than the window needs: %v", samples)
 	}
+	if o.samples.settle(now + 1000); !ready(o.samples, now+2000) {
+		t.Error("one spoiled round stops the average")
+	}
+	if ready(o.samples, now+4000) {
+		t.Error("an operator that is cut off has an average")
+	}
+}
+
+func ready(s *sampleStore, round uint64) bool {
+	_, ok := s.past("x", round)
+	return ok
 }
