@@ -110,7 +110,7 @@ func (in *input) add(sample feeds.Sample) {
 	}
 }
 
-// past returns the samples of a feed, unless this operator has been out of the rounds, and has not caught up by this one.
+// past returns the samples of a feed for a round, unless this operator has yet to catch up after an outage.
 func (s *sampleStore) past(feed string, round uint64) ([]feeds.Sample, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
