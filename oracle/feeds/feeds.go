@@ -30,6 +30,8 @@ type Config struct {
 	Targets []evm.Target
 	// Rotations are unverified, and come from a file of their own: Parse leaves them empty.
 	Rotations []*rotation.Rotation
+
+	computed []int // the feeds with a Computation, each after its inputs
 }
 
 // Addresses say where an operator is reached.
@@ -84,6 +86,8 @@ type Feed struct {
 	Sources    []Source
 
 	MaxRounding aggregate.Share // by which rounding to Decimals may change a number; 0: the default
+
+	Computation *Computation // in place of Sources; see Config.Compute
 }
 
 // Filters say which numbers are implausible. The zero value lets all pass.

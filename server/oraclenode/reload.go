@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"time"
 
 	"althing/oracle/feeds"
 	"althing/process"
@@ -89,12 +90,14 @@ func (o *operator) apply(ctx context.Context, u Update) {
 		return
 	}
 	o.reports.track(u.Config)
-	// The old fetcher knows which sources have asked for a pause.
+	// The old fetcher has open connections, and the answers of sources that are not asked in each round.
 	if !reflect.DeepEqual(old.Documents, u.Config.Documents) || !reflect.DeepEqual(old.Allow, u.Config.Allow) {
+		u.Fetcher.Inherit(o.Fetcher)
 		o.Fetcher.Close()
 		o.Fetcher = u.Fetcher
 	}
 	o.current.Store(u.Config)
+	o.samples.track(u.Config, uint64(time.Now().UnixMilli()))
 	o.setPeers()
 	o.Log.Info("reloaded the configuration", "feeds", len(u.Config.Feeds))
 }
