@@ -71,7 +71,7 @@ func TestQuorum(t *testing.T) {
 		operators, good = append(operators, testKey(t, n).Address()), append(good, testKey(t, n).Sign(digest))
 	}
 	high, compressed := good[2], good[2]
-	new(big.Int).Sub(secp256k1.S256().N, new(big.Int).SetBytes(high[32:64])).FillBytes(high[32:64])
+	new(big.Int).Sub(secp256k1.Params().N, new(big.Int).SetBytes(high[32:64])).FillBytes(high[32:64])
 	high[64] ^= 27 ^ 28
 	compressed[64] += 4
 	bad := []Signature{good[0], good[1], good[0], high, compressed, {}, testKey(t, 5).Sign(digest),

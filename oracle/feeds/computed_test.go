@@ -62,6 +62,7 @@ func TestExpressions(t *testing.T) {
 		eth + strings.Repeat(" * 1e300", 5):        "more than 4096 bits",
 		eth + strings.Repeat(" + 1", 2000):         "more than 4096 bytes",
 		eth + " ** 2":                              "line 8: expression: at character 17: expected",
+		eth + " // 2":                              "single /",
 		eth + " + 0x10":                            "at character 19",
 		"map(1..1000000, # * 2)":                   "expected feed",
 		"ETH/USD":                                  `expected feed("NAME")`,

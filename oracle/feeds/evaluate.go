@@ -30,10 +30,24 @@ func (f *Feed) Evaluate(contents []Content) Result {
 	answers := make([]Answer, len(f.Sources))
 	for i := range f.Sources {
 		s := &f.Sources[i]
-		answers[i] = s.answer(&contents[s.Document], f)
+		c := &contents[s.Document]
+		a := s.answer(c, f)
+		if a.Err != nil && c.Redact != nil {
+			a.Found, a.Err = c.Redact(a.Found), redacted{c.Redact(a.Err.Error()), a.Err}
+		}
+		answers[i] = a
 	}
 	return f.Combine(answers)
 }
+
+// A redacted is an error with another text.
+type redacted struct {
+	text  string
+	cause error
+}
+
+func (r redacted) Error() string { return r.text }
+func (r redacted) Unwrap() error { return r.cause }
 
 func (s *Source) answer(c *Content, f *Feed) (a Answer) {
 	var found finding

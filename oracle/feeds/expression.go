@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"regexp"
 	"strings"
 
 	"github.com/expr-lang/expr/ast"
@@ -53,10 +54,16 @@ type compiler struct {
 	err    error
 }
 
+var quoted = regexp.MustCompile(`"[^"]*"|'[^']*'`)
+
 // compile returns an expression, and the feeds that it names.
 func compile(text string) (term, []string, error) {
 	if len(text) > maxExpressionBytes {
 		return nil, nil, fmt.Errorf("it has more than %d bytes: divide it between feeds", maxExpressionBytes)
+	}
+	// The library would skip a comment, and so turn a mistyped division into a wrong value.
+	if bare := quoted.ReplaceAllString(text, ""); strings.Contains(bare, "//") || strings.Contains(bare, "/*") {
+		return nil, nil, errors.New("it has // or /*: divide with a single /, and put comments in the YAML")
 	}
 	tree, err := exprparser.Parse(text)
 	if e, ok := errors.AsType[*exprfile.Error](err); ok {

@@ -18,6 +18,8 @@ type Content struct {
 	Origin  string // the block or the beacon's round that was read
 	Receipt Receipt
 	Round   time.Time // at which ages are judged; later than Receipt.Asked if the answer is used again
+	// Redact, if set, hides the secrets of the request in a text. An answer may repeat them.
+	Redact func(string) string
 
 	found []finding // for each of Document.paths; of a beacon, the randomness
 	words []byte    // of a chain

@@ -48,7 +48,7 @@ func round(r *big.Rat, decimals uint8) (int64, error) {
 	n.Mul(n.SetUint64(factor), r.Num()).Quo(&n, r.Denom()) // in halves
 	n.Add(&n, big.NewInt(int64(r.Sign()))).Quo(&n, big.NewInt(2))
 	if !n.IsInt64() {
-		return 0, fmt.Errorf("%s is too large for %d decimals: a value has 18 digits in all", approximately(r),
+		return 0, fmt.Errorf("%s is too large for %d decimals: a value has at most 63 bits", approximately(r),
 			decimals)
 	}
 	return n.Int64(), nil

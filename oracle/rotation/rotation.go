@@ -175,6 +175,11 @@ func (r *Rotation) usable(key ed25519.PrivateKey, contracts bool) error {
 		if o.Key.Equal(key.Public()) && o.EVM != own && o.EVM != (evm.Address{}) {
 			return fmt.Errorf("operator %s has \"evm: %s\", but signs as %s: correct that line", o.Name, o.EVM, own)
 		}
+		for _, old := range r.From.Operators { // The address follows from the key.
+			if old.Key.Equal(o.Key) && old.EVM != o.EVM && old.EVM != (evm.Address{}) && o.EVM != (evm.Address{}) {
+				return fmt.Errorf("operator %s keeps its key, so it needs \"evm: %s\"", o.Name, old.EVM)
+			}
+		}
 	}
 	return nil
 }

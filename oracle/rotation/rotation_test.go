@@ -92,3 +92,12 @@ func TestUnusableSuccessorIsNotSigned(t *testing.T) {
 		}
 	}
 }
+
+// Two signers could otherwise commit to a rotation that the other two refuse, and neither version would get a quorum.
+func TestSwappedAddressesOfOthersAreNotSigned(t *testing.T) {
+	r := signed(t, set(1, 4), set(2, 4))
+	o := r.To.Operators
+	if o[2].EVM, o[3].EVM = o[3].EVM, o[2].EVM; r.Sign(keys[0], nil) == nil {
+		t.Error("it is signed")
+	}
+}

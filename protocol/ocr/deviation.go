@@ -98,7 +98,7 @@ func (o *Operator) settle(m *Proposal, result outcome) {
 	if round <= o.settled {
 		return
 	}
-	o.settled, o.news.Settled = round, round
+	o.settled, o.news.Settled, o.news.Proposed = round, round, result.report.Entries
 	o.blame(result.deviations...)
 	for _, id := range o.group {
 		if !slices.ContainsFunc(m.Observations, func(x *Observation) bool { return x.By == id }) {

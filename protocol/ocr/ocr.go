@@ -96,6 +96,8 @@ type News struct {
 	Reports    []*oracle.Report // that are now the latest of a feed; at Start, all of those
 	Settled    uint64           // a round in which the operators agreed, if only that nothing is due; 0: none
 	Deviations []Deviation
+	// Proposed has the values of the settled round, without signatures. Its report may never reach this operator.
+	Proposed []oracle.Entry
 }
 
 // News returns what the last Step found.

@@ -22,6 +22,7 @@ const maxResponseBytes = 8 << 20
 // A Client calls one node over HTTP. Its errors name only the host, because providers put API keys in the URL.
 type Client struct {
 	url, host string
+	secrets   *strings.Replacer // for messages in which the node repeats a part of the URL
 	http      http.Client
 }
 
@@ -31,7 +32,17 @@ func New(address string, timeout time.Duration) (*Client, error) {
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
 		return nil, errors.New("expected the http or https URL of a node, such as http://127.0.0.1:8545")
 	}
-	return &Client{url: address, host: u.Host, http: http.Client{Timeout: timeout,
+	const shortestKey = 12 // Shorter parts are words such as "mainnet", which messages need.
+	var hidden []string
+	for _, part := range strings.FieldsFunc(u.User.String()+u.EscapedPath()+"?"+u.RawQuery, func(c rune) bool {
+		return strings.ContainsRune("/?&=:", c)
+	}) {
+		if len(part) >= shortestKey {
+			hidden = append(hidden, part, "…")
+		}
+	}
+	return &Client{url: address, host: u.Host, secrets: strings.NewReplacer(hidden...), http: http.Client{
+		Timeout:       timeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}, nil
 }
 
@@ -100,6 +111,7 @@ func (c *Client) do(ctx context.Context, result any, method string, params []any
 	}
 	switch err := json.Unmarshal(body, &response); {
 	case err == nil && response.Error != nil:
+		response.Error.Message = c.secrets.Replace(response.Error.Message)
 		return response.Error
 	case r.StatusCode != http.StatusOK:
 		return fmt.Errorf("HTTP %d %s", r.StatusCode, http.StatusText(r.StatusCode))

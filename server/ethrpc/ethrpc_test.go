@@ -54,3 +54,20 @@ func TestBadResponses(t *testing.T) {
 		node.Close()
 	}
 }
+
+func TestRepeatedKeyIsHidden(t *testing.T) {
+	const key = "0123456789abcdef"
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Write([]byte(`{"error": {"message": "invalid key ` + key + `"}}`))
+	}))
+	defer node.Close()
+	for _, path := range []string{"/v3/" + key, "/?key=" + key} {
+		c, err := New(node.URL+path, time.Minute)
+		if err == nil {
+			err = c.Do(t.Context(), nil, "eth_chainId")
+		}
+		if !Says(err, "invalid key") || strings.Contains(err.Error(), key) {
+			t.Error(err)
+		}
+	}
+}

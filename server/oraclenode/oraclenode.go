@@ -189,6 +189,7 @@ func (o *operator) take(after process.InputKind, news ocr.News) {
 	o.scores.note(news)
 	if news.Settled != 0 {
 		o.samples.settle(news.Settled)
+		o.samples.expect(news.Settled, news.Proposed)
 		o.reports.settle(news.Settled)
 		o.metrics.rounds.Inc()
 	}

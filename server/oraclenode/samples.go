@@ -30,6 +30,8 @@ type input struct {
 	window  uint64         // the longest, in milliseconds
 	samples []feeds.Sample // ascending: those in the window, and the last one before it
 	missing uint64         // the round from which reports may be missing, until a load begins; 0: none
+	// expected is the round of a proposal with this feed whose report has not arrived; 0: none.
+	expected uint64
 	// The samples are used only when loads have covered all outages. The time before the input was added is the first.
 	outages, covered int
 }
@@ -86,6 +88,28 @@ func (s *sampleStore) settle(round uint64) {
 	s.settled = round
 }
 
+// expect notes the values that were proposed in a round. A Byzantine leader can send its report to some operators only,
+// and the protocol fetches a missed one only while it is the latest.
+func (s *sampleStore) expect(round uint64, proposed []oracle.Entry) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range proposed {
+		if in := s.inputs[e.Feed]; in != nil {
+			s.chase(in, round)
+			in.expected = round
+		}
+	}
+}
+
+// chase has a report loaded that is still expected when a later round begins. Until then, there is no average.
+func (s *sampleStore) chase(in *input, round uint64) {
+	if in.expected != 0 && in.expected < round {
+		in.missing, in.expected = cmp.Or(in.missing, in.expected), 0
+		in.outages++
+		s.request()
+	}
+}
+
 // add keeps the entries of a verified report that belong to inputs.
 func (s *sampleStore) add(round uint64, entries ...oracle.Entry) {
 	s.mu.Lock()
@@ -101,6 +125,9 @@ func (in *input) add(sample feeds.Sample) {
 	i, found := slices.BinarySearchFunc(in.samples, sample.Round, func(s feeds.Sample, round uint64) int {
 		return cmp.Compare(s.Round, round)
 	})
+	if sample.Round == in.expected {
+		in.expected = 0
+	}
 	if found {
 		return
 	}
@@ -114,7 +141,11 @@ func (in *input) add(sample feeds.Sample) {
 func (s *sampleStore) past(feed string, round uint64) ([]feeds.Sample, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if in := s.inputs[feed]; in != nil && in.covered == in.outages && round <= s.settled+s.slack {
+	in := s.inputs[feed]
+	if in == nil {
+		return nil, false
+	}
+	if s.chase(in, round); in.covered == in.outages && round <= s.settled+s.slack {
 		return slices.Clone(in.samples), true
 	}
 	return nil, false

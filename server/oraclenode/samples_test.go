@@ -69,6 +69,20 @@ func TestAverageAfterRestart(t *testing.T) {
 	if ready(o.samples, now+4000) {
 		t.Error("an operator that is cut off has an average")
 	}
+	proposed := []oracle.Entry{{Feed: "x", Value: "1"}}
+	o.samples.expect(now, proposed)
+	if o.samples.add(now, proposed...); !ready(o.samples, now+1000) {
+		t.Error("a report that has arrived stops the average")
+	}
+	o.samples.fill(func(string, uint64) {})
+	if o.samples.expect(now+1000, proposed); ready(o.samples, now+2000) {
+		t.Error("there is an average, although the leader has withheld a report")
+	}
+	var asked uint64
+	o.samples.fill(func(_ string, since uint64) { asked = since })
+	if asked != now+1000 || !ready(o.samples, now+2000) {
+		t.Errorf("the reports are loaded from %d on, and the average must continue", asked)
+	}
 }
 
 func ready(s *sampleStore, round uint64) bool {

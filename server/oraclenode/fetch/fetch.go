@@ -168,6 +168,7 @@ func (x *exchange) refresh(ctx context.Context) {
 		Excerpt: strings.Clone(excerpt[:min(len(excerpt), excerptBytes)])}
 	r.Receipt = feeds.Receipt{Asked: x.round, Took: r.Took, Age: x.header.Get("Age"),
 		LastModified: x.header.Get("Last-Modified")}
+	r.Redact = secrets.Replace
 	t.failures++
 	pause := min(t.Every, backoff.Delay(t.failures+1, 0))
 	switch after := x.header.Get("Retry-After"); {

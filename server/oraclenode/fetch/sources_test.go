@@ -173,3 +173,10 @@ func TestDrand(t *testing.T) {
 	}
 	newObserver(t, byKey).expect(noon.Add(-time.Hour), "!not due yet")
 }
+
+func TestRepeatedSecretIsHidden(t *testing.T) {
+	url := serve(t, "127.0.0.1:0", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"p": %q}`, "bad key "+secret)
+	})
+	newObserver(t, "url: '"+url+"/${KEY}', path: $.p").expect(noon, "!bad key ${KEY}")
+}

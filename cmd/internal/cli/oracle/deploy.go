@@ -16,6 +16,7 @@ import (
 	"althing/oracle/evm"
 	"althing/oracle/feeds"
 	"althing/server/ethrpc"
+	"althing/server/oraclenode/client"
 	"althing/server/oraclerelay"
 )
 
@@ -39,14 +40,22 @@ func (deployCommand) FlagHelp() map[string]string {
 // inclusionTime is what the default maximum age allows for a relay to take over and for its transaction to be mined.
 const inclusionTime = 5 * time.Minute
 
+// followTimeout bounds the wait for the operators, who need not be running yet.
+const followTimeout = 5 * time.Second
+
 // Run creates the contract, and prints or writes its target.
 func (d *deployCommand) Run(to *terminal.Output) error {
 	c, err := d.network()
 	if err != nil {
 		return err
 	}
+	// The file may be of operators who have handed over since, and must not get a contract.
+	if reader, err := client.New(c, followTimeout); err == nil {
+		c = d.follow(context.Background(), reader).Config()
+	}
 	if c = c.Follow(); len(c.Signers) != c.Network.Size() {
-		return badFile(d.Config, "not every operator has an evm address: add what althing oracle address prints")
+		return badFile(d.Config, "not every operator has an evm address: add what althing oracle address "+
+			"--data-dir DIR prints for each")
 	} else if d.Wait <= 0 {
 		return terminal.Wrong("wait", d.Wait, "expected more than 0")
 	}
@@ -70,8 +79,8 @@ func (d *deployCommand) Run(to *terminal.Output) error {
 	if target.Address, err = d.create(ctx, node, tx, to); err != nil {
 		return err
 	}
-	fmt.Fprintf(to.Out, "Deployed the contract at %v on chain %d, for %d operators and reports up to %v old.\n",
-		target.Address, chainID, len(c.Signers), maxAge)
+	fmt.Fprintf(to.Out, "Deployed the contract at %v on chain %d, for the %d operators of epoch %d, and reports up "+
+		"to %v old.\n", target.Address, chainID, len(c.Signers), c.Epoch, maxAge)
 	return d.record(c, target, to)
 }
 

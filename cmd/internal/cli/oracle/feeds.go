@@ -47,6 +47,9 @@ func feedStates(c *feeds.Config, statuses []client.Answer[client.Status], latest
 			s.Round, s.AgeMs = report.Round, new(now.Sub(report.Time).Milliseconds())
 		}
 		switch observers := c.Network.Size() - down - unobserved[name]; {
+		case unobserved[name] > 0 && observers < 2*f+1 && known[name] != nil && known[name].Computation != nil:
+			s.Trouble = fmt.Sprintf("dead: %d operators can compute it, and a report needs %d; an input may be stale, "+
+				"or the window of an average not yet full", observers, 2*f+1)
 		case unobserved[name] > 0 && observers < 2*f+1:
 			s.Trouble = fmt.Sprintf("dead: %d operators get a value from its sources, and a report needs %d",
 				observers, 2*f+1)

@@ -111,7 +111,7 @@ func (f *readerFlags) connect() (*feeds.Config, *client.Client, error) {
 
 // follow returns the reader for the current operators. It saves the rotations that it learns of, so that the former
 // operators cannot hide them later, and need not keep answering.
-func (f *readerFlags) follow(ctx context.Context, reader *client.Client) *client.Client {
+func (f *networkFlags) follow(ctx context.Context, reader *client.Client) *client.Client {
 	next := reader.Follow(ctx)
 	if rotations := next.Config().Rotations; len(rotations) > len(reader.Config().Rotations) {
 		_ = replaceFile(rotationsBeside(f.Config), rotations) // In a read-only directory, each run learns them again.

@@ -117,14 +117,8 @@ func (r *rotateCommand) Run(to *terminal.Output) error {
 	}
 	earlier, proposed := propose(current, next)
 	sum := proposed.Digest()
-	switch digest := fmt.Sprintf("%x", sum[:digestBytes]); r.Digest {
-	case "":
-		listOperators(&proposed.To, to)
-		_, err := fmt.Fprintf(to.Out, "\nNothing is signed yet. Check that all operators see the same digest, and "+
-			"then add\n\n    --digest %s\n", digest)
-		return err
-	case digest:
-	default:
+	digest := fmt.Sprintf("%x", sum[:digestBytes])
+	if r.Digest != "" && r.Digest != digest {
 		return terminal.Wrong("digest", r.Digest, "this rotation has another one: all who sign need the same names, "+
 			"keys, evm and api in both files")
 	}
@@ -132,8 +126,20 @@ func (r *rotateCommand) Run(to *terminal.Output) error {
 	if err != nil {
 		return err
 	}
+	// Without a digest the signatures are dropped, but every refusal shows before any operator has committed itself.
 	if err := proposed.Sign(key, current.Targets); err != nil {
 		return badFile(r.Next, "%w", err)
+	}
+	previous := func(x *rotation.Rotation) bool { return x.To.Is(&proposed.From) }
+	if current.Epoch > 1 && !slices.ContainsFunc(earlier, previous) {
+		fmt.Fprintf(to.Err, "Warning: %s lacks the rotation to epoch %d, so earlier readers could not follow. "+
+			"Get the file from another operator, at /v1/rotations.\n", rotationsBeside(r.Config), current.Epoch)
+	}
+	if r.Digest == "" {
+		listOperators(&proposed.To, to)
+		_, err := fmt.Fprintf(to.Out, "\nNothing is signed yet. Check that all operators see the same digest, and "+
+			"then add\n\n    --digest %s\n", digest)
+		return err
 	}
 	if err := r.commit(proposed); err != nil {
 		return err
@@ -179,7 +185,7 @@ func (r *rotateCommand) commit(proposed *rotation.Rotation) error {
 
 func listOperators(s *rotation.Set, to *terminal.Output) {
 	w := table(to)
-	fmt.Fprintf(w, "operator of epoch %d\tkey\tevm\tapi\n", s.Epoch)
+	fmt.Fprintf(w, "Network %s, epoch %d:\n\noperator\tkey\tevm\tapi\n", s.Network, s.Epoch)
 	for _, o := range s.Operators {
 		address := "none"
 		if o.EVM != (evm.Address{}) {
