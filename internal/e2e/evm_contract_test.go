@@ -166,6 +166,7 @@ func TestProgramOracleContractPushAndPull(t *testing.T) {
 	price := c.aave(feed)
 	c.do("evm_increaseTime", 86400)
 	c.do("evm_mine")
+	c.reverts("pull of an old stored value", (&evm.Update{Feed: "ETH/USD", Decimals: 8}).Read(), "StaleReport")
 	if got := price(); got != 2500e8 {
 		t.Errorf("a day later Aave's price is %d, but the docs say that it ignores age", got)
 	}

@@ -57,7 +57,7 @@ func (r *Receipt) stamp() (Stamp, error) {
 		s = Stamp{r.Asked.Add(-time.Duration(seconds) * time.Second), "its Age header"}
 	}
 	if r.LastModified != "" {
-		t, err := timestamp(r.LastModified, nil)
+		t, err := timestamp(r.LastModified, time.UTC)
 		if err != nil {
 			return s, fmt.Errorf("the Last-Modified header: %w", err)
 		}
@@ -93,9 +93,11 @@ var ErrStale = errors.New("stale")
 // Layouts of times. None takes the abbreviation of a zone but GMT and UTC: package time would read any other as UTC.
 var (
 	zonedLayouts = []string{time.RFC3339, "2006-01-02 15:04:05Z07:00", "2006-01-02T15:04:05Z0700",
-		"2006-01-02 15:04:05Z07", "2006-01-02T15:04Z07:00", "2006-01-02 15:04:05 UTC", "Mon, 2 Jan 2006 15:04:05 -0700",
-		"Mon, 2 Jan 2006 15:04:05 GMT", "Mon, 2 Jan 2006 15:04:05 UTC", "Monday, 02-Jan-06 15:04:05 GMT", time.ANSIC}
-	localLayouts = []string{"2006-01-02T15:04:05", time.DateTime, "2006-01-02T15:04", "2006-01-02 15:04", time.DateOnly}
+		"2006-01-02 15:04:05Z07", "2006-01-02T15:04:05Z07",
+		"2006-01-02T15:04Z07:00", "2006-01-02 15:04:05 UTC", "Mon, 2 Jan 2006 15:04:05 -0700",
+		"Mon, 2 Jan 2006 15:04:05 GMT", "Mon, 2 Jan 2006 15:04:05 UTC", "Monday, 02-Jan-06 15:04:05 GMT"}
+	localLayouts = []string{"2006-01-02T15:04:05", time.DateTime, "2006-01-02T15:04", "2006-01-02 15:04", time.DateOnly,
+		time.ANSIC}
 )
 
 // timestamp reads a time. zone is that of a time that names none; if it is nil, such a time is refused.

@@ -190,6 +190,7 @@ func (o *operator) take(after process.InputKind, news ocr.News) {
 	if news.Settled != 0 {
 		o.samples.settle(news.Settled)
 		o.samples.expect(news.Settled, news.Proposed)
+		time.AfterFunc(o.Config.Period/4, func() { o.samples.chaseAfter(news.Settled) })
 		o.reports.settle(news.Settled)
 		o.metrics.rounds.Inc()
 	}

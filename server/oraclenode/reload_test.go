@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"althing/oracle"
+	"althing/oracle/evm"
 	"althing/oracle/feeds"
 	"althing/oracle/oracletest"
 	"althing/server/oraclenode/client"
@@ -25,7 +26,7 @@ import (
 
 func TestReloadable(t *testing.T) {
 	n := oracletest.New("net").Network
-	old := feeds.Config{Network: n, Period: time.Second, Epoch: 1}
+	old := feeds.Config{Network: n, Period: time.Second, Epoch: 1, Feeds: []feeds.Feed{{}}, Targets: []evm.Target{{}}}
 	fewer := must(oracle.NewNetwork("net", []oracle.Operator{n.Operator(1)}))
 	for want, change := range map[string]func(*feeds.Config){
 		"<nil>":     func(c *feeds.Config) { c.Network, c.Feeds = oracletest.New("net").Network, []feeds.Feed{{}} },
@@ -33,6 +34,7 @@ func TestReloadable(t *testing.T) {
 		"operators": func(c *feeds.Config) { c.Network = fewer },
 		"epoch":     func(c *feeds.Config) { c.Epoch++ },
 		"period":    func(c *feeds.Config) { c.Period *= 2 },
+		"decimals":  func(c *feeds.Config) { c.Feeds = []feeds.Feed{{Decimals: 1}} },
 	} {
 		next := old
 		change(&next)

@@ -101,6 +101,16 @@ func (s *sampleStore) expect(round uint64, proposed []oracle.Entry) {
 	}
 }
 
+// chaseAfter has the reports of a round loaded that are still expected. It is for the time before the next round, so
+// that a leader cannot make this operator miss that one.
+func (s *sampleStore) chaseAfter(round uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, in := range s.inputs {
+		s.chase(in, round+1)
+	}
+}
+
 // chase has a report loaded that is still expected when a later round begins. Until then, there is no average.
 func (s *sampleStore) chase(in *input, round uint64) {
 	if in.expected != 0 && in.expected < round {
@@ -223,7 +233,10 @@ func (o *operator) loadOwn(feed string, since uint64) error {
 }
 
 func (o *operator) loadOthers(ctx context.Context, feed string, since uint64) error {
-	reader, err := client.New(o.config(), backfillTimeout)
+	others := *o.config()
+	others.Addresses = maps.Clone(others.Addresses)
+	delete(others.Addresses, others.Network.Operator(int(o.self)).Name) // Its answer would hide that the others fail.
+	reader, err := client.New(&others, backfillTimeout)
 	if err != nil {
 		return err
 	}

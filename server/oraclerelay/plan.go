@@ -23,7 +23,8 @@ type progress struct {
 	have    uint64    // the version on the chain
 	first   uint64    // the operators' version when the relay first saw the job
 	mine    uint64    // the last version that this relay delivered, or the one that it found at its start
-	behind  time.Time // since when the chain has stayed at have despite a newer version; zero if there is none
+	behind  time.Time // since when the chain has lacked the version owed; zero if it has the newest
+	owed    uint64    // the operators' version at that time
 	retry   time.Time // the job's transaction could not be prepared, and is not tried again before this time
 	failure error     // why; nil once it is prepared, or no longer needed
 }
@@ -32,8 +33,8 @@ type progress struct {
 func (p progress) observe(j Job, now time.Time) progress {
 	if j.Want <= j.Have {
 		p.behind, p.failure = time.Time{}, nil
-	} else if p.behind.IsZero() || j.Have > p.have {
-		p.behind = now
+	} else if p.behind.IsZero() || j.Have >= p.owed { // Old reports, which anybody can submit, do not count.
+		p.behind, p.owed = now, j.Want
 	}
 	p.have = j.Have
 	return p

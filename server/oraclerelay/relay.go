@@ -183,9 +183,9 @@ func (r *Relay) settle(ctx context.Context, now time.Time) (uint64, error) {
 func (r *Relay) conclude(ctx context.Context, nonce uint64) error {
 	for _, a := range slices.Backward(r.slots[nonce].attempts) {
 		receipt, err := r.Chain.Receipt(ctx, a.hash)
-		if err != nil {
+		if _, refused := errors.AsType[*ethrpc.Error](err); err != nil && !refused {
 			return err
-		} else if receipt == nil {
+		} else if err != nil || receipt == nil { // A node may refuse a hash that it has not indexed.
 			continue
 		}
 		log := r.Log.With("nonce", nonce, "tx", a.hash.String(), "block", uint64(receipt.BlockNumber),

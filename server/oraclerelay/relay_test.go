@@ -302,3 +302,16 @@ func TestRandomFaults(t *testing.T) {
 		w.requireCurrent()
 	}
 }
+
+// An outsider submits one old report after the other, each just before the takeover.
+func TestOldReportsDoNotDelayTheTakeover(t *testing.T) {
+	var p progress
+	policy, now := Policy{Takeover: time.Minute}, time.Unix(1000, 0)
+	for have := range uint64(3) {
+		p = p.observe(Job{Have: 1 + have, Want: 100 + 60*have}, now)
+		if due := p.due(policy, now); due != (have == 2) {
+			t.Errorf("after %d old reports, due is %t", have, due)
+		}
+		now = now.Add(policy.Takeover - time.Second)
+	}
+}

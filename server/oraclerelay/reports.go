@@ -93,9 +93,26 @@ func (s *Reports) Data(ctx context.Context, job string) (data []byte, version ui
 	}
 	u, err := s.reader.UpdateAt(ctx, s.Target, latest.feed, latest.round)
 	if err != nil {
-		return nil, 0, err
+		if u = s.earlier(ctx, latest, s.stored[job]); u == nil {
+			return nil, 0, err
+		}
 	}
 	return u.Submit(), u.Round, nil
+}
+
+// earlier returns the newest update between the stored round and the latest, or nil. A Byzantine leader can show its
+// report to readers alone, and the other operators then cannot sign it. At most f rounds in a row are like that.
+func (s *Reports) earlier(ctx context.Context, latest feedRound, stored uint64) *evm.Update {
+	documents, _ := s.reader.History(ctx, latest.feed, s.reader.Config().Network.Faults()+1) // The caller has an error.
+	for _, d := range documents {
+		if d.Round <= stored || d.Round >= latest.round {
+			continue
+		}
+		if u, err := s.reader.UpdateAt(ctx, s.Target, latest.feed, d.Round); err == nil {
+			return u
+		}
+	}
+	return nil
 }
 
 // rotation lets the contract choose among the candidates, because Byzantine operators can forge some.

@@ -119,7 +119,7 @@ func (c *Client) tree(ctx context.Context, round uint64) (*evm.Tree, error) {
 	return nil, listFailures(fmt.Sprint("no operator gave the report of round ", round), failures)
 }
 
-// gather returns a quorum of signatures as soon as it has arrived.
+// gather returns a quorum of signatures as soon as it has arrived, or an error as soon as it cannot.
 func (c *Client) gather(ctx context.Context, key attestedKey, root evm.Hash) ([]evm.Signature, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -129,7 +129,7 @@ func (c *Client) gather(ctx context.Context, key attestedKey, root evm.Hash) ([]
 	arriving := ask(ctx, c, path, func(Attestation) error { return nil })
 	var signatures []evm.Signature
 	var failures []string
-	for range c.urls {
+	for i := 0; i < len(c.urls) && len(failures) <= max(0, len(c.urls)-c.network.Quorum()); i++ {
 		a := <-arriving
 		signer, _ := a.Value.Signature.Signer(digest)
 		switch expected := c.config.Signers[a.Operator]; {

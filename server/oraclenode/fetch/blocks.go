@@ -72,11 +72,18 @@ func (b *blockFinder) find(ctx context.Context, node chainNode, round time.Time)
 	return b.low, err
 }
 
+// maxBlockAhead is how far the time of a block may be ahead of the round, and still be remembered.
+const maxBlockAhead = 10 * time.Minute
+
 func (b *blockFinder) search(ctx context.Context, node chainNode, cutoff quantity) error {
 	if b.high.Hash != "" && b.high.Timestamp <= cutoff {
 		b.low, b.high = b.high, header{}
 	} else if b.low.Timestamp > cutoff { // the clock was set back
 		b.low, b.high = header{}, b.low
+	}
+	// A block from the future would bound every later search, which would then never ask the node again.
+	if b.high.Timestamp > cutoff+quantity((b.rule.Lag+b.rule.Interval+maxBlockAhead)/time.Second) {
+		b.high = header{}
 	}
 	if !b.adjacent() {
 		if err := b.begin(ctx, node, cutoff); err != nil {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -160,4 +161,17 @@ func TestReplacedChain(t *testing.T) {
 	if h, err := b.find(t.Context(), m, time.Unix(31, 0)); err != nil || h.Hash != m.hash(2) {
 		t.Fatal(h, err)
 	}
+}
+
+// A node that once gave a block from the future is asked again.
+func TestBlockFromTheFuture(t *testing.T) {
+	m := &mockChain{finalized: 1, times: []int64{noon.Unix() - 100, noon.Unix() + 86400}}
+	url := serve(t, "127.0.0.1:0", m.serve)
+	o := newObserver(t, "url: '"+url+"?key=${KEY}', evm: {chain_id: 5, lag: 1m, decimals: 16, balance: 0x"+
+		strings.Repeat("1", 40)+"}")
+	o.expect(noon, "0.")
+	m.Lock()
+	m.finalized, m.times = 2, []int64{noon.Unix() - 100, noon.Unix() - 90, noon.Unix()}
+	m.Unlock()
+	o.expect(noon.Add(time.Second), "1.")
 }

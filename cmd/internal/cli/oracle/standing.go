@@ -63,9 +63,11 @@ func failingSources(statuses []client.Answer[client.Status]) map[string][]failin
 
 // describeFailing returns the failing sources of a feed in one line.
 func describeFailing(all []failingSource) string {
+	// The names come from operators, and must not pass for the parts that say who has reported them.
+	plain := strings.NewReplacer("(", "[", ")", "]", ";", ",").Replace
 	texts := make([]string, len(all))
 	for i, s := range all {
-		texts[i] = fmt.Sprintf("%s (%s at %s)", s.Source, s.Problem, strings.Join(s.Operators, ", "))
+		texts[i] = fmt.Sprintf("%s (%s at %s)", plain(s.Source), plain(s.Problem), strings.Join(s.Operators, ", "))
 	}
 	return cmp.Or(strings.Join(texts, "; "), "-")
 }
