@@ -276,6 +276,10 @@ func TestProgramOracleRelayRotation(t *testing.T) {
 		return viewOf(n.devChain, n.contract(), evm.Epoch(), evm.DecodeUint) == 2
 	})
 	n.advances("in the second epoch")
+	n.write("stale/feeds.yaml", first)
+	if out := n.run("oracle", "deploy", "--config=stale/feeds.yaml"); !strings.Contains(out, "operators of epoch 2") {
+		t.Errorf("a deployment with the first file goes to the retired operators:\n%s", out)
+	}
 }
 
 // registerCode creates a contract that stores 32 bytes of call data, and otherwise returns what it has stored.

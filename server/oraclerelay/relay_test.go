@@ -38,6 +38,7 @@ type world struct {
 	want                map[string]uint64
 	price               uint64 // the least tip that is mined; the node always suggests 10
 	down, lossy, broke  bool
+	unindexed           bool // the node refuses to look up receipts
 	delivered, reverted int
 }
 
@@ -153,6 +154,9 @@ func (w *world) Estimate(context.Context, evm.Address, ethrpc.Transaction, ethrp
 }
 
 func (w *world) Receipt(_ context.Context, hash ethrpc.Bytes) (*ethrpc.Receipt, error) {
+	if w.unindexed {
+		return nil, &ethrpc.Error{Message: "transaction indexing is in progress"}
+	}
 	return w.receipts[string(hash)], nil
 }
 
@@ -181,6 +185,7 @@ func (w *world) Send(_ context.Context, from ethrpc.Account, tx ethrpc.Transacti
 func TestFaults(t *testing.T) {
 	for name, fault := range map[string]func(*world, *Relay){
 		"lost responses": func(w *world, _ *Relay) { w.lossy = true },
+		"no receipts":    func(w *world, _ *Relay) { w.unindexed = true },
 		"stuck fee":      func(w *world, _ *Relay) { w.price = 50 },
 		"above the limit": func(w *world, r *Relay) {
 			w.price = 5000

@@ -23,7 +23,8 @@
 // moment. See the type share of package dynamo.
 //
 // A command that undoes earlier writes, or depends on them, must follow all acknowledged writes, even if its node was
-// down and has not caught up. So the node first reads from a quorum: see readsFirst.
+// down and has not caught up. So the node first reads from a quorum: see readsFirst. The store adds that read by
+// itself for increments, for keys with a deadline, and at a fallback.
 //
 // # Transactions
 //

@@ -69,7 +69,8 @@ func (f *operatorKeyFlags) key() (ed25519.PrivateKey, error) {
 	file := f.file()
 	key, err := signing.Load(file)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, terminal.Wrong("signing-key", file, "the file does not exist; name this operator's --data-dir")
+		return nil, terminal.Wrong("signing-key", file, "the file does not exist; name the operator's --data-dir, or "+
+			"create a new operator's key with\n\n    althing keys new %s", file)
 	} else if err != nil {
 		return nil, terminal.Ending(err, terminal.ExitUsage)
 	}

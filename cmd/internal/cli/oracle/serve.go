@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"net"
 	"net/url"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"althing/internal/fdlimit"
@@ -70,18 +68,15 @@ func (s *serveCommand) options(c *feeds.Config, to *terminal.Output) (o oracleno
 	if err := s.check(c); err != nil {
 		return o, err
 	}
-	file := cmp.Or(s.SigningKey, filepath.Join(s.DataDir, keyName))
-	if o.Key, err = signing.Load(file); errors.Is(err, fs.ErrNotExist) {
-		return o, terminal.Wrong("signing-key", file, "the file does not exist; create the operator's key with\n\n"+
-			"    althing keys new %s", file)
-	} else if err != nil {
-		return o, terminal.Ending(err, terminal.ExitUsage)
+	keyFlags := operatorKeyFlags{s.DataDir, s.SigningKey}
+	if o.Key, err = keyFlags.key(); err != nil {
+		return o, err
 	}
 	public := signing.Of(o.Key)
 	number := c.Network.Number(public[:])
 	if number == 0 {
 		return o, badFile(s.Config, "no operator has the key %s, which is that of %s: add it, or name another with "+
-			"--signing-key", public, file)
+			"--signing-key", public, keyFlags.file())
 	}
 	if s.Lie {
 		o.Wrap = func(p process.Process) process.Process { return oraclesim.Liar(p, process.ID(number)) }

@@ -49,3 +49,12 @@ func TestFailingSources(t *testing.T) {
 		t.Errorf("%s, and %d of one operator", got, len(all["y"]))
 	}
 }
+
+func TestSourceNameCannotForgeWitnesses(t *testing.T) {
+	forged := client.Failure{Feed: "x", Source: "a (stale at o1, o2); b", Problem: "stale"}
+	all := failingSources([]client.Answer[client.Status]{
+		{Operator: "o4", Value: client.Status{Failing: []client.Failure{forged}}}})
+	if got := describeFailing(all["x"]); got != "a [stale at o1, o2], b (stale at o4)" {
+		t.Error(got)
+	}
+}
