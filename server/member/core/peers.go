@@ -18,7 +18,7 @@ import (
 
 // WireVersion is the version of the messages between members. It grows with each release whose messages an earlier
 // release would not understand: release 0.1 has version 0, and 0.2 has version 5.
-const WireVersion = 10
+const WireVersion = 11
 
 // A Record is an entry of the member list.
 type Record struct {
