@@ -32,7 +32,7 @@ var levels = map[string]int{
 	"server/etcd/concurrency": 2, "server/etcd/bftstream": 2, "server/etcd": 4,
 	"server/objects": 4, "server/ranges": 4, "server/dashboard": 4, "server/discovery": 1,
 	"server/archive/blob": 1, "server/archive": 5,
-	"server/member/core": 4, "server/member/deploy": 5, "server/member": 6,
+	"server/overlay": 5, "server/member/core": 4, "server/member/deploy": 5, "server/member": 6,
 	"server/bftproxy": 5, "server/consortium/api": 5,
 	"server/consortium/client": 6, "server/ethrpc": 3, "server/oraclerelay": 6,
 	// Deployment modes. A new one needs no entry.

@@ -121,6 +121,9 @@ type Options struct {
 	// only signed protocol messages from its peers, and the protocol itself retries each request.
 	Keys func(group uint32) Keys
 
+	// Overlay, if set, carries all messages in place of connections between members. The node then has one group.
+	Overlay Overlay
+
 	Listener net.Listener   // where other members reach this one; the node closes it
 	TLS      *tls.Config    // nil: plaintext
 	Dial     transport.Dial // makes connections to other members; nil: a net.Dialer

@@ -106,6 +106,8 @@ func (s *signer) send(g *Group, batch []outgoing) {
 			g.sendSnapshot(h)
 		case h.to == g.n.o.Self:
 			own = append(own, received{from: h.to, msg: h.msg})
+		case g.n.o.Overlay != nil:
+			g.n.o.Overlay.Send(h.to, h.msg)
 		default:
 			g.n.transport.Send(h.to, frameMessage, g.id, h.msg)
 		}

@@ -41,11 +41,17 @@ func (t *Transport) accept() {
 
 // admit starts the goroutine of a connection.
 func (t *Transport) admit(raw net.Conn) {
+	release, ok := t.admitToOverlay(raw)
+	if !ok {
+		raw.Close()
+		return
+	}
 	conn := asKey(raw)
 	if t.c.TLS != nil {
 		conn = tls.Server(raw, t.c.TLS)
 	}
 	if err := t.track(conn); err != nil {
+		release()
 		return
 	}
 	most := min(maxInbound, fdlimit.Peers())
@@ -56,15 +62,17 @@ func (t *Transport) admit(raw net.Conn) {
 	}
 	t.mu.Unlock()
 	if full {
-		t.c.Log.Warn("refused a connection to the port for members: too many are open",
+		t.c.Log.Log(t.ctx, t.rejectionLevel(), "refused a connection to the port for members: too many are open",
 			"remote", raw.RemoteAddr().String(), "most", most)
 		t.untrack(conn)
+		release()
 		return
 	}
 	if c, ok := raw.(*net.TCPConn); ok {
 		c.SetKeepAliveConfig(t.keepAlive()) // without it, the deadlines find a dead peer later
 	}
 	t.all.Go(func() {
+		defer release()
 		log := t.c.Log.With("remote", raw.RemoteAddr().String())
 		h, err := t.acceptHandshake(conn)
 		if err == nil {
@@ -76,15 +84,15 @@ func (t *Transport) admit(raw net.Conn) {
 		t.accepted--
 		t.mu.Unlock()
 		if err != nil && t.ctx.Err() == nil {
-			wireVersion := slog.LevelWarn
+			level := t.rejectionLevel()
 			if !t.isNewCloseReason(h.from, err) {
-				wireVersion = slog.LevelDebug // once, not once a second
+				level = slog.LevelDebug // once, not once a second
 			}
 			said := "lost the connection of another member"
 			if h.from == 0 {
 				said = "rejected connection on peer endpoint" // as etcd says it
 			}
-			log.Log(t.ctx, wireVersion, said, "error", err)
+			log.Log(t.ctx, level, said, "error", err)
 		}
 	})
 }
@@ -103,7 +111,7 @@ func (t *Transport) acceptHandshake(conn net.Conn) (hello, error) {
 	if err == nil {
 		err = t.checkHello(&h)
 	}
-	if err == nil && h.purpose != forIntroduction { // whoever joins has no ID yet
+	if err == nil && h.purpose < forIntroduction { // The other purposes have no IDs.
 		err = t.verify(conn, h.from)
 	}
 	if err != nil {
@@ -126,6 +134,8 @@ func (t *Transport) checkHello(h *hello) error {
 		return errors.New("this member does not answer questions about the cluster")
 	case h.purpose == forIntroduction:
 		return nil
+	case h.purpose == forOverlay || t.c.Overlay != nil:
+		return t.checkOverlayHello(h)
 	case slices.Contains(t.c.Former, h.cluster):
 		return fmt.Errorf("node %d was %w", h.from, ErrLeftBehind)
 	case h.cluster != t.c.Cluster:
@@ -146,6 +156,8 @@ func (t *Transport) receive(conn net.Conn, h hello) error {
 		return t.receiveStream(conn, h.from)
 	case forIntroduction:
 		return t.introduce(conn)
+	case forOverlay:
+		return t.serveOverlay(conn)
 	}
 	in := &inbound{conn: conn, done: make(chan struct{})}
 	defer close(in.done)

@@ -28,6 +28,7 @@ const (
 	forFrames       byte = 1
 	forStream       byte = 2
 	forIntroduction byte = 3 // from a node that wants to join: the rest of its hello is zero
+	forOverlay      byte = 4 // between two nodes of an open network, which have no IDs; see Overlay
 )
 
 type hello struct {
@@ -68,7 +69,7 @@ func parseHello(b []byte) (h hello, err error) {
 	h.purpose, h.wireVersion, h.cluster = b[6], b[7], le.Uint64(b[8:])
 	h.from, h.to = process.ID(le.Uint16(b[16:])), process.ID(le.Uint16(b[18:]))
 	h.incarnation = le.Uint64(b[20:])
-	if h.purpose < forFrames || h.purpose > forIntroduction {
+	if h.purpose < forFrames || h.purpose > forOverlay {
 		return hello{}, fmt.Errorf("the connection has an unknown purpose %d", h.purpose)
 	}
 	return h, nil

@@ -132,6 +132,9 @@ type Config struct {
 	// who ask are refused.
 	Introduce func(ctx context.Context) ([]byte, error)
 
+	// Overlay makes this a node of the open network that Cluster names. It is nil in a cluster.
+	Overlay Overlay
+
 	// Up and Down tell that frames can, and can no longer, be sent to a peer.
 	// For each peer they alternate, Up first. They must not block.
 	Up, Down func(id process.ID)
@@ -260,12 +263,12 @@ func (t *Transport) Addr() net.Addr { return t.ln.Addr() }
 
 // Add has frames for id sent to addr from now on: a host and port, or a file after Unix, or several of
 // them, separated by commas, of which the first that takes a connection is used. If id has
-// another address, its connection is closed and it is dialled at the new one.
+// another address, its connection is closed and it is dialled at the new one. With an Overlay, Add does nothing.
 func (t *Transport) Add(id process.ID, addr string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	old := (*t.peers.Load())[id]
-	if t.closed || id == t.c.Self || id == 0 || old != nil && old.addr == addr {
+	if t.closed || t.c.Overlay != nil || id == t.c.Self || id == 0 || old != nil && old.addr == addr {
 		return
 	}
 	p := &peer{t: t, id: id, addr: addr, count: t.count(id),
