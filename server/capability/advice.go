@@ -29,6 +29,8 @@ func (m Mode) Grow(t Target) string {
 	switch m.Cells[Add] {
 	case No:
 		return m.Refusal(Add, t)
+	case Unasked:
+		return "run " + joinCommand(t)
 	case Signed:
 		add := throughProxy + fmt.Sprintf("`etcdctl member add %s --peer-urls=%s --endpoints=http://PROXY`", t.name(),
 			cmp.Or(t.PeerURL, "SCHEME://KEY@HOST:PORT"))
@@ -47,6 +49,8 @@ func (m Mode) LostData(t Target) string {
 	switch m.Cells[Replace] {
 	case No:
 		return m.Refusal(Replace, t)
+	case Unasked:
+		return rejoin(t)
 	case Signed:
 		return "replace the member: " + newKey + throughProxy + fmt.Sprintf("`althing member replace %s "+
 			"--peer-urls=SCHEME://KEY@HOST:PORT --endpoints=http://PROXY`", t.name()) + start
@@ -65,6 +69,8 @@ func (m Mode) NoSnapshot(t Target) string {
 // LostQuorum says what to do when too many members are lost permanently.
 func (m Mode) LostQuorum(t Target) string {
 	switch {
+	case m.IsOpen():
+		return "start another miner, since two are enough: " + m.Grow(t) + ". If no miner has the chain, " + m.LostAll()
 	case m.Cells[ForceNewCluster] == Partial:
 		return "restart one remaining member with --force-new-cluster, which keeps only the keys that it has a " +
 			"replica of"

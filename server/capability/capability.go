@@ -45,6 +45,9 @@ const (
 	Ranged                     // keeps the remaining member's ranges, and gives up others only with consent
 	FourZones                  // works if the zone has at most a third of the members: four zones, or three equal ones
 	FullBackups                // restores only the points of full backups
+	Unasked                    // needs no approval, and does not change the member list
+	IntoClosed                 // gives a cluster with fixed members
+	Replayed                   // computes the state again from all blocks
 )
 
 // A Mode is a deployment mode, and a row of the matrix.
@@ -77,6 +80,7 @@ var Modes = []Mode{
 	row("tendermint", Signed, Signed, Signed, Signed, Yes, Yes, Yes, No, Yes, Vouched),
 	row("pnyx", No, No, No, Signed, Yes, Yes, Yes, No, Yes, Vouched),
 	row("nakamoto", No, No, No, No, Yes, Yes, Yes, No, Yes, Vouched),
+	OpenNetwork(),
 	row("dynamo", Yes, Yes, Yes, Yes, Yes, Yes, Yes, Partial, Yes, Yes),
 	row("multileader", Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes),
 	row("multileader-lww", Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes),
@@ -107,7 +111,7 @@ func sharded(name string, flags ...string) Mode {
 	return m
 }
 
-// Of returns the mode of a cluster. For an unknown protocol, all cells are No.
+// Of returns the mode of a cluster; see also OpenNetwork. For an unknown protocol, all cells are No.
 func Of(protocol string, sharded bool) Mode {
 	for _, m := range Modes {
 		if m.Protocol == protocol && sharded == (len(m.Flags) > 0) {

@@ -32,7 +32,7 @@ the commands from what the members and the doctor print. A cell with "no" must b
 refusal must work.
 
     make matrix                  # all modes
-    make matrix MODES=main       # raft, ranges, pbft, dynamo, pnyx and nakamoto, as in CI
+    make matrix MODES=main       # raft, ranges, pbft, dynamo, pnyx and nakamoto-open, as in CI
 
 The full-disk test uses a small tmpfs, so it needs root. With a protocol that may lose acknowledged writes when a
 member fails, such as asynchronous primary-backup, the writer pauses while a member stops.
@@ -54,6 +54,11 @@ var cells = []struct {
 		"[four zones, or three of equal size](../operating/zones.md#how-many-zones-and-members)"},
 	{capability.FullBackups, "full backups", "[`--backup-url`](../operating/continuous-backup.md) uploads a full " +
 		"backup in each interval, and no changes between them"},
+	{capability.Unasked, "open", "miners [join, leave and move](../operating/proof-of-work.md) without approval; the " +
+		"member list keeps the founders"},
+	{capability.IntoClosed, "closed", "the new cluster has fixed members, because a miner that joins could not " +
+		"verify restored data"},
+	{capability.Replayed, "replay", "computes the state again from the blocks of the chain"},
 	{capability.No, "no", "refused. Instead of a membership change, create a new cluster from a fresh backup; " +
 		"after the loss of the quorum, from the latest one"},
 }
@@ -76,8 +81,9 @@ func page() string {
 		}
 		b.WriteString("\n")
 	}
-	b.WriteString("\nA mode is a value of `--protocol`, except for `ranges` (`raft` with `--ranges`)\n" +
-		"and `ranges-clock` (the same with `--range-order=clock`).\n\n| cell | meaning |\n|---|---|\n")
+	b.WriteString("\nA mode is a value of `--protocol`, except for `ranges` (`raft` with `--ranges`),\n" +
+		"`ranges-clock` (the same with `--range-order=clock`) and `nakamoto-open` (`nakamoto` with `--open`).\n\n" +
+		"| cell | meaning |\n|---|---|\n")
 	for _, c := range cells {
 		fmt.Fprintf(&b, "| %s | %s |\n", c.word, c.means)
 	}
@@ -138,10 +144,14 @@ func TestAdvice(t *testing.T) {
 			if m.Supports(p) == strings.Contains(refusal, "`althing restore ") {
 				t.Errorf("%s, %s: the refusal is %q", m.Name, p, refusal)
 			}
+			if changes := m.ChangeRefusal(p, target); m.IsOpen() && p <= capability.Move &&
+				!strings.Contains(changes, "--join") {
+				t.Errorf("%s, %s: a change of the member list is refused with %q", m.Name, p, changes)
+			}
 			all = append(all, refusal)
 		}
 		for p, command := range commands {
-			if m.Supports(p) != strings.Contains(strings.Join(all, "\n"), command) {
+			if (m.Supports(p) && !m.IsOpen()) != strings.Contains(strings.Join(all, "\n"), command) {
 				t.Errorf("%s: supports %s: %v, but the advice is %q", m.Name, p, m.Supports(p), all)
 			}
 		}

@@ -23,6 +23,9 @@ type proposeFunc func(context.Context, kv.Command) (*kv.Result, error)
 // propose commits a command, and returns its result once this member has applied it. Its errors are those that
 // clients know.
 func (b *backend) propose(ctx context.Context, c kv.Command) (*kv.Result, error) {
+	if err := b.checkAnonymous(ctx); err != nil {
+		return nil, err
+	}
 	cmd := kv.Encode(c)
 	if err := b.gate.checkProposal(ctx, c, len(cmd)); err != nil {
 		return nil, err

@@ -12,7 +12,7 @@ func (r *replica) checkCapability(p capability.Procedure, here capability.Target
 	if r.Mode == nil {
 		return nil
 	}
-	advice := r.Mode().Refusal(p, here)
+	advice := r.Mode().ChangeRefusal(p, here)
 	if advice == "" {
 		return nil
 	}

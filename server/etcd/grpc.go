@@ -73,6 +73,9 @@ func (s *Server) unary(
 	if err := b.gate.checkMember(allowedOnLearner(r), requiresLeader(ctx)); err != nil {
 		return nil, err
 	}
+	if err := b.checkRegistered(r); err != nil {
+		return nil, err
+	}
 	release, ok := b.trust.Admit(r)
 	if !ok {
 		return nil, rpctypes.ErrGRPCRequestTooManyRequests

@@ -80,6 +80,9 @@ func (s *maintenanceService) Status(context.Context, *pb.StatusRequest) (*pb.Sta
 			response.Leader = m.ID
 		}
 	}
+	if st.Leader == s.Self { // An unregistered miner has no record.
+		response.Leader = s.Member
+	}
 	if st.Leader == 0 {
 		response.Errors = append(response.Errors, rpctypes.ErrorDesc(rpctypes.ErrGRPCNoLeader))
 	}

@@ -58,6 +58,9 @@ type Options struct {
 
 	// Byzantine selects Byzantine fault tolerance, in which clients may sign their requests.
 	Byzantine bool
+	// Unregistered says that this member of an open network is not in the member list. It serves clients, but votes on
+	// nothing and publishes nothing.
+	Unregistered bool
 	// RollsBack says that the protocol may undo applied writes, so that members can differ for a while at one revision.
 	RollsBack bool
 	// HasChangeFeed says that some member reads a ChangeFeed.

@@ -100,6 +100,9 @@ func (q *quota) alarmRaised() bool {
 
 // setAlarm raises or clears this member's alarm. The caller holds mu.
 func (q *quota) setAlarm(raise bool) {
+	if q.Unregistered { // Its quota limits only its own clients.
+		return
+	}
 	ctx, cancel := context.WithTimeout(q.life, alarmTimeout)
 	defer cancel()
 	inUse := q.keys.InUse()

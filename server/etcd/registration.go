@@ -68,7 +68,7 @@ func (r *registrar) ownRecord() (exists, current bool) {
 			return true, m.Name == r.Name && slices.Equal(m.ClientURLs, r.ClientURLs)
 		}
 	}
-	return false, false
+	return false, r.Unregistered
 }
 
 // publish brings the name and client URLs in this member's record up to date. It is called for as long as the member

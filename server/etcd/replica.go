@@ -80,7 +80,7 @@ func (r *replica) barrier(ctx context.Context) error {
 // leading reports whether this member leads, and in which epoch.
 func (r *replica) leading() (epoch uint64, ok bool) {
 	st, _ := r.Group.Status()
-	return st.Epoch, st.Leader == r.Self
+	return st.Epoch, st.Leader == r.Self && !r.Unregistered
 }
 
 func (r *replica) hasLeader() bool {
@@ -88,10 +88,11 @@ func (r *replica) hasLeader() bool {
 	return st.Leader != 0
 }
 
-// isVoter reports whether this member votes. A member that was added as a voter does so once it has caught up.
+// isVoter reports whether this member votes. A member that was added as a voter does so once it has caught up. An
+// unregistered miner counts as one, because it is no learner and serves all reads and writes.
 func (r *replica) isVoter() bool {
 	g := r.Store.State().Group
-	return g.Votes(r.Self)
+	return r.Unregistered || g.Votes(r.Self)
 }
 
 // isLearner reports whether this member rejects the requests that etcd's learners reject. A member that was added as a

@@ -102,6 +102,10 @@ func (t *byzantineTrust) MayLeave() bool {
 }
 
 func (t *byzantineTrust) Run() {
+	if t.Unregistered {
+		t.trackLeases()
+		return
+	}
 	var voting sync.WaitGroup
 	voting.Go(t.voteOnExpiry)
 	t.voteOnVersionAndClock()

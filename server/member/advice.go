@@ -33,6 +33,9 @@ func (a *advisor) isForcing() bool {
 // capabilities returns the cluster's row of the capability matrix.
 func (a *advisor) capabilities() capability.Mode {
 	h := a.host
+	if capability.IsOpenVariant(h.Protocol.Variant) {
+		return capability.OpenNetwork()
+	}
 	return capability.Of(h.Protocol.Name, h.Store != nil && h.Store.Sharded())
 }
 
@@ -62,7 +65,7 @@ func (a *advisor) isOnly() bool {
 		return false
 	}
 	id := h.Self.Identity()
-	return len(id.Peers) == 1 && id.Peers[id.Replica] != ""
+	return len(id.Peers) == 1 && id.Peers[id.Replica] != "" && !id.InOpenNetwork()
 }
 
 // otherClientURL returns a client URL of another member, or "" if it knows none.

@@ -80,6 +80,9 @@ func (b *bootstrap) create(ctx context.Context, earlier *core.Identity, o *kv.Op
 	if c.ForceNewCluster {
 		return nil, fmt.Errorf("%w: %s has none", errNoData, c.Dir)
 	}
+	if id := b.mode.Unregistered(earlier); id != nil {
+		return id, nil
+	}
 	if c.Discover != nil {
 		if err := c.Discover(ctx, c); err != nil {
 			return nil, err

@@ -67,6 +67,9 @@ func (d *diagnostics) places() (all []dashboard.Place) {
 		}
 		all = append(all, at)
 	}
+	if h.Self.Unregistered() {
+		all = append(all, dashboard.Place{Name: h.Name, URL: h.ClientURLs[0]})
+	}
 	return all
 }
 

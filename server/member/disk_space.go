@@ -236,7 +236,7 @@ func (s *spaceMonitor) publish() {
 		}
 		state.Refuses = state.Refuses || low > 0 && 2*(len(voters)-low) <= len(voters)
 	}
-	if h.Leads() && s.low.Load() && h.Since(s.changed) > core.TransferTimeout {
+	if s.low.Load() && (h.Self.InOpenNetwork() || h.Leads() && h.Since(s.changed) > core.TransferTimeout) {
 		state.Refuses = true
 	}
 	for _, record := range h.Store.Members() {

@@ -16,6 +16,15 @@ func hasIdentity(dir core.Dir) bool {
 	return has(core.IdentityFile) || has(core.IdentityCopy) && (has(storeDir) || has(logDir))
 }
 
+// SavedIdentity returns the identity with which a member would start in a directory, or nil if it has none that is
+// readable. It changes nothing.
+func SavedIdentity(dir core.Dir) *core.Identity {
+	if !hasIdentity(dir) {
+		return nil
+	}
+	return core.PeekIdentity(dir)
+}
+
 // repairIdentity restores a lost file of the identity from the other one.
 func repairIdentity(h *deploy.Host) error {
 	if !hasIdentity(h.Dir) {

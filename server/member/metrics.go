@@ -79,7 +79,7 @@ func (o *observer) sample() (s telemetry.Sample) {
 	s.HasLeader, s.Leader, s.Term = st.Leader != 0, st.Leader == h.Self.Replica(), st.Epoch
 	s.Committed, s.Applied, s.Pending = st.Commit, h.Group.Applied(), h.Group.Pending()
 	state := h.Store.State()
-	s.Learner = !state.Group.Votes(h.Self.Replica())
+	s.Learner = !state.Group.Votes(h.Self.Replica()) && !h.Self.Unregistered()
 	s.SizeBytes, s.InUseBytes = h.Server.Size()
 	_, s.Compacted = h.Store.Revisions()
 	s.Revision = h.Server.Revision()

@@ -37,6 +37,9 @@ type removalDetector struct {
 // run returns ErrRemoved, or nil when ctx ends.
 func (d *removalDetector) run(ctx context.Context) error {
 	h := d.host
+	if h.Self.InOpenNetwork() { // Nobody is ever removed from it.
+		return nil
+	}
 	since, warned := h.Clock.Now(), false // since the last leader, or the last question
 	var checked time.Time                 // when the claim of a refusing peer was last checked
 	for range h.Ticks(ctx, core.PollInterval) {

@@ -47,6 +47,9 @@ func (m *Member) Founds() bool { return m.current().host.Founding }
 func (m *Member) Reaches() (quorum, all bool) {
 	r := m.current()
 	h := r.host
+	if n := r.mode.Network(); n != nil { // One peer is enough.
+		return len(n.Peers) > 0, len(n.Peers) > 0
+	}
 	voters := h.Store.State().Group.Voters
 	connected := 0
 	for _, id := range voters {

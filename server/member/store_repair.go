@@ -27,10 +27,11 @@ func (m *run) openMetaStore(id *core.Identity, o kv.Options) error {
 }
 
 // isRefillable reports whether peers could refill an empty store now. A forced new cluster continues with this member's
-// data alone, and a member that has never run has no log that a peer could complete.
+// data alone, and a member that has never run has no log that a peer could complete. In an open
+// network, the chain refills the store.
 func (m *run) isRefillable() bool {
 	id := m.host.Self.Identity()
-	return id.Started && !m.advice.isForcing() && id.HasOtherReplica()
+	return id.Started && !m.advice.isForcing() && (id.HasOtherReplica() || id.InOpenNetwork())
 }
 
 // condemnIfBehind fails the store if an error says that it lacks entries which the log no longer has.
@@ -46,9 +47,13 @@ func (m *run) finishStoreRepair(ctx context.Context) error {
 	if !h.Repairs.Pending(storeDir) {
 		return nil
 	}
+	source := "a peer's snapshot"
+	if h.Self.InOpenNetwork() {
+		source = "the blocks of the chain"
+	}
 	for range h.NowAndEvery(ctx, h.Heartbeat) {
 		if deploy.Refilled(ctx, h.Store, h.Group) {
-			return h.Repairs.Finish(storeDir, "a peer's snapshot")
+			return h.Repairs.Finish(storeDir, source)
 		}
 	}
 	return nil

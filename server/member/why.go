@@ -37,6 +37,9 @@ type Waiting struct {
 	Time    time.Time `json:"time"`    // by its clock
 	Members []Contact `json:"members"` // all of the cluster
 
+	// Network is nil unless the member belongs to an open network. Members then has only its founders.
+	Network *deploy.NetworkStatus `json:"network,omitempty"`
+
 	Zones *zones.Report `json:"zones,omitempty"` // nil if no member has a zone
 	// LabelsPending says why the PendingFlags of this member, --zone or --leader-priority, have no effect yet.
 	LabelsPending string   `json:"labelsPending,omitempty"`
@@ -111,6 +114,7 @@ func (d *diagnostics) waiting(ctx context.Context) *Waiting {
 		}
 		w.Members = append(w.Members, c)
 	}
+	w.Network = d.mode.Network()
 	w.describeZones(h, d.mode)
 	why, err := h.Group.Explain(ctx)
 	if why = evidence.Named(why, names); err != nil {

@@ -4,7 +4,7 @@
 //	logonly     one replicated log, with any crash fault-tolerant protocol but Raft
 //	sharded     one Raft group, which can be sharded into ranges (multi-Raft) while it runs
 //	bft         one replicated log with Byzantine fault tolerance
-//	pow         bft's signing, with a proof-of-work chain as the log
+//	pow         bft's signing, with a proof-of-work chain as the log, among fixed miners or in an open network
 //	dynamo      a leaderless store, beside a Raft log for members, users and buckets
 //	consortium  bft's signing, with a leaderless store beside a Tendermint log
 package mode
@@ -39,6 +39,7 @@ type row struct {
 func (s Settings) table(h *deploy.Host) []row {
 	return []row{
 		{consortium.Runs, func() deploy.Mode { return consortium.New(h, s.Signing, s.DataCache) }},
+		{s.Sealing.RunsOpen, func() deploy.Mode { return pow.NewOpen(h, s.Signing, s.Sealing) }},
 		{pow.Runs, func() deploy.Mode { return pow.New(h, s.Signing, s.Sealing) }},
 		{bft.Runs, func() deploy.Mode { return bft.New(h, s.Signing) }},
 		{dynamo.Runs, func() deploy.Mode { return dynamo.New(h, s.DataCache) }},

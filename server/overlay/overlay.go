@@ -33,8 +33,7 @@ type Options struct {
 	Network    uint64      // the same on all nodes; see transport.DialOverlay
 	Listen     string      // where other nodes reach this one; the host may be a wildcard
 	TLS        *tls.Config // for outbound connections; nil: plaintext
-	Seeds      []Seed
-	MaxMessage int // in bytes
+	MaxMessage int         // in bytes
 	Log        *slog.Logger
 }
 
@@ -80,12 +79,18 @@ func New(options Options) *Overlay {
 		options.Log.Warn("the address book is unreadable, and starts empty: if this node finds no peers, start it "+
 			"with --join", "file", name, "error", err)
 	}
-	for _, s := range options.Seeds {
-		if s.Address != options.Listen {
+	return o
+}
+
+// Add puts addresses into the book, except for those that are unacceptable.
+func (o *Overlay) Add(seeds []Seed) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, s := range seeds {
+		if s.Address != o.o.Listen {
 			o.book.add(s.Address, s.Source)
 		}
 	}
-	return o
 }
 
 // Start begins to make and take connections. It must be called at most once.

@@ -36,6 +36,8 @@ type Sample struct {
 	ReceivedBytes, SentBytes uint64 // from and to clients
 
 	Peers []Peer
+
+	Overlay Overlay // zero unless the member belongs to an open network
 }
 
 // An Alarm is one that a member has raised.
@@ -113,6 +115,7 @@ func newSampler(self string, sample func() Sample) *sampler {
 		func(s *Sample) float64 { return float64(s.SentBytes) })
 	addStalls(add)
 	addRanges(add)
+	addOverlay(number)
 	s.addClusterVersion(add)
 	add("althing_leases", "Number of active leases.", func(s *Sample) float64 { return float64(s.Leases) })
 	add("etcd_debugging_mvcc_slow_watcher_total", "Watchers that are behind the current revision.",

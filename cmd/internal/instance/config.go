@@ -3,6 +3,7 @@
 package instance
 
 import (
+	"context"
 	"log/slog"
 	"net"
 	"net/url"
@@ -18,6 +19,8 @@ type Config struct {
 	Member member.Config // without the directory, listeners and journal, which Start adds
 	Mode   mode.Settings // of the deployment modes; Start sets Member.Mode from them
 	Dir    string        // the data directory
+	// Prepare, if not nil, completes copies of Member and Mode with what it learns at each start.
+	Prepare func(context.Context, *member.Config, *mode.Settings, *slog.Logger) error
 
 	ClientURLs, HTTPURLs  []*url.URL
 	PeerURLs, MetricsURLs []*url.URL

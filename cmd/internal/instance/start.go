@@ -54,8 +54,8 @@ func (c *Config) Start(ctx context.Context, outlets ...telemetry.Outlet) (_ *Mem
 		m.journal = append(m.journal, f)
 		outlets = append(outlets, telemetry.Outlet{To: f, Format: c.LogFormat, Level: c.LogLevel})
 	}
-	mc := c.Member
-	mc.Dir, mc.Mode = c.Dir, c.Mode.New
+	mc, settings := c.Member, c.Mode
+	mc.Dir = c.Dir
 	if mc.Version == "" {
 		mc.Version = version.Build()
 	}
@@ -67,6 +67,12 @@ func (c *Config) Start(ctx context.Context, outlets ...telemetry.Outlet) (_ *Mem
 	if err = c.selfSign(&mc, m.Log); err != nil {
 		return nil, err
 	}
+	if c.Prepare != nil {
+		if err = c.Prepare(ctx, &mc, &settings, m.Log); err != nil {
+			return nil, err
+		}
+	}
+	mc.Mode = settings.New
 	if err = c.listen(&mc, m.Log); err != nil {
 		return nil, err
 	}

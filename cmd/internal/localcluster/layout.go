@@ -47,6 +47,8 @@ type Layout struct {
 	BlockTime       time.Duration `json:"blockTime,omitempty"` // in nanoseconds
 	Confirmations   int           `json:"confirmations,omitempty"`
 	InitialHashRate uint32        `json:"initialHashRate,omitempty"`
+	// Open says that further miners may join.
+	Open bool `json:"open,omitempty"`
 	// Keys are the public keys of the members as NAME=KEY, for Byzantine protocols.
 	Keys []string `json:"keys,omitempty"`
 	// Operator is the public key that belongs to OperatorKeyFile.

@@ -2,6 +2,7 @@ package core
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -47,6 +48,8 @@ type Identity struct {
 	// Founders is the number of founding members, whose replica IDs count from 1. Only a founder that signs has it,
 	// and not if release 0.2 or earlier created the directory.
 	Founders int `json:"founders,omitempty"`
+	// Network describes the open network that the member belongs to; nil in a cluster. Only its mode reads it.
+	Network json.RawMessage `json:"network,omitempty"`
 	// Replicas are the member's replicas of further consensus groups.
 	Replicas Replicas `json:"replicas,omitzero"`
 	// Restored means that a restore wrote the store before the first start.
@@ -89,6 +92,12 @@ func (id *Identity) ProtocolName() string { return cmp.Or(id.Protocol, defaultPr
 
 // JustRestored reports whether the member was restored from a backup and has not completed a start since.
 func (id *Identity) JustRestored() bool { return id.Restored && !id.Started }
+
+// InOpenNetwork reports whether the member belongs to a network that anybody may join.
+func (id *Identity) InOpenNetwork() bool { return id.Network != nil }
+
+// Unregistered reports whether the member has joined an open network, and so is not in the member list.
+func (id *Identity) Unregistered() bool { return id.InOpenNetwork() && int(id.Replica) > id.Founders }
 
 // HasOtherReplica reports whether another member may have the data. One that has never connected has none.
 func (id *Identity) HasOtherReplica() bool {

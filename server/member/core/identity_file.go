@@ -2,6 +2,7 @@ package core
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -101,6 +102,12 @@ func LoadIdentity(dir Dir) (*Identity, error) {
 		return nil, nil
 	}
 	return f.id, f.err
+}
+
+// PeekIdentity is LoadIdentity for a directory that is not locked or repaired yet: it falls back on IdentityCopy. It
+// returns nil if neither file is readable.
+func PeekIdentity(dir Dir) *Identity {
+	return cmp.Or(readIdentity(dir, IdentityFile).id, readIdentity(dir, IdentityCopy).id)
 }
 
 // RepairIdentity makes the two files of the identity agree, if one of them is intact. It describes the damage that it

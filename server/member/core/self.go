@@ -26,6 +26,12 @@ func (s *Self) Member() uint64 { return s.id.Member }
 // Replica returns the member's replica ID.
 func (s *Self) Replica() process.ID { return s.id.Replica }
 
+// InOpenNetwork is Identity.InOpenNetwork, which never changes.
+func (s *Self) InOpenNetwork() bool { return s.id.InOpenNetwork() }
+
+// Unregistered is Identity.Unregistered, which never changes.
+func (s *Self) Unregistered() bool { return s.id.Unregistered() }
+
 // Identity returns a snapshot of the identity. Its maps are read-only.
 func (s *Self) Identity() *Identity {
 	s.mu.Lock()

@@ -39,6 +39,9 @@ func (Base) Found(*core.Identity, map[string][]string) error { return nil }
 // Resume does nothing.
 func (Base) Resume(*core.Identity, map[string][]string) error { return nil }
 
+// Unregistered returns nil.
+func (Base) Unregistered(*core.Identity) *core.Identity { return nil }
+
 // JoinURLs returns the member's peer URLs.
 func (b Base) JoinURLs() ([]string, error) { return b.Host.PeerURLs, nil }
 
@@ -126,6 +129,9 @@ func (Base) ReplicaSets() []zones.Set { return nil }
 
 // ZoneProblems returns none.
 func (Base) ZoneProblems() ZoneProblems { return ZoneProblems{} }
+
+// Network returns nil.
+func (Base) Network() *NetworkStatus { return nil }
 
 // Sample does nothing.
 func (Base) Sample(*telemetry.Sample) {}

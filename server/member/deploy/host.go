@@ -95,11 +95,14 @@ func (h *Host) NameOf(r *kv.Member) string {
 	return core.Hex(r.ID)
 }
 
-// Names returns NameOf for all members.
+// Names returns NameOf for all members, and the name of this one if it is unregistered.
 func (h *Host) Names() map[process.ID]string {
 	names := make(map[process.ID]string)
 	for _, r := range h.Store.Members() {
 		names[process.ID(r.Replica)] = h.NameOf(&r)
+	}
+	if h.Self.Unregistered() {
+		names[h.Self.Replica()] = h.Name
 	}
 	return names
 }

@@ -21,6 +21,8 @@ type Introduction struct {
 	// Signed is the sender's signed member list, in modes whose members sign. It needs no quorum, which the cluster
 	// may lack until the receiver takes part.
 	Signed json.RawMessage `json:"signed,omitempty"`
+	// Invitation is the only answer of a node of an open network, and describes that.
+	Invitation json.RawMessage `json:"invitation,omitempty"`
 }
 
 // A JoinAttempt is the outcome of one request for the member list by a joining member.

@@ -39,6 +39,9 @@ type Bootstrap interface {
 	Found(id *core.Identity, founders map[string][]string) error
 	// Resume checks the identity of a member that has a store, and completes that of a restored one.
 	Resume(id *core.Identity, founders map[string][]string) error
+	// Unregistered returns the identity of a new member that needs nobody's approval, or nil. earlier is that of an
+	// interrupted start, or nil.
+	Unregistered(earlier *core.Identity) *core.Identity
 	// JoinURLs returns the peer URLs with which an operator must add this member, or why it cannot join.
 	JoinURLs() ([]string, error)
 	// Join makes the identity of a joining member. An error is retried unless it is retry.Permanent.
@@ -101,6 +104,8 @@ type Operations interface {
 	ReplicaSets() []zones.Set
 	// ZoneProblems says where the mode's data do not follow the labels. It asks no other member.
 	ZoneProblems() ZoneProblems
+	// Network describes the member's open network, or returns nil in a cluster.
+	Network() *NetworkStatus
 	// Sample adds the mode's metrics to a scrape.
 	Sample(*telemetry.Sample)
 }

@@ -1,16 +1,15 @@
 // Package pow is the deployment mode in which a proof-of-work chain is the log. Members sign as in package bft. The
 // mode adds the mining settings, and routes for the chain's headers and for writes that are not yet confirmed.
+// [Mode] is for a chain with fixed miners, and [OpenMode] for a network that any miner may join.
 package pow
 
 import (
 	"context"
 	"fmt"
 	"net/http"
-	"sync/atomic"
 	"time"
 
 	"althing/process"
-	"althing/protocol/nakamoto"
 	"althing/server/member/deploy"
 	"althing/server/mode/bft"
 	"althing/server/node"
@@ -26,17 +25,22 @@ type Settings struct {
 	Effort   uint64        // expected hashes for each of the first blocks
 	Depth    int           // confirmations before a write is acknowledged
 	Share    float64       // of one processor; see node.Limits
+	// Open is nil for a chain with fixed miners. Otherwise Interval and Effort follow from its network.
+	Open *OpenSettings
 }
 
 // Mode is the deployment mode of a proof-of-work chain.
 type Mode struct {
 	*bft.Mode
 	settings Settings
-	newest   atomic.Pointer[[]nakamoto.Recent] // see watchedChain
+	chain    chainView
 }
 
 // Runs reports whether p seals blocks by proof of work.
 func Runs(p process.Protocol) bool { return p.Facts.Seals }
+
+// RunsOpen reports whether p does, and the settings are those of an open network.
+func (s Settings) RunsOpen(p process.Protocol) bool { return Runs(p) && s.Open != nil }
 
 // New returns the mode for a member.
 func New(h *deploy.Host, keys bft.Signing, s Settings) *Mode {
@@ -60,9 +64,13 @@ func (m *Mode) ConfirmRemoval(context.Context) bool { return false }
 
 // ConfigureNode adds the mining settings.
 func (m *Mode) ConfigureNode(o *node.Options) error {
+	m.configureMining(o)
+	return m.Mode.ConfigureNode(o)
+}
+
+func (m *Mode) configureMining(o *node.Options) {
 	s := m.settings
 	o.Config.Interval, o.Config.Effort, o.Config.Depth, o.SealShare = s.Interval, s.Effort, s.Depth, s.Share
-	return m.Mode.ConfigureNode(o)
 }
 
 // Register adds HeadersPath.

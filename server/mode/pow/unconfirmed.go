@@ -4,10 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
-	"sync/atomic"
 
-	"althing/process"
-	"althing/protocol/nakamoto"
 	"althing/server/kv"
 	"althing/server/kv/auth"
 	"althing/server/objects"
@@ -26,38 +23,6 @@ type Unconfirmed struct {
 	End           string `json:"end,omitempty"` // of a range that is deleted
 	Value         string `json:"value,omitempty"`
 	Conditional   bool   `json:"conditional,omitempty"` // it depends on the comparisons of a transaction
-}
-
-// A watchedChain publishes the newest blocks of its process, so that queries do not wait for the node's loop.
-type watchedChain struct {
-	*nakamoto.Nakamoto
-	newest *atomic.Pointer[[]nakamoto.Recent]
-}
-
-// Step implements process.Process. The blocks are published when the process saves or commits, as it does with each
-// change of its chain.
-func (c watchedChain) Step(in process.Input, out *process.Output) {
-	c.Nakamoto.Step(in, out)
-	if slices.ContainsFunc(out.Effects, func(e process.Effect) bool {
-		return e.Kind == process.Save || e.Kind == process.Commit
-	}) {
-		newest := c.Unconfirmed()
-		c.newest.Store(&newest)
-	}
-}
-
-// LogProtocol returns the configured protocol, with a process that publishes its newest blocks.
-func (m *Mode) LogProtocol() process.Protocol {
-	p := m.Host.Protocol
-	plain := p.New
-	p.New = func(c process.Config) process.Process {
-		proc := plain(c)
-		if chain, ok := proc.(*nakamoto.Nakamoto); ok {
-			return watchedChain{chain, &m.newest}
-		}
-		return proc
-	}
-	return p
 }
 
 // serveUnconfirmed answers with the writes whose keys the user may read, the oldest first.
@@ -80,7 +45,7 @@ func (m *Mode) serveUnconfirmed(users *objects.Users) http.HandlerFunc {
 }
 
 func (m *Mode) unconfirmed() []Unconfirmed {
-	all, newest := []Unconfirmed{}, m.newest.Load()
+	all, newest := []Unconfirmed{}, m.chain.newest.Load()
 	if newest == nil {
 		return all
 	}

@@ -76,9 +76,6 @@ func (r RiskFlags) Choose(confirmations *int, given, seals bool) error {
 }
 
 const (
-	// minBlockTime is the shortest time between blocks: their timestamps are whole seconds.
-	minBlockTime = time.Second
-	maxBlockTime = 24 * time.Hour
 	// maxConfirmations would make a write wait for a month at Bitcoin's block time.
 	maxConfirmations = 4096
 	// DefaultHashRate is left out of the variant, so that chains of 0.2 keep theirs. It must not change.
@@ -109,7 +106,7 @@ func (s *Command) configureMining(cfg *instance.Config) error {
 	if s.InitialHashRate == 0 {
 		return terminal.Wrong("initial-hash-rate", s.InitialHashRate, "expected more than 0")
 	}
-	effort := uint64(s.BlockTime.Seconds() * float64(s.InitialHashRate))
+	effort := pow.Effort(s.BlockTime, s.InitialHashRate)
 	cfg.Mode.Sealing = pow.Settings{Interval: s.BlockTime, Effort: effort, Depth: s.Confirmations, Share: s.SealCPU}
 	c.Election = max(c.Election, time.Duration(s.Confirmations)*s.BlockTime) // Timeouts derive from it.
 	c.Protocol.Variant = "--block-time=" + s.BlockTime.String()
@@ -121,8 +118,8 @@ func (s *Command) configureMining(cfg *instance.Config) error {
 
 // CheckBlocks validates --block-time and --confirmations.
 func CheckBlocks(interval time.Duration, confirmations int) error {
-	if interval < minBlockTime || interval > maxBlockTime {
-		return terminal.Wrong("block-time", interval, "expected from %v to %v", minBlockTime, maxBlockTime)
+	if interval < pow.MinBlockTime || interval > pow.MaxBlockTime {
+		return terminal.Wrong("block-time", interval, "expected from %v to %v", pow.MinBlockTime, pow.MaxBlockTime)
 	}
 	if confirmations < 1 || confirmations > maxConfirmations {
 		return terminal.Wrong("confirmations", confirmations, "expected from 1 to %d; althing calc confirmations "+

@@ -80,6 +80,7 @@ type Command struct {
 	discoveryFlags
 	signingFlags
 	powFlags
+	openFlags
 	rangeFlags
 	zoneFlags
 	etcdFlags
@@ -107,7 +108,8 @@ func (Command) FlagHelp() map[string]string {
 		"initial-cluster-state": "new: found a cluster; existing: join the other members in --initial-cluster, or " +
 			"see --join.",
 		"initial-cluster-token": "Distinguishes clusters that are founded with the same members.",
-		"join":                  "Client URLs of running members of the cluster that this new member joins.",
+		"join": "Client URLs of running members of the cluster that this new member joins. With nakamoto: client or " +
+			"peer URLs of any miners of an open network.",
 		"force-new-cluster": "Continue as the only member, with the data in --data-dir, when the other members are " +
 			"permanently lost. Remove the flag afterwards.",
 		"discard-damaged-log": "Give up unreadable log entries that no reachable member has, although they may have " +

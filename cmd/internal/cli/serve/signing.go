@@ -49,6 +49,13 @@ func (s *Command) configureSigning(cfg *instance.Config) error {
 		}
 		return nil
 	}
+	if isUnregistered(cfg) {
+		if s.SigningKey != "" {
+			return terminal.Wrong("signing-key", s.SigningKey, "a miner that joins an open network signs nothing: "+
+				"leave it out. A founder that has lost its data starts with its first flags, and without --join")
+		}
+		return nil
+	}
 	name := s.SigningKey
 	if name == "" {
 		name = filepath.Join(cfg.Dir, instance.SigningKeyFile)

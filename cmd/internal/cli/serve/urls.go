@@ -35,6 +35,7 @@ func (s *Command) configureURLs(cfg *instance.Config) (err error) {
 	if len(cfg.PeerURLs) == 0 {
 		return terminal.Wrong("listen-peer-urls", "", "expected at least one URL")
 	}
+	s.allowWildcards(cfg)
 	client, err := advertisedURLs("advertise-client-urls", cfg.ClientURLs, s.AdvertiseClientURLs)
 	if err != nil {
 		return err

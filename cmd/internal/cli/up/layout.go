@@ -51,6 +51,10 @@ func (u *Command) Layout() (*localcluster.Layout, error) {
 		return nil, terminal.Wrong("initial-hash-rate", u.InitialHashRate, "%s holds a cluster that began with "+
 			"another value: leave out this flag, or use another --data", u.Data)
 	}
+	if u.Open && !c.Open {
+		return nil, terminal.Wrong("open", true, "%s holds a closed cluster, which cannot be opened: leave out this "+
+			"flag, or use another --data", u.Data)
+	}
 	if err := u.Choose(&u.Confirmations, u.Confirmations != 0, c.BlockTime != 0); err != nil {
 		return nil, err
 	}
@@ -111,7 +115,7 @@ func (u *Command) newLayout() (*localcluster.Layout, error) {
 	if err := u.checkBlocks(&p); err != nil {
 		return nil, err
 	}
-	c.BlockTime, c.Confirmations, c.InitialHashRate = u.BlockTime, u.Confirmations, u.InitialHashRate
+	c.BlockTime, c.Confirmations, c.InitialHashRate, c.Open = u.BlockTime, u.Confirmations, u.InitialHashRate, u.Open
 	count := 3 // ports of a member
 	if process.Keeps(p) {
 		count++
@@ -136,6 +140,9 @@ func (u *Command) checkBlocks(p *process.Protocol) error {
 		return err
 	}
 	if !p.Facts.Seals {
+		if u.Open {
+			return terminal.Wrong("open", true, "only nakamoto has open networks, and the protocol is %s", p.Name)
+		}
 		if u.InitialHashRate != 0 {
 			return terminal.Wrong("initial-hash-rate", u.InitialHashRate,
 				"only nakamoto mines blocks, and the protocol is %s", p.Name)

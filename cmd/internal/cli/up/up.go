@@ -43,6 +43,7 @@ type Command struct {
 	BlockTime       time.Duration `placeholder:"TIME"`
 	Confirmations   int           `placeholder:"N"`
 	InitialHashRate uint32        `placeholder:"N"`
+	Open            bool
 	serve.RiskFlags
 
 	LogLevel string `enum:"debug,info,warn,error" default:"info"`
@@ -69,6 +70,7 @@ func (Command) FlagHelp() map[string]string {
 		"confirmations": "Blocks that confirm a write before it is acknowledged, with nakamoto (default 6).",
 		"initial-hash-rate": "With nakamoto: the hashes per second of a new cluster, for the first difficulty " +
 			"(default 1048576). Too low a value lets early forks undo acknowledged writes.",
+		"open":      "With nakamoto: the members found a network that any miner may join with althing serve --join.",
 		"log-level": "Lowest level to log: debug, info, warn or error.",
 	}
 }
@@ -182,6 +184,9 @@ func (u *Command) ServeFlags(c *localcluster.Layout, i int) []string {
 	}
 	if c.InitialHashRate != 0 {
 		flags = append(flags, fmt.Sprint("--initial-hash-rate=", c.InitialHashRate))
+	}
+	if c.Open {
+		flags = append(flags, "--open")
 	}
 	if c.Keys != nil {
 		flags = append(flags, "--member-keys="+strings.Join(c.Keys, ","))

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
@@ -71,5 +72,21 @@ func chainExamples(c *localcluster.Layout, endpoints string) string {
 	fmt.Fprintf(&b, "  # The headers of the chain:\n")
 	fmt.Fprintf(&b, "  curl -s http://%s%s -o headers.bin && althing check headers headers.bin\n", c.Members[0].Metrics,
 		pow.HeadersPath)
+	if c.Open {
+		b.WriteString(joinExample(c))
+	}
 	return b.String()
+}
+
+// joinExample returns the command that adds a miner to an open network, at the ports that a further member would have.
+func joinExample(c *localcluster.Layout) string {
+	host, text, _ := net.SplitHostPort(c.Members[len(c.Members)-1].Client) // The layout has valid addresses.
+	port, _ := strconv.Atoi(text)
+	url := func(offset int) string {
+		return "http://" + net.JoinHostPort(host, strconv.Itoa(port+localcluster.PortStep+offset))
+	}
+	return fmt.Sprintf("  # Another miner, which leaves with Ctrl-C:\n"+
+		"  althing serve --protocol nakamoto --join http://%s --name miner --confirmations %d \\\n"+
+		"    --listen-client-urls %s --listen-peer-urls %s --listen-metrics-urls %s\n",
+		c.Members[0].Client, c.Confirmations, url(0), url(1), url(2))
 }

@@ -1,0 +1,103 @@
+package pow
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"althing/protocol/nakamoto"
+	"althing/server/member/core"
+	"althing/server/member/deploy"
+	"althing/server/telemetry"
+)
+
+const (
+	// reportEvery is how often a miner that syncs logs its progress.
+	reportEvery = 5 * time.Second
+	// lonelyAfter is how long a miner goes without peers before it says so, and asks its --join URLs for addresses.
+	lonelyAfter = 5 * time.Second
+	// roleSyncing is the role of a process that catches up.
+	roleSyncing = "syncing"
+)
+
+// errReplay is the cause with which the store is replaced after a deep reorganization.
+var errReplay = errors.New("a chain with more work has replaced blocks that the store had applied, so the state is " +
+	"computed again from the first block")
+
+// awaitReplay has the member restart with the genesis state when the process asks for that.
+func (m *OpenMode) awaitReplay(ctx context.Context) {
+	for range m.Host.NowAndEvery(ctx, m.Host.Heartbeat) {
+		if m.chain.needsReplay.Load() {
+			m.Host.Store.Condemn(errReplay)
+			return
+		}
+	}
+}
+
+func (m *OpenMode) progress() nakamoto.Sync {
+	if s := m.chain.sync.Load(); s != nil {
+		return *s
+	}
+	return nakamoto.Sync{}
+}
+
+// reportSync logs the progress of each sync that takes a while, and its end.
+func (m *OpenMode) reportSync(ctx context.Context) {
+	h := m.Host
+	var reported time.Time // zero: no sync is being reported
+	for range h.Ticks(ctx, core.PollInterval) {
+		st, _ := h.Group.Status()
+		switch s := m.progress(); {
+		case st.Role == roleSyncing && s.Peers > 0 && (reported.IsZero() || h.Since(reported) >= reportEvery):
+			reported = h.Clock.Now()
+			h.Log.Info("syncing the chain", "applied", s.Applied, "height", s.Height, "target", s.Target,
+				"peers", s.Peers)
+		case st.Role != roleSyncing && !reported.IsZero():
+			reported = time.Time{}
+			h.Log.Info("synced the chain", "height", s.Height, "peers", s.Peers)
+		}
+	}
+}
+
+// seekPeers warns once whenever the miner has no peers, and meanwhile asks the operator's URLs for addresses.
+func (m *OpenMode) seekPeers(ctx context.Context) {
+	h, warned := m.Host, false
+	for range h.Ticks(ctx, lonelyAfter) {
+		s := m.Network()
+		if len(s.Peers) > 0 {
+			warned = false
+			continue
+		}
+		var err error
+		if c := m.settings.Contact; c != nil && len(c.URLs) > 0 {
+			_, seeds, failed := c.ask(ctx)
+			m.overlay.Add(seeds)
+			err = failed
+		}
+		if !warned && ctx.Err() == nil {
+			warned = true
+			h.Log.Warn("this miner has no peers, so it confirms no writes: let another miner join it, or restart "+
+				"it with --join and the URL of a running one", "last dial", s.LastError, "join", err)
+		}
+	}
+}
+
+// Network implements deploy.Operations.
+func (m *OpenMode) Network() *deploy.NetworkStatus {
+	o, p := m.overlay.Status(), m.progress()
+	s := &deploy.NetworkStatus{ID: m.settings.Network.String(), Registered: m.founder,
+		Peers: slices.Concat(o.Outbound, o.Inbound), Height: p.Height, Target: p.Target}
+	if len(s.Peers) == 0 {
+		s.LastError = o.LastError
+	}
+	return s
+}
+
+// Sample adds the metrics of the overlay and the chain.
+func (m *OpenMode) Sample(s *telemetry.Sample) {
+	o, p := m.overlay.Status(), m.progress()
+	s.Overlay = telemetry.Overlay{Inbound: len(o.Inbound), Outbound: len(o.Outbound), Addresses: o.Addresses,
+		Banned: o.Banned, Height: p.Height, Target: p.Target, Bans: o.Bans, Refused: o.Refused, Dropped: o.Dropped,
+		SentBytes: o.SentBytes, ReceivedBytes: o.ReceivedBytes}
+}
