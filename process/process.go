@@ -77,13 +77,14 @@ type Verifier interface {
 }
 
 // Authentic reports whether a host may deliver m as a message of from: all signatures in it are
-// real, and the first is that of from. A message that is no Signed has none.
+// real, and the first is that of from. A Quoting message has only those of others, and the rest have none.
 //
 // If v is a Checker, a message with requests that make no sense is not authentic either.
 func Authentic(m Msg, from ID, v Verifier) bool {
 	s, ok := m.(Signed)
 	if !ok {
-		return true
+		q, quotes := m.(Quoting)
+		return !quotes || q.VerifyQuoted(v)
 	}
 	f := firstSigner{v: v}
 	return s.Verify(&f) && f.id == from
@@ -156,6 +157,8 @@ type Entry struct {
 
 	// By is the replica that signed for the request, where the protocol proves it; else 0.
 	By ID
+	// Own says that this replica has submitted the request, where By is Anonymous. It differs between replicas.
+	Own bool
 }
 
 // A State identifies a state of the application: it contains all entries up to Index, and
@@ -446,6 +449,8 @@ type Facts struct {
 
 	// Seals: its processes send Sealed messages to themselves.
 	Seals bool
+	// Open: replicas take part without belonging to the group, and its processes are Replayers. See Anonymous.
+	Open bool
 
 	// Stores: its processes are Stores. They commit nothing, and every replica answers.
 	Stores bool

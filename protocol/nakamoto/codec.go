@@ -1,6 +1,8 @@
 package nakamoto
 
 import (
+	"slices"
+
 	"althing/blocks"
 	"althing/internal/wire"
 	"althing/oplog"
@@ -25,6 +27,12 @@ const (
 	tagSettled
 	tagAdrift
 	tagSnapshot
+	tagBody
+	tagGossip
+	tagArchive
+	tagArchived
+	tagLoad
+	tagReplay
 )
 
 type decoder struct{ *signed.Decoder }
@@ -51,12 +59,19 @@ func (d *decoder) header() (h blocks.Header) {
 func (t *Transaction) Append(b []byte) []byte {
 	b = t.Since.append(wire.AppendUints(b, uint64(t.By), t.Life, t.Number))
 	b = signed.AppendList(b, t.Reqs, func(b []byte, q process.Request) []byte { return oplog.AppendRequest(b, &q) })
-	return wire.AppendBytes(b, t.Sig)
+	if b = wire.AppendBytes(b, t.Sig); t.By == process.Anonymous {
+		b = wire.AppendUints(b, t.Expires)
+	}
+	return b
 }
 
 func (d *decoder) transaction() *Transaction {
-	return &Transaction{By: d.ID(), Life: d.Uint(), Number: d.Uint(), Since: d.place(),
+	t := &Transaction{By: d.ID(), Life: d.Uint(), Number: d.Uint(), Since: d.place(),
 		Reqs: signed.List(d.Decoder, d.Request), Sig: d.Bytes()}
+	if t.By == process.Anonymous {
+		t.Expires = d.Uint()
+	}
+	return t
 }
 
 // first appends what the first leaf of the tree covers.
@@ -88,16 +103,36 @@ func (d *decoder) block() Block {
 	return b
 }
 
+// spentMark is a last account that says that Ledger.Spent follows. The ledger of a closed network never has it.
+var spentMark = Account{By: process.Anonymous}
+
 func (l Ledger) append(b []byte) []byte {
+	if len(l.Spent) > 0 {
+		l.Done = append(slices.Clip(l.Done), spentMark)
+	}
 	b = wire.AppendUints(l.Place.append(b), l.Index)
-	return signed.AppendList(b, l.Done, func(b []byte, a Account) []byte {
+	b = signed.AppendList(b, l.Done, func(b []byte, a Account) []byte {
 		return wire.AppendUints(b, uint64(a.By), a.Life, a.Number)
+	})
+	if len(l.Spent) == 0 {
+		return b
+	}
+	return signed.AppendList(b, l.Spent, func(b []byte, s Spent) []byte {
+		return signed.AppendList(wire.AppendUints(b, s.Height), s.Digests, func(b []byte, d signed.Digest) []byte {
+			return append(b, d[:]...)
+		})
 	})
 }
 
 func (d *decoder) ledger() Ledger {
-	return Ledger{Place: d.place(), Index: d.Uint(),
+	l := Ledger{Place: d.place(), Index: d.Uint(),
 		Done: signed.List(d.Decoder, func() Account { return Account{d.ID(), d.Uint(), d.Uint()} })}
+	if n := len(l.Done); n > 0 && l.Done[n-1] == spentMark {
+		l.Done = l.Done[:n-1]
+		l.Spent = signed.List(d.Decoder, func() Spent { return Spent{d.Uint(), signed.List(d.Decoder, d.Digest)} })
+		d.Require(len(l.Spent) > 0)
+	}
+	return l
 }
 
 func (c Checkpoint) append(b []byte) []byte { return wire.AppendBytes(c.Ledger.append(b), c.Content) }
@@ -166,6 +201,10 @@ func (m *Adrift) Append(b []byte) []byte { return wire.AppendUints(m.Fork.append
 
 func (d *decoder) adrift() *Adrift { return &Adrift{d.place(), d.Uint()} }
 
+func (m *Replay) AppendBinary(b []byte) ([]byte, error) {
+	return m.Settled.append(append(b, tagReplay)), nil
+}
+
 func (m *Snapshot) AppendBinary(b []byte) ([]byte, error) {
 	b = signed.AppendOptional(wire.AppendUints(append(b, tagSnapshot), m.Life), m.Adrift, signed.Append)
 	b = signed.AppendList(m.Settled.append(m.Base.append(b)), m.Headers, appendHeader)
@@ -217,10 +256,12 @@ func (d *decoder) record(tag byte) process.Msg {
 		return &Settled{d.place()}
 	case tagAdrift:
 		return d.adrift()
+	case tagReplay:
+		return &Replay{d.place()}
 	case tagSnapshot:
 		return &Snapshot{Life: d.Uint(), Adrift: signed.Optional(d.Decoder, d.adrift), Base: d.ledger(),
 			Settled: d.place(), Headers: signed.List(d.Decoder, d.header), Blocks: signed.List(d.Decoder, d.block),
 			Beside: signed.List(d.Decoder, d.block)}
 	}
-	return nil
+	return d.openMessage(tag)
 }

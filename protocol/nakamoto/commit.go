@@ -26,13 +26,13 @@ const (
 // know to have committed.
 func (r *Nakamoto) settle(out *process.Output) {
 	switch height := uint64(len(r.chain)); {
-	case r.adrift != nil && height >= r.settled.Height+uint64(r.cfg.Depth) && r.returning():
+	case r.adrift != nil && r.open == nil && height >= r.settled.Height+uint64(r.cfg.Depth) && r.returning():
 		r.rejoin(out)
 	case r.adrift != nil && r.has(r.adrift.Fork):
 		r.seek(out)
 	case r.adrift != nil, !r.has(r.settled):
 		r.overtaken(out)
-	case r.lacksContents():
+	case r.open == nil && r.lacksContents():
 		r.adrift = &Adrift{r.settled, r.applied}
 		out.Checkpoint(r.snapshot())
 		r.seek(out)
@@ -75,16 +75,21 @@ func (r *Nakamoto) outdone() bool {
 // transactions of this replica. At a checkpoint it asks for the digest of the state.
 func (r *Nakamoto) deliver(height uint64, out *process.Output) {
 	for r.ledger.Height < height {
-		next, es, done := r.ledger.next(r.at(r.ledger.Height+1).block, r.has)
+		b := r.content(r.ledger.Height + 1)
+		if b == nil {
+			break
+		}
+		next, es, done := r.ledger.next(b, r.has)
 		r.ledger = next
+		reads := r.finish(es, done)
 		r.given = append(r.given, es...)
 		for len(es) > 0 && es[0].Index <= r.applied {
 			es = es[1:] // the application has it from an earlier life
 		}
 		out.Commit(es)
 		r.applied = max(r.applied, next.Index)
-		for _, t := range done {
-			out.Serve(r.pool.done(t.Transaction, r.cfg.Self, r.life), t.index)
+		for i, t := range done {
+			out.Serve(reads[i], t.index)
 		}
 		if next.Height%checkpointEvery == 0 {
 			r.points = append(r.points, next)
@@ -92,6 +97,28 @@ func (r *Nakamoto) deliver(height uint64, out *process.Output) {
 		}
 	}
 	r.pool.settle(&r.ledger, r.has)
+	if r.open != nil {
+		r.delivered(height, out)
+	}
+}
+
+// finish forgets this replica's own among the executed transactions of a block, and returns the reads of each. es are
+// the entries of the block, in which it marks its anonymous ones.
+func (r *Nakamoto) finish(es []process.Entry, done []executed) (reads [][]process.Request) {
+	reads = make([][]process.Request, len(done))
+	for i, t := range done {
+		own, n := false, max(len(t.Reqs), 1)
+		if t.By == process.Anonymous {
+			reads[i], own = r.pool.doneAnonymously(t.Transaction)
+		} else {
+			reads[i] = r.pool.done(t.Transaction, r.cfg.Self, r.life)
+		}
+		for j := range n {
+			es[j].Own = own
+		}
+		es = es[n:]
+	}
+	return reads
 }
 
 // overtaken stops the application: a chain with more work does not have the last blocks that were committed.
@@ -116,13 +143,17 @@ func (r *Nakamoto) parting(out *process.Output) *Adrift {
 	a := &Adrift{Fork: r.at(r.fork(last)).Place}
 	r.lead(r.nodes[last.Hash]) // to see what is undone
 	var lost []process.Entry
-	l := r.base
+	l := r.lastLedger(a.Fork.Height)
 	if l.Height <= a.Fork.Height {
 		a.Index = l.Index
 	} else if last.Height > a.Fork.Height {
 		out.UndoneUnlisted() // The contents between the fork and base are pruned.
 	}
 	for l.Height < last.Height {
+		if r.at(l.Height+1).block == nil && r.open != nil {
+			out.UndoneUnlisted() // It is archived.
+			break
+		}
 		next, es, _ := l.next(r.at(l.Height+1).block, r.has)
 		if l = next; l.Height <= a.Fork.Height {
 			a.Index = l.Index
@@ -165,7 +196,9 @@ func (r *Nakamoto) votes(checkpoint, height uint64) (v Vote, ok bool) {
 
 // seek takes back a state that the application had. If there is none, it asks a peer for the one that miners voted for.
 func (r *Nakamoto) seek(out *process.Output) {
-	if c := r.own(); c != nil {
+	if r.open != nil {
+		r.seekOpen(out)
+	} else if c := r.own(); c != nil {
 		out.SendStateAt(r.cfg.Self, &State{By: r.cfg.Self, Checkpoint: *c}, c.Index)
 	} else if v, ok := r.voted(); ok && r.other() != 0 {
 		out.Send(r.other(), &Need{v.Height})
@@ -186,7 +219,7 @@ func (r *Nakamoto) onNeed(from process.ID, m *Need, now time.Duration, out *proc
 // contents of all blocks after the checkpoint are here, for it is later than the last one whose content is not.
 func (r *Nakamoto) onState(from process.ID, m *State, s *process.State, out *process.Output) {
 	if r.adrift == nil || s == nil || !r.has(m.Place) || s.Index != m.Index || !bytes.Equal(s.Digest, m.Content) ||
-		m.Height < r.low().Height {
+		r.open == nil && m.Height < r.low().Height {
 		return
 	}
 	if v, ok := r.voted(); from != r.cfg.Self && (!ok || v != Vote{m.Height, m.Digest()}) {
@@ -199,11 +232,17 @@ func (r *Nakamoto) onState(from process.ID, m *State, s *process.State, out *pro
 	r.life++
 	out.Save(&Life{r.life})
 	r.pool.begin()
-	r.moved = true
+	if r.moved = true; r.open != nil {
+		out.Send(r.cfg.Self, &Settled{r.settled})
+	}
 }
 
 // load goes on from a checkpoint. What leads there from the last one that is in the chain stays known.
 func (r *Nakamoto) load(c *Checkpoint) {
+	if r.open != nil {
+		r.loadOpen(c)
+		return
+	}
 	r.settled, r.adrift = c.Place, nil
 	r.given, r.points = nil, nil
 	r.forgetStatesBeyond(c.Height)
@@ -245,6 +284,10 @@ func (r *Nakamoto) onPruned(low Place, out *process.Output) {
 
 // compact drops contents that the application has durably, and writes down the rest.
 func (r *Nakamoto) compact(s *process.State, out *process.Output) {
+	if r.open != nil {
+		r.compactOpen(s, out)
+		return
+	}
 	for r.adrift == nil && len(r.points) > 0 {
 		p := r.points[0]
 		if p.Index+r.cfg.Trailing > s.Index || p.Height+keepContents > uint64(len(r.chain)) {

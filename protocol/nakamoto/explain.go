@@ -2,7 +2,6 @@ package nakamoto
 
 import (
 	"fmt"
-	"slices"
 	"time"
 )
 
@@ -21,11 +20,14 @@ type Recent struct {
 	Txs           []*Transaction // that are executed if the block stays; do not change them
 }
 
-// Unconfirmed returns the blocks after the committed ones, the oldest first. A replica that is adrift has none.
+// Unconfirmed returns the blocks after the committed ones, the oldest first. A replica that is adrift or syncs
+// has none.
 func (r *Nakamoto) Unconfirmed() (all []Recent) {
-	l := r.ledger
-	l.Done = slices.Clone(l.Done)
-	for height := l.Height + 1; r.adrift == nil && height < uint64(len(r.chain)); height++ {
+	if r.adrift != nil || r.syncing() {
+		return nil
+	}
+	l := r.ledger.copy()
+	for height := l.Height + 1; height < uint64(len(r.chain)); height++ {
 		n := r.at(height)
 		b := Recent{Place: n.Place, Confirmations: len(r.chain) - int(height)}
 		for _, t := range n.block.Txs {
@@ -41,7 +43,15 @@ func (r *Nakamoto) Unconfirmed() (all []Recent) {
 // Explain implements process.Explainer.
 func (r *Nakamoto) Explain(time.Duration) string {
 	tip := r.tip()
-	switch {
+	switch s := r.Sync(); {
+	case r.adrift != nil && r.open != nil:
+		return fmt.Sprintf("a chain with more work, up to block %v, has replaced what was committed here: this miner "+
+			"goes back to an earlier state, or computes it again from the genesis block", tip.Place)
+	case r.syncing() && s.Target == 0:
+		return fmt.Sprintf("this miner has no block yet, and %d peers", s.Peers)
+	case r.syncing():
+		return fmt.Sprintf("this miner syncs from %d peers: of %d blocks, it has %d and has applied %d", s.Peers,
+			s.Target, s.Height, s.Applied)
 	case r.adrift != nil:
 		v, ok := r.voted()
 		if !ok {
@@ -62,11 +72,15 @@ func (r *Nakamoto) Explain(time.Duration) string {
 		return fmt.Sprintf("a chain with more work was announced, up to block %v, but its blocks have not come: check "+
 			"that the other members hear this one", r.rival)
 	}
-	number := r.pool.own[0].number
+	oldest := &r.pool.own[0]
+	by, life := r.cfg.Self, r.life
+	if oldest.sent != nil {
+		by, life = oldest.sent.By, oldest.sent.Life
+	}
 	for height := r.ledger.Height + 1; height <= tip.Height; height++ {
 		n := r.at(height)
 		for _, t := range n.block.Txs {
-			if t.By == r.cfg.Self && t.Life == r.life && t.Number == number {
+			if t.By == by && t.Life == life && t.Number == oldest.number {
 				return fmt.Sprintf("the oldest request is in block %v, which has %d of %d confirmations", n.Place,
 					tip.Height-height+1, r.cfg.Depth)
 			}

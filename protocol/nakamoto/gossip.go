@@ -39,13 +39,19 @@ func (r *Nakamoto) choosePeers(out *process.Output) {
 const maxSilent = 12
 
 // alone reports whether this replica is cut off from all others.
-func (r *Nakamoto) alone() bool { return r.silent > maxSilent && len(r.group) > 1 }
+func (r *Nakamoto) alone() bool {
+	return r.silent > maxSilent && (len(r.group) > 1 || r.unregistered())
+}
 
 // compare lets a replica that was alone commit again, once a peer's chain has all blocks that it would commit, and no
 // chain with more work is known. Less work at the peer is not enough: its announcement may be old, or it may lag
 // itself. If the blocks that were sealed alone do have the most work, the peer adopts and announces them.
 func (r *Nakamoto) compare(theirs node) {
 	if r.blind && len(r.path) == 0 && r.has(theirs.Place) && theirs.Height+uint64(r.cfg.Depth) > r.tip().Height {
+		r.blind, r.moved = false, true
+	}
+	// A joiner has to commit while it syncs, or it would keep the whole chain in memory.
+	if r.blind && r.open != nil && r.onPath(theirs) && r.nodes[r.path[0]].header.Previous == r.tip().Hash {
 		r.blind, r.moved = false, true
 	}
 }
@@ -82,7 +88,7 @@ func (r *Nakamoto) toPeers(but process.ID, m process.Msg, out *process.Output) {
 
 // announce tells all peers but one what the last block is.
 func (r *Nakamoto) announce(but process.ID, out *process.Output) {
-	if tip := r.tip(); tip.Height > 0 {
+	if tip := r.tip(); tip.Height > 0 || r.open != nil {
 		r.toPeers(but, &Headers{[]blocks.Header{tip.header}}, out)
 	}
 }
@@ -112,8 +118,8 @@ func (r *Nakamoto) onHeaders(from process.ID, m *Headers, out *process.Output) {
 		}
 		r.aim(n)
 	}
-	if len(m.Headers) < maxHeaders { // Otherwise their chain may go on.
-		r.compare(r.nodes[m.Headers[len(m.Headers)-1].Hash()])
+	if last := r.nodes[m.Headers[len(m.Headers)-1].Hash()]; len(m.Headers) < maxHeaders || r.onPath(last) {
+		r.compare(last) // Otherwise their chain may go on, and leave this one.
 	}
 	r.tree.prune()
 	if len(m.Headers) == maxHeaders {
@@ -162,7 +168,7 @@ func (r *Nakamoto) onLocate(from process.ID, m *Locate, out *process.Output) {
 
 // fetch asks a peer for the next contents of the path, unless as many are on their way.
 func (r *Nakamoto) fetch(from process.ID, out *process.Output) {
-	if r.opened > 0 || len(r.path) == 0 || from == 0 || from == r.cfg.Self {
+	if r.opened > 0 || len(r.path) == 0 || from == 0 || from == r.cfg.Self || r.backlogged() {
 		return
 	}
 	m := &Fetch{}
@@ -206,7 +212,7 @@ func (r *Nakamoto) onContent(from process.ID, b *Block, out *process.Output) {
 	}
 	asked := slices.Contains(r.path[:min(len(r.path), maxOpen)], n.Hash)
 	leads := r.nodes[b.Header.Previous].linked && r.tip().work.Less(n.work)
-	if root, err := b.root(); err != nil || root != b.Header.Root || !asked && !leads || !r.fits(b) {
+	if !asked && !leads || !b.Intact() || !r.fits(b) {
 		return
 	}
 	if asked {
@@ -215,7 +221,7 @@ func (r *Nakamoto) onContent(from process.ID, b *Block, out *process.Output) {
 	for _, b := range r.link(n, b) {
 		out.Save(&Kept{*b})
 	}
-	r.fetch(from, out)
+	r.fetch(r.source(from), out)
 }
 
 // link gives a block its content, and returns the contents that are linked now: this one, and those that waited for it.

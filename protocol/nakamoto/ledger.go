@@ -15,6 +15,12 @@ type Ledger struct {
 	Place
 	Index uint64    // of the last entry
 	Done  []Account // ascending by replica
+	Spent []Spent   // of the last blocks that have executed anonymous transactions, the oldest first
+}
+
+// copy returns a ledger to which later blocks can be added.
+func (l *Ledger) copy() Ledger {
+	return Ledger{Place: l.Place, Index: l.Index, Done: slices.Clone(l.Done), Spent: slices.Clip(l.Spent)}
 }
 
 // An Account is the last transaction of a replica that was executed.
@@ -58,13 +64,15 @@ func (l *Ledger) account(by process.ID) Account {
 // replica comes first, it relies on a block that is not in the chain, or it asks for what only the process can do. has
 // reports whether a place is in the chain.
 func (l *Ledger) take(t *Transaction, has func(Place) bool) bool {
+	if t.By == process.Anonymous {
+		return l.spend(t, has)
+	}
 	i, known := l.find(t.By)
 	a := Account{By: t.By}
 	if known {
 		a = l.Done[i]
 	}
-	if !a.next(t) || t.Since.Height > l.Height || !has(t.Since) ||
-		slices.ContainsFunc(t.Reqs, func(q process.Request) bool { return !requests.Command(q) }) {
+	if !a.next(t) || !l.permits(t, has) {
 		return false
 	}
 	if a.Life, a.Number = t.Life, t.Number; known {
@@ -75,10 +83,16 @@ func (l *Ledger) take(t *Transaction, has func(Place) bool) bool {
 	return true
 }
 
+// permits reports whether a transaction relies only on blocks of this chain, and has only commands.
+func (l *Ledger) permits(t *Transaction, has func(Place) bool) bool {
+	return t.Since.Height <= l.Height && has(t.Since) &&
+		!slices.ContainsFunc(t.Reqs, func(q process.Request) bool { return !requests.Command(q) })
+}
+
 // next returns the ledger after the next block, the entries of the block, and its transactions that were executed, each
 // with the index of its last entry. One without requests is an entry that does nothing: reads wait for it.
 func (l *Ledger) next(b *Block, has func(Place) bool) (after Ledger, es []process.Entry, done []executed) {
-	after = Ledger{Place: l.Place, Index: l.Index, Done: slices.Clone(l.Done)}
+	after = l.copy()
 	for _, t := range b.Txs {
 		if !after.take(t, has) {
 			continue
@@ -94,6 +108,7 @@ func (l *Ledger) next(b *Block, has func(Place) bool) (after Ledger, es []proces
 		done = append(done, executed{t, after.Index})
 	}
 	after.Place = Place{l.Height + 1, b.Header.Hash()}
+	after.forgetExpired()
 	return after, es, done
 }
 

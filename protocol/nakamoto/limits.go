@@ -19,10 +19,15 @@ const (
 )
 
 // maxBatch bounds the bytes of a transaction, and of those in one Relay or in a block that this replica seals.
-func (r *Nakamoto) maxBatch() int { return signed.LimitsOf(&r.cfg).Batch() }
+func (r *Nakamoto) maxBatch() int {
+	return signed.LimitsOf(&process.Config{FrameBytes: r.frame()}).Batch()
+}
 
 // fits reports whether every replica can pass a block on. One that is larger could reach only some of them.
-func (r *Nakamoto) fits(b *Block) bool { return len(appendBlock(nil, *b))+envelope <= r.cfg.Frame() }
+func (r *Nakamoto) fits(b *Block) bool { return b.size()+envelope <= r.frame() }
+
+// full reports whether a block or a message may have no more transactions than these.
+func (r *Nakamoto) full(txs []*Transaction) bool { return r.open != nil && len(txs) == maxTxs }
 
 // hasRoom reports whether the pool takes more bytes of a replica that has some there. All compete for one frame, and
 // each is sure of its equal part of a second.
@@ -35,9 +40,13 @@ func (r *Nakamoto) hasRoom(theirs, more int) bool {
 func (r *Nakamoto) relay(but process.ID, txs []waiting, out *process.Output) {
 	for len(txs) > 0 {
 		m, size := &Relay{By: r.cfg.Self}, 0
-		for len(txs) > 0 && (size == 0 || size+txs[0].size <= r.maxBatch()) {
+		for len(txs) > 0 && (size == 0 || size+txs[0].size <= r.maxBatch() && !r.full(m.Txs)) {
 			m.Txs, size, txs = append(m.Txs, txs[0].Transaction), size+txs[0].size, txs[1:]
 		}
-		r.toPeers(but, m, out)
+		if r.open != nil {
+			r.toPeers(but, &Gossip{m.Txs}, out)
+		} else {
+			r.toPeers(but, m, out)
+		}
 	}
 }

@@ -13,12 +13,16 @@ import (
 // A Transaction is what clients asked of replica By at one time, and signed by it. Life and Number give the
 // transactions of a replica one order, and each is executed once. It is void on a chain without the block Since, so
 // what relies on committed blocks never runs on a chain that has replaced them.
+//
+// That of an unregistered miner is by process.Anonymous. It has no signature and no order: Life and Number only make
+// it differ from others.
 type Transaction struct {
 	By           process.ID
 	Life, Number uint64
 	Since        Place // the last block that By had committed
 	Reqs         []process.Request
 	Sig          signed.Signature
+	Expires      uint64 // if it is anonymous, the height of the last block that may execute it
 }
 
 // A Place is a block of a chain.
@@ -95,6 +99,8 @@ type (
 		Fork  Place
 		Index uint64
 	}
+	// Replay says that the application of a miner in an open network begins again at the genesis block.
+	Replay struct{ Settled Place }
 	// Snapshot stands for all records before it.
 	Snapshot struct {
 		Life    uint64
@@ -123,6 +129,7 @@ func (*Life) Kind() string     { return "Life" }
 func (*Kept) Kind() string     { return "Kept" }
 func (*Settled) Kind() string  { return "Settled" }
 func (*Adrift) Kind() string   { return "Adrift" }
+func (*Replay) Kind() string   { return "Replay" }
 func (*Snapshot) Kind() string { return "Snapshot" }
 
 // Sign implements process.Signed.
@@ -214,7 +221,11 @@ func (p Place) String() string {
 
 func (t *Transaction) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%d.%d.%d", t.By, t.Life, t.Number)
+	if t.By == process.Anonymous {
+		fmt.Fprintf(&b, "anonymous %x.%d", t.Life, t.Number)
+	} else {
+		fmt.Fprintf(&b, "%d.%d.%d", t.By, t.Life, t.Number)
+	}
 	for i := range t.Reqs {
 		fmt.Fprintf(&b, " %q", t.Reqs[i].Cmd)
 	}

@@ -9,13 +9,13 @@ import (
 	"althing/process"
 )
 
-// recent returns what the chain leads to, also the blocks that are not committed. A replica that is adrift cannot tell.
+// recent returns what the chain leads to, also the blocks that are not committed. A replica that is adrift cannot tell,
+// and one that syncs need not.
 func (r *Nakamoto) recent() *Ledger {
-	l := r.ledger
-	if r.adrift != nil {
+	l := r.ledger.copy()
+	if r.adrift != nil || r.syncing() {
 		return &l
 	}
-	l.Done = slices.Clone(l.Done)
 	for height := l.Height + 1; height < uint64(len(r.chain)); height++ {
 		n := r.at(height)
 		for _, t := range n.block.Txs {
@@ -81,10 +81,13 @@ func (r *Nakamoto) pick() (txs []*Transaction) {
 	})
 	turn := r.group.Turn(uint64(len(r.chain)))
 	first, _ := slices.BinarySearchFunc(all, turn, func(w waiting, id process.ID) int { return cmp.Compare(w.By, id) })
+	all = slices.Concat(all[first:], all[:first])
+	if r.open != nil {
+		all = r.open.mempool.mix(all, r.cfg.Self)
+	}
 	l, size := r.recent(), 0
-	for i := range all {
-		w := &all[(first+i)%len(all)]
-		if len(txs) > 0 && size+w.size > min(max(r.cfg.BatchBytes, leastBlock), r.maxBatch()) {
+	for _, w := range all {
+		if r.full(txs) || len(txs) > 0 && size+w.size > min(max(r.cfg.BatchBytes, leastBlock), r.maxBatch()) {
 			break
 		}
 		if l.take(w.Transaction, r.has) {

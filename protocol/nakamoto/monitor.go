@@ -93,7 +93,8 @@ func (m *monitor) commit(id process.ID, r *Nakamoto) error {
 func (m *monitor) once(id process.ID, given []process.Entry) error {
 	for i := len(given) - 1; i >= 0 && given[i].Epoch == given[len(given)-1].Epoch; i-- {
 		e := &given[i]
-		if e.Req.Kind != process.Command || e.Req.Client != 0 || slices.Contains(m.liars, e.By) {
+		if e.Req.Kind != process.Command || e.Req.Client != 0 || slices.Contains(m.liars, e.By) ||
+			e.By == process.Anonymous && len(m.liars) > 0 {
 			continue // clients with a session may ask twice
 		}
 		if slices.ContainsFunc(given[:i], func(f process.Entry) bool {

@@ -47,6 +47,7 @@ type Nakamoto struct {
 	cfg   process.Config
 	group signed.Group
 	peers []process.ID // with whom it exchanges blocks and transactions
+	open  *openState   // nil in a closed network
 
 	// Saved. Of the tree, linked blocks are.
 	tree
@@ -92,7 +93,8 @@ func New(c process.Config) process.Process {
 	if c.Depth <= 0 {
 		c.Depth = DefaultDepth
 	}
-	r := &Nakamoto{cfg: c, tree: newTree(c.Effort, c.Interval)}
+	r := &Nakamoto{cfg: c}
+	r.tree = r.newTree()
 	r.base.Place = r.tip().Place
 	r.settled = r.base.Place
 	return r
@@ -106,23 +108,34 @@ func (r *Nakamoto) Step(in process.Input, out *process.Output) {
 		r.recover(in.Msg)
 		return
 	case process.Start:
-		r.start(in.State, out)
+		if r.open != nil {
+			r.startOpen(&in, out)
+		} else {
+			r.start(in.State, out)
+		}
 	case process.Submit:
 		r.submit(in.Reqs, out)
 	case process.Timeout:
 		r.tick(out)
 	case process.Receive:
-		if r.group.Has(in.From) {
+		if r.open != nil {
+			r.receiveOpen(&in, out)
+		} else if r.group.Has(in.From) {
 			r.hear(in.From)
 			r.receive(&in, out)
 		}
 	case process.Compact:
 		r.compact(in.State, out)
 	case process.Certified:
-		r.certified(in.State)
+		if r.certified(in.State); r.open != nil {
+			r.reach(in.State.Index, out)
+		}
 	}
 	if r.moved {
 		r.follow(out)
+	}
+	if r.open != nil {
+		r.open.behind = r.syncing()
 	}
 }
 
@@ -137,6 +150,8 @@ func (r *Nakamoto) recover(m process.Msg) {
 		r.settled, r.adrift = m.Place, nil
 	case *Adrift:
 		r.adrift = m
+	case *Replay:
+		r.base, r.settled, r.adrift = r.genesis(), m.Settled, nil
 	case *State:
 		r.load(&m.Checkpoint)
 	case *Snapshot:
@@ -155,7 +170,7 @@ func (r *Nakamoto) relink(b *Block) {
 
 // restore puts the blocks of a snapshot in the place of all others.
 func (r *Nakamoto) restore(m *Snapshot) {
-	r.tree = newTree(r.cfg.Effort, r.cfg.Interval)
+	r.tree = r.newTree()
 	for _, h := range m.Headers {
 		n := r.insert(h, r.tip())
 		n.linked = true
@@ -257,6 +272,9 @@ func (r *Nakamoto) tick(out *process.Output) {
 	r.silent = min(r.silent+1, maxSilent+1)
 	r.blind = r.blind || r.alone() && r.tip().Height > r.settled.Height
 	r.announce(0, out)
+	if r.open != nil {
+		r.tickOpen(out)
+	}
 	r.repeat(out)
 	r.retry(out)
 	if r.adrift != nil {
@@ -270,12 +288,14 @@ func (r *Nakamoto) tick(out *process.Output) {
 
 // retry asks the next peer for contents that did not come, until all were asked.
 func (r *Nakamoto) retry(out *process.Output) {
-	r.ticks++
-	r.turn = (r.turn + 1) % max(len(r.peers), 1)
-	if r.opened = 0; len(r.path) == 0 {
+	if r.ticks++; r.downloading() {
 		return
 	}
-	if r.missed++; r.missed > 2*len(r.peers) {
+	r.turn = (r.turn + 1) % max(len(r.peers), 1)
+	if r.opened = 0; len(r.path) == 0 || r.backlogged() {
+		return
+	}
+	if r.missed++; r.missed > r.fetchPatience() {
 		r.missed = 0
 		r.giveUp()
 		return
@@ -321,7 +341,9 @@ func (r *Nakamoto) receive(in *process.Input, out *process.Output) {
 
 // follow does what follows from a new end of the chain.
 func (r *Nakamoto) follow(out *process.Output) {
-	r.moved, r.mining, r.stalled = false, false, 0
+	if r.moved, r.mining = false, false; r.open == nil || r.adrift == nil {
+		r.stalled = 0
+	}
 	r.settle(out)
 	r.renumber(out)
 	r.last = r.recent().Index
@@ -340,6 +362,8 @@ func (r *Nakamoto) Status() process.Status {
 		s.Role, s.Leader = "adrift", 0
 	case r.alone():
 		s.Role, s.Leader = "alone", 0
+	case r.open != nil && r.open.behind:
+		s.Role, s.Leader = "syncing", 0
 	}
 	return s
 }
@@ -350,7 +374,7 @@ func (r *Nakamoto) Progress(b []process.Progress) []process.Progress { return b 
 // Clone implements process.Process. What messages and records consist of is shared.
 func (r *Nakamoto) Clone() process.Process {
 	c := *r
-	c.tree, c.pool = r.tree.clone(), r.pool.clone()
+	c.tree, c.pool, c.open = r.tree.clone(), r.pool.clone(), r.open.clone()
 	c.peers, c.given, c.points = slices.Clone(r.peers), slices.Clone(r.given), slices.Clone(r.points)
 	c.states, c.images = slices.Clone(r.states), slices.Clone(r.images)
 	return &c
@@ -371,7 +395,7 @@ func (r *Nakamoto) AppendState(b []byte) []byte {
 	for _, id := range r.peers {
 		b = wire.AppendUints(b, uint64(id))
 	}
-	return r.pool.appendState(r.images.AppendState(b))
+	return r.open.appendState(r.pool.appendState(r.images.AppendState(b)), r.peers)
 }
 
 func assert(ok bool, why string) {

@@ -40,6 +40,8 @@ type asked struct {
 	reads  []process.Request
 	size   int  // of reqs, at most
 	waited uint // ticks
+
+	sent *Transaction // of an unregistered miner; nil until it is made
 }
 
 // submit makes a transaction of what clients ask. It comes back signed.
@@ -51,11 +53,11 @@ func (r *Nakamoto) submit(reqs []process.Request, out *process.Output) {
 	for _, q := range reqs {
 		one, size := []process.Request{q}, requestOverhead+len(q.Cmd)
 		switch {
-		case !r.group.Has(r.cfg.Self):
+		case !r.group.Has(r.cfg.Self) && r.open == nil:
 			out.Refuse(one, process.NotLeader, 0)
 		case q.Kind != process.Read && !requests.Command(q):
 			out.Refuse(one, process.Unsupported, 0)
-		case r.adrift != nil:
+		case r.adrift != nil, r.syncing():
 			out.Refuse(one, process.NotLeader, 0) // as Status says: the host asks again
 		case len(r.pool.own) >= maxWaiting:
 			out.Refuse(one, process.Busy, 0)
@@ -81,6 +83,10 @@ func (r *Nakamoto) submit(reqs []process.Request, out *process.Output) {
 }
 
 func (r *Nakamoto) ask(a asked, out *process.Output) {
+	if r.unregistered() {
+		r.askAnonymously(a, out)
+		return
+	}
 	r.pool.number++
 	a.number, a.waited = r.pool.number, 0
 	r.pool.own = append(r.pool.own, a)
@@ -102,7 +108,11 @@ func (p *pool) waits(q *process.Request) bool {
 func (r *Nakamoto) offer(from process.ID, txs []*Transaction, out *process.Output) {
 	var news []waiting
 	for _, t := range txs {
-		if r.group.Has(t.By) && !r.ledger.account(t.By).passed(t) && r.admit(t, len(txs) > 1) {
+		if r.open != nil && t.By == process.Anonymous {
+			if w, ok := r.admitAnonymous(from, t); ok {
+				news = append(news, w)
+			}
+		} else if r.group.Has(t.By) && !r.ledger.account(t.By).passed(t) && r.admit(t, len(txs) > 1) {
 			news = append(news, r.pool.txs[len(r.pool.txs)-1])
 		}
 	}
@@ -170,7 +180,7 @@ func (p *pool) begin() { p.number, p.own = 0, nil }
 // renumber begins a new life if the chain has transactions of this replica that it does not know to have made: its disk
 // was replaced. Those that wait get numbers that are still free.
 func (r *Nakamoto) renumber(out *process.Output) {
-	if r.adrift != nil {
+	if r.adrift != nil || r.unregistered() || r.syncing() {
 		return
 	}
 	a := r.recent().account(r.cfg.Self)
@@ -194,6 +204,9 @@ func (r *Nakamoto) repeat(out *process.Output) {
 		if a.waited++; a.waited < 4 || bits.OnesCount(a.waited) > 1 || len(again) == maxRepeat {
 			continue
 		}
+		if a.sent != nil {
+			again = append(again, waiting{a.sent, a.size + transactionOverhead})
+		}
 		for _, t := range r.pool.txs {
 			if t.By == r.cfg.Self && t.Life == r.life && t.Number == a.number {
 				again = append(again, t)
@@ -215,6 +228,9 @@ func (p *pool) appendState(b []byte) []byte {
 	for _, a := range p.own {
 		t := Transaction{Number: a.number, Reqs: slices.Concat(a.reqs, a.reads)}
 		b = wire.AppendUints(t.Append(b), uint64(len(a.reads)), uint64(a.waited))
+		if a.sent != nil {
+			b = a.sent.Append(b)
+		}
 	}
 	return b
 }

@@ -40,6 +40,9 @@ func (r *Nakamoto) lastState(wanted func(height uint64) bool) *Checkpoint {
 
 // vote returns what the next block says of the state.
 func (r *Nakamoto) vote() Vote {
+	if r.open != nil {
+		return Vote{}
+	}
 	if c := r.lastState(func(height uint64) bool { return height%checkpointEvery == 0 && height > 0 }); c != nil {
 		return Vote{c.Height, c.Digest()}
 	}

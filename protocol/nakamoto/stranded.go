@@ -22,6 +22,9 @@ func (r *Nakamoto) stranded() bool { return r.adrift != nil && r.own() == nil }
 // replicas that can send it a state. If the chain then stands still, nobody has a state for it. The replica extends the
 // branch that its application holds, until that or another replica's branch has the most work.
 func (r *Nakamoto) parent() (n node, ok bool) {
+	if r.open != nil {
+		return r.tip(), !r.syncing()
+	}
 	if !r.stranded() || r.returning() {
 		return r.tip(), true
 	}
@@ -40,7 +43,12 @@ func (r *Nakamoto) parent() (n node, ok bool) {
 	return best, true
 }
 
-func (r *Nakamoto) stallLimit() int { return stallTicks * len(r.group) }
+func (r *Nakamoto) stallLimit() int {
+	if r.open != nil {
+		return statePatience
+	}
+	return stallTicks * len(r.group)
+}
 
 // returning reports whether the chain has come back to what the application holds, with all later contents.
 func (r *Nakamoto) returning() bool { return r.has(r.settled) && r.whole() }

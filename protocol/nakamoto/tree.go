@@ -8,6 +8,7 @@ import (
 	"math"
 	"math/bits"
 	"slices"
+	"strings"
 	"time"
 
 	"althing/blocks"
@@ -41,8 +42,8 @@ const rule = "althing nakamoto"
 
 // Rules returns the settings of the chain that begins with a header; ok is false if it is not one of this protocol.
 func Rules(first *blocks.Header) (interval time.Duration, effort uint64, ok bool) {
-	rest, ok := bytes.CutPrefix(first.Root[:], []byte(rule))
-	if !ok || first.Previous != (blocks.Hash{}) {
+	root, rest := string(first.Root[:]), first.Root[len(rule):]
+	if !strings.HasPrefix(root, rule) && !strings.HasPrefix(root, openRule) || first.Previous != (blocks.Hash{}) {
 		return 0, 0, false
 	}
 	return time.Duration(binary.BigEndian.Uint64(rest)), binary.BigEndian.Uint64(rest[8:]), true
@@ -58,10 +59,10 @@ func Target(first, second, last *blocks.Header, height int) blocks.Bits {
 }
 
 // newTree returns the tree with the first block. It has no content, and is the same for all replicas with the same
-// rules.
-func newTree(effort uint64, interval time.Duration) tree {
+// rules. prefix is rule, or has its length.
+func newTree(prefix []byte, effort uint64, interval time.Duration) tree {
 	h := blocks.Header{Version: 1, Bits: blocks.Compact(easiest)}
-	settings := binary.BigEndian.AppendUint64([]byte(rule), uint64(interval))
+	settings := binary.BigEndian.AppendUint64(prefix, uint64(interval))
 	copy(h.Root[:], binary.BigEndian.AppendUint64(settings, effort))
 	h.Seal(math.MaxUint16) // each try is good with half the probability
 	n := node{Place: Place{0, h.Hash()}, header: h, linked: true}
@@ -198,6 +199,22 @@ func (t *tree) prune() {
 	}
 	for _, n := range side {
 		if !limit.Less(best[n.Hash]) && !keep[n.Hash] {
+			delete(t.nodes, n.Hash)
+		}
+	}
+}
+
+// forgetBranchesBelow drops the branches that leave the chain before a height. path must be empty.
+func (t *tree) forgetBranchesBelow(height uint64) {
+	var side []node
+	for _, n := range t.nodes {
+		if !t.has(n.Place) {
+			side = append(side, n)
+		}
+	}
+	slices.SortFunc(side, func(a, b node) int { return cmp.Compare(a.Height, b.Height) })
+	for _, n := range side {
+		if _, known := t.nodes[n.header.Previous]; !known || n.Height <= height {
 			delete(t.nodes, n.Hash)
 		}
 	}

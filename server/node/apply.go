@@ -226,7 +226,7 @@ func (a *applier) result(e *process.Entry, result any) {
 		return
 	}
 	if g.req.direct {
-		if e.By == g.n.o.Self {
+		if e.By == g.n.o.Self || e.Own {
 			g.req.finish(g, g.req.callBySeq(e.Req.Seq), result, nil)
 		}
 		return

@@ -1,0 +1,113 @@
+package nakamoto
+
+import (
+	"slices"
+
+	"althing/blocks"
+	"althing/internal/wire"
+	"althing/process"
+	"althing/protocol/internal/requests"
+	"althing/protocol/internal/signed"
+)
+
+// maxTxs bounds the transactions of a block or a Gossip in an open network, and so the signatures that one message can
+// make a miner verify.
+const maxTxs = 1024
+
+// Body is Content in an open network. It needs no signature, because the header's work covers the block.
+type Body struct{ Block Block }
+
+// Gossip is Relay in an open network. The transactions of registered members have their own signatures.
+type Gossip struct{ Txs []*Transaction }
+
+// Messages between a miner and the block store of its host; see OpenOptions.Archive.
+type (
+	// Archive asks the store to keep blocks for good, each under its hash.
+	Archive struct{ Blocks []Block }
+	// Archived answers an Archive once it is durable, with the hash of its last block.
+	Archived struct{ Last blocks.Hash }
+	// Load asks the store to send replica For a Body of each of these blocks that it has, in order. For is the miner
+	// itself, or one of its peers.
+	Load struct {
+		For    process.ID
+		Blocks []blocks.Hash
+	}
+)
+
+// Kind implements process.Msg, like those below.
+func (*Body) Kind() string { return "Body" }
+
+func (*Gossip) Kind() string   { return "Gossip" }
+func (*Archive) Kind() string  { return "Archive" }
+func (*Archived) Kind() string { return "Archived" }
+func (*Load) Kind() string     { return "Load" }
+
+// String is what traces show.
+func (m *Body) String() string { return m.Block.String() }
+
+// VerifyQuoted implements process.Quoting.
+func (m *Body) VerifyQuoted(v process.Verifier) bool {
+	return m.Block.Header.Sealed() && verifyOpen(m.Block.Txs, v)
+}
+
+// VerifyQuoted implements process.Quoting.
+func (m *Gossip) VerifyQuoted(v process.Verifier) bool { return verifyOpen(m.Txs, v) }
+
+// verifyOpen reports whether transactions may be in a block of an open network. They may hold only commands: whether a
+// membership change is sensible depends on a host's settings, and miners must not disagree about a block.
+func verifyOpen(txs []*Transaction, v process.Verifier) bool {
+	checker, checks := v.(process.Checker)
+	return len(txs) <= maxTxs && !slices.ContainsFunc(txs, func(t *Transaction) bool {
+		switch {
+		case slices.ContainsFunc(t.Reqs, func(q process.Request) bool { return !requests.Command(q) }):
+			return true
+		case t.By != process.Anonymous:
+			return !t.Verify(v)
+		}
+		return len(t.Sig) > 0 || checks && !checker.Sensible(t.Reqs)
+	})
+}
+
+// Intact reports whether the content of a block is the one that its header names.
+func (b *Block) Intact() bool {
+	root, err := b.root()
+	return err == nil && root == b.Header.Root
+}
+
+// AppendBinary implements process.Msg, like those below.
+func (m *Body) AppendBinary(b []byte) ([]byte, error) {
+	return appendBlock(append(b, tagBody), m.Block), nil
+}
+
+func (m *Gossip) AppendBinary(b []byte) ([]byte, error) {
+	return signed.AppendList(append(b, tagGossip), m.Txs, signed.Append), nil
+}
+
+func (m *Archive) AppendBinary(b []byte) ([]byte, error) {
+	return signed.AppendList(append(b, tagArchive), m.Blocks, appendBlock), nil
+}
+
+func (m *Archived) AppendBinary(b []byte) ([]byte, error) {
+	return appendHash(append(b, tagArchived), m.Last), nil
+}
+
+func (m *Load) AppendBinary(b []byte) ([]byte, error) {
+	return signed.AppendList(wire.AppendUints(append(b, tagLoad), uint64(m.For)), m.Blocks, appendHash), nil
+}
+
+// openMessage reads the messages that only an open network has.
+func (d *decoder) openMessage(tag byte) process.Msg {
+	switch tag {
+	case tagBody:
+		return &Body{d.block()}
+	case tagGossip:
+		return &Gossip{signed.List(d.Decoder, d.transaction)}
+	case tagArchive:
+		return &Archive{signed.List(d.Decoder, d.block)}
+	case tagArchived:
+		return &Archived{d.hash()}
+	case tagLoad:
+		return &Load{For: d.ID(), Blocks: signed.List(d.Decoder, d.hash)}
+	}
+	return nil
+}
