@@ -213,6 +213,9 @@ func (w *applyBatch) command(cmd []byte, r *resultSlot) (Reply, error) {
 	if err := Validate(c, 0); err != nil {
 		return nil, err
 	}
+	if err := w.permitAnonymous(c); err != nil {
+		return nil, err
+	}
 	if c, err = w.authorize(c); err != nil {
 		return nil, err
 	}
