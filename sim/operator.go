@@ -47,6 +47,10 @@ func (s *sim) operate() {
 		return
 	}
 	s.heap.Push(eventqueue.Event{At: s.now + o.Between(200*time.Millisecond, 800*time.Millisecond), Kind: evOperator})
+	if s.protocol.Facts.Open {
+		s.churn()
+		return
+	}
 	if s.plan.attack.idle && o.Chance(500_000) {
 		return
 	}

@@ -157,6 +157,9 @@ func (s *sim) leaveOut(id process.ID, how int) {
 
 // agreeing returns the members that must agree in the end.
 func (s *sim) agreeing() []process.ID {
+	if s.protocol.Facts.Open {
+		return s.miners()
+	}
 	g := s.w.Members()
 	return slices.DeleteFunc(g.Members(), func(id process.ID) bool {
 		return s.w.Gone(id) || s.settling.excluded(id) || s.w.Lies(id)

@@ -266,6 +266,8 @@ func (s *sim) happen(e *eventqueue.Event) {
 		}
 	case evDamage:
 		s.interruptRepair(e)
+	case evReplay:
+		s.replay(e)
 	case evRelapse:
 		s.relapse(process.ID(e.Node))
 	case evImprovise:
@@ -332,6 +334,7 @@ func (s *sim) absorb(id process.ID) {
 	if s.plan.damage.on {
 		s.watchRepair(id)
 	}
+	s.watchReplay(id)
 	s.turn(id)
 }
 
@@ -488,4 +491,5 @@ const (
 	evOutage                               // a replica stops until the faults end
 	evScript                               // what a trial is about; arg: 0 it begins or goes on, 1 it ends
 	evSettle                               // the second phase: begins, is looked at
+	evReplay                               // a replica restarts with an empty application; arg: life
 )

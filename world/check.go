@@ -53,7 +53,8 @@ type check struct {
 	monitor   process.Monitor
 	timed     TimedMonitor // the monitor, if it is one
 
-	compromised set // these may invent commands
+	compromised set  // these may invent commands
+	forged      bool // there are some, and they may do it anonymously too
 
 	destroyed map[place]bool // entries whose last copy a Damage has destroyed
 	ruined    bool           // a committed entry is among them
@@ -136,7 +137,7 @@ func (c *check) undo(r *replica, e *process.Entry) error {
 
 // valid checks that somebody asked for e.
 func (c *check) valid(r *replica, e *process.Entry) error {
-	if e.By != 0 && c.compromised.has(e.By) {
+	if e.By != 0 && c.compromised.has(e.By) || e.By == process.Anonymous && c.forged {
 		return nil
 	}
 	if e.Req.Kind == process.Command || e.Req.Kind == process.Session {

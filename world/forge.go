@@ -31,6 +31,7 @@ func (w *World) Compromise(id process.ID) error {
 	}
 	w.distrust(r)
 	w.check.compromised.flip(r.name)
+	w.check.forged = true
 	if w.Observe != nil {
 		w.event(trace.Event{Kind: "compromise", Node: id})
 	}

@@ -96,7 +96,8 @@ func (w *World) Sync(id process.ID, n int) error {
 }
 
 // Crash stops a replica. Its durable records survive, and the oldest keep of the others.
-// Messages that waited for its disk, and its memory, are lost.
+// Messages that waited for its disk, and its memory, are lost. The application of a process.Replayer that needs a
+// replay is reset.
 func (w *World) Crash(id process.ID, keep int) error { return w.stop(id, keep, "crash") }
 
 // FailFlush makes the disk report that it could not make records durable. The replica
@@ -123,6 +124,9 @@ func (w *World) stop(id process.ID, keep int, kind string) error {
 
 func (w *World) halt(r *replica, keep int) {
 	r.disk.crash(keep)
+	if p, ok := r.proc.(process.Replayer); ok && p.NeedsReplay() {
+		r.disk.kept = &Machine{state: process.State{Group: w.first.Clone()}}
+	}
 	r.proc, r.app, r.paused = nil, nil, false
 	r.timers = [process.MaxTimer + 1]timer{}
 	r.waits, r.reads, r.kept, r.data, r.fetches, r.mines = nil, nil, nil, nil, nil, nil
@@ -162,12 +166,16 @@ func (w *World) Restart(id process.ID) error {
 }
 
 // Join starts a blank replica with the next ID and the zero State: it knows no group, and
-// a group must accept it.
+// a group must accept it. In an open network it has the founders' State instead, and takes part at once.
 func (w *World) Join() (process.ID, error) {
 	if len(w.replicas) == MaxReplicas {
 		return 0, errFull
 	}
-	r := w.add(process.Group{})
+	var g process.Group
+	if w.protocol.Facts.Open {
+		g = w.first
+	}
+	r := w.add(g)
 	return r.id, w.boot(r, "join")
 }
 

@@ -213,6 +213,7 @@ func (a *Adversary) Greet(to process.ID) {
 // forge returns a changed copy of m as a message of from, or nil if the changes left nothing that can be encoded.
 // state is the index of the application state that came with m.
 func (a *Adversary) forge(from process.ID, m process.Msg, state uint64) *forgery {
+	original := m
 	a.ids, m = a.World.Replicas(), clone(m)
 	f, s := &forgery{state: state}, a.signer(from)
 	changes := rng.Pick(&a.Source, []int{0, 1, 1, 1, 1, 1, 2, 2, 3, 4})
@@ -230,6 +231,7 @@ func (a *Adversary) forge(from process.ID, m process.Msg, state uint64) *forgery
 			a.inflate(m, a.size())
 			s.sign(m)
 		}
+		confineAnonymous(m, original)
 		f.data = encode(m)
 	}) {
 		return nil

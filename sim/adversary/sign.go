@@ -27,11 +27,13 @@ func (r *recorder) Verify(by process.ID, digest, value []byte) bool {
 	return true
 }
 
-// signatures returns those that m verifies, the sender's first.
+// signatures returns those that m verifies, the sender's first if it has signed m.
 func signatures(m process.Msg) []signature {
 	var r recorder
 	if s, ok := m.(process.Signed); ok {
 		s.Verify(&r)
+	} else if q, ok := m.(process.Quoting); ok {
+		q.VerifyQuoted(&r)
 	}
 	return r
 }
@@ -52,10 +54,11 @@ const maxDepth = 6
 
 // sign makes m a message of s.self, and renews each invalid signature for which s has the key.
 func (s *signer) sign(m process.Msg) {
+	_, bySender := m.(process.Signed)
 	for range maxDepth {
 		changed := false
 		for i, sig := range signatures(m) {
-			stolen := i == 0 && sig.by != s.self
+			stolen := bySender && i == 0 && sig.by != s.self
 			if len(sig.value) == 0 || !stolen && sig.valid() {
 				continue
 			}

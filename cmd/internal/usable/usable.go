@@ -35,7 +35,7 @@ var (
 		}
 		return ""
 	}}
-	Sim     = Set{protocol.All, none}
+	Sim     = Set{protocol.Simulated, none}
 	Explore = Set{protocol.Steppable, none}
 	FLP     = Set{protocol.All, func(f process.Facts) string {
 		return unless(f.Order.One(), "it guarantees no order of all requests: FLP says nothing about it")
