@@ -124,7 +124,8 @@ var rules = []rule{
 		broken: func(r *Request) bool { return r.Network.OpenMembership },
 		error:  "Where anybody may take part, one participant can vote under many names (Douceur 2002)",
 		nearest: func(*Request) string {
-			return "proof of work, where a node counts by what it computes: althing up --protocol nakamoto. A write " +
+			return "proof of work, where a node counts by what it computes: `althing up --protocol nakamoto " +
+				"--open` founds a network, and prints the command with which any miner joins it. A write " +
 				"then waits for several blocks, and is final only almost surely (althing calc confirmations); or " +
 				"open_membership: false, if the nodes know each other's keys: votes are faster and final"
 		},

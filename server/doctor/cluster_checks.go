@@ -15,6 +15,9 @@ func finds(how Severity, check, fix, text string, args ...any) Finding {
 
 // checkSize finds members that do not answer, and groups that would be better with one more.
 func checkSize(c *Cluster) (all []Finding) {
+	if c.isOpen() {
+		return checkFounders(c)
+	}
 	voters := c.voters()
 	n, down := len(voters), 0
 	for _, m := range voters {
@@ -67,6 +70,9 @@ func checkSize(c *Cluster) (all []Finding) {
 }
 
 func checkLeader(c *Cluster) (all []Finding) {
+	if c.isOpen() {
+		return checkPeers(c)
+	}
 	for _, m := range c.answering() {
 		if m.metrics["etcd_server_has_leader"] != nil && m.value("etcd_server_has_leader") == 0 {
 			fix := "A quorum of the voters must run and reach one another. `althing why " + m.URL +

@@ -37,6 +37,7 @@ type Member struct {
 	metrics map[string]*dto.MetricFamily
 	others  []contact
 	repairs repairs
+	network *network // nil unless it belongs to an open one
 
 	zones         *zones.Report
 	labelsPending string
@@ -58,6 +59,7 @@ type explanation struct {
 	Applied  uint64    `json:"applied"`
 	Time     time.Time `json:"time"`
 	Members  []contact `json:"members"`
+	Network  *network  `json:"network"`
 	repairs
 
 	Zones         *zones.Report `json:"zones"`
@@ -160,7 +162,7 @@ func (m *Member) ask(ctx context.Context, client *http.Client) error {
 	}
 	m.Name, m.Protocol, m.Leader, m.Applied, m.others = said.Member, said.Protocol, said.Leader, said.Applied,
 		said.Members
-	m.Doubt, m.repairs = took/2, said.repairs
+	m.Doubt, m.repairs, m.network = took/2, said.repairs, said.Network
 	m.zones, m.labelsPending = said.Zones, said.LabelsPending
 	m.pendingFlags, m.zoneShortages = said.PendingFlags, said.ZoneShortages
 	if said.Time.IsZero() { // a member of an earlier release

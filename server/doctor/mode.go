@@ -26,6 +26,9 @@ func HabitsOf(protocol string) Habits { return habits[protocol] }
 
 // mode returns the cluster's row of the capability matrix.
 func (c *Cluster) mode() capability.Mode {
+	if c.isOpen() {
+		return capability.OpenNetwork()
+	}
 	sharded := false
 	for _, m := range c.answering() {
 		sharded = sharded || m.value("althing_ranges") > 0

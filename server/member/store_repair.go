@@ -47,13 +47,17 @@ func (m *run) finishStoreRepair(ctx context.Context) error {
 	if !h.Repairs.Pending(storeDir) {
 		return nil
 	}
-	source := "a peer's snapshot"
 	if h.Self.InOpenNetwork() {
-		source = "the blocks of the chain"
+		select {
+		case <-h.Server.CaughtUp():
+			return h.Repairs.Finish(storeDir, "the blocks of the chain")
+		case <-ctx.Done():
+			return nil
+		}
 	}
 	for range h.NowAndEvery(ctx, h.Heartbeat) {
 		if deploy.Refilled(ctx, h.Store, h.Group) {
-			return h.Repairs.Finish(storeDir, source)
+			return h.Repairs.Finish(storeDir, "a peer's snapshot")
 		}
 	}
 	return nil

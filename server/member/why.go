@@ -126,6 +126,9 @@ func (d *diagnostics) waiting(ctx context.Context) *Waiting {
 	if w.Waits = w.Text != ""; !w.Waits {
 		w.Text = fmt.Sprintf("nothing waits; %s leads, entry %d is applied", w.Leader, w.Applied)
 	}
+	if n := w.Network; n != nil {
+		w.Text += fmt.Sprintf("; network %s, block %d of %d, peers: %d", n.ID, n.Height, n.Target, len(n.Peers))
+	}
 	if why == "" {
 		w.Text += d.silent(names)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -31,12 +32,14 @@ func (*Status) Help() string {
 // A memberStatus is what a member reports about itself.
 type memberStatus struct {
 	listedMember
-	State    string `json:"state"` // leader, follower, learner, miner, no leader, not started or unreachable
+	// State is leader, follower, learner, miner, no leader, no peers, syncing, not started or unreachable.
+	State    string `json:"state"`
 	Healthy  bool   `json:"healthy"`
 	Protocol string `json:"protocol,omitempty"`
 	Leader   string `json:"leader,omitempty"`
 	Applied  uint64 `json:"applied,omitempty"` // index of a log entry
 	Error    string `json:"error,omitempty"`
+	open     bool   // it belongs to an open network
 }
 
 // Run prints the status of each member.
@@ -56,6 +59,9 @@ func (s *Status) Run(to *terminal.Output) error {
 		asking.Go(func() { all[i] = askStatus(client, m) })
 	}
 	asking.Wait()
+	if !slices.ContainsFunc(all, func(m memberStatus) bool { return m.Protocol != "" && !m.open }) {
+		all = append(all, s.unregistered(client)...)
+	}
 	healthy := 0
 	var urls []string // for doctor, which needs members: --endpoints may be a proxy
 	for _, m := range all {
@@ -71,6 +77,21 @@ func (s *Status) Run(to *terminal.Output) error {
 		len(all), field(strings.Join(urls, ",")), s.Args())
 }
 
+// unregistered returns the status of the endpoints that are miners of an open network, and not in its member list.
+func (s *Status) unregistered(client *http.Client) (all []memberStatus) {
+	for _, url := range strings.Split(strings.Join(s.Endpoints, ","), ",") {
+		if !strings.Contains(url, "://") {
+			url = s.Scheme() + url
+		}
+		w, err := member.AskWhy(context.Background(), client, url)
+		if err == nil && w.Network != nil && !w.Network.Registered {
+			all = append(all, askStatus(client, listedMember{Name: w.Member, ID: "-", PeerURLs: w.PeerURLs,
+				ClientURLs: []string{url}}))
+		}
+	}
+	return all
+}
+
 // askStatus uses a route that needs no login: a member that is shown a password can act as its user.
 func askStatus(client *http.Client, m listedMember) memberStatus {
 	s := memberStatus{listedMember: m, State: "not started"}
@@ -84,8 +105,12 @@ func askStatus(client *http.Client, m listedMember) memberStatus {
 			continue
 		}
 		s = memberStatus{listedMember: m, Healthy: w.Leader != "", Protocol: w.Protocol, Leader: w.Leader,
-			Applied: w.Applied}
+			Applied: w.Applied, open: w.Network != nil}
 		switch {
+		case w.Leader == "" && s.open && len(w.Network.Peers) == 0:
+			s.State = "no peers"
+		case w.Leader == "" && s.open:
+			s.State = "syncing"
 		case w.Leader == "":
 			s.State = "no leader"
 		case w.Protocol == nakamoto.Protocol.Name: // Each member proposes blocks.

@@ -85,6 +85,9 @@ func (c *memberClient) askMode(ctx context.Context) {
 		for _, u := range m.ClientURLs {
 			if w, err := member.AskWhy(ctx, client, u); err == nil {
 				c.mode, c.contacts = capability.Of(printable.String(w.Protocol), false), w.Members
+				if w.Network != nil {
+					c.mode = capability.OpenNetwork()
+				}
 				return
 			}
 		}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/url"
@@ -73,6 +74,9 @@ func (r *replaceCommand) Run(to *terminal.Output) error {
 }
 
 func (r *replaceCommand) replace(ctx context.Context, c *memberClient) (*Replacement, error) {
+	if c.mode.IsOpen() {
+		return nil, errors.New(c.mode.ChangeRefusal(capability.Replace, capability.Target{Member: r.Member}))
+	}
 	old, err := r.find(c.members)
 	if err != nil {
 		return nil, err
