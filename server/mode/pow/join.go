@@ -56,7 +56,7 @@ func (c *Contact) Join(ctx context.Context) (n *Network, seeds []overlay.Seed, e
 		return err
 	})
 	if err != nil {
-		return nil, nil, fmt.Errorf("join through %w", err)
+		return nil, nil, fmt.Errorf("join through %s: %w", strings.Join(c.URLs, ","), err)
 	}
 	return n, seeds, nil
 }

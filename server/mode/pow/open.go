@@ -89,6 +89,7 @@ func (m *OpenMode) Unregistered(earlier *core.Identity) *core.Identity {
 // ConfigureStore makes each new store begin with the genesis state, including one that replaces a damaged store.
 func (m *OpenMode) ConfigureStore(o *kv.Options) {
 	m.Mode.ConfigureStore(o)
+	o.OpenNetwork = true
 	_, o.Group, o.Members = m.settings.Network.genesis()
 }
 
