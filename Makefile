@@ -19,7 +19,7 @@ EACH = for module in $(MODULES); do (cd $$module && $(1)) || exit 1; done
 PREFIX = /usr/local
 SHARE = $(DESTDIR)$(PREFIX)/share
 
-.PHONY: help build run install uninstall dist test compile-tests test-long test-examples test-library test-upgrade matrix programs lint vuln mutants seeds soak disk-faults disk-faults-etcd kubernetes kubernetes-restore kubernetes-restore-short kubernetes-server fuzz spec race bench bench-docs bench-protocols bench-parts bench-backup bench-oracle bench-gas bench-redis clean etcdctl prometheus ip chromium types databases contract
+.PHONY: help build run install uninstall dist test compile-tests test-long test-examples test-library test-upgrade matrix open-network programs lint vuln mutants seeds soak disk-faults disk-faults-etcd kubernetes kubernetes-restore kubernetes-restore-short kubernetes-server fuzz spec race bench bench-docs bench-protocols bench-parts bench-backup bench-oracle bench-gas bench-redis clean etcdctl prometheus ip chromium types databases contract
 
 help: ## what there is to make
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -161,6 +161,9 @@ seeds: ## 10,000 seeds of raft, and 1,000 of each of the others, under all fault
 	$(GO) test ./protocol -run 'TestSeeds$$' -skip 'TestSeeds$$/^raft$$' -seeds 1000 -v -timeout 120m
 	$(GO) test ./sim/oraclesim -run TestSeeds -seeds 10000 -v -timeout 30m
 	$(GO) test ./sim/cluster -seeds 1000 -v -timeout 60m
+
+open-network: build ## a proof-of-work network of real processes grows from 2 to 12 miners, and shrinks to 3
+	$(TEST) -count=1 -timeout 30m -v ./internal/e2e -run 'TestOpenNetwork$$'
 
 MINUTES = 10
 SEED = 1

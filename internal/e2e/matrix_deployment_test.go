@@ -107,6 +107,7 @@ type host struct {
 	binary        string // of an earlier release; empty: the current one
 	memberKeys    string
 	zone          string
+	unregistered  bool     // it joins an open network
 	bootstrap     []string // flags that say which cluster it belongs to
 	*program               // nil before the first start
 }
@@ -234,7 +235,7 @@ func (d *deployment) localFlags(h *host) []string {
 	if h.zone != "" {
 		args = append(args, "--zone="+h.zone)
 	}
-	if d.signs {
+	if d.signs && !h.unregistered {
 		if h.memberKeys == "" { // A member keeps the flags of its first start.
 			h.memberKeys = d.list(func(h *host) string { return h.name + "=" + h.key })
 		}
@@ -243,7 +244,7 @@ func (d *deployment) localFlags(h *host) []string {
 	switch d.mode.Name {
 	case "dynamo":
 		args = append(args, "--listen-redis-urls=rediss://"+h.address(redisPort))
-	case "nakamoto":
+	case "nakamoto", "nakamoto-open":
 		// The first difficulty must fit the miners, also without SHA instructions, or reads time out in a new chain.
 		mining := []string{"--seal-cpu=0.2"}
 		if d.currentOnly {

@@ -23,7 +23,7 @@ import (
 var matrixModes = flag.String("matrix", "", "modes for TestMatrix: main, all, or names separated by commas")
 
 // mainModes has one mode for each way in which a member is put together.
-var mainModes = []string{"nakamoto", "raft", "ranges", "pbft", "dynamo", "pnyx"}
+var mainModes = []string{"nakamoto-open", "raft", "ranges", "pbft", "dynamo", "pnyx"}
 
 // matrixMembers is more than the three replicas of a range or of a Dynamo key.
 const matrixMembers = 5
@@ -73,6 +73,7 @@ type walk struct {
 	archived     acknowledged // before it began
 	refusals     []string     // that recommend a new cluster
 	lastRevision int64
+	miner        *host // that has joined an open network
 }
 
 func newWalk(t *testing.T, mode capability.Mode) *walk {
@@ -88,6 +89,7 @@ func newWalk(t *testing.T, mode capability.Mode) *walk {
 			h.zone = w.zoneOf(i)
 		}
 	}
+	w.openNetwork()
 	w.found()
 	w.enableAuth()
 	w.ledger = newWriteLedger(w.deployment, "")
@@ -112,6 +114,9 @@ func (w *walk) run() {
 	}
 	for _, step := range steps {
 		began := time.Now()
+		if open := w.openStep(step.Procedure); open != nil {
+			step.do = open
+		}
 		step.do()
 		w.t.Logf("%s: %v", step.Procedure, time.Since(began).Round(100*time.Millisecond))
 	}

@@ -34,6 +34,8 @@ type Options struct {
 	Endpoints []string       // one address of each member, HOST:PORT
 	TLS       *tls.Config    // nil means plain text
 	Dial      transport.Dial // connects to the members; nil: gRPC's default
+	// Open says that Endpoints are any miners of an open network, and any number of them.
+	Open bool
 	// Operator signs membership changes. If it is nil, they are refused.
 	Operator ed25519.PrivateKey
 	Log      *slog.Logger
@@ -55,6 +57,7 @@ type Proxy struct {
 	together  int
 	hashCost  int
 	secure    bool // it has TLS, and so may have a certificate
+	open      bool // see Options.Open
 	gate      admission.Gate
 	anonymous *signer // for clients that have not signed in
 	sessions  sessions
@@ -96,9 +99,9 @@ func New(ctx context.Context, o Options) (*Proxy, error) {
 	if p.log == nil {
 		p.log = slog.New(slog.DiscardHandler)
 	}
-	if p.faults == 0 {
+	if p.open = o.Open; p.faults == 0 && !p.open {
 		return nil, fmt.Errorf("%d members tolerate no Byzantine member: name one address of each member of a "+
-			"cluster of four or more", len(o.Endpoints))
+			"cluster of four or more, or add --open for miners of an open network", len(o.Endpoints))
 	}
 	err := checkEndpoints(ctx, &o)
 	if err != nil {
@@ -144,8 +147,9 @@ func (p *Proxy) join(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("ask the members which cluster they are: %w", err)
 	}
-	if n := len(r.GetMembers()); n != len(p.members) {
-		return fmt.Errorf("the cluster has %d members, and %d were named: name one address of each", n, len(p.members))
+	if n := len(r.GetMembers()); n != len(p.members) && !p.open {
+		return fmt.Errorf("the cluster has %d members, and %d were named: name one address of each, or add --open "+
+			"for miners of an open network", n, len(p.members))
 	}
 	p.cluster = r.GetHeader().GetClusterId()
 	return nil

@@ -72,6 +72,8 @@ const (
 	maxWaitingBytes = 256 << 20
 	// commandTimeout is how long a command is retried.
 	commandTimeout = 7 * time.Second
+	// chainTimeout takes its place in an open network, where a command waits for several blocks.
+	chainTimeout = 10 * time.Minute
 	// sweepInterval is how often timeouts are checked.
 	sweepInterval = 100 * time.Millisecond
 )
@@ -123,6 +125,7 @@ type call struct {
 	size  int // in bytes, about
 	alone bool
 	began time.Time
+	mined bool // it waits for blocks
 
 	done     chan struct{} // has capacity 1; signals that the result is set
 	settled  bool          // by finish, under the signer's mutex
@@ -132,7 +135,7 @@ type call struct {
 
 // do commits a command, and returns the response that enough members agree on.
 func (s *signer) do(ctx context.Context, cmd kv.Command, size int) ([]byte, error) {
-	c := &call{ctx: ctx, cmd: cmd, size: size, began: time.Now(), done: make(chan struct{}, 1)}
+	c := &call{ctx: ctx, cmd: cmd, size: size, began: time.Now(), mined: s.open, done: make(chan struct{}, 1)}
 	c.alone = !kv.Batchable(cmd)
 	if !s.gate.Enter(c.began) {
 		return nil, rpctypes.ErrGRPCRequestTooManyRequests
@@ -205,7 +208,7 @@ func (c *call) over(now time.Time) bool {
 	case c.settled:
 	case err != nil:
 		c.finish(nil, status.FromContextError(err).Err())
-	case now.Sub(c.began) > commandTimeout:
+	case now.Sub(c.began) > commandTimeout && (!c.mined || now.Sub(c.began) > chainTimeout):
 		c.finish(nil, rpctypes.ErrGRPCTimeout)
 	}
 	return c.settled

@@ -83,7 +83,7 @@ func (s *authService) Authenticate(ctx context.Context, r *pb.AuthenticateReques
 		s.Log.Warn("a client gave a wrong user name or password", "user", r.GetName())
 		return nil, rpctypes.ErrGRPCAuthFailed
 	}
-	secret := t.Secret
+	secret := s.tokenSecret(t)
 	for len(secret) == 0 {
 		mine := make([]byte, secretBytes)
 		_, _ = rand.Read(mine) // It never fails.
@@ -112,6 +112,14 @@ func (s *authService) Authenticate(ctx context.Context, r *pb.AuthenticateReques
 	return &pb.AuthenticateResponse{Header: s.headerNow(), Token: text}, nil
 }
 
+// tokenSecret returns the secret that signs simple tokens, which is empty until the first one is issued.
+func (r *replica) tokenSecret(t *auth.Table) []byte {
+	if r.TokenSecret != nil {
+		return r.TokenSecret
+	}
+	return t.Secret
+}
+
 // knowsPassword reports whether the client of a call has a user's password, or a proof by its key.
 func (s *authService) knowsPassword(ctx context.Context, u *auth.User, password string) bool {
 	proof := headerOf(ctx, HeaderProof)
@@ -125,6 +133,9 @@ func (s *authService) knowsPassword(ctx context.Context, u *auth.User, password 
 
 // attest tells the other members that the client of a call, which signs its commands, is a user.
 func (s *authService) attest(ctx context.Context, who auth.Identity) error {
+	if s.Unregistered {
+		return errAnonymousWrite
+	}
 	c, err := s.trust.SigningClient(ctx)
 	if err == nil {
 		_, err = s.commit(ctx, kv.Encode(&kv.AuthAttestation{Client: c, Who: who}))

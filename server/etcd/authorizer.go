@@ -55,7 +55,7 @@ func (a *authorizer) identify(ctx context.Context, t *auth.Table) (auth.Identity
 	if text, given := tokenOf(ctx); text == AnonymousToken {
 		return auth.Identity{}, auth.ErrNoName
 	} else if given {
-		c, err := a.Tokens.Read(t.Secret, text)
+		c, err := a.Tokens.Read(a.tokenSecret(t), text)
 		who := auth.Identity{User: c.User, Revision: c.Revision}
 		if err == nil {
 			_, err = t.Authenticate(who)

@@ -171,7 +171,7 @@ func (t *batchStream) submit(cmd []byte) error {
 		refuse(err, true)
 		return nil
 	}
-	if err := t.Store.MaySubmit(t.Self, c, t.Date()); err != nil {
+	if err := t.Store.MaySubmit(t.proposer(), c, t.Date()); err != nil {
 		refuse(err, false)
 		return nil
 	}

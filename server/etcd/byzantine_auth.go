@@ -96,12 +96,12 @@ func (p *byzantineCredentials) rootLogin(ctx context.Context) (*pb.AuthenticateR
 	if !t.On || p.Store.ClusterVersion() == 0 || !given {
 		return nil, nil
 	}
-	c, err := p.Tokens.Read(t.Secret, text)
+	c, err := p.Tokens.Read(p.tokenSecret(t), text)
 	if err == nil && c.Password == "" && p.Tokens.VerifiesOnly() {
 		return nil, nil
 	}
 	sealed, badText := base64.RawURLEncoding.DecodeString(c.Password)
-	password, badSeal := passwordCipher(t.Secret).Open(nil, nil, sealed, nil)
+	password, badSeal := passwordCipher(p.tokenSecret(t)).Open(nil, nil, sealed, nil)
 	if errors.Join(err, badText, badSeal) != nil || !hasPassword(t.User(c.User), string(password)) {
 		return nil, rpctypes.ErrGRPCInvalidAuthToken // Clients then sign in again.
 	}

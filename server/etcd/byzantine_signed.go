@@ -92,7 +92,7 @@ func (t *byzantineTrust) ProposeSigned(ctx context.Context, cmd []byte) (*kv.Res
 	if err != nil || !t.Store.VerifySignature(c) {
 		return nil, errBadSignature
 	}
-	if err := t.Store.MaySubmit(t.Self, c, t.Date()); err != nil {
+	if err := t.Store.MaySubmit(t.proposer(), c, t.Date()); err != nil {
 		return nil, clientError(ctx, err)
 	}
 	bounded, cancel := t.withTimeout(ctx)

@@ -6,6 +6,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"althing/process"
 )
 
 // The store ignores what an unregistered miner may not do; see Options.Unregistered. These checks tell the client why
@@ -16,7 +18,7 @@ var (
 		"which `etcdctl member list` shows")
 	errAnonymousWrite = status.Error(codes.FailedPrecondition, "etcdserver: authentication is enabled, and this "+
 		"miner is not a registered member of its open network, so it cannot vouch for a user: send writes to a "+
-		"founder, or through `althing proxy --endpoints=MINERS`, which signs them")
+		"founder, which `etcdctl member list` shows, or to a proxy in front of the founders")
 )
 
 // checkRegistered returns an error if a request is administration, and this member is unregistered.
@@ -44,6 +46,14 @@ func (r *replica) checkAnonymous(ctx context.Context) error {
 		return errAnonymousWrite
 	}
 	return nil
+}
+
+// proposer returns what the store sees as the proposer of this member's entries.
+func (r *replica) proposer() process.ID {
+	if r.Unregistered {
+		return process.Anonymous
+	}
+	return r.Self
 }
 
 // trackLeases keeps the deadlines of leases, for clients that ask for them, without voting on their expiry.

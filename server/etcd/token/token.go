@@ -8,6 +8,7 @@ package token
 
 import (
 	"bytes"
+	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"sync"
@@ -40,7 +41,8 @@ type Claims struct {
 // An Issuer issues and verifies tokens.
 type Issuer struct {
 	method       jwt.SigningMethod
-	sign, verify any // nil: the secret of the cluster
+	sign, verify any  // nil: the secret of the cluster
+	sliding      bool // each use extends a token's life
 	life         time.Duration
 	now          func() time.Time
 
@@ -67,12 +69,26 @@ func Simple(life time.Duration) *Issuer {
 	if life <= 0 {
 		life = SimpleLife
 	}
-	return &Issuer{method: jwt.SigningMethodHS256, life: life, now: time.Now}
+	return &Issuer{method: jwt.SigningMethodHS256, sliding: true, life: life, now: time.Now}
 }
 
 // WithClock returns an issuer with the same keys that reads the date from now.
 func (i *Issuer) WithClock(now func() time.Time) *Issuer {
-	return &Issuer{method: i.method, sign: i.sign, verify: i.verify, life: i.life, now: now}
+	return &Issuer{method: i.method, sign: i.sign, verify: i.verify, sliding: i.sliding, life: i.life, now: now}
+}
+
+// WithoutSecret returns an issuer for a cluster whose data anybody can read, so that it can keep no secret. Its simple
+// tokens are signed with a private key, and it accepts those of that key and of the trusted ones. An issuer that has
+// the operator's keys is returned as it is.
+func (i *Issuer) WithoutSecret(own ed25519.PrivateKey, trusted []ed25519.PublicKey) *Issuer {
+	if i.verify != nil {
+		return i
+	}
+	all := jwt.VerificationKeySet{Keys: []jwt.VerificationKey{own.Public()}}
+	for _, k := range trusted {
+		all.Keys = append(all.Keys, k)
+	}
+	return &Issuer{method: jwt.SigningMethodEdDSA, sign: own, verify: all, sliding: true, life: i.life, now: i.now}
 }
 
 // Issue returns a token. The secret is that of the cluster.
@@ -111,7 +127,7 @@ func (i *Issuer) Read(secret []byte, text string) (Claims, error) {
 			return Claims{}, err
 		}
 	}
-	if i.verify == nil {
+	if i.sliding {
 		s.until = now.Add(i.life)
 	}
 	i.remember(text, s)

@@ -1,7 +1,9 @@
 package pow
 
 import (
+	"cmp"
 	"context"
+	"crypto/ed25519"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -10,6 +12,7 @@ import (
 	"althing/process"
 	"althing/protocol/nakamoto"
 	"althing/server/etcd"
+	"althing/server/etcd/token"
 	"althing/server/kv"
 	"althing/server/member/core"
 	"althing/server/member/deploy"
@@ -41,7 +44,7 @@ type OpenSettings struct {
 type OpenMode struct {
 	*Mode
 	settings OpenSettings
-	founder  bool // it has a signing key
+	key      ed25519.PrivateKey // nil unless it is a founder
 	overlay  *overlay.Overlay
 	link     *link
 }
@@ -51,8 +54,10 @@ func NewOpen(h *deploy.Host, keys bft.Signing, s Settings) *OpenMode {
 	n := s.Open.Network
 	s.Interval, s.Effort = n.Interval, Effort(n.Interval, n.HashRate)
 	keys.Operators = nil // The members never change.
-	return &OpenMode{Mode: New(h, keys, s), settings: *s.Open, founder: keys.Key != nil}
+	return &OpenMode{Mode: New(h, keys, s), settings: *s.Open, key: keys.Key}
 }
+
+func (m *OpenMode) isFounder() bool { return m.key != nil }
 
 // VariantError says that the directory belongs to something else.
 func (m *OpenMode) VariantError(created string) error {
@@ -73,7 +78,7 @@ func (m *OpenMode) Found(id *core.Identity, _ map[string][]string) error {
 // Unregistered returns the identity of a miner that joins, or nil for a founder.
 func (m *OpenMode) Unregistered(earlier *core.Identity) *core.Identity {
 	switch {
-	case m.founder:
+	case m.isFounder():
 		return nil
 	case earlier != nil:
 		return earlier
@@ -116,7 +121,7 @@ func (m *OpenMode) ConfigureNode(o *node.Options) (err error) {
 	m.overlay = overlay.New(overlay.Options{Env: h.Env, Dir: h.Dir, Network: n.ID(), TLS: o.TLS, Log: h.Log,
 		Listen: core.HostOf(h.PeerURLs...), MaxMessage: nakamoto.MaxOpenMessage})
 	m.overlay.Add(m.settings.Seeds)
-	if m.founder {
+	if m.isFounder() {
 		m.overlay.Add(n.seeds(""))
 	} else {
 		m.overlay.Add(n.seeds(unknownSource))
@@ -132,7 +137,7 @@ func (m *OpenMode) ConfigureNode(o *node.Options) (err error) {
 const unknownSource = "description"
 
 func (m *OpenMode) configureKeys(o *node.Options) error {
-	if m.founder {
+	if m.isFounder() {
 		return m.Mode.Mode.ConfigureNode(o)
 	}
 	id := m.Host.Self.Identity()
@@ -151,7 +156,7 @@ func (verifier) Sign([]byte) []byte                      { return nil }
 func (m *OpenMode) Start() {
 	h, n := m.Host, m.settings.Network
 	h.Log.Info("this miner belongs to an open network", "network-id", n.String(), "founders", n.names(),
-		"registered", m.founder, "block-time", n.Interval)
+		"registered", m.isFounder(), "block-time", n.Interval)
 	m.link.start(h.Group)
 }
 
@@ -159,7 +164,22 @@ func (m *OpenMode) Start() {
 // all of them run a release that has open networks.
 func (m *OpenMode) ConfigureServer(o *etcd.Options) {
 	m.Mode.ConfigureServer(o)
-	o.Unregistered, o.WireVersions, o.Connected = !m.founder, nil, nil
+	o.Unregistered, o.WireVersions, o.Connected = !m.isFounder(), nil, nil
+	o.Tokens, o.TokenSecret = m.tokens(cmp.Or(o.Tokens, token.Simple(0))), []byte(m.settings.Network.String())
+}
+
+// tokens returns an issuer that needs no secret from the chain, with which any miner could forge the tokens of all
+// users. A founder's tokens are valid on all nodes, and those of an unregistered miner only there, until it restarts.
+func (m *OpenMode) tokens(configured *token.Issuer) *token.Issuer {
+	own := m.key
+	if own == nil {
+		_, own, _ = ed25519.GenerateKey(nil) // The system's random numbers never fail.
+	}
+	var founders []ed25519.PublicKey
+	for _, f := range m.settings.Network.Founders {
+		founders = append(founders, f.Key[:])
+	}
+	return configured.WithoutSecret(own, founders)
 }
 
 // Register adds NetworkPath.

@@ -86,7 +86,7 @@ func (m *OpenMode) seekPeers(ctx context.Context) {
 // Network implements deploy.Operations.
 func (m *OpenMode) Network() *deploy.NetworkStatus {
 	o, p := m.overlay.Status(), m.progress()
-	s := &deploy.NetworkStatus{ID: m.settings.Network.String(), Registered: m.founder,
+	s := &deploy.NetworkStatus{ID: m.settings.Network.String(), Registered: m.isFounder(),
 		Peers: slices.Concat(o.Outbound, o.Inbound), Height: p.Height, Target: p.Target}
 	if len(s.Peers) == 0 {
 		s.LastError = o.LastError

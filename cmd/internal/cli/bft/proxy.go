@@ -22,6 +22,7 @@ import (
 type ProxyCommand struct {
 	Endpoints []string `required:"" placeholder:"HOST:PORT"`
 	Listen    string   `default:"127.0.0.1:2379" placeholder:"HOST:PORT"`
+	Open      bool
 	connect.Flags
 	// OperatorKey signs for changes of the members.
 	OperatorKey string `placeholder:"FILE"`
@@ -36,6 +37,8 @@ func (ProxyCommand) FlagHelp() map[string]string {
 		"endpoints": "One client address of each member of the cluster.",
 		"listen": "Address to serve clients at. They trust the proxy, and it signs for them, so run it on their " +
 			"machine.",
+		"open": "--endpoints are miners of an open proof-of-work network, of which one is enough. With " +
+			"authentication enabled, they must be its founders.",
 		"operator-key": "File with an operator's private key, which enables etcdctl member add, remove and update. " +
 			"The members must list its public key in --operator-keys.",
 		"log-level":                      "Lowest level to log: debug, info, warn or error.",
@@ -54,7 +57,7 @@ func (c *ProxyCommand) Run(to *terminal.Output) error {
 			"such as 5s")
 	}
 	journal := telemetry.NewJournal("proxy", telemetry.Outlet{To: to.Err, Format: telemetry.Text, Level: level})
-	o := bftproxy.Options{Log: journal.Log(), Progress: c.WatchProgressNotifyInterval}
+	o := bftproxy.Options{Log: journal.Log(), Progress: c.WatchProgressNotifyInterval, Open: c.Open}
 	for _, e := range c.Endpoints {
 		o.Endpoints = append(o.Endpoints, strings.TrimPrefix(strings.TrimPrefix(e, "http://"), "https://"))
 	}
@@ -90,7 +93,7 @@ func (c *ProxyCommand) Run(to *terminal.Output) error {
 // checkEndpoints uses --user to check that --endpoints are all members, which the proxy cannot do by itself when
 // authentication is enabled. The proxy's clients log in as themselves.
 func (c *ProxyCommand) checkEndpoints(ctx context.Context) error {
-	if name, _, err := c.Login(); name == "" {
+	if name, _, err := c.Login(); name == "" || c.Open {
 		return err
 	}
 	client, err := c.Members(ctx, c.Endpoints)
