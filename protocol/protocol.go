@@ -61,8 +61,8 @@ var All = []process.Protocol{
 	vsync.FIFO,
 }
 
-// Steppable lists the protocols for hosts that need no clients: scripts, the explorer, the page. Beside Simulated it has
-// the oracle network, which takes observations and not commands.
+// Steppable lists the protocols for hosts that need no clients: scripts, the explorer, the page. Beside Simulated it
+// has the oracle network, which takes observations and not commands.
 var Steppable = append(slices.Clip(Simulated), ocr.Manual)
 
 // Simulated lists the protocols for the simulator. Beside All it has the open network of proof of work, which a server

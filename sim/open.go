@@ -41,10 +41,12 @@ func (s *sim) churn() {
 	}
 }
 
-// leave stops a miner for good, if another one has its state. Otherwise nobody would notice that its commits are
-// undone, and the clients' history could not be judged.
+// leave stops a miner for good, if another one serves with the same state. Otherwise nobody would notice that its
+// commits are undone, and the clients' history could not be judged.
 func (s *sim) leave(id process.ID, miners []process.ID) {
-	if !slices.ContainsFunc(miners, func(o process.ID) bool { return o != id && s.w.Converged([]process.ID{id, o}) }) {
+	if !slices.ContainsFunc(miners, func(o process.ID) bool {
+		return o != id && s.w.Status(o).Leader != 0 && s.w.Converged([]process.ID{id, o})
+	}) {
 		return
 	}
 	s.forget(id)

@@ -43,7 +43,7 @@ func (o *operator) told(a *world.Answer) {
 // operate looks at the group and asks for the next change.
 func (s *sim) operate() {
 	o := &s.operator
-	if o.closed {
+	if o.closed && !s.protocol.Facts.Open {
 		return
 	}
 	s.heap.Push(eventqueue.Event{At: s.now + o.Between(200*time.Millisecond, 800*time.Millisecond), Kind: evOperator})

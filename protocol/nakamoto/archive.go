@@ -89,14 +89,15 @@ func (r *Nakamoto) release(out *process.Output) {
 	if r.adrift != nil || !r.has(a.stored) {
 		return
 	}
-	kept := 0
+	// The entries of a block follow from the checkpoint before it.
+	old, kept := (r.tip().Height-min(o.Recent, r.tip().Height))/checkpointEvery*checkpointEvery, 0
 	for height := min(a.stored.Height, r.ledger.Height); height > 0; height-- {
 		n := r.at(height)
 		if n.block == nil {
 			break
 		}
 		size := n.block.size()
-		if kept += size; height+o.Recent <= r.tip().Height || kept > recentFrames*r.frame() {
+		if kept += size; height <= old || kept > recentFrames*r.frame() {
 			n.block, a.dropped = nil, a.dropped+size
 			r.nodes[n.Hash] = n
 		}

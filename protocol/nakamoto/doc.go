@@ -55,6 +55,28 @@
 //  9. A replica whose application has lost its state starts stranded. It keeps its chain, and takes the group from
 //     Config.Known.
 //
+// # Open networks
+//
+// With Protocol, the miners are a fixed group. With Open, the group is only the founders, and any replica may mine.
+//
+//	Body          replica, one that lacks    Content, without the sender's signature
+//	Gossip        replica, its peers         Relay, likewise
+//	Archive       replica, its block store   the application has these blocks
+//	Archived      block store, replica       they are durable
+//	Load          replica, its block store   a peer or the application needs archived blocks
+//
+//  1. A replica announces its chain to the contacts that its host names. Whoever it hears is a peer, until it falls
+//     silent. Finding addresses and bounding each connection is the host's part.
+//  2. A joiner starts with the founders' state, fetches all headers and then all contents, and commits as they come.
+//     It mines and serves once it is within 16 blocks of the most work. No state ever comes from a peer.
+//  3. A replica outside the group has no key. Its transactions are by process.Anonymous, so the application can deny
+//     them what takes a member. Each is known by its digest, and valid in a window of 64 blocks, within which the
+//     ledger remembers it. One that expires is made again.
+//  4. Each peer has a share of the mempool, a turn in each block, and a ration of headers that lead to no more work.
+//  5. Contents that the application has go to the host's block store, and then leave memory and the log.
+//  6. An adrift replica without a state of its own has its host reset the application, and replays the chain. See
+//     process.Replayer.
+//
 // # Depth and time
 //
 // What is committed can be undone, with a probability that falls with the depth: package confirm computes it, also
@@ -65,8 +87,8 @@
 //
 // # What differs from the paper
 //
-// There are no coins, so nobody is paid for blocks, and nobody pays for transactions. Those who may take part are
-// known to each other by their keys; see process.Signed. Their number and their power may be anything.
+// There are no coins, so nobody is paid for blocks, and nobody pays for transactions. In a closed network, the
+// miners know each other by their keys; see process.Signed. Their number and their power may be anything.
 //
 // The paper's transactions name what they spend, and so none is executed twice. Here those of a replica are numbered,
 // and each names a block that its replica had committed. It is void in a chain without that block: what a client
@@ -75,7 +97,7 @@
 // Headers have Bitcoin's form, so its tools can check them. Its target changes each 2016 blocks, which suits a
 // network whose power changes slowly. Here it changes with each block. (See blocks.Schedule.)
 //
-// The paper lets a node that returns take the whole chain. Here contents older than 128 blocks may be dropped when
-// the application has them, and a replica that lacks more takes the state for which miners voted. Headers are kept
-// for ever: 80 bytes for each block on disk, and about 300 in memory.
+// The paper lets a node that returns take the whole chain, as an open network does. In a closed one, contents
+// older than 128 blocks may be dropped when the application has them, and a replica that lacks more takes the state for
+// which miners voted. Headers are kept for ever: 80 bytes for each block on disk, and about 300 in memory.
 package nakamoto

@@ -10,6 +10,7 @@ import (
 	"althing/process"
 	"althing/process/processtest"
 	"althing/process/simsig"
+	"althing/protocol/internal/signed"
 	"althing/world"
 )
 
@@ -22,7 +23,10 @@ func FuzzDecode(f *testing.F) {
 		&Fetch{[]blocks.Hash{{1}}}, &Content{By: 2, Block: b}, &Relay{By: 2, Txs: b.Txs}, &Pruned{}, &Need{16},
 		&State{By: 2, Checkpoint: c}, &Life{2}, &Kept{b}, &Settled{}, &Adrift{Index: 3},
 		&Snapshot{Life: 1, Adrift: &Adrift{}, Base: c.Ledger, Headers: []blocks.Header{b.Header}, Blocks: []Block{b},
-			Beside: []Block{b}})
+			Beside: []Block{b}},
+		&Body{b}, &Gossip{[]*Transaction{tx, {By: process.Anonymous, Expires: 9}}}, &Archive{[]Block{b}}, &Archived{},
+		&Load{For: 2, Blocks: []blocks.Hash{{1}}}, &Replay{Place{Height: 3}},
+		&Snapshot{Base: Ledger{Done: c.Done, Spent: []Spent{{4, []signed.Digest{{1}, {2}}}}}})
 }
 
 // replica returns one of n that has started, and what it asked for since.

@@ -23,7 +23,7 @@ func (r *Nakamoto) startOpen(in *process.Input, out *process.Output) {
 	}
 	r.life++
 	r.applied, r.open.reached, r.silent = s.Index, s.Index, maxSilent+1
-	if r.life == 1 {
+	if r.base.Index == 0 { // It has never run.
 		assert(s.Index == 0, "an open network begins with an empty state, which every joiner can compute")
 		r.base, r.ledger = r.genesis(), r.genesis()
 		out.Checkpoint(r.snapshot())

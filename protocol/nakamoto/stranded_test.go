@@ -18,9 +18,11 @@ type miners struct {
 	ids []process.ID
 }
 
-func newMiners(t *testing.T, n int) *miners {
+func newMiners(t *testing.T, n int) *miners { return newMinersOf(t, Protocol, n) }
+
+func newMinersOf(t *testing.T, p process.Protocol, n int) *miners {
 	c := process.Config{Depth: 2, Interval: time.Second, Effort: 2}
-	w := &miners{World: world.New(Protocol, world.Config{Replicas: n, Process: c}), t: t}
+	w := &miners{World: world.New(p, world.Config{Replicas: n, Process: c}), t: t}
 	for id := range process.ID(n) {
 		w.ids = append(w.ids, id+1)
 		w.do(w.Restart(id + 1))

@@ -182,7 +182,8 @@ func (s *Store) ClockVote(self process.ID, now time.Time) Command {
 	s.clients.RLock()
 	defer s.clients.RUnlock()
 	at, last := uint64(now.UnixNano()), s.attestations[clockBallot].voteOf(self)
-	needed := s.floor() > at || s.crowded(process.Anonymous) || slices.ContainsFunc(p.meta.state.Group.Voters, s.crowded)
+	needed := s.floor() > at || s.crowded(process.Anonymous) ||
+		slices.ContainsFunc(p.meta.state.Group.Voters, s.crowded)
 	if !needed || max(at, last)-min(at, last) < clockVoteEvery {
 		return nil
 	}
