@@ -39,8 +39,9 @@ const (
 	patienceBlocks = 150
 )
 
-var powMode = Mode{Name: "pow", Rows: []string{"nakamoto"}, plan: planPow,
-	Required: []string{powFork, powDeepReorg, powFinal, powCatchUp, powStateTransfer, workload.ReportedLoss}}
+var powMode = Mode{Name: "pow", Rows: []string{"nakamoto", "nakamoto-open"}, plan: planPow,
+	Required: []string{powFork, powDeepReorg, powFinal, powCatchUp, powStateTransfer, workload.ReportedLoss,
+		openNoFounder, openRebuilt}}
 
 func planPow(s *rig.Scenario, r *rng.Source) {
 	sealing := pow.Settings{Interval: blockTime, Effort: blockEffort, Depth: rng.Pick(r, []int{1, 2, 3, 4, 6, 6})}
@@ -52,7 +53,6 @@ func planPow(s *rig.Scenario, r *rng.Source) {
 	s.MaxOffset = 3 * blockTime // Two clocks must differ by less than 8 block times.
 	s.Tolerates = func(n int) int { return max(n-2, 0) }
 	s.Relays = true
-	addSigning(s)
 	pool := &miningPool{cluster: s.Cluster, children: make(map[blocks.Hash]int)}
 	trailing := uint64(r.Scale(1, 64))
 	s.Configure = append(s.Configure, func(m *rig.Machine, c *member.Config, settings *mode.Settings) {
@@ -70,12 +70,17 @@ func planPow(s *rig.Scenario, r *rng.Source) {
 			}
 		})
 	})
-	addCommon(s, r)
+	if s.Row.IsOpen() {
+		planOpenNetwork(s, r)
+	} else {
+		addSigning(s)
+		addCommon(s, r)
+	}
 	assumeFinality(s)
 	// It is checked first, because it waits until all members have one chain, and so have reported what they lost.
 	s.Workloads = slices.Insert(s.Workloads, 0, rig.Workload(workload.NewChain(s.Cluster)))
 	// A rollback waives most checks, so only a few seeds provoke one. Each side needs two members to confirm writes.
-	if s.Size >= 4 && r.Below(3) == 0 {
+	if (s.Size >= 4 || s.Row.IsOpen()) && r.Below(3) == 0 {
 		s.Workloads = append(s.Workloads, splitBrain{s.Cluster, sealing.Depth})
 	}
 }

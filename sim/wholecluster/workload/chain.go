@@ -47,8 +47,9 @@ func NewChain(c *rig.Cluster) *Chain {
 
 // Run implements rig.Workload. Each member has its own clients, so that both sides of a partition write.
 func (c *Chain) Run(ctx context.Context) {
-	all := c.cluster.Machines()
-	clients(ctx, c.cluster, "chain", 2*len(all), 3*time.Second, func(ctx context.Context, i int, r *rng.Source) {
+	count := 2 * len(c.cluster.Machines())
+	clients(ctx, c.cluster, "chain", count, 3*time.Second, func(ctx context.Context, i int, r *rng.Source) {
+		all := c.cluster.Machines()       // The miners of an open network change.
 		_ = c.Probe(ctx, all[i%len(all)]) // Faults make requests fail.
 		if r.Below(8) == 0 {
 			c.checkUnconfirmed(ctx, c.cluster.Pick(r))
