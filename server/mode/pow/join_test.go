@@ -1,0 +1,89 @@
+package pow
+
+import (
+	"crypto/ed25519"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"althing/internal/signing"
+	"althing/server/member/core"
+)
+
+func testNetwork(t *testing.T, token string) *Network {
+	key := signing.Of(ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)))
+	n, err := NewNetwork(token, map[string][]string{"a": {"http://a.example:2380"}},
+		map[string]signing.Public{"a": key}, time.Second, 1000)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return n
+}
+
+// TestNetworkID: another ID would part the miners of two releases.
+func TestNetworkID(t *testing.T) {
+	n, err := parseNetwork(testNetwork(t, "token").encode())
+	if err != nil || n.String() != "6e1e66c040a7019f" {
+		t.Errorf("%v: %v", n, err)
+	}
+}
+
+func TestInvalidDescriptions(t *testing.T) {
+	valid := string(testNetwork(t, "token").encode())
+	founder := valid[strings.Index(valid, `{"name"`) : strings.Index(valid, "}]")+1]
+	for _, c := range []struct{ old, new, want string }{
+		{`"format":1`, `"format":2,"rule":1`, "upgrade"},
+		{`"format":1`, `"format":1,"rule":1`, "unknown field"},
+		{founder, "", "from 1 to 256 founders"},
+		{founder, founder + "," + founder, "out of order"},
+		{`"name":"a"`, `"name":"\u001b[2J"`, "not printable"},
+		{"http://a.example:2380", "unix:///run/a", "cannot dial"},
+		{`"blockTimeNanos":1000000000`, `"blockTimeNanos":0`, "block time"},
+		{`"initialHashRate":1000`, `"initialHashRate":0`, "hash rate"},
+	} {
+		_, err := parseNetwork([]byte(strings.Replace(valid, c.old, c.new, 1)))
+		if !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("with %s: %v, want %q", c.new, err, c.want)
+		}
+	}
+}
+
+func TestJoin(t *testing.T) {
+	serve := func(h http.Handler) string {
+		s := httptest.NewServer(h)
+		t.Cleanup(s.Close)
+		return s.URL
+	}
+	miner := func(n *Network) string {
+		return serve(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			_ = json.NewEncoder(w).Encode(invitation{Network: n.encode(), Listen: "0.0.0.0:2380"})
+		}))
+	}
+	one, other := testNetwork(t, "one"), testNetwork(t, "other")
+	a, b, closed := miner(one), miner(other), serve(http.NotFoundHandler())
+	for _, c := range []struct {
+		urls   []string
+		pinned uint64
+		want   string
+	}{
+		{[]string{closed, a}, 0, "joined " + one.String()},
+		{[]string{a, b}, other.ID(), "joined " + other.String()},
+		{[]string{a, b}, 0, "choose one with --network-id"},
+		{[]string{a}, other.ID(), "belongs to network " + one.String()},
+		{[]string{closed}, 0, "founded with --open"},
+	} {
+		contact := &Contact{Env: core.Env{}.WithDefaults(), URLs: c.urls, Network: c.pinned}
+		n, seeds, err := contact.Join(t.Context())
+		got := fmt.Sprint(err)
+		if err == nil && strings.Contains(fmt.Sprint(seeds), "127.0.0.1:2380") {
+			got = "joined " + n.String()
+		}
+		if !strings.Contains(got, c.want) {
+			t.Errorf("%v: %s, want %q", c.urls, got, c.want)
+		}
+	}
+}
