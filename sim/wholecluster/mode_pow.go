@@ -41,7 +41,7 @@ const (
 
 var powMode = Mode{Name: "pow", Rows: []string{"nakamoto", "nakamoto-open"}, plan: planPow,
 	Required: []string{powFork, powDeepReorg, powFinal, powCatchUp, powStateTransfer, workload.ReportedLoss,
-		openNoFounder, openRebuilt}}
+		openNoFounder, openRebuilt, openReplay}}
 
 func planPow(s *rig.Scenario, r *rng.Source) {
 	sealing := pow.Settings{Interval: blockTime, Effort: blockEffort, Depth: rng.Pick(r, []int{1, 2, 3, 4, 6, 6})}

@@ -94,7 +94,7 @@ func (n *openNetwork) configure(m *rig.Machine, c *member.Config, settings *mode
 	open := &pow.OpenSettings{Network: n.network()}
 	c.Token, c.Protocol.Variant, settings.Sealing.Open = networkToken, open.Network.Variant(), open
 	if isFounder(m) {
-		settings.Signing = bft.Signing{Key: keyOf(m.Name)}
+		settings.Signing, c.Join = bft.Signing{Key: keyOf(m.Name)}, nil
 	} else if seeds, ok := n.seeds.Load(m); ok {
 		open.Seeds = seeds.([]overlay.Seed)
 	}
