@@ -109,10 +109,7 @@ func newSampler(self string, sample func() Sample) *sampler {
 		func(s *Sample) float64 { return float64(s.DiskFree) })
 	add("althing_disk_reserve_bytes", "Free space below which writes are refused.",
 		func(s *Sample) float64 { return float64(s.DiskReserve) })
-	number(count, "etcd_network_client_grpc_received_bytes_total", "Bytes received from clients.",
-		func(s *Sample) float64 { return float64(s.ReceivedBytes) })
-	number(count, "etcd_network_client_grpc_sent_bytes_total", "Bytes sent to clients.",
-		func(s *Sample) float64 { return float64(s.SentBytes) })
+	addClientTraffic(number)
 	addStalls(add)
 	addRanges(add)
 	addOverlay(number)
@@ -195,6 +192,13 @@ func (s *sampler) Collect(c chan<- prometheus.Metric) {
 			c <- prometheus.MustNewConstMetric(n.desc, n.kind, n.of(p), p.ID)
 		}
 	}
+}
+
+func addClientTraffic(number func(kind prometheus.ValueType, name, help string, of func(*Sample) float64)) {
+	number(prometheus.CounterValue, "etcd_network_client_grpc_received_bytes_total", "Bytes received from clients.",
+		func(s *Sample) float64 { return float64(s.ReceivedBytes) })
+	number(prometheus.CounterValue, "etcd_network_client_grpc_sent_bytes_total", "Bytes sent to clients.",
+		func(s *Sample) float64 { return float64(s.SentBytes) })
 }
 
 func addRanges(add func(name, help string, of func(*Sample) float64)) {

@@ -67,7 +67,8 @@ func planOpenNetwork(s *rig.Scenario, r *rng.Source) {
 	}
 	leave := rig.Procedure{Name: "a miner leaves", Run: n.leave}
 	s.Procedures = append(s.Procedures, operator.RollingRestart(c), leave,
-		rig.Procedure{Name: "a miner joins", Run: n.add}, rig.Procedure{Name: "a miner loses its disk", Run: n.loseDisk},
+		rig.Procedure{Name: "a miner joins", Run: n.add},
+		rig.Procedure{Name: "a miner loses its disk", Run: n.loseDisk},
 		rig.Procedure{Name: "a miner loses its store", Run: n.loseStore})
 	if n.foundersLeave {
 		s.Undisturbed = append(s.Undisturbed, rig.Procedure{Name: "the founders leave", Run: n.dropFounders})

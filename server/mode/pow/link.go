@@ -46,7 +46,7 @@ func (l *link) Admit(remote net.Addr) (release func(), ok bool) { return l.overl
 // Serve implements node.Overlay.
 func (l *link) Serve(conn net.Conn) error { return l.overlay.Serve(conn) }
 
-// Send implements node.Overlay. It drops what is addressed to a founder, which is reached only as a peer like any other.
+// Send implements node.Overlay. It drops what is addressed to a founder, which is a peer like any other.
 func (l *link) Send(to process.ID, m process.Msg) {
 	switch {
 	case to == archiveID:
