@@ -35,6 +35,13 @@ func RepairFiles(store string) []string {
 	return []string{store + corruptSuffix, store + damagedSuffix, store + repairingSuffix}
 }
 
+// ErrReplay is the cause with which a mode has an intact store replaced. That is not reported as a repair of the disk.
+var ErrReplay = errors.New("a chain with more work has replaced blocks that the store had applied, so the state is " +
+	"computed again from the first block")
+
+// isReplay reports whether a saved cause is ErrReplay.
+func isReplay(cause string) bool { return strings.Contains(cause, ErrReplay.Error()) }
+
 // A Failer is an open store.
 type Failer interface {
 	// Err returns why the store has failed, or nil. An error that wraps kv.ErrDamaged calls for a repair.
@@ -114,7 +121,12 @@ func (r *Repairs) resume(s StoreSpec, open func(existing bool) (Failer, error)) 
 // begin makes a store pending.
 func (r *Repairs) begin(dir, cause string) {
 	h := r.host
-	h.Log.Warn("a store is damaged, and is rebuilt from the other members", "store", h.Dir.Join(dir), "cause", cause)
+	if isReplay(cause) {
+		h.Log.Warn(ErrReplay.Error())
+	} else {
+		h.Log.Warn("a store is damaged, and is rebuilt from the other members", "store", h.Dir.Join(dir),
+			"cause", cause)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.pending[dir] = cause
@@ -248,7 +260,7 @@ func (r *Repairs) Pending(dir string) bool {
 // Finish ends the repair of a store that is up to date again, and reports it. source says where the data came from.
 func (r *Repairs) Finish(dir, source string) error {
 	cause, pending, err := r.end(dir)
-	if pending && err == nil {
+	if pending && err == nil && !isReplay(cause) {
 		r.host.Repaired("store", fmt.Sprintf("%s was rebuilt from %s; the cause: %s", dir, source, cause))
 	}
 	return err
@@ -299,7 +311,11 @@ func (r *Repairs) Unfinished() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	all := slices.Collect(maps.Values(r.unfinished))
-	for dir := range r.pending {
+	for dir, cause := range r.pending {
+		if isReplay(cause) {
+			all = append(all, ErrReplay.Error())
+			continue
+		}
 		all = append(all, "the store "+dir+" was damaged, and waits for the data of another member")
 	}
 	slices.Sort(all)

@@ -2,7 +2,6 @@ package pow
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -21,15 +20,11 @@ const (
 	roleSyncing = "syncing"
 )
 
-// errReplay is the cause with which the store is replaced after a deep reorganization.
-var errReplay = errors.New("a chain with more work has replaced blocks that the store had applied, so the state is " +
-	"computed again from the first block")
-
 // awaitReplay has the member restart with the genesis state when the process asks for that.
 func (m *OpenMode) awaitReplay(ctx context.Context) {
 	for range m.Host.NowAndEvery(ctx, m.Host.Heartbeat) {
 		if m.chain.needsReplay.Load() {
-			m.Host.Store.Condemn(errReplay)
+			m.Host.Store.Condemn(deploy.ErrReplay)
 			return
 		}
 	}
