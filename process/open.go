@@ -22,7 +22,7 @@ type Replayer interface {
 	Process
 
 	// NeedsReplay reports whether the application holds entries that the log no longer has, and no earlier state is
-	// left. The host then stops the process, resets the application to the founders' State, and starts the process
-	// again with its log. It may also do that unasked, if the application's data are damaged.
+	// left. The host then stops the process, durably resets the application to the founders' State, and starts the
+	// process again with its log. It may also do that unasked, if the application's data are damaged.
 	NeedsReplay() bool
 }

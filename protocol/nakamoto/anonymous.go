@@ -116,7 +116,8 @@ func (p *mempool) clone() mempool {
 func (r *Nakamoto) admitAnonymous(from process.ID, t *Transaction) (w waiting, ok bool) {
 	p, s := &r.open.mempool, r.open.mempool.shares[from]
 	own := from == r.cfg.Self
-	if !own && (!t.liveAt(uint64(len(r.chain))) || s.count >= maxFromPeer || p.total.count >= maxAnonymous) {
+	if !own && (!t.liveAt(uint64(len(r.chain))) || !r.has(t.Since) ||
+		s.count >= maxFromPeer || p.total.count >= maxAnonymous) {
 		return w, false
 	}
 	b := t.Append([]byte{tagTransaction})
@@ -182,7 +183,8 @@ func (p *mempool) mix(members []waiting, self process.ID) []waiting {
 // for the next one, so that a busy miner makes few transactions.
 func (r *Nakamoto) askAnonymously(a asked, out *process.Output) {
 	own := r.pool.own
-	if n := len(own); n > 0 && own[n-1].sent == nil && own[n-1].size+a.size <= r.maxBatch()-transactionOverhead {
+	if n := len(own); n > 0 && own[n-1].sent == nil &&
+		r.hasRoomFor(len(own[n-1].reqs)+len(a.reqs), own[n-1].size+a.size) {
 		last := &own[n-1]
 		last.reqs, last.reads = append(slices.Clip(last.reqs), a.reqs...), append(slices.Clip(last.reads), a.reads...)
 		last.size += a.size

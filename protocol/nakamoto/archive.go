@@ -110,7 +110,7 @@ func (r *Nakamoto) release(out *process.Output) {
 // checkpointOpen truncates the log. It first forgets the branches that leave the chain before the contents in memory:
 // should one of them come to have the most work, it is fetched again.
 func (r *Nakamoto) checkpointOpen(out *process.Output) {
-	if low := r.lastDropped().Height; r.adrift == nil && len(r.path) == 0 {
+	if low := r.lastDropped().Height; r.adrift == nil && len(r.path) == 0 && !r.refetching() {
 		r.forgetBranchesBelow(low)
 	}
 	m, size := r.snapshot(), 0

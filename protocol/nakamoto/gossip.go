@@ -101,7 +101,7 @@ func (r *Nakamoto) onHeaders(from process.ID, m *Headers, out *process.Output) {
 	for i, h := range m.Headers {
 		if n, known := r.nodes[h.Hash()]; known {
 			if !n.linked {
-				r.aim(n)
+				r.pursue(n, out)
 			}
 			continue
 		}
@@ -116,16 +116,34 @@ func (r *Nakamoto) onHeaders(from process.ID, m *Headers, out *process.Output) {
 		if r.nodes[r.rival.Hash].work.Less(n.work) {
 			r.rival = n.Place
 		}
-		r.aim(n)
+		r.pursue(n, out)
 	}
-	if last := r.nodes[m.Headers[len(m.Headers)-1].Hash()]; len(m.Headers) < maxHeaders || r.onPath(last) {
-		r.compare(last) // Otherwise their chain may go on, and leave this one.
+	last := m.Headers[len(m.Headers)-1].Hash()
+	if len(m.Headers) < maxHeaders { // Otherwise their chain may go on.
+		r.compare(r.nodes[last])
 	}
 	r.tree.prune()
 	if len(m.Headers) == maxHeaders {
-		out.Send(from, &Locate{r.locator()})
+		known := r.locator()
+		if n, kept := r.nodes[last]; kept && !r.has(n.Place) && !r.onPath(n) { // It has less work so far.
+			known = slices.Insert(known, 0, last)
+		}
+		out.Send(from, &Locate{known})
 	}
 	r.fetch(from, out)
+}
+
+// pursue aims at a block. The first content on the way may have come before its predecessor, while another branch was
+// the aim. Nobody would send it again, so it is linked here.
+func (r *Nakamoto) pursue(n node, out *process.Output) {
+	if r.aim(n); len(r.path) == 0 {
+		return
+	}
+	if first := r.nodes[r.path[0]]; first.block != nil && r.nodes[first.header.Previous].linked {
+		for _, b := range r.link(first, first.block) {
+			out.Save(&Kept{*b})
+		}
+	}
 }
 
 // locator names blocks that lead to the one with the most work, the last ones first and then fewer and fewer.

@@ -26,8 +26,26 @@ func (r *Nakamoto) maxBatch() int {
 // fits reports whether every replica can pass a block on. One that is larger could reach only some of them.
 func (r *Nakamoto) fits(b *Block) bool { return b.size()+envelope <= r.frame() }
 
-// full reports whether a block or a message may have no more transactions than these.
-func (r *Nakamoto) full(txs []*Transaction) bool { return r.open != nil && len(txs) == maxTxs }
+// A batch is the transactions of a block or a message.
+type batch struct {
+	txs            []*Transaction
+	size, requests int
+}
+
+func (b *batch) add(w waiting) {
+	b.txs, b.size, b.requests = append(b.txs, w.Transaction), b.size+w.size, b.requests+len(w.Reqs)
+}
+
+// takes reports whether a batch of at most so many bytes has room for another transaction. An empty one always has.
+func (r *Nakamoto) takes(b *batch, w waiting, bytes int) bool {
+	return len(b.txs) == 0 || b.size+w.size <= bytes &&
+		(r.open == nil || len(b.txs) < maxTxs && b.requests+len(w.Reqs) <= maxRequests)
+}
+
+// hasRoomFor reports whether a transaction of this replica can have so many requests of so many bytes.
+func (r *Nakamoto) hasRoomFor(requests, bytes int) bool {
+	return bytes <= r.maxBatch()-transactionOverhead && (r.open == nil || requests <= maxRequests/8)
+}
 
 // hasRoom reports whether the pool takes more bytes of a replica that has some there. All compete for one frame, and
 // each is sure of its equal part of a second.
@@ -39,14 +57,14 @@ func (r *Nakamoto) hasRoom(theirs, more int) bool {
 // relay sends transactions to all peers but one, in as many messages as they need.
 func (r *Nakamoto) relay(but process.ID, txs []waiting, out *process.Output) {
 	for len(txs) > 0 {
-		m, size := &Relay{By: r.cfg.Self}, 0
-		for len(txs) > 0 && (size == 0 || size+txs[0].size <= r.maxBatch() && !r.full(m.Txs)) {
-			m.Txs, size, txs = append(m.Txs, txs[0].Transaction), size+txs[0].size, txs[1:]
+		var b batch
+		for ; len(txs) > 0 && r.takes(&b, txs[0], r.maxBatch()); txs = txs[1:] {
+			b.add(txs[0])
 		}
 		if r.open != nil {
-			r.toPeers(but, &Gossip{m.Txs}, out)
+			r.toPeers(but, &Gossip{b.txs}, out)
 		} else {
-			r.toPeers(but, m, out)
+			r.toPeers(but, &Relay{By: r.cfg.Self, Txs: b.txs}, out)
 		}
 	}
 }

@@ -10,10 +10,10 @@ import (
 )
 
 // recent returns what the chain leads to, also the blocks that are not committed. A replica that is adrift cannot tell,
-// and one that syncs need not.
+// nor can one that reloads.
 func (r *Nakamoto) recent() *Ledger {
 	l := r.ledger.copy()
-	if r.adrift != nil || r.syncing() {
+	if r.adrift != nil || r.reloading() {
 		return &l
 	}
 	for height := l.Height + 1; height < uint64(len(r.chain)); height++ {
@@ -71,7 +71,7 @@ const leastBlock = 64 << 10
 
 // pick returns the transactions that can be executed after the chain, up to Config.BatchBytes. Replicas take turns to
 // be the first, so that none of them can fill all blocks.
-func (r *Nakamoto) pick() (txs []*Transaction) {
+func (r *Nakamoto) pick() []*Transaction {
 	if r.adrift != nil {
 		return nil // what was executed is not known
 	}
@@ -85,16 +85,17 @@ func (r *Nakamoto) pick() (txs []*Transaction) {
 	if r.open != nil {
 		all = r.open.mempool.mix(all, r.cfg.Self)
 	}
-	l, size := r.recent(), 0
+	l, b := r.recent(), batch{}
 	for _, w := range all {
-		if r.full(txs) || len(txs) > 0 && size+w.size > min(max(r.cfg.BatchBytes, leastBlock), r.maxBatch()) {
+		fits := r.takes(&b, w, min(max(r.cfg.BatchBytes, leastBlock), r.maxBatch()))
+		if !fits && r.open == nil { // In an open network, a stranger's large transaction must not keep out the rest.
 			break
 		}
-		if l.take(w.Transaction, r.has) {
-			txs, size = append(txs, w.Transaction), size+w.size
+		if fits && l.take(w.Transaction, r.has) {
+			b.add(w)
 		}
 	}
-	return txs
+	return b.txs
 }
 
 // onSealed takes in the block that this replica has sealed. All that it links is on its way to the disk before the

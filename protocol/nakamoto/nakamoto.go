@@ -134,8 +134,9 @@ func (r *Nakamoto) Step(in process.Input, out *process.Output) {
 	if r.moved {
 		r.follow(out)
 	}
-	if r.open != nil {
-		r.open.behind = r.syncing()
+	if o := r.open; o != nil {
+		o.behind = r.syncing()
+		o.caughtUp = o.caughtUp || !o.behind && !r.blind
 	}
 }
 

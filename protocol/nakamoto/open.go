@@ -64,6 +64,7 @@ type openState struct {
 	neighbors map[process.ID]neighbor // one for each peer
 	probed    int                     // the contact to probe next
 	waited    int                     // ticks since contents were last asked for
+	switched  bool                    // in this tick, from the peer that was asked for them to one that announced them
 	mempool   mempool
 	issued    bool // an anonymous transaction was made in this tick
 	archive   archiveState
@@ -71,6 +72,7 @@ type openState struct {
 	reached   uint64 // an index that the application has applied
 	lagged    int    // ticks for which it has been backlogged
 	behind    bool   // see syncing
+	caughtUp  bool   // it has not been behind at some time since it started; see mayMine
 	stuck     bool   // see NeedsReplay
 }
 
@@ -97,11 +99,18 @@ func (r *Nakamoto) frame() int {
 	return r.cfg.Frame()
 }
 
-// syncing reports whether this miner of an open network is too far behind to mine or to serve clients.
+// syncing reports whether this miner of an open network is too far behind to serve clients.
 func (r *Nakamoto) syncing() bool {
 	return r.open != nil && r.adrift == nil &&
-		(len(r.path) > maxOpen || r.unregistered() && len(r.chain) == 1 || r.lacksContents())
+		(len(r.path) > maxOpen || r.unregistered() && len(r.chain) == 1 || r.reloading())
 }
+
+// reloading reports whether the application of such a miner has yet to get contents that are archived.
+func (r *Nakamoto) reloading() bool { return r.open != nil && r.adrift == nil && r.lacksContents() }
+
+// mayMine reports whether such a miner extends its chain. Once it has caught up, headers alone never stop it again: an
+// attacker that withholds their contents has to be overtaken.
+func (r *Nakamoto) mayMine() bool { return !r.syncing() || r.open.caughtUp && !r.reloading() }
 
 // A Sync says how far a miner is.
 type Sync struct {
@@ -125,7 +134,7 @@ func (r *Nakamoto) tickOpen(out *process.Output) {
 	r.tickPeers(out)
 	r.tickBacklog()
 	r.tickArchive(out)
-	if r.open.issued = false; r.unregistered() {
+	if r.open.issued, r.open.switched = false, false; r.unregistered() {
 		r.issue(out)
 	}
 }
@@ -176,10 +185,13 @@ func (o *openState) appendState(b []byte, peers []process.ID) []byte {
 		return b
 	}
 	for _, id := range peers {
-		b = wire.AppendUints(b, uint64(o.neighbors[id].silent), uint64(o.neighbors[id].wasted))
+		n := o.neighbors[id]
+		b = wire.AppendUints(b, uint64(n.silent), uint64(n.asked), n.proven)
+		b = signed.AppendList(b, n.branch, func(b []byte, n node) []byte { return n.append(b) })
 	}
 	b = wire.AppendUints(o.due.append(b), uint64(o.probed), uint64(o.waited), o.reached, uint64(o.lagged))
 	b = append(b, wire.Flag(o.issued, 1)|wire.Flag(o.behind, 2)|wire.Flag(o.stuck, 4))
+	b = append(b, wire.Flag(o.switched, 1)|wire.Flag(o.caughtUp, 2))
 	b = signed.AppendList(b, o.mempool.txs, func(b []byte, t anonymous) []byte {
 		return wire.AppendUints(append(b, t.digest[:]...), uint64(t.source))
 	})

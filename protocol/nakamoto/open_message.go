@@ -10,9 +10,9 @@ import (
 	"althing/protocol/internal/signed"
 )
 
-// maxTxs bounds the transactions of a block or a Gossip in an open network, and so the signatures that one message can
-// make a miner verify.
-const maxTxs = 1024
+// Limits on a block or a Gossip in an open network. They bound the signatures that one message can make a miner verify,
+// those of members and those of clients, and the entries of a block.
+const maxTxs, maxRequests = 1024, 8192
 
 // Body is Content in an open network. It needs no signature, because the header's work covers the block.
 type Body struct{ Block Block }
@@ -57,7 +57,11 @@ func (m *Gossip) VerifyQuoted(v process.Verifier) bool { return verifyOpen(m.Txs
 // membership change is sensible depends on a host's settings, and miners must not disagree about a block.
 func verifyOpen(txs []*Transaction, v process.Verifier) bool {
 	checker, checks := v.(process.Checker)
-	return len(txs) <= maxTxs && !slices.ContainsFunc(txs, func(t *Transaction) bool {
+	count := 0
+	for _, t := range txs {
+		count += len(t.Reqs)
+	}
+	return len(txs) <= maxTxs && count <= maxRequests && !slices.ContainsFunc(txs, func(t *Transaction) bool {
 		switch {
 		case slices.ContainsFunc(t.Reqs, func(q process.Request) bool { return !requests.Command(q) }):
 			return true

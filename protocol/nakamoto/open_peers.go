@@ -9,8 +9,10 @@ import (
 
 // A neighbor is what a miner of an open network remembers of a peer.
 type neighbor struct {
-	silent int // ticks since it was last heard
-	wasted int // new headers from it in this tick that did not lead to the most work
+	silent int    // ticks since it was last heard
+	asked  int    // ticks for which the answer to a Locate is still awaited
+	branch tail   // of the headers that it is sending, while they lead to less work than the goal
+	proven uint64 // the height of such a branch that has turned out to have more; 0: none
 }
 
 // meet makes the sender of a message a peer, and reports false if there is no room for it. Registered members always
@@ -38,7 +40,8 @@ func (r *Nakamoto) meet(id process.ID) bool {
 func (r *Nakamoto) tickPeers(out *process.Output) {
 	o := r.open
 	r.peers = slices.DeleteFunc(r.peers, func(id process.ID) bool {
-		n := neighbor{silent: o.neighbors[id].silent + 1}
+		n := o.neighbors[id]
+		n.silent, n.asked = n.silent+1, max(n.asked-1, 0)
 		if o.neighbors[id] = n; n.silent > maxSilent {
 			delete(o.neighbors, id)
 		}
@@ -54,34 +57,6 @@ func (r *Nakamoto) tickPeers(out *process.Output) {
 			out.Send(id, m)
 		}
 	}
-}
-
-// onOpenHeaders takes in the headers of a peer, unless it has used up its share of this tick. Headers that branch off
-// long ago may cost next to nothing, and each costs the receiver more than the sender.
-func (r *Nakamoto) onOpenHeaders(from process.ID, m *Headers, out *process.Output) {
-	n := r.open.neighbors[from]
-	if n.wasted >= maxHeaders || len(m.Headers) == 0 {
-		return
-	}
-	last := m.Headers[len(m.Headers)-1].Hash()
-	was, known := r.nodes[last]
-	if known && r.missed > 1 && r.onPath(was) {
-		r.opened = 0 // The peer that was asked is slow or withholds. This one has the contents.
-	}
-	r.onHeaders(from, m, out)
-	if now, ok := r.nodes[last]; known || !ok || !r.onPath(now) {
-		n.wasted += len(m.Headers)
-		r.open.neighbors[from] = n
-	}
-}
-
-// onPath reports whether the content of a block is wanted.
-func (t *tree) onPath(n node) bool {
-	if len(t.path) == 0 {
-		return false
-	}
-	i := n.Height - t.nodes[t.path[0]].Height
-	return i < uint64(len(t.path)) && t.path[i] == n.Hash
 }
 
 // downloading reports whether contents that were asked for are still arriving, so that to ask again would only fetch

@@ -121,6 +121,7 @@ func TestOpenMessagesThatAreNotAuthentic(t *testing.T) {
 		"in a member's name":  {simsig.Sign(member, 9).(*Transaction)},
 		"a membership change": {simsig.Sign(change, 2).(*Transaction)},
 		"with a signature":    {padded},
+		"too many requests":   {{By: process.Anonymous, Reqs: make([]process.Request, maxRequests+1)}},
 		"too many":            slices.Repeat(good, maxTxs),
 	} {
 		b := Block{Header: r.tip().header, Txs: txs}
@@ -189,18 +190,133 @@ func TestOnePeerCannotFillMempoolOrBlocks(t *testing.T) {
 	}
 }
 
-func TestCheapHeadersAreRationed(t *testing.T) {
-	r, _ := founder(OpenOptions{})
-	genesis := r.tip()
-	for n := range 2 * maxHeaders {
-		h := blocks.Header{Version: 1, Previous: genesis.Hash, Time: uint32(n + 1), Bits: r.first}
-		for !h.Sealed() {
-			h.Nonce++
-		}
-		receive(r, 9, &Headers{[]blocks.Header{h}})
+// branch returns sealed blocks after one of a tree, which it adds to the tree. step is the seconds between them.
+func branch(t *tree, after node, n int, step uint32, by process.ID) (all []Block, headers []blocks.Header) {
+	for range n {
+		b := Block{By: by}
+		b.Header = blocks.Header{Version: 1, Previous: after.Hash, Time: after.header.Time + step, Bits: t.bits(&after)}
+		b.Header.Root, _ = b.root()
+		b = simsig.Work(&Template{b}).(*Template).Block
+		after, all, headers = t.insert(b.Header, after), append(all, b), append(headers, b.Header)
 	}
-	if len(r.nodes) > maxHeaders+2 {
-		t.Errorf("it took in %d headers of one peer in a tick", len(r.nodes))
+	return all, headers
+}
+
+// withChain returns a founder that has a chain of its own, of blocks that take effort tries at first.
+func withChain(p process.Protocol, n int, step uint32, by process.ID) *Nakamoto {
+	r := p.New(process.Config{Self: by, Effort: 64, Depth: 2, Interval: time.Second}).(*Nakamoto)
+	s := &process.State{Group: process.Group{Voters: []process.ID{1, 2}}}
+	r.Step(process.Input{Kind: process.Start, State: s}, &process.Output{})
+	all, _ := branch(&r.tree, r.tip(), n, step, by)
+	for i := range all {
+		r.link(r.nodes[all[i].Header.Hash()], &all[i])
+	}
+	return r
+}
+
+// syncHeaders lets r ask a peer for headers until it has no more questions, and returns the most that it stored.
+func syncHeaders(r, peer *Nakamoto) (most int) {
+	for m, rounds := process.Msg(&Headers{[]blocks.Header{peer.tip().header}}), 0; m != nil && rounds < 100; rounds++ {
+		out := receive(r, peer.cfg.Self, m)
+		m, most = nil, max(most, len(r.nodes))
+		for _, e := range out.Effects {
+			if _, ok := e.Msg.(*Locate); !ok {
+				continue
+			}
+			if answer := receive(peer, r.cfg.Self, e.Msg).Effects; len(answer) > 0 {
+				m = answer[0].Msg
+			}
+		}
+	}
+	return most
+}
+
+// The long chain has more work only after more headers than a message, or the room beside the chain, can hold.
+func TestLongBranchIsStoredOnlyIfItHasMoreWork(t *testing.T) {
+	const length = maxSide + 2*maxHeaders
+	long := withChain(OpenSimulation, length, 100, 2) // It is far behind its schedule, so its blocks are easy.
+	total := long.tip().work.Float64()
+	for _, share := range []float64{0.9, 1.1} {
+		own := int(total * share / 64)
+		r := withChain(OpenSimulation, own, 1, 1)
+		better := r.tip().work.Less(long.tip().work)
+		most := syncHeaders(r, long)
+		if better != (share < 1) || better != (r.goal().Hash == long.tip().Hash) || !better && most > own+1 {
+			t.Errorf("with %v of its work, it stores %d headers beside its %d, and aims at %v", share, most, own,
+				r.goal().Place)
+		}
+	}
+}
+
+func TestClosedNetworkFollowsABranchLongerThanAMessage(t *testing.T) {
+	long := withChain(Protocol, 3*maxHeaders, 100, 2)
+	r := withChain(Protocol, int(long.tip().work.Float64()*0.9/64), 1, 1)
+	if syncHeaders(r, long); r.goal().Hash != long.tip().Hash {
+		t.Errorf("it aims at %v", r.goal().Place)
+	}
+}
+
+func TestContentThatCameEarlyIsLinked(t *testing.T) {
+	r, peer := withChain(OpenSimulation, 0, 1, 1), withChain(OpenSimulation, 2, 1, 2)
+	syncHeaders(r, peer)
+	receive(r, 2, &Body{*peer.at(2).block})
+	r.giveUp()
+	receive(r, 2, &Body{*peer.at(1).block})
+	if syncHeaders(r, peer); r.tip().Height != 2 {
+		t.Errorf("it stays at %v", r.tip().Place)
+	}
+}
+
+func TestWithheldContentsDoNotStopMining(t *testing.T) {
+	r := withChain(OpenSimulation, 2, 1, 1)
+	receive(r, 2, &Headers{[]blocks.Header{r.tip().header}})
+	scratch := r.tree.clone()
+	_, withheld := branch(&scratch, r.tip(), 2*maxOpen, 100, 9)
+	if receive(r, 9, &Headers{withheld}); len(r.path) != len(withheld) {
+		t.Fatal("it does not want the contents")
+	}
+	r.mining = false
+	mined(t, tick(r))
+}
+
+func TestLargeTransactionDoesNotKeepOthersOut(t *testing.T) {
+	r, _ := founder(OpenOptions{})
+	junk := anonymousTx(r, 1, 1)
+	junk.Since.Height = 1 << 60
+	receive(r, 7, &Gossip{[]*Transaction{junk, anonymousTx(r, 2, 1), anonymousTx(r, 3, 1)}})
+	receive(r, 8, &Gossip{[]*Transaction{anonymousTx(r, 4, r.cfg.BatchBytes)}})
+	if n, b := len(r.open.mempool.txs), mined(t, tick(r)).Block; n != 3 || len(b.Txs) != 2 {
+		t.Errorf("the mempool has %d transactions, and the block %d", n, len(b.Txs))
+	}
+}
+
+func TestBusyMinerKeepsTheLimitsOfABlock(t *testing.T) {
+	r, _ := founder(OpenOptions{})
+	out := &process.Output{}
+	r.Step(process.Input{Kind: process.Submit, Reqs: slices.Repeat([]process.Request{{}}, 2*maxRequests)}, out)
+	for _, e := range out.Effects {
+		for _, e := range receive(r, 1, e.Msg).Effects {
+			if m, ok := e.Msg.(*Gossip); ok && !simsig.Holds(m, 1) {
+				t.Error("peers refuse its transactions")
+			}
+		}
+	}
+	if b := mined(t, tick(r)).Block; len(b.Txs) < 2 || !simsig.Holds(&Body{b}, 1) {
+		t.Errorf("peers refuse its block of %d transactions", len(b.Txs))
+	}
+}
+
+// Its earlier transactions are in the chain that it syncs, and must not be taken for those that wait.
+func TestFounderWithoutItsDiskUsesNewNumbers(t *testing.T) {
+	lives := map[uint64]bool{}
+	for _, date := range []int64{1e9, 1e9 + 60} {
+		r := OpenSimulation.New(process.Config{Self: 1}).(*Nakamoto)
+		s := &process.State{Group: process.Group{Voters: []process.ID{1, 2}}}
+		r.Step(process.Input{Kind: process.Start, State: s, Date: date}, &process.Output{})
+		lives[r.life] = true
+	}
+	if len(lives) != 2 {
+		t.Errorf("both number their transactions in life %v", lives)
 	}
 }
 

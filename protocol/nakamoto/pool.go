@@ -70,7 +70,7 @@ func (r *Nakamoto) submit(reqs []process.Request, out *process.Output) {
 		case own > r.cfg.Frame():
 			out.Refuse(one, process.Busy, 0)
 		default:
-			if a.size+size > most {
+			if !r.hasRoomFor(len(a.reqs)+1, a.size+size) {
 				r.ask(a, out)
 				a = asked{}
 			}
@@ -180,7 +180,7 @@ func (p *pool) begin() { p.number, p.own = 0, nil }
 // renumber begins a new life if the chain has transactions of this replica that it does not know to have made: its disk
 // was replaced. Those that wait get numbers that are still free.
 func (r *Nakamoto) renumber(out *process.Output) {
-	if r.adrift != nil || r.unregistered() || r.syncing() {
+	if r.adrift != nil || r.unregistered() || r.reloading() {
 		return
 	}
 	a := r.recent().account(r.cfg.Self)

@@ -21,7 +21,7 @@ func (r *Nakamoto) startOpen(in *process.Input, out *process.Output) {
 	if r.group = s.Group.Voters; len(r.group) == 0 {
 		panic(process.ErrStateLost) // The host has to supply the founders' state.
 	}
-	r.life++
+	r.life = max(r.life+1, uint64(max(in.Date, 0))) // A founder that has lost its disk must not use a number again.
 	r.applied, r.open.reached, r.silent = s.Index, s.Index, maxSilent+1
 	if r.base.Index == 0 { // It has never run.
 		assert(s.Index == 0, "an open network begins with an empty state, which every joiner can compute")
@@ -111,6 +111,9 @@ func (r *Nakamoto) loadOpen(c *Checkpoint) {
 func (r *Nakamoto) delivered(height uint64, out *process.Output) {
 	if o := r.open; height > o.due.Height || !r.has(o.due) {
 		o.due = r.at(height).Place
+	}
+	if r.open.Archive != 0 { // Only the monitor needs them, and they would keep archived contents in memory.
+		r.given = slices.DeleteFunc(r.given, func(e process.Entry) bool { return e.Epoch+1 < r.ledger.Height })
 	}
 	r.settleAnonymous()
 	r.reload(out)

@@ -23,7 +23,7 @@ func (r *Nakamoto) stranded() bool { return r.adrift != nil && r.own() == nil }
 // branch that its application holds, until that or another replica's branch has the most work.
 func (r *Nakamoto) parent() (n node, ok bool) {
 	if r.open != nil {
-		return r.tip(), !r.syncing()
+		return r.tip(), r.mayMine()
 	}
 	if !r.stranded() || r.returning() {
 		return r.tip(), true

@@ -244,21 +244,36 @@ func (t *tree) beside() (all []node) {
 	return all
 }
 
+// goal returns the block with the most work whose content is here or wanted.
+func (t *tree) goal() node {
+	if len(t.path) > 0 {
+		return t.nodes[t.path[len(t.path)-1]]
+	}
+	return t.tip()
+}
+
+// onPath reports whether the content of a block is wanted.
+func (t *tree) onPath(n node) bool {
+	if len(t.path) == 0 {
+		return false
+	}
+	i := n.Height - t.nodes[t.path[0]].Height
+	return i < uint64(len(t.path)) && t.path[i] == n.Hash
+}
+
 // aim has the contents fetched that lead to n, if no other block that is known has more work.
 func (t *tree) aim(n node) {
-	goal := t.tip()
-	if len(t.path) > 0 {
-		goal = t.nodes[t.path[len(t.path)-1]]
-	}
+	goal := t.goal()
 	if !goal.work.Less(n.work) {
-		return
-	}
-	if len(t.path) > 0 && n.header.Previous == goal.Hash {
-		t.path = append(t.path, n.Hash)
 		return
 	}
 	var path []blocks.Hash
 	for ; !n.linked; n = t.nodes[n.header.Previous] {
+		if n.Hash == goal.Hash {
+			slices.Reverse(path)
+			t.path = append(t.path, path...)
+			return
+		}
 		path = append(path, n.Hash)
 	}
 	if first := path[len(path)-1]; t.nodes[first].later <= t.ticks {

@@ -70,8 +70,11 @@ func (s *Store) SelectResults(session uint64) {
 	s.selective, s.selected = !s.opts.Byzantine && s.opts.Meta == nil, session
 }
 
-// apply applies entries in one write, and returns how many: it stops early to release large replies. Their results
-// are numbered from first on.
+// maxBatchBytes ends a write to the storage engine. A small command can write much, such as a put with IgnoreValue.
+const maxBatchBytes = 64 << 20
+
+// apply applies entries in one write, and returns how many: it stops early to release large replies and changes. Their
+// results are numbered from first on.
 func (s *Store) apply(es []process.Entry, first int, result func(i int, r any)) int {
 	p := s.pub.Load()
 	assert(p != nil, "apply to a closed store")
@@ -84,7 +87,7 @@ func (s *Store) apply(es []process.Entry, first int, result func(i int, r any)) 
 		if !w.prefetched {
 			w.rest = es[i:]
 		}
-		if w.entry(&es[i], &slots[i]); w.replies.batch >= MaxReplyBytes {
+		if w.entry(&es[i], &slots[i]); w.replies.batch >= MaxReplyBytes || w.b.Len() >= maxBatchBytes {
 			slots = slots[:i+1]
 			break
 		}
@@ -153,7 +156,7 @@ func (w *applyBatch) entry(e *process.Entry, r *resultSlot) {
 	}
 	m.state.Index, m.state.Epoch, w.index = e.Index, e.Epoch, e.Index
 	w.proposer, w.replies.entry = e.By, 0
-	w.unwanted = w.s.selective && e.Req.Client != w.s.selected
+	w.unwanted = w.s.selective && e.Req.Client != w.s.selected || e.By == process.Anonymous && !e.Own
 	switch e.Req.Kind {
 	case process.Command:
 		if r.Err = w.deduplicate(&e.Req); r.Err == nil {
@@ -201,7 +204,8 @@ func (w *applyBatch) markSessionDirty(client uint64) {
 
 func (w *applyBatch) command(cmd []byte, r *resultSlot) (Reply, error) {
 	var p Put
-	if !w.s.meta.access.On && w.s.meta.desc == nil && DecodePut(cmd, &p) { // nearly always
+	plain := !w.s.meta.access.On && w.s.meta.desc == nil && w.proposer != process.Anonymous
+	if plain && DecodePut(cmd, &p) { // nearly always
 		reply, err := w.onPut(&p, r)
 		w.stats.Done(telemetry.OpPut, err)
 		return reply, err
@@ -210,10 +214,10 @@ func (w *applyBatch) command(cmd []byte, r *resultSlot) (Reply, error) {
 	if panicIfNewer(err); err != nil {
 		return nil, ErrCommand
 	}
-	if err := Validate(c, 0); err != nil {
+	if err := w.permitAnonymous(c); err != nil {
 		return nil, err
 	}
-	if err := w.permitAnonymous(c); err != nil {
+	if err := Validate(c, 0); err != nil {
 		return nil, err
 	}
 	if c, err = w.authorize(c); err != nil {

@@ -2,6 +2,8 @@ package kv
 
 import (
 	"bytes"
+	"fmt"
+	"math"
 	"testing"
 	"time"
 
@@ -39,15 +41,43 @@ func TestAnonymousEntryNeedsAUsersSignature(t *testing.T) {
 		s.want(s.by(process.Anonymous, c), auth.ErrDenied)
 	}
 	s.want(s.by(process.Anonymous, signedBy(clientKey(1), bftCluster, 1, put)), auth.ErrNoName)
+	if len(s.signers) > 0 {
+		t.Error("a stranger's key is in the table of signers")
+	}
 	s.vouch(1, "root", 1, 2)
 	s.check(s.by(process.Anonymous, signedBy(clientKey(1), bftCluster, 2, put)))
 
 	// A miner that copies an administrator's command neither executes nor voids it.
 	change, before := signedBy(clientKey(rootClient), bftCluster, 1, addRole("r")), s.Auth()
-	if s.want(s.by(process.Anonymous, change), auth.ErrDenied); s.Auth() != before {
+	if s.want(s.by(process.Anonymous, change), auth.ErrNoName); s.Auth() != before {
 		t.Error("users or roles have changed")
 	}
 	s.check(s.by(1, change))
+}
+
+func TestAnonymousCommandCannotCostMuchMoreThanItsBytes(t *testing.T) {
+	s := newBFT(t, ClusterVersion, 8)
+	s.check(s.by(process.Anonymous, &Put{Key: []byte("k"), Value: []byte("large")}))
+	copying, wide := &Put{Key: []byte("k"), IgnoreValue: true}, &Txn{}
+	for i := range maxAnonymousOps / 2 {
+		wide.Then = append(wide.Then, &Txn{Then: []Op{&Put{Key: fmt.Append(nil, i)}}})
+	}
+	for i, c := range []Command{copying, &Txn{Else: []Op{copying}}, wide} {
+		want := map[bool]error{true: ErrTooManyOps, false: auth.ErrDenied}[c == wide]
+		s.want(s.by(process.Anonymous, c), want)
+		batch := &Batch{Commands: []Command{c}}
+		s.want(s.by(process.Anonymous, signedBy(clientKey(1), bftCluster, uint64(i+1), batch)), want)
+		s.check(s.by(1, c))
+	}
+}
+
+func TestStrangerCannotFillTheAnonymousShareForGood(t *testing.T) {
+	s := newBFT(t, ClusterVersion, 8)
+	for i := range 20 {
+		_ = s.sign(process.Anonymous, 100+i, math.MaxUint64) // The first ones get in.
+		s.tick(0)
+	}
+	s.check(s.sign(process.Anonymous, 1, numberAt(0)))
 }
 
 func TestAnonymousSignersAreBounded(t *testing.T) {
@@ -55,6 +85,7 @@ func TestAnonymousSignersAreBounded(t *testing.T) {
 	s.want(s.sign(process.Anonymous, 1, numberAt(0)), auth.ErrDenied)
 	s.upgrade(1, 2, 3, 4)
 	for i := range 8 {
+		s.tick(0)
 		s.check(s.sign(process.Anonymous, i, numberAt(0)))
 	}
 	s.want(s.sign(process.Anonymous, 8, numberAt(0)), ErrTooManySigners)

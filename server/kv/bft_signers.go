@@ -78,6 +78,9 @@ func (w *applyBatch) useNumber(c *Signed) error {
 		if s.signerShares[w.proposer] >= s.limits.signers || s.reservedForUsers(&s.meta, w.proposer, c.Client) {
 			return ErrTooManySigners
 		}
+		if w.neverForgotten(c) {
+			return ErrTooManySigners
+		}
 		n.by = w.proposer
 	}
 	n.used = w.index
