@@ -59,7 +59,7 @@ func TestAnonymousCommandCannotCostMuchMoreThanItsBytes(t *testing.T) {
 	s := newBFT(t, ClusterVersion, 8)
 	s.check(s.by(process.Anonymous, &Put{Key: []byte("k"), Value: []byte("large")}))
 	copying, wide := &Put{Key: []byte("k"), IgnoreValue: true}, &Txn{}
-	for i := range maxAnonymousOps / 2 {
+	for i := range maxAnonymousOps/2 + 1 {
 		wide.Then = append(wide.Then, &Txn{Then: []Op{&Put{Key: fmt.Append(nil, i)}}})
 	}
 	for i, c := range []Command{copying, &Txn{Else: []Op{copying}}, wide} {
