@@ -68,10 +68,14 @@ const (
 
 // A Replica is one member of the consortium.
 type Replica struct {
-	cfg   process.Config
-	rules Rules
+	cfg     process.Config
+	rules   Rules // of the era
+	rulesOf func(document []byte) (Rules, error)
 
 	// Saved.
+	era      uint64           // of the data; 0: there are none
+	chain    []*Configuration // from era 1 to the latest that is known; replaced, never changed
+	changes  []*Decision      // that ended eras 1, 2 and so on; likewise
 	group    signed.Group
 	number   uint64 // of the last transaction of this replica
 	lines    []line // ascending by submitter
@@ -101,6 +105,9 @@ type Replica struct {
 	stored   uint64 // how many may go
 
 	transfers transfers
+	approvals []approval   // the latest of each member, ascending; that of this replica is saved
+	begun     signed.Group // who has gone on without this replica
+	finished  []Result     // in the last step
 
 	failures []failure // the last ones, for Account alone
 	evidence signed.Evidence
@@ -193,6 +200,7 @@ func (r *Replica) toOthers(m process.Msg, out *process.Output) {
 func (r *Replica) start(s *process.State, out *process.Output) {
 	if len(r.group) == 0 {
 		r.group = s.Group.Voters
+		r.era, r.chain = 1, []*Configuration{{Era: 1, Voters: r.group}}
 		out.Checkpoint(r.snapshot())
 	}
 	if !r.group.Has(r.cfg.Self) {

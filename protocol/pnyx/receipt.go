@@ -10,15 +10,19 @@ import (
 	"althing/protocol/internal/signed"
 )
 
-// ParseID reads what ID.String wrote: the submitter, a point, and the number.
+// ParseID reads what ID.String wrote.
 func ParseID(text string) (ID, error) {
-	by, number, _ := strings.Cut(text, ".")
-	b, err := strconv.ParseUint(by, 10, byBits)
-	n, err2 := strconv.ParseUint(number, 10, 64-byBits)
-	if id := NewID(process.ID(b), n); err == nil && err2 == nil && b > 0 && n > 0 && id.String() == text {
+	var parts [3]uint64 // the last three: era, submitter and number
+	for part := range strings.SplitSeq(text, ".") {
+		n, _ := strconv.ParseUint(part, 10, 64) // The comparison below finds every error.
+		parts = [3]uint64{max(parts[1], 1), parts[2], n}
+	}
+	id := NewID(process.ID(parts[1]), origin(parts[0])+parts[2])
+	if id.By() > 0 && id.serial() > 0 && id.String() == text {
 		return id, nil
 	}
-	return 0, fmt.Errorf("%q is no transaction: expected the number of its submitter and its own, as in 2.17", text)
+	return 0, fmt.Errorf("%q is no transaction: expected the number of its submitter and its own, as in 2.17, "+
+		"behind the era if that is not the first, as in 3.2.17", text)
 }
 
 // An Account is what a replica knows of a transaction.

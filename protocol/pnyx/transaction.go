@@ -10,11 +10,20 @@ import (
 	"althing/protocol/internal/signed"
 )
 
-// An ID identifies a transaction: its submitter, and a number that grows with each of its transactions. The order
-// of IDs is that of seniority: the lower number first.
+// An ID identifies a transaction: its submitter, and a number that grows with each of its transactions. The high bits
+// of the number are the era, so whatever is signed about a transaction counts in one era only. The order of IDs is that
+// of seniority: the lower number first.
 type ID uint64
 
-const byBits = 16
+const (
+	byBits     = 16
+	serialBits = 36 // the low bits of a number, which count within an era
+	// maxSerial bounds the transactions of one submitter in one era, and maxEra the eras.
+	maxSerial, maxEra = 1<<serialBits - 1, 1 << (64 - byBits - serialBits)
+)
+
+// origin returns the number before the first one of an era.
+func origin(era uint64) uint64 { return (era - 1) << serialBits }
 
 // NewID returns the ID of a submitter's transaction.
 func NewID(by process.ID, number uint64) ID { return ID(number<<byBits | uint64(by)) }
@@ -22,11 +31,22 @@ func NewID(by process.ID, number uint64) ID { return ID(number<<byBits | uint64(
 // By returns the submitter.
 func (i ID) By() process.ID { return process.ID(i & (1<<byBits - 1)) }
 
-// Number returns which transaction of the submitter it is, from 1.
+// Number returns which transaction of the submitter it is: from 1, with a jump at the start of each later era.
 func (i ID) Number() uint64 { return uint64(i >> byBits) }
 
-// String returns the submitter and the number.
-func (i ID) String() string { return fmt.Sprintf("%d.%d", i.By(), i.Number()) }
+// Era returns the era in which the transaction was submitted. It can be done in no other.
+func (i ID) Era() uint64 { return i.Number()>>serialBits + 1 }
+
+// serial returns which transaction of the submitter it is in its era, from 1.
+func (i ID) serial() uint64 { return i.Number() & maxSerial }
+
+// String returns the submitter and the number within the era, as in 2.17. An era after the first precedes them: 3.2.17.
+func (i ID) String() string {
+	if i.Era() == 1 {
+		return fmt.Sprintf("%d.%d", i.By(), i.serial())
+	}
+	return fmt.Sprintf("%d.%d.%d", i.Era(), i.By(), i.serial())
+}
 
 // IDs are the names of transactions.
 type IDs []ID
@@ -95,6 +115,8 @@ type Transaction struct {
 	// Upto makes it a barrier, which conflicts with every other transaction. It has the ID of one transaction of each
 	// replica, in the order of the group: all up to these are finished before it.
 	Upto []ID
+	// Next makes a barrier a change: it ends its era, and Next is in force after it.
+	Next *Configuration
 	Sig  signed.Signature
 
 	sum signed.Digest // of all but Sig; zero if it was not computed yet

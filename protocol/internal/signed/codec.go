@@ -69,6 +69,9 @@ func (d *Decoder) Certificate() *Certificate {
 // Voter reads one of the replicas in a certificate.
 func (d *Decoder) Voter() Voter { return Voter{By: d.ID(), Sig: d.Signature()} }
 
+// Group reads a group.
+func (d *Decoder) Group() Group { return List(d, d.ID) }
+
 // Bundle reads a bundle.
 func (d *Decoder) Bundle() *Bundle {
 	b := &Bundle{By: d.ID(), Life: d.Uint(), Number: d.Uint()}
@@ -148,6 +151,11 @@ func Append[M interface{ Append([]byte) []byte }](b []byte, m M) []byte { return
 // AppendVoter appends one of the replicas in a certificate.
 func AppendVoter(b []byte, v Voter) []byte {
 	return wire.AppendBytes(wire.AppendUints(b, uint64(v.By)), v.Sig)
+}
+
+// AppendGroup appends a group.
+func AppendGroup(b []byte, g Group) []byte {
+	return AppendList(b, g, func(b []byte, id process.ID) []byte { return wire.AppendUints(b, uint64(id)) })
 }
 
 // AppendBatch appends a batch.

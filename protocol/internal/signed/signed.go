@@ -80,6 +80,16 @@ type Group []process.ID
 // Has reports whether id is in the group.
 func (g Group) Has(id process.ID) bool { return slices.Contains(g, id) }
 
+// Count returns how many replicas of the group are among ids.
+func (g Group) Count(ids []process.ID) (n int) {
+	for _, id := range g {
+		if slices.Contains(ids, id) {
+			n++
+		}
+	}
+	return n
+}
+
 // Faults is f: the number of Byzantine replicas that the group tolerates.
 func (g Group) Faults() int { return quorum.MostFaults(len(g), quorum.Byzantine) }
 
