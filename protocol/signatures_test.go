@@ -33,7 +33,7 @@ func signedTypes() []process.Signed {
 		&hotstuff.Proposal{}, &hotstuff.Timeout{}, &hotstuff.Advance{}, &hotstuff.Status{}, &hotstuff.Blocks{},
 		&tendermint.Proposal{}, &tendermint.Certified{}, &tendermint.Status{},
 		&pnyx.Transaction{}, &pnyx.Endorsement{}, &pnyx.Report{}, &pnyx.Proposal{}, &pnyx.Decision{}, &pnyx.Refusal{},
-		&pnyx.Status{}, &pnyx.State{}, &pnyx.Fetch{}, &pnyx.Chunk{},
+		&pnyx.Status{}, &pnyx.State{}, &pnyx.Fetch{}, &pnyx.Chunk{}, &pnyx.Approval{}, &pnyx.Lacks{},
 		&nakamoto.Transaction{}, &nakamoto.Content{}, &nakamoto.Relay{}, &nakamoto.State{},
 		&ocr.Observation{}, &ocr.Vote{}, &ocr.Proposal{}, &ocr.Report{}, &ocr.Status{}, &ocr.Conflict{},
 	}

@@ -22,18 +22,21 @@ func (r *Replica) Frontier() []byte {
 }
 
 // Reached reports whether this replica has finished all transactions of a Frontier. A Byzantine member may have sent
-// it, so the caller must bound its size.
+// it, so the caller must bound its size. A replica has finished all of the eras before its own, and a joiner nothing.
 func (r *Replica) Reached(frontier []byte) bool {
 	d := &wire.Decoder{B: frontier}
 	lines := d.Count(3)
-	for d.Require(lines <= len(r.group)); lines > 0 && !d.Bad; lines-- {
+	fits := func(c *Configuration) bool { return lines <= len(c.Voters) }
+	for d.Require(slices.ContainsFunc(r.chain, fits)); lines > 0 && !d.Bad; lines-- {
 		by, own := d.Uint(), &line{}
 		if i := slices.IndexFunc(r.lines, func(l line) bool { return uint64(l.by) == by }); i >= 0 {
 			own = &r.lines[i]
 		}
-		d.Require(d.Uint() <= own.upto)
+		upto := d.Uint()
+		ended := upto < origin(r.era)
+		d.Require(ended || upto <= own.upto)
 		for n := d.Count(1); n > 0 && !d.Bad; n-- {
-			d.Require(own.outcome(d.Uint()) != unfinished)
+			d.Require(own.outcome(d.Uint()) != unfinished || ended)
 		}
 	}
 	return d.Done()

@@ -13,9 +13,9 @@ func covers(upto, others []ID) bool {
 	return !slices.ContainsFunc(others, func(o ID) bool { return !covered(o, upto) })
 }
 
-// covered reports whether upto names this transaction, or a later one of its submitter.
+// covered reports whether upto names this transaction or a later one of its submitter, or is of a later era.
 func covered(id ID, upto []ID) bool {
-	return slices.ContainsFunc(upto, func(o ID) bool { return o.By() == id.By() && o >= id })
+	return id.Era() < eraOf(upto) || slices.ContainsFunc(upto, func(o ID) bool { return o.By() == id.By() && o >= id })
 }
 
 // raise submits a barrier when one is due. The replicas take turns; if one does not do it, the next will.
@@ -26,7 +26,7 @@ func (r *Replica) raise(out *process.Output) {
 	}
 	r.overdue++
 	turn := r.distance(r.barrier.By())
-	if r.number+1 > r.line(r.cfg.Self).upto+window {
+	if !r.mayIssue() || r.late() {
 		return
 	}
 	if r.overdue%(4*patience*uint64(len(r.group))) == 1+4*patience*turn {
@@ -51,11 +51,12 @@ func (r *Replica) latest() *Image {
 // pass records that a barrier is done, and takes the image. All honest replicas have done the same transactions at
 // this point, and the image names them all: its receiver must do none of them again.
 func (r *Replica) pass(t *Transaction) {
-	upto := slices.Clone(t.Upto)
+	upto, past := slices.Clone(t.Upto), Past{}
 	if last := r.latest(); last != nil { // a barrier may cover less than the one before, whose outcomes are forgotten
 		for i := range upto {
 			upto[i] = max(upto[i], last.Upto[i])
 		}
+		past = last.Past
 	}
 	var beyond []ID
 	for _, id := range upto {
@@ -64,7 +65,12 @@ func (r *Replica) pass(t *Transaction) {
 	beyond = slices.DeleteFunc(beyond, func(id ID) bool { return id == t.ID })
 	slices.Sort(beyond)
 	r.barriers++
-	r.mark = &Image{Barriers: r.barriers, Barrier: t.ID, Upto: upto, Beyond: beyond, Data: maps.Clone(r.data)}
+	r.mark = &Image{Barriers: r.barriers, Barrier: t.ID, Upto: upto, Beyond: beyond, Data: maps.Clone(r.data),
+		Past: past}
+	if t.Next != nil {
+		r.mark = opening(r.mark, r.chain[:t.Next.Era:t.Next.Era])
+		r.enter(r.mark)
+	}
 	r.markDigest = r.mark.digest()
 	r.barrier, r.since, r.sinceSize, r.drops = t.ID, nil, 0, 0
 }
@@ -89,9 +95,11 @@ func (r *Replica) vouch() *signed.Vote {
 	return &signed.Vote{Phase: signed.Stable, By: r.cfg.Self, N: r.barriers, Digest: d}
 }
 
-// vouchers returns the votes for an image.
-func (r *Replica) vouchers(barriers uint64, d signed.Digest) *signed.Certificate {
-	return (&signed.Vote{Phase: signed.Stable, N: barriers, Digest: d}).Collect(r.marks)
+// vouchers returns the votes of a group for an image.
+func (r *Replica) vouchers(g signed.Group, barriers uint64, d signed.Digest) *signed.Certificate {
+	c := (&signed.Vote{Phase: signed.Stable, N: barriers, Digest: d}).Collect(r.marks)
+	c.Votes = slices.DeleteFunc(c.Votes, func(v signed.Voter) bool { return !g.Has(v.By) })
+	return c
 }
 
 // onStable counts the replicas that had the same data after a barrier. With a quorum, what came before it may go.
@@ -106,7 +114,7 @@ func (r *Replica) onStable(v *signed.Vote, out *process.Output) {
 	if r.mark == nil {
 		return
 	}
-	if c := r.vouchers(r.barriers, r.markDigest); len(c.Votes) >= r.group.Quorum() {
+	if c := r.vouchers(r.group, r.barriers, r.markDigest); len(c.Votes) >= r.group.Quorum() {
 		r.stable, r.mark = &State{By: r.cfg.Self, Image: r.mark, Proof: c}, nil
 		r.save(r.stable, out)
 		r.forget()
@@ -114,7 +122,8 @@ func (r *Replica) onStable(v *signed.Vote, out *process.Output) {
 }
 
 // forget drops the decisions that the stable image stands for. It keeps in mind for one more image what became of
-// them.
+// them. The last decisions of an era stay for one more image too: a replica that is only a little late needs them to
+// answer its clients.
 func (r *Replica) forget() {
 	for _, id := range r.stable.Image.Upto {
 		l := r.line(id.By())
@@ -123,6 +132,9 @@ func (r *Replica) forget() {
 	}
 	r.history = slices.DeleteFunc(r.history, func(id ID) bool {
 		gone := covered(id, r.stable.Image.Upto) && !slices.Contains(r.since, id)
+		if ended := r.stable.Image.Barrier.Era(); ended < r.era {
+			gone = id.Era() < ended
+		}
 		if gone {
 			delete(r.decided, id)
 		}

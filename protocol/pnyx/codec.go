@@ -23,6 +23,9 @@ const (
 	tagSnapshot
 	tagFetch
 	tagChunk
+	tagApproval
+	tagLacks
+	tagLink
 )
 
 // A decoder reads the parts that messages share.
@@ -77,7 +80,9 @@ func (c *Case) Append(b []byte) []byte {
 func (d *decoder) theCase() *Case {
 	t := d.transaction()
 	if t.size() < d.size/2 { // the rest may be padding
-		t.Sig = d.detach(t.Sig)
+		if t.Sig = d.detach(t.Sig); t.Next != nil {
+			t.Next.Document = d.detach(t.Next.Document)
+		}
 		for i := range t.Ops {
 			t.Ops[i].Value = d.detach(t.Ops[i].Value)
 		}
@@ -142,6 +147,20 @@ func (m *Chunk) AppendBinary(b []byte) ([]byte, error) {
 	return wire.AppendBytes(wire.AppendBytes(wire.AppendUints(b, m.Size, m.Offset), m.Data), m.Sig), nil
 }
 
+func (m *Approval) AppendBinary(b []byte) ([]byte, error) {
+	b = wire.AppendUints(append(b, tagApproval), uint64(m.By), m.Era, m.Serial)
+	return wire.AppendBytes(signed.AppendOptional(b, m.Next, signed.Append), m.Sig), nil
+}
+
+func (m *Lacks) AppendBinary(b []byte) ([]byte, error) {
+	b = wire.AppendUints(appendUints(wire.AppendUints(append(b, tagLacks), uint64(m.By)), m.Eras), m.Barriers)
+	return wire.AppendBytes(append(b, wire.Flag(m.Image, 1)), m.Sig), nil
+}
+
+func (m *Link) AppendBinary(b []byte) ([]byte, error) {
+	return m.Decision.Append(append(b, tagLink)), nil
+}
+
 func (m *Endorsed) AppendBinary(b []byte) ([]byte, error) {
 	return m.Endorsement.Append(m.Transaction.Append(append(b, tagEndorsed))), nil
 }
@@ -179,6 +198,13 @@ func (d *decoder) message(tag byte) process.Msg {
 		return &Fetch{By: d.ID(), Digest: d.Digest(), Offset: d.Uint(), Sig: d.Bytes()}
 	case tagChunk:
 		return &Chunk{By: d.ID(), Digest: d.Digest(), Size: d.Uint(), Offset: d.Uint(), Data: d.Bytes(), Sig: d.Bytes()}
+	case tagApproval:
+		return &Approval{By: d.ID(), Era: d.Uint(), Serial: d.Uint(), Next: signed.Optional(d.Decoder, d.configuration),
+			Sig: d.Bytes()}
+	case tagLacks:
+		return &Lacks{By: d.ID(), Eras: d.uints(), Barriers: d.Uint(), Image: d.Flag(), Sig: d.Bytes()}
+	case tagLink:
+		return &Link{Decision: d.decision()}
 	case tagEndorsed:
 		return &Endorsed{Transaction: d.transaction(), Endorsement: d.endorsement()}
 	case tagStored:

@@ -2,6 +2,7 @@ package pnyx
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -33,6 +34,14 @@ func (c *Configuration) Equal(o *Configuration) bool {
 // Append appends the form on the wire, which is canonical.
 func (c *Configuration) Append(b []byte) []byte {
 	return wire.AppendBytes(signed.AppendGroup(wire.AppendUints(b, c.Era), c.Voters), c.Document)
+}
+
+// size returns an upper bound on the encoding, or 0 for nil.
+func (c *Configuration) size() int {
+	if c == nil {
+		return 0
+	}
+	return 3*binary.MaxVarintLen32 + binary.MaxVarintLen16*len(c.Voters) + len(c.Document)
 }
 
 func (d *decoder) configuration() *Configuration {
@@ -112,7 +121,12 @@ func (r *Replica) Configurations() []Configuration {
 // There is one fewer than Configurations, except for a while after a state transfer: an image has the configurations,
 // and the replica then fetches each Decision as a message that its host verifies. For that, the host needs the keys of
 // all former members, founders included. Without them the replica still works, but this list stays short.
-func (r *Replica) Changes() []*Decision { return slices.Clone(r.changes) }
+func (r *Replica) Changes() []*Decision {
+	if gap := slices.Index(r.changes, nil); gap >= 0 {
+		return slices.Clone(r.changes[:gap])
+	}
+	return slices.Clone(r.changes)
+}
 
 // Era implements process.Successor. Number is the era of this replica's data, and 0 if it has none.
 func (r *Replica) Era() process.Era {

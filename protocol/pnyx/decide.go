@@ -102,17 +102,14 @@ func (r *Replica) onProposal(m *Proposal) {
 }
 
 // onDecision takes in what others know to be decided.
-func (r *Replica) onDecision(d *Decision) {
-	r.consider(d.Case)
-	m, p, want := r.accept(d.ID), d.Proof, drop
-	if d.Case != nil {
-		want = d.Case.Transaction.Digest()
-	}
-	if m == nil || p.N != uint64(d.ID) || p.Digest != want || d.Case != nil && d.Case.Transaction.ID != d.ID ||
-		p.Phase != signed.Precommit && (p.Phase != signed.Pledge || d.Case == nil) || !r.group.Valid(p, p.Phase) {
+func (r *Replica) onDecision(d *Decision, out *process.Output) {
+	if r.learn(d, out); !r.group.Has(r.cfg.Self) {
 		return
 	}
-	m.decided = p
+	r.consider(d.Case)
+	if m := r.accept(d.ID); m != nil && d.wrong(r.group) == nil {
+		m.decided = d.Proof
+	}
 }
 
 // decide finishes a transaction once a quorum has locked it, or the decision about it has been made. It reports
@@ -181,7 +178,7 @@ func (r *Replica) finish(m *pendingTxn, d *Decision, out *process.Output) {
 			o.age = 0 // its way is free now
 		}
 	}
-	if d.Case != nil && d.Case.Transaction.Upto != nil && r.mark != nil {
+	if d.Case != nil && d.Case.Transaction.Upto != nil && r.mark != nil && r.group.Has(r.cfg.Self) {
 		r.toAll(r.vouch(), out)
 	}
 	for i := range r.clients { // whoever waits takes turns after the submitter: else they would always meet
@@ -209,10 +206,14 @@ func (r *Replica) finish(m *pendingTxn, d *Decision, out *process.Output) {
 			r.answer(q, r.written(q, d.Case.Transaction))
 		}
 	}
+	if d.Next() != nil {
+		r.carryOver(out)
+	}
 }
 
 // conclude takes in a decision, and reports whether it changed the data as it should.
 func (r *Replica) conclude(d *Decision) (held bool) {
+	r.finished, r.stalled = append(r.finished, Result{Decision: d}), 0
 	if r.decided[d.ID] == nil {
 		r.history = append(r.history, d.ID)
 	}
@@ -229,6 +230,9 @@ func (r *Replica) conclude(d *Decision) (held bool) {
 	if r.precedesImage(d.Case) {
 		return true
 	}
+	if t.Next != nil {
+		r.link(d)
+	}
 	if t.Upto != nil {
 		r.pass(t)
 		return true
@@ -237,5 +241,6 @@ func (r *Replica) conclude(d *Decision) (held bool) {
 	r.size -= r.data.sizeOf(t)
 	held = r.data.apply(t)
 	r.size += r.data.sizeOf(t)
+	r.finished[len(r.finished)-1].Void = !held
 	return held
 }

@@ -71,13 +71,16 @@ const storeFull = "the store is full: export its data, and found a consortium wi
 // objection says why this replica may not endorse a transaction now, and whether it never may.
 func (r *Replica) objection(t *Transaction) (why string, never bool) {
 	if t.Upto != nil {
-		if !r.due(2) {
+		if t.Next != nil && !r.approves(t.Next) {
+			return "its operator has not approved this change", true
+		}
+		if t.Next == nil && !r.due(2) {
 			return "no barrier is due", true
 		}
 		if slices.ContainsFunc(t.Upto, func(id ID) bool { return r.line(id.By()).upto < id.Number() }) {
 			return "what comes before the barrier is not finished", false
 		}
-		if r.stale(t) {
+		if t.Next == nil && r.stale(t) {
 			return "the barrier covers too little", true
 		}
 		return "", false

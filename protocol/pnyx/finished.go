@@ -119,13 +119,16 @@ func appendIDs(b []byte, ids []ID) []byte {
 func (r *Replica) line(by process.ID) *line {
 	i, found := slices.BinarySearchFunc(r.lines, by, func(l line, by process.ID) int { return cmp.Compare(l.by, by) })
 	if !found {
-		r.lines = slices.Insert(r.lines, i, line{by: by})
+		r.lines = slices.Insert(r.lines, i, line{by: by, upto: origin(max(r.era, 1))})
 	}
 	return &r.lines[i]
 }
 
 // outcome returns what became of a transaction here.
 func (r *Replica) outcome(id ID) outcome {
+	if id.Era() < r.era {
+		return forgotten
+	}
 	for i := range r.lines {
 		if r.lines[i].by == id.By() {
 			return r.lines[i].outcome(id.Number())

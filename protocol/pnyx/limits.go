@@ -33,7 +33,7 @@ func (t *Transaction) size() (n int) {
 	for i := range t.Ops {
 		n += opOverhead + len(t.Ops[i].Key) + len(t.Ops[i].Value)
 	}
-	return n
+	return n + t.Next.size()
 }
 
 // size returns that of the transaction that the decision keeps.
@@ -65,6 +65,11 @@ func (r *Replica) hasRoom(t *Transaction) bool {
 	return size <= r.share()
 }
 
+// mayIssue reports whether this replica has a number for another transaction.
+func (r *Replica) mayIssue() bool {
+	return r.number < r.line(r.cfg.Self).upto+window && r.number&maxSerial < maxSerial
+}
+
 // due reports whether the decisions since the last barrier have reached one part in n of what calls for the next.
 func (r *Replica) due(n int) bool {
 	return uint64(len(r.since))+r.drops >= r.cfg.Trailing/uint64(n) || r.sinceSize >= r.cfg.Frame()/n
@@ -75,7 +80,7 @@ func (r *Replica) due(n int) bool {
 func (r *Replica) stale(t *Transaction) bool {
 	count, size := 0, 0
 	for _, id := range r.history {
-		if !covered(id, t.Upto) && id.Number() <= r.line(id.By()).upto {
+		if id.Era() == r.era && !covered(id, t.Upto) && id.Number() <= r.line(id.By()).upto {
 			count, size = count+1, size+r.decided[id].size()
 		}
 	}

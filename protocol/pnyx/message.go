@@ -85,6 +85,27 @@ type Chunk struct {
 	Sig          signed.Signature
 }
 
+// An Approval says what the operator of By approves as the successor of an era. It is also the record of that.
+type Approval struct {
+	By     process.ID
+	Era    uint64
+	Serial uint64         // from 1 in each era; a higher one replaces this
+	Next   *Configuration // nil: the approval is withdrawn
+	Sig    signed.Signature
+}
+
+// Lacks says what By needs for taking part in the latest era, or for leaving.
+type Lacks struct {
+	By       process.ID
+	Eras     []uint64 // it asks for the Decisions that ended these, and knows their voters
+	Barriers uint64
+	Image    bool // it asks for the data
+	Sig      signed.Signature
+}
+
+// A Link is saved, never sent: the Decision that ended an era, which this replica may not have done itself.
+type Link struct{ Decision *Decision }
+
 // Endorsed is saved, never sent: what this replica endorsed.
 type Endorsed struct {
 	Transaction *Transaction
@@ -122,6 +143,15 @@ func (*Fetch) Kind() string { return "Fetch" }
 
 // Kind implements process.Msg.
 func (*Chunk) Kind() string { return "Chunk" }
+
+// Kind implements process.Msg.
+func (*Approval) Kind() string { return "Approval" }
+
+// Kind implements process.Msg.
+func (*Lacks) Kind() string { return "Lacks" }
+
+// Kind implements process.Msg.
+func (*Link) Kind() string { return "Link" }
 
 // Kind implements process.Msg.
 func (*Endorsed) Kind() string { return "Endorsed" }
@@ -240,5 +270,29 @@ func (m *Chunk) Sign(s process.Signer) process.Msg {
 
 // Verify implements process.Signed.
 func (m *Chunk) Verify(v process.Verifier) bool {
+	return signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig)
+}
+
+// Sign implements process.Signed.
+func (m *Approval) Sign(s process.Signer) process.Msg {
+	c := *m
+	c.Sig = signed.Sign(s, signed.Unsigned(m, m.Sig))
+	return &c
+}
+
+// Verify implements process.Signed.
+func (m *Approval) Verify(v process.Verifier) bool {
+	return signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig)
+}
+
+// Sign implements process.Signed.
+func (m *Lacks) Sign(s process.Signer) process.Msg {
+	c := *m
+	c.Sig = signed.Sign(s, signed.Unsigned(m, m.Sig))
+	return &c
+}
+
+// Verify implements process.Signed.
+func (m *Lacks) Verify(v process.Verifier) bool {
 	return signed.Verify(v, m.By, signed.Unsigned(m, m.Sig), m.Sig)
 }

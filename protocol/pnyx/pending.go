@@ -18,7 +18,7 @@ var drop = signed.Hash("drop", nil)
 type pendingTxn struct {
 	id          ID
 	transaction *Transaction   // nil: it was only heard of
-	noRoom      bool           // it came, but its submitter had used up its share
+	noRoom      bool           // it came, but its submitter had used up its share, or it is a change that is not approved
 	said        []*Endorsement // the first of each replica, ascending
 	offer       *Case          // the last with the endorsements of a quorum that somebody sent
 	pledges     []*signed.Vote // of each replica: to lock it, or never to do so
@@ -137,12 +137,15 @@ func (m *pendingTxn) append(b []byte) []byte {
 
 // hearOf takes in a transaction: the first with its ID. One for which there is no room still expires here, or
 // the replicas that hold it might be too few to drop it.
+//
+// There is no room for a change that this replica has not approved, until a quorum has endorsed it. Otherwise a
+// Byzantine member could have it relayed to releases that cannot decode it.
 func (r *Replica) hearOf(t *Transaction) {
 	if !t.sensible(r.group) {
 		return
 	}
 	if m := r.accept(t.ID); m != nil && m.transaction == nil {
-		if m.noRoom = !r.hasRoom(t); !m.noRoom {
+		if m.noRoom = !r.hasRoom(t) || t.Next != nil && !r.approves(t.Next); !m.noRoom {
 			m.transaction = t
 		}
 	}

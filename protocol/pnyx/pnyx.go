@@ -11,11 +11,12 @@ import (
 	"althing/protocol/internal/signed"
 )
 
-// Protocol is the row of the catalog: any quorum may endorse any transaction.
-var Protocol = Under(nil)
+// Protocol is the row of the catalog: at first any quorum may endorse any transaction. The Document of a later
+// Configuration is a policy file, or empty for none.
+var Protocol = Reconfigurable(nil, policyFile)
 
 // Rules are conditions that a transaction has to meet beside the endorsements of a quorum. All replicas of a group
-// have the same, for good.
+// have the same during an era.
 type Rules interface {
 	// Refuses says why no replica may endorse a transaction of a submitter; "" if it may.
 	Refuses(t *Transaction) string
@@ -23,7 +24,7 @@ type Rules interface {
 	Enough(t *Transaction, by []process.ID) bool
 }
 
-// Under returns the protocol with rules, or with none if they are nil.
+// Under returns the protocol with rules, or with none if they are nil. They stay in all eras.
 func Under(rules Rules) process.Protocol {
 	return process.Protocol{
 		Name: "pnyx",
@@ -75,7 +76,7 @@ type Replica struct {
 	// Saved.
 	era      uint64           // of the data; 0: there are none
 	chain    []*Configuration // from era 1 to the latest that is known; replaced, never changed
-	changes  []*Decision      // that ended eras 1, 2 and so on; likewise
+	changes  []*Decision      // that ended eras 1, 2 and so on, nil where one is lacking; likewise
 	group    signed.Group
 	number   uint64 // of the last transaction of this replica
 	lines    []line // ascending by submitter
@@ -105,9 +106,12 @@ type Replica struct {
 	stored   uint64 // how many may go
 
 	transfers transfers
-	approvals []approval   // the latest of each member, ascending; that of this replica is saved
-	begun     signed.Group // who has gone on without this replica
-	finished  []Result     // in the last step
+	approvals []approval    // the latest of each member, ascending; that of this replica is saved
+	turn      uint64        // ticks until it submits the change that a quorum has approved; 0: there is none
+	stalled   uint64        // ticks that it has asked for what it lacks of other eras, since it last got further
+	told      signed.Images // when each replica of an earlier era was last sent the change
+	begun     signed.Group  // who has gone on without this replica
+	finished  []Result      // in the last step
 
 	failures []failure // the last ones, for Account alone
 	evidence signed.Evidence
@@ -140,7 +144,9 @@ func newReplica(c process.Config, rules Rules) *Replica {
 
 // Step implements process.Process.
 func (r *Replica) Step(in process.Input, out *process.Output) {
-	before := r.answered
+	before, era := r.answered, r.era
+	clear(r.finished)
+	r.finished = r.finished[:0]
 	switch in.Kind {
 	case process.Recover:
 		r.recover(in.Msg)
@@ -156,14 +162,16 @@ func (r *Replica) Step(in process.Input, out *process.Output) {
 		r.onTick(out)
 		out.SetTimer(tick, process.Span{Min: r.cfg.Heartbeat, Max: r.cfg.Heartbeat})
 	case process.Receive:
-		if r.group.Has(in.From) {
-			r.contacts.Hear(r.group, in.From, in.Now)
-			r.onReceive(&in, out)
-		}
+		r.contacts.Hear(r.group, in.From, in.Now)
+		r.onReceive(&in, out)
 	}
-	if r.group.Has(r.cfg.Self) {
-		r.advance(out)
+	if r.advance(out); r.removed() {
+		r.dismiss(out)
+	} else if !r.late() {
 		r.issueWaiting(out)
+	}
+	if r.era != era {
+		r.contacts = signed.NewContacts(r.group, in.Now)
 	}
 	if r.answered > before {
 		out.Send(r.cfg.Self, &Stored{Answer: r.answered})
@@ -198,15 +206,14 @@ func (r *Replica) toOthers(m process.Msg, out *process.Output) {
 
 // start begins to take part. What this replica asked for and said, it says again: so its signatures come back to it.
 func (r *Replica) start(s *process.State, out *process.Output) {
-	if len(r.group) == 0 {
-		r.group = s.Group.Voters
-		r.era, r.chain = 1, []*Configuration{{Era: 1, Voters: r.group}}
+	if r.era == 0 && slices.Contains(s.Group.Voters, r.cfg.Self) {
+		r.found(s.Group.Voters)
 		out.Checkpoint(r.snapshot())
 	}
+	out.SetTimer(tick, process.Span{Min: r.cfg.Heartbeat, Max: r.cfg.Heartbeat})
 	if !r.group.Has(r.cfg.Self) {
 		return
 	}
-	out.SetTimer(tick, process.Span{Min: r.cfg.Heartbeat, Max: r.cfg.Heartbeat})
 	for _, m := range r.open {
 		r.repeat(m, out)
 	}
@@ -241,13 +248,50 @@ func (r *Replica) recover(msg process.Msg) {
 	case *State:
 		r.stable, r.mark = m, nil
 		r.forget()
+	case *Approval:
+		r.noteApproval(m)
+	case *Link:
+		r.link(m.Decision)
 	case *Snapshot:
 		r.restore(m)
 	}
 }
 
+// onReceive takes in a message. Former and future members help each other to catch up; all else stays within an era.
 func (r *Replica) onReceive(in *process.Input, out *process.Output) {
+	member := r.group.Has(in.From)
+	if !member && !r.knows(in.From) {
+		return
+	}
 	switch m := in.Msg.(type) {
+	case *Decision:
+		r.onDecision(m, out)
+	case *Status:
+		r.onStatus(m, in.Now, out)
+	case *Lacks:
+		r.onLacks(m, in.Now, out)
+	case *State:
+		r.onState(m, out)
+	case *Fetch:
+		r.onFetch(m, out)
+	case *Chunk:
+		r.onChunk(m, out)
+	case *Stored:
+		if in.From == r.cfg.Self {
+			r.release(m.Answer, out)
+		}
+	default:
+		if v, ok := m.(*signed.Vote); ok && v.Phase == signed.Stable {
+			r.onStable(v, out)
+		} else if member && r.group.Has(r.cfg.Self) {
+			r.onMember(m)
+		}
+	}
+}
+
+// onMember takes in what another member of the era says.
+func (r *Replica) onMember(msg process.Msg) {
+	switch m := msg.(type) {
 	case *Transaction:
 		r.hearOf(m)
 	case *Endorsement:
@@ -259,37 +303,28 @@ func (r *Replica) onReceive(in *process.Input, out *process.Output) {
 	case *Proposal:
 		r.onProposal(m)
 	case *signed.Vote:
-		if m.Phase == signed.Stable {
-			r.onStable(m, out)
-		} else {
-			r.onVote(m, nil)
-		}
-	case *Decision:
-		r.onDecision(m)
+		r.onVote(m, nil)
 	case *Refusal:
 		if x := r.accept(m.ID); x != nil && m.ID.By() == r.cfg.Self {
 			x.refused(m)
 		}
-	case *Status:
-		r.onStatus(m, in.Now, out)
-	case *State:
-		r.onState(m, out)
-	case *Fetch:
-		r.onFetch(m, out)
-	case *Chunk:
-		r.onChunk(m, out)
-	case *Stored:
-		if in.From == r.cfg.Self {
-			r.release(m.Answer, out)
-		}
+	case *Approval:
+		r.onApproval(m)
 	}
 }
 
+// roles has the Role of each Standing.
+var roles = [...]string{Joining: "joining", Late: process.Regrouping, Serving: "member", Leaving: process.Regrouping,
+	Retired: process.Removed}
+
 // Status implements process.Process.
 func (r *Replica) Status() process.Status {
-	s := process.Status{Role: "member", Epoch: r.barriers}
+	s := process.Status{Role: roles[r.Standing()], Epoch: r.barriers}
+	if last := r.latest(); last != nil {
+		s.Last = last.Past.Finished
+	}
 	for i := range r.lines {
-		s.Last += r.lines[i].upto + uint64(len(r.lines[i].beyond))
+		s.Last += r.lines[i].upto&maxSerial + uint64(len(r.lines[i].beyond))
 	}
 	return s
 }
@@ -319,7 +354,8 @@ func (r *Replica) Clone() process.Process {
 		c.open[i] = m.clone()
 	}
 	c.marks, c.clients, c.answers = slices.Clone(r.marks), slices.Clone(r.clients), slices.Clone(r.answers)
-	c.failures = slices.Clone(r.failures)
+	c.failures, c.finished = slices.Clone(r.failures), slices.Clone(r.finished)
+	c.approvals, c.told = slices.Clone(r.approvals), slices.Clone(r.told)
 	c.transfers, c.contacts = r.transfers.clone(), slices.Clone(r.contacts)
 	return &c
 }
@@ -336,7 +372,12 @@ func (r *Replica) AppendState(b []byte) []byte {
 	b = signed.AppendList(b, r.answers, func(b []byte, a answer) []byte {
 		return wire.AppendBytes(appendRequest(wire.AppendUints(b, a.number), &a.req), a.data)
 	})
-	return r.transfers.append(b)
+	b = signed.AppendList(wire.AppendUints(b, r.turn, r.stalled), r.approvals, func(b []byte, a approval) []byte {
+		b, _ = a.AppendBinary(wire.AppendUints(b, a.age)) // never fails, by its contract
+		return b
+	})
+	b = signed.AppendGroup(wire.AppendUints(b, uint64(len(r.told))), r.begun)
+	return r.transfers.append(r.told.AppendState(b))
 }
 
 func appendRequest(b []byte, q *process.Request) []byte {
@@ -361,6 +402,9 @@ func (r *Replica) matter(id ID) *pendingTxn {
 
 // accept is matter for what others say: nil if the transaction is finished, or not within the window.
 func (r *Replica) accept(id ID) *pendingTxn {
+	if id.Era() > r.era {
+		return nil
+	}
 	if !r.group.Has(id.By()) || id.Number() > r.line(id.By()).upto+window || r.outcome(id) != unfinished {
 		return nil
 	}

@@ -3,6 +3,7 @@ package pnyx
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -44,9 +45,13 @@ func (r *Replica) Account(id ID) Account {
 	a := Account{Outcome: words[r.outcome(id)]}
 	tell := func(t *Transaction, said []*Endorsement, refusals []*Refusal) {
 		a.Transaction, a.Text = t, fmt.Sprintf("transaction %v is %s, and was endorsed by %d of %d%s", id, a.Outcome,
-			len(said), r.group.Quorum(), opinions(said, refusals))
+			len(said), r.votersOf(id.Era()).Quorum(), opinions(said, refusals))
 	}
-	if d := r.decided[id]; d != nil {
+	d := r.decided[id]
+	if i := slices.IndexFunc(r.changes, func(d *Decision) bool { return d != nil && d.ID == id }); i >= 0 {
+		d = r.changes[i]
+	}
+	if d != nil {
 		a.Receipt, _ = d.AppendBinary(nil) // never fails, by its contract
 		if a.Outcome = "dropped"; d.Case != nil {
 			a.Outcome = "done"
@@ -74,22 +79,31 @@ func (r *Replica) Value(key string) (value []byte, version uint64) {
 
 // Proves returns an error unless a quorum of a group signed that this became of the transaction. It needs nothing but
 // the signatures of the replicas: so anybody can check it, at any time.
+//
+// The group must be that of the transaction's era; see Configuration.Verify.
 func (d *Decision) Proves(group []process.ID, v process.Verifier) error {
+	if err := d.wrong(group); err != nil {
+		return err
+	}
+	if !d.Proof.Verify(v) || !d.Case.verify(v) {
+		return errors.New("a signature is not real")
+	}
+	return nil
+}
+
+// wrong is Proves for a Decision whose signatures are verified.
+func (d *Decision) wrong(g signed.Group) error {
 	want := drop
 	if d.Case != nil {
 		if want = d.Case.Transaction.Digest(); d.Case.Transaction.ID != d.ID {
 			return errors.New("it is about another transaction")
 		}
 	}
-	g := signed.Group(group)
-	p := d.Proof
-	switch {
+	switch p := d.Proof; {
 	case p.N != uint64(d.ID) || p.Digest != want:
 		return errors.New("the signatures are for something else")
 	case p.Phase != signed.Precommit && (p.Phase != signed.Pledge || d.Case == nil) || !g.Valid(p, p.Phase):
 		return fmt.Errorf("%d members signed it, of %d that are needed", len(p.Votes), g.Quorum())
-	case !p.Verify(v) || !d.Case.verify(v):
-		return errors.New("a signature is not real")
 	}
 	return nil
 }

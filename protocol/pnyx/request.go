@@ -120,12 +120,16 @@ func command(cmd string) ([]Op, error) {
 func (r *Replica) submit(q process.Request, out *process.Output) {
 	verb, rest, _ := strings.Cut(string(q.Cmd), " ")
 	switch {
-	case q.Kind != process.Command && q.Kind != process.Read:
+	case q.Kind != process.Command && q.Kind != process.Read && q.Kind != process.Members:
 		out.Refuse([]process.Request{q}, process.Unsupported, 0)
-	case !r.group.Has(r.cfg.Self):
-		out.Refuse([]process.Request{q}, process.NotLeader, r.group.Turn(0))
+	case r.era == 0:
+		out.RefuseOne(q, process.Behind, 0, "this replica is joining, and has no data yet: ask a member, or try again")
+	case r.removed():
+		out.RefuseOne(q, process.NotLeader, r.latestGroup().Turn(0), notMember)
 	case len(r.clients)+len(r.answers) >= maxClients:
 		out.Refuse([]process.Request{q}, process.Busy, 0)
+	case q.Kind == process.Members:
+		r.approve(q, out)
 	case verb == "get":
 		r.get(q, rest, out)
 	case q.Kind == process.Read:
@@ -187,7 +191,10 @@ func (r *Replica) change(q process.Request, out *process.Output) {
 			c.wanted.size(), r.maxTransaction()))
 	case r.size > maxSize:
 		out.RefuseOne(q, process.Busy, 0, storeFull)
-	case never:
+	case r.number&maxSerial > maxSerial-maxClients*maxTries: // The remaining numbers are for barriers and retries.
+		out.RefuseOne(q, process.Busy, 0, "this member has used up its transaction numbers: approve any change of "+
+			"the configuration, which renews them")
+	case never && !r.late(): // The rules and the data of the latest era decide.
 		out.RefuseOne(q, process.Invalid, 0, why)
 	default:
 		r.clients = append(r.clients, c)
@@ -198,7 +205,7 @@ func (r *Replica) change(q process.Request, out *process.Output) {
 func (r *Replica) issueWaiting(out *process.Output) {
 	for i := range r.clients {
 		c := &r.clients[i]
-		if c.id != 0 || c.pause > 0 || r.number >= r.line(r.cfg.Self).upto+window || !r.hasRoom(&c.wanted) ||
+		if c.id != 0 || c.pause > 0 || !r.mayIssue() || !r.hasRoom(&c.wanted) ||
 			slices.ContainsFunc(r.open, func(m *pendingTxn) bool {
 				return m.transaction != nil && m.transaction.Conflicts(&c.wanted) ||
 					m.own != nil && m.own.Conflicts(&c.wanted)

@@ -17,6 +17,14 @@ const (
 
 // onTick lets time pass: it repeats what may have been lost, and tells the others what is finished here.
 func (r *Replica) onTick(out *process.Output) {
+	if r.Standing() == Retired {
+		r.tickTransfers(out)
+		return
+	}
+	if r.ask(out); !r.group.Has(r.cfg.Self) {
+		r.tickTransfers(out)
+		return
+	}
 	for _, m := range r.open {
 		if m.known() && m.age < 4*patience {
 			m.age++
@@ -34,15 +42,20 @@ func (r *Replica) onTick(out *process.Output) {
 	if r.mark != nil {
 		r.toAll(r.vouch(), out)
 	}
+	r.toOthers(r.status(), out)
+	r.tickTransfers(out)
+	r.raise(out)
+	r.tickApprovals(out)
+}
+
+func (r *Replica) status() *Status {
 	m := &Status{By: r.cfg.Self, Upto: r.upto(), Barriers: r.barriers}
 	for i := range r.lines {
 		for _, number := range r.lines[i].beyond {
 			m.Beyond = append(m.Beyond, NewID(r.lines[i].by, number))
 		}
 	}
-	r.toOthers(m, out)
-	r.tickTransfers(out)
-	r.raise(out)
+	return m
 }
 
 // repeat says again what this replica knows and has signed of a matter.
@@ -73,12 +86,20 @@ func (r *Replica) repeat(m *pendingTxn, out *process.Output) {
 	}
 }
 
-// onStatus sends a replica the decisions that it lacks; or the data, if those are forgotten here.
+// onStatus sends a replica the decisions that it lacks; or the data, if those are forgotten here. A replica of
+// an earlier era is sent the change that ended it, and then asks for the data itself.
 func (r *Replica) onStatus(m *Status, now time.Duration, out *process.Output) {
-	if m.By == r.cfg.Self || len(m.Upto) != len(r.group) {
+	if r.removed() {
+		r.onGoneOn(m)
+	}
+	era := eraOf(m.Upto)
+	if g := r.votersOf(era); m.By == r.cfg.Self || !g.Has(m.By) || len(m.Upto) != len(g) {
 		return
 	}
-	if s := r.stable; s != nil && m.Barriers < s.Image.Barriers && !covers(m.Upto, s.Image.Upto) {
+	if era < uint64(len(r.chain)) && r.told.Due(m.By, now, r.cfg.Election.Min) {
+		r.sendChange(m.By, era, out)
+	}
+	if s := r.stable; s != nil && s.Image.era() == era && m.Barriers < s.Image.Barriers && !covers(m.Upto, s.Image.Upto) {
 		r.offerState(m.By, now, out)
 		return
 	}

@@ -8,6 +8,18 @@ import (
 // Policed returns the rules that policies make.
 func Policed(p *policy.Policies) Rules { return policed{p} }
 
+// policyFile returns the rules of a policy file; none if it is empty.
+func policyFile(text []byte) (Rules, error) {
+	if len(text) == 0 {
+		return nil, nil
+	}
+	p, err := policy.Parse(text)
+	if err != nil {
+		return nil, err
+	}
+	return Policed(p), nil
+}
+
 type policed struct{ *policy.Policies }
 
 // Refuses implements Rules.

@@ -16,19 +16,34 @@ type Image struct {
 	Beyond   IDs    // done at any time before the barrier, and not covered by Upto: ascending
 	Barrier  ID
 	Data     contents
+	Past     Past // zero in era 1
 }
+
+// era returns the era of the image. That of a change is the first of the next era.
+func (m *Image) era() uint64 { return eraOf(m.Upto) }
 
 // Append appends the form on the wire.
 func (m *Image) Append(b []byte) []byte {
 	b = appendIDs(appendIDs(wire.AppendUints(b, m.Barriers, uint64(m.Barrier)), m.Upto), m.Beyond)
-	return m.Data.append(b)
+	if b = m.Data.append(b); m.era() > 1 {
+		b = m.Past.append(b)
+	}
+	return b
 }
 
 // digest is what replicas certify.
 func (m *Image) digest() signed.Digest { return signed.Hash("image", m.Append(nil)) }
 
 func (d *decoder) image() *Image {
-	return &Image{Barriers: d.Uint(), Barrier: ID(d.Uint()), Upto: d.ids(), Beyond: d.ids(), Data: d.contents()}
+	m := &Image{Barriers: d.Uint(), Barrier: ID(d.Uint()), Upto: d.ids(), Beyond: d.ids(), Data: d.contents()}
+	if m.era() > 1 {
+		m.Past = d.past()
+		d.Require(uint64(len(m.Past.Chain)) == m.era())
+		for i, c := range m.Past.Chain {
+			d.Require(c.Era == uint64(i+1))
+		}
+	}
+	return m
 }
 
 // decodeImage returns the image with a digest, or nil if b is not its encoding.
@@ -98,7 +113,7 @@ type Snapshot struct {
 	Decided  []*Decision   // in the order in which they were finished; ascending by ID from release 0.2
 	Stable   *State        // nil: none yet
 	Mark     *Image        // the last that this replica signed; nil: none
-	Open     []process.Msg // records about transactions that are not finished
+	Open     []process.Msg // records about unfinished transactions, the approval, and the changes
 }
 
 // Kind implements process.Msg.
@@ -106,9 +121,7 @@ func (*Snapshot) Kind() string { return "Snapshot" }
 
 // AppendBinary implements process.Msg.
 func (m *Snapshot) AppendBinary(b []byte) ([]byte, error) {
-	b = signed.AppendList(append(b, tagSnapshot), m.Group, func(b []byte, id process.ID) []byte {
-		return wire.AppendUints(b, uint64(id))
-	})
+	b = signed.AppendGroup(append(b, tagSnapshot), m.Group)
 	b = appendIDs(wire.AppendUints(b, m.Number, m.Barriers, uint64(m.Barrier)), m.Since)
 	b = m.Data.append(signed.AppendList(b, m.Lines, func(b []byte, l line) []byte { return l.append(b) }))
 	b = signed.AppendOptional(signed.AppendList(b, m.Decided, signed.Append), m.Stable, signed.Append)
@@ -120,7 +133,7 @@ func (m *Snapshot) AppendBinary(b []byte) ([]byte, error) {
 }
 
 func (d *decoder) snapshot() *Snapshot {
-	m := &Snapshot{Group: signed.List(d.Decoder, d.ID), Number: d.Uint(), Barriers: d.Uint(), Barrier: ID(d.Uint()),
+	m := &Snapshot{Group: d.Group(), Number: d.Uint(), Barriers: d.Uint(), Barrier: ID(d.Uint()),
 		Since: d.ids(), Lines: signed.List(d.Decoder, d.line), Data: d.contents(),
 		Decided: signed.List(d.Decoder, d.decision), Stable: signed.Optional(d.Decoder, d.state),
 		Mark: signed.Optional(d.Decoder, d.image)}
@@ -147,20 +160,35 @@ func (r *Replica) snapshot() *Snapshot {
 	for _, x := range r.open {
 		m.Open = append(m.Open, x.records()...)
 	}
+	if own := r.ownApproval(); own != nil {
+		m.Open = append(m.Open, own)
+	}
+	for _, d := range r.changes {
+		if d != nil {
+			m.Open = append(m.Open, &Link{Decision: d})
+		}
+	}
 	return m
 }
 
 // restore takes in a snapshot.
 func (r *Replica) restore(m *Snapshot) {
-	r.group, r.number, r.barriers, r.barrier = m.Group, m.Number, m.Barriers, m.Barrier
-	r.since, r.lines, r.data = slices.Clone(m.Since), slices.Clone(m.Lines), maps.Clone(m.Data)
 	r.stable, r.mark, r.open, r.decided = m.Stable, m.Mark, nil, map[ID]*Decision{}
+	r.era, r.chain, r.changes, r.approvals = 0, nil, nil, nil
+	if last := r.latest(); last != nil && last.era() > 1 {
+		r.enter(last)
+	} else if len(m.Group) > 0 { // Earlier releases saved a snapshot without a group at a replica that is no member.
+		r.found(m.Group)
+	}
+	r.number, r.barriers, r.barrier = m.Number, m.Barriers, m.Barrier
+	r.since, r.lines, r.data = slices.Clone(m.Since), slices.Clone(m.Lines), maps.Clone(m.Data)
 	if r.mark != nil {
 		r.markDigest = r.mark.digest()
 	}
 	r.history = nil
 	for _, d := range m.Decided {
 		r.decided[d.ID], r.history = d, append(r.history, d.ID)
+		r.finished = append(r.finished, Result{Decision: d, Restored: true})
 	}
 	r.orderHistory()
 	r.size, r.sinceSize, r.drops = r.data.size(), 0, 0

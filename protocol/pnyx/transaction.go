@@ -160,6 +160,9 @@ func (t *Transaction) sensible(g signed.Group) bool {
 	if !g.Has(t.ID.By()) || t.ID.Number() == 0 || len(t.Ops) > maxOps {
 		return false
 	}
+	if t.Next != nil && (t.Upto == nil || t.Next.Era != t.ID.Era()+1) {
+		return false
+	}
 	if t.Upto != nil {
 		return len(t.Ops) == 0 && slices.EqualFunc(t.Upto, g, func(id ID, by process.ID) bool { return id.By() == by })
 	}
@@ -192,8 +195,15 @@ func (*Transaction) Kind() string { return "Transaction" }
 // Bulk implements process.Bulk.
 func (*Transaction) Bulk() {}
 
+// changeMark takes the place of the first operation's verb in a change, so that other transactions keep their bytes.
+const changeMark = 0x80
+
 func (t *Transaction) appendContent(b []byte) []byte {
-	b = wire.AppendUints(b, uint64(t.ID), uint64(len(t.Ops)))
+	if t.Next == nil {
+		b = wire.AppendUints(b, uint64(t.ID), uint64(len(t.Ops)))
+	} else {
+		b = t.Next.Append(append(wire.AppendUints(b, uint64(t.ID), uint64(len(t.Ops)+1)), changeMark))
+	}
 	for i := range t.Ops {
 		o := &t.Ops[i]
 		b = wire.AppendBytes(wire.AppendString(append(b, byte(o.Verb)), o.Key), o.Value)
@@ -227,11 +237,20 @@ func (t *Transaction) Verify(v process.Verifier) bool {
 
 func (d *decoder) transaction() *Transaction {
 	t := &Transaction{ID: ID(d.Uint())}
+	first := true
 	t.Ops = signed.List(d.Decoder, func() Op {
 		v := Verb(d.Byte())
+		change := first && v == changeMark
+		if first = false; change {
+			t.Next = d.configuration()
+			return Op{}
+		}
 		d.Require(v > 0 && v < verbs)
 		return Op{Verb: v, Key: string(d.Bytes()), Value: d.Bytes()}
 	})
+	if t.Next != nil && len(t.Ops) > 0 {
+		t.Ops = append([]Op(nil), t.Ops[1:]...)
+	}
 	t.Upto = d.ids()
 	if !d.Bad {
 		t.sum = signed.Hash("transaction", t.appendContent(nil))

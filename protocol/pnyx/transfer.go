@@ -55,23 +55,32 @@ func (r *Replica) chunkSize() uint64 { return uint64(min(maxChunk, r.cfg.Frame()
 // offerState sends the stable image to a replica that is behind it, without the data if they exceed a frame. Release
 // 0.2 ignores a State without its data; a later one answers with Fetch.
 //
-// A certificate that release 0.2 has saved may not verify, and a process cannot tell. So this replica also vouches for
-// its latest image, and offers that without a certificate.
+// A certificate that release 0.2 has saved may not verify, and a process cannot tell. A joiner may lack the keys
+// for a certificate, and its vote may be needed for the first one. So this replica also vouches for its latest image,
+// and offers that without a certificate.
 func (r *Replica) offerState(to process.ID, now time.Duration, out *process.Output) {
 	if !r.transfers.offered.Due(to, now, r.cfg.Election.Max) {
 		return
 	}
-	s := r.stable
-	header := &Image{Barriers: s.Image.Barriers}
-	if r.group.Valid(s.Proof, signed.Stable) {
+	if s := r.stable; s != nil && r.mayHave(to, s.Image) && r.votersOf(s.Image.era()).Valid(s.Proof, signed.Stable) {
 		m := &State{By: r.cfg.Self, Image: s.Image, Proof: s.Proof}
 		if !m.fits(r.cfg.Frame()) {
-			m.Image = header
+			m.Image = &Image{Barriers: s.Image.Barriers}
 		}
 		out.Send(to, m)
 	}
-	out.Send(to, r.vouch())
-	out.Send(to, &State{By: r.cfg.Self, Image: header, Proof: checkpoint(s.Proof.N, s.Proof.Digest)})
+	if v := r.vouch(); r.mayHave(to, r.latest()) {
+		out.Send(to, v)
+		out.Send(to, &State{By: r.cfg.Self, Image: &Image{Barriers: v.N}, Proof: checkpoint(v.N, v.Digest)})
+	}
+}
+
+// mayHave reports whether a replica is a member in the era of an image. One that was removed gets no later data.
+func (r *Replica) mayHave(id process.ID, image *Image) bool {
+	if image.era() > uint64(len(r.chain)) {
+		return len(image.Past.Chain) > 0 && slices.Contains(image.Past.Chain[len(image.Past.Chain)-1].Voters, id)
+	}
+	return r.votersOf(image.era()).Has(id)
 }
 
 // checkpoint returns a certificate for an image, without votes.
@@ -86,9 +95,11 @@ func (r *Replica) onState(m *State, out *process.Output) {
 	if m.Image.Barriers <= r.barriers || c.N != m.Image.Barriers {
 		return
 	}
-	certified := r.group.Valid(c, signed.Stable)
+	certified := r.certifies(c)
 	if certified && c.Digest == m.Image.digest() {
-		r.load(m, out)
+		if r.mayHave(r.cfg.Self, m.Image) {
+			r.load(m, out)
+		}
 		return
 	}
 	x := &r.transfers
@@ -96,8 +107,9 @@ func (r *Replica) onState(m *State, out *process.Output) {
 		return
 	}
 	if !certified {
+		g := r.trusted()
 		i := slices.IndexFunc(r.marks, func(v *signed.Vote) bool { return v.By == m.By && v.N > r.barriers })
-		if i < 0 || len(r.vouchers(r.marks[i].N, r.marks[i].Digest).Votes) <= r.group.Faults() {
+		if i < 0 || len(r.vouchers(g, r.marks[i].N, r.marks[i].Digest).Votes) <= g.Faults() {
 			return
 		}
 		c = checkpoint(r.marks[i].N, r.marks[i].Digest)
@@ -132,7 +144,7 @@ func (r *Replica) upload(to process.ID, d signed.Digest) *upload {
 		return &x.uploads[i]
 	}
 	image := r.imageOf(d)
-	if image == nil || i >= 0 && image.Barriers <= x.uploads[i].barriers {
+	if image == nil || !r.mayHave(to, image) || i >= 0 && image.Barriers <= x.uploads[i].barriers {
 		return nil
 	}
 	u := upload{to: to, barriers: image.Barriers, digest: d}
@@ -177,7 +189,7 @@ func (r *Replica) onChunk(m *Chunk, out *process.Output) {
 	}
 	image, proof := decodeImage(slices.Concat(x.chunks...), x.proof.Digest), x.proof
 	switch {
-	case image == nil:
+	case image == nil || !r.mayHave(r.cfg.Self, image):
 		x.fail()
 	case image.Barriers > r.barriers:
 		r.load(&State{By: r.cfg.Self, Image: image, Proof: proof}, out)
@@ -217,7 +229,11 @@ func (r *Replica) tickTransfers(out *process.Output) {
 
 // load replaces the data by those of a later barrier. Everything that this replica has done came before that barrier.
 func (r *Replica) load(m *State, out *process.Output) {
-	i := m.Image
+	i, entered := m.Image, m.Image.era() > r.era
+	if entered {
+		r.enter(i)
+	}
+	r.stalled = 0
 	r.data, r.barriers, r.barrier, r.since = maps.Clone(i.Data), i.Barriers, i.Barrier, nil
 	r.size, r.sinceSize, r.drops = r.data.size(), 0, 0
 	r.stable, r.mark = m, nil
@@ -229,17 +245,22 @@ func (r *Replica) load(m *State, out *process.Output) {
 		r.line(id.By()).pass(id.Number())
 	}
 	for _, id := range append(slices.Clone(i.Beyond), i.Barrier) {
-		r.line(id.By()).finish(id.Number(), false)
+		if id.Era() == r.era {
+			r.line(id.By()).finish(id.Number(), false)
+		}
 	}
 	r.forget()
 	r.open = slices.DeleteFunc(r.open, func(m *pendingTxn) bool { return r.outcome(m.id) != unfinished })
 	r.clients = slices.DeleteFunc(r.clients, func(c client) bool {
-		o := r.outcome(c.id)
-		if o != unfinished && c.id != 0 {
+		unsure := c.id != 0 && r.outcome(c.id) != unfinished && (!entered || i.Past.mayHaveDone(c.id))
+		if unsure {
 			out.Unsure(c.req, "this replica was behind, and has got the data from others: read it again")
 		}
-		return o != unfinished && c.id != 0
+		return unsure
 	})
+	if entered {
+		r.carryOver(out)
+	}
 	r.records = 0
 	out.Checkpoint(r.snapshot())
 }
@@ -256,6 +277,5 @@ func (x *transfers) append(b []byte) []byte {
 	})
 	b = signed.AppendOptional(wire.AppendUints(b, uint64(x.from), x.size, x.credit, x.idle), x.proof, signed.Append)
 	b = signed.AppendList(wire.AppendUints(b, x.failures), x.chunks, wire.AppendBytes)
-	b = signed.AppendList(b, x.failed, func(b []byte, id process.ID) []byte { return wire.AppendUints(b, uint64(id)) })
-	return x.offered.AppendState(b)
+	return x.offered.AppendState(signed.AppendGroup(b, x.failed))
 }

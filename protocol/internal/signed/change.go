@@ -50,3 +50,16 @@ func (g Group) change(q process.Request, last process.ID) (_ process.Request, ov
 	q.Cmd = append(process.AppendGroup(nil, want), rest...)
 	return q, !slices.Equal(want.Voters, g), 0
 }
+
+// Named returns the group that the operator of a joiner has named; nil if there is none. The joiner counts itself,
+// whether it was named or not: f depends on the size of the whole group.
+func Named(c *process.Config) Group {
+	if c.Known == nil {
+		return nil
+	}
+	group := Group(slices.Clip(c.Known.Voters))
+	if !group.Has(c.Self) {
+		group = append(group, c.Self)
+	}
+	return group
+}

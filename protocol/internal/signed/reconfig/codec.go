@@ -18,13 +18,9 @@ const (
 	tagSnapshot
 )
 
-func appendVoters(b []byte, g signed.Group) []byte {
-	return signed.AppendList(b, g, func(b []byte, id process.ID) []byte { return wire.AppendUints(b, uint64(id)) })
-}
-
 func (l *Link) append(b []byte) []byte {
 	b = wire.AppendBytes(wire.AppendUints(b, l.Era, l.Epoch, l.Index, uint64(l.Last)), l.Content)
-	return signed.AppendList(appendVoters(appendVoters(b, l.Former), l.Voters), l.Votes, signed.AppendVoter)
+	return signed.AppendList(signed.AppendGroup(signed.AppendGroup(b, l.Former), l.Voters), l.Votes, signed.AppendVoter)
 }
 
 func appendLinks(b []byte, ls []*Link) []byte {
@@ -43,12 +39,12 @@ func (m *News) AppendBinary(b []byte) ([]byte, error) {
 }
 
 func (m *Lacks) AppendBinary(b []byte) ([]byte, error) {
-	b = appendVoters(wire.AppendUints(append(b, tagLacks), uint64(m.By), m.Era, m.Index), m.Knows)
+	b = signed.AppendGroup(wire.AppendUints(append(b, tagLacks), uint64(m.By), m.Era, m.Index), m.Knows)
 	return wire.AppendBytes(b, m.Sig), nil
 }
 
 func (m *Ending) AppendBinary(b []byte) ([]byte, error) {
-	return appendVoters(append(b, tagEnding), m.Voters), nil
+	return signed.AppendGroup(append(b, tagEnding), m.Voters), nil
 }
 
 func (m *Ended) AppendBinary(b []byte) ([]byte, error) {
@@ -95,9 +91,9 @@ func (d decoding) message(tag byte) process.Msg {
 	case tagNews:
 		return &News{By: d.ID(), Links: signed.List(d.Decoder, d.link), Sig: d.Bytes()}
 	case tagLacks:
-		return &Lacks{By: d.ID(), Era: d.Uint(), Index: d.Uint(), Knows: d.voters(), Sig: d.Bytes()}
+		return &Lacks{By: d.ID(), Era: d.Uint(), Index: d.Uint(), Knows: d.Group(), Sig: d.Bytes()}
 	case tagEnding:
-		return &Ending{Voters: d.voters()}
+		return &Ending{Voters: d.Group()}
 	case tagEnded:
 		return &Ended{Era: d.Uint()}
 	}
@@ -118,11 +114,9 @@ func (d decoding) rest(
 	return in(m), nil
 }
 
-func (d decoding) voters() signed.Group { return signed.List(d.Decoder, d.ID) }
-
 func (d decoding) link() *Link {
-	l := &Link{Era: d.Uint(), Epoch: d.Uint(), Index: d.Uint(), Last: d.ID(), Content: d.Bytes(), Former: d.voters(),
-		Voters: d.voters()}
+	l := &Link{Era: d.Uint(), Epoch: d.Uint(), Index: d.Uint(), Last: d.ID(), Content: d.Bytes(), Former: d.Group(),
+		Voters: d.Group()}
 	l.Votes = signed.List(d.Decoder, d.Voter)
 	d.Require(l.Era > 1 && len(l.Voters) > 0)
 	return l

@@ -131,7 +131,7 @@ func (l *Link) digest() signed.Digest {
 // vote returns the vote of a replica for a link.
 func (l *Link) vote(by process.ID) *signed.Vote {
 	b := wire.AppendBytes(wire.AppendUints(nil, l.Epoch, l.Index, uint64(l.Last)), l.Content)
-	b = appendVoters(appendVoters(b, l.Former), l.Voters)
+	b = signed.AppendGroup(signed.AppendGroup(b, l.Former), l.Voters)
 	return &signed.Vote{Phase: signed.Succeed, By: by, N: l.Era, Digest: signed.Hash("link", b)}
 }
 

@@ -474,7 +474,7 @@ func (r *Replica) AppendState(b []byte) []byte {
 	}
 	b = wire.AppendUints(b, r.applied, r.safe, r.asked)
 	b = append(b, wire.Flag(r.ended, 1)|wire.Flag(r.end != nil, 2)|wire.Flag(r.pausing, 4))
-	b = signed.AppendList(appendVoters(b, r.begun), r.votes, signed.Append)
+	b = signed.AppendList(signed.AppendGroup(b, r.begun), r.votes, signed.Append)
 	b = signed.AppendList(b, r.waiting, func(b []byte, q process.Request) []byte {
 		return wire.AppendBytes(wire.AppendUints(b, uint64(q.Kind), q.Client, q.Seq), q.Cmd)
 	})

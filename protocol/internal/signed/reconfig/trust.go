@@ -49,17 +49,12 @@ func (r *Replica) known() signed.Group {
 }
 
 // named returns the group that the operator of a joiner has named; nil once the replica has a state. The joiner trusts
-// it even after it has learned a link, which may be an old one whose members have left. It counts itself, whether it
-// was named or not: f depends on the size of the whole group.
+// it even after it has learned a link, which may be an old one whose members have left.
 func (r *Replica) named() signed.Group {
-	if r.cfg.Known == nil || r.now != nil || r.applied > 0 {
+	if r.now != nil || r.applied > 0 {
 		return nil
 	}
-	group := signed.Group(slices.Clip(r.cfg.Known.Voters))
-	if !group.Has(r.cfg.Self) {
-		group = append(group, r.cfg.Self)
-	}
-	return group
+	return signed.Named(&r.cfg)
 }
 
 // believed returns the new links for which an honest replica vouches: one of a group that this replica trusts, or of

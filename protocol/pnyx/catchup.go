@@ -1,0 +1,121 @@
+package pnyx
+
+import (
+	"slices"
+	"time"
+
+	"althing/process"
+	"althing/protocol/internal/signed"
+)
+
+// trusted returns the group of which f+1 replicas are enough to vouch for an image: the latest that this replica knows,
+// or the one that the operator of a joiner has named.
+func (r *Replica) trusted() signed.Group {
+	if r.era == 0 {
+		return signed.Named(&r.cfg)
+	}
+	return r.latestGroup()
+}
+
+// certifies reports whether a quorum has signed an image: of the trusted group, or of one since this replica's era.
+func (r *Replica) certifies(c *signed.Certificate) bool {
+	for era := r.era; era > 0 && era < uint64(len(r.chain)); era++ {
+		if r.votersOf(era).Valid(c, signed.Stable) {
+			return true
+		}
+	}
+	return r.trusted().Valid(c, signed.Stable)
+}
+
+// knows reports whether a replica is or was a member. Only those are heard.
+func (r *Replica) knows(id process.ID) bool {
+	return r.trusted().Has(id) ||
+		slices.ContainsFunc(r.chain, func(c *Configuration) bool { return slices.Contains(c.Voters, id) })
+}
+
+// ask tells the latest group what this replica lacks for taking part in the latest era, or for leaving, if anything.
+// A late replica asks for an image only once decisions bring it no further: they tell it what became of its clients.
+func (r *Replica) ask(out *process.Output) {
+	m := &Lacks{By: r.cfg.Self, Barriers: r.barriers}
+	switch r.Standing() {
+	case Joining:
+		m.Image = true
+	case Late, Leaving:
+		r.stalled = min(r.stalled+1, 4*patience)
+		m.Eras, m.Image = []uint64{uint64(len(r.chain))}, r.stalled >= patience && !r.removed()
+	default:
+		if !slices.Contains(r.changes, nil) {
+			return
+		}
+		if r.stalled++; r.stalled%patience != 1 { // The host may lack the keys for good, so this is slow.
+			return
+		}
+	}
+	for i, d := range r.changes {
+		if d == nil && len(m.Eras) < maxCatchUp {
+			m.Eras = append(m.Eras, uint64(i+1))
+		}
+	}
+	for _, id := range r.trusted() {
+		if id != r.cfg.Self {
+			out.Send(id, m)
+		}
+	}
+}
+
+// onLacks sends a replica the changes that it asks for. A member is offered the data too. One that was removed gets no
+// data, but a Status, which tells it whether this replica has gone on without it.
+func (r *Replica) onLacks(m *Lacks, now time.Duration, out *process.Output) {
+	if r.era == 0 || len(m.Eras) > maxCatchUp {
+		return
+	}
+	size := 0
+	for _, era := range m.Eras {
+		if size < r.maxTransaction() {
+			size += r.sendChange(m.By, era, out)
+		}
+	}
+	switch last := r.latest(); {
+	case r.era == 1:
+	case !r.group.Has(m.By):
+		out.Send(m.By, r.status())
+	case m.Image && m.Barriers < last.Barriers:
+		r.offerState(m.By, now, out)
+	}
+}
+
+// sendChange sends the Decision that ended an era, if this replica has it, and returns its size.
+func (r *Replica) sendChange(to process.ID, era uint64, out *process.Output) int {
+	if era == 0 || era > uint64(len(r.changes)) || r.changes[era-1] == nil {
+		return 0
+	}
+	d := *r.changes[era-1]
+	d.By = r.cfg.Self
+	out.Send(to, &d)
+	return d.size()
+}
+
+// learn keeps the Decision that ended an era, even if this replica cannot do the change yet or has passed it in an
+// image. A quorum of that era proves it, and an era has only one.
+func (r *Replica) learn(d *Decision, out *process.Output) {
+	era, next := d.ID.Era(), d.Next()
+	g := r.votersOf(era)
+	if next == nil || g == nil || next.Era != era+1 || era < uint64(len(r.chain)) && r.changes[era-1] != nil ||
+		d.wrong(g) != nil {
+		return
+	}
+	// The host of a later receiver must be able to verify all of it, so only the members' endorsements stay.
+	if c := d.Case.quorate(g); c != nil {
+		l := &Link{Decision: &Decision{By: r.cfg.Self, ID: d.ID, Case: c, Proof: d.Proof}}
+		r.link(l.Decision)
+		r.save(l, out)
+		r.stalled = 0
+	}
+}
+
+// onGoneOn notes that a member takes part in the latest era that this replica, which was removed, knows.
+func (r *Replica) onGoneOn(m *Status) {
+	if eraOf(m.Upto) >= uint64(len(r.chain)) && !r.begun.Has(m.By) {
+		r.begun = append(slices.Clip(r.begun), m.By)
+	}
+}
