@@ -1,5 +1,7 @@
 package process
 
+import "encoding/binary"
+
 // A Successor is a Process that runs one instance of its protocol for each configuration of its group.
 type Successor interface {
 	Process
@@ -15,4 +17,12 @@ type Era struct {
 	Number uint64
 	// Voters are those of the latest era that the replica knows; nil if that is the first.
 	Voters []ID
+}
+
+// Approval returns the Members request for a Store that is a Successor. No log orders the changes of its group, so each
+// member is asked by itself, and replies once its approval is durable. The era begins when a quorum has approved the
+// same voters and the same document, which has the protocol's settings. Without both, it withdraws the approval.
+func Approval(era uint64, voters []ID, document []byte) Request {
+	cmd := binary.AppendUvarint(AppendGroup(nil, Group{Voters: voters}), era)
+	return Request{Kind: Members, Cmd: append(cmd, document...)}
 }

@@ -281,7 +281,9 @@ func (s *sim) drain(e *eventqueue.Event) {
 func (s *sim) reply(a *world.Answer) {
 	i := s.whose(&a.Req)
 	if i == schedule.NoClient {
-		s.operator.told(a)
+		if !s.approves { // The answer to an approval says nothing about the change.
+			s.operator.told(a)
+		}
 		return
 	}
 	c := &s.clients[i]
@@ -375,7 +377,7 @@ func (s *sim) refused(i int, a *world.Answer) {
 		s.moveOn(i)
 		return
 	}
-	if s.choosy && s.turnedAway(i, a) {
+	if s.choosy && s.turnedAway(i, a) || s.approves && s.leftBehind(i, a) {
 		return
 	}
 	if s.part && a.Why == process.Invalid { // somebody wrote since the client read: it has to read again

@@ -25,6 +25,7 @@ type operator struct {
 	closed bool          // the protocol cannot change its members
 	rival  process.ID    // the leader that was last asked to grow the group, alone
 	cold   uint64        // one bit for each key that clients do not write; see rebalance
+	era    uint64        // the latest that it has seen, where members approve changes; 0: the first
 }
 
 // patience is how long the operator waits for one change: about the time that
@@ -50,13 +51,16 @@ func (s *sim) operate() {
 	if s.plan.attack.idle && o.Chance(500_000) {
 		return
 	}
+	if s.approves {
+		s.noteEra()
+	}
 	s.startAwaited()
 	g := s.w.Members()
 	if s.plan.attack.network == churning {
 		s.replace(&g)
 		return
 	}
-	if s.random() && o.Chance(500_000) {
+	if s.random() && !(s.approves && o.waits && o.Chance(800_000)) && o.Chance(500_000) {
 		s.hurry()
 		return
 	}
@@ -115,6 +119,10 @@ func (s *sim) request(g *process.Group, to process.ID, after time.Duration) {
 	o.asked++
 	s.counts["members"]++
 	o.waits, o.until = true, s.now+patience
+	if s.approves {
+		s.canvass(g, after)
+		return
+	}
 	want := process.Group{Voters: g.Voters, Learners: g.Learners}
 	token := " change " + strconv.Itoa(o.asked)
 	r := process.Request{Kind: process.Members, Cmd: append(process.AppendGroup(nil, want), token...)}
@@ -189,7 +197,7 @@ func (s *sim) somebody(d *rng.Source) process.ID {
 // are lost: see loseDisk; nor where no order keeps two changes from emptying the
 // group together. Partitioned stores have changes of their own: see rebalance.
 func (s *sim) random() bool {
-	return s.plan.faults.Has(Members) && !s.plan.losesReplicas() && !s.settling.on && !s.store
+	return s.plan.faults.Has(Members) && !s.plan.losesReplicas() && !s.settling.on && (!s.store || s.approves)
 }
 
 // change turns g into the group that is wanted next, if another is.
@@ -218,6 +226,8 @@ func (s *sim) change(g *process.Group) bool {
 	switch {
 	case !random:
 		return false
+	case s.approves && o.Chance(250_000): // Only the policy changes.
+		return true
 	case len(g.Voters) > 2 && o.Chance(500_000):
 		return remove(g, rng.Pick(&o.Source, g.Voters))
 	case len(g.Voters) < maxVoters:

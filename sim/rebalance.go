@@ -49,6 +49,9 @@ func (s *sim) cold(key int) bool { return !s.settling.on && s.operator.cold>>key
 // the same ring, and removed replicas must have handed off their data.
 func (s *sim) converged() bool {
 	ids := s.agreeing()
+	if s.approves && s.operator.asked > 0 && !s.regrouped(ids) {
+		return false
+	}
 	if !s.rebalances() || s.operator.asked == 0 {
 		return s.w.Converged(ids)
 	}

@@ -48,20 +48,21 @@ func Run(p process.Protocol, o Options) (Result, error) {
 
 // A sim is one run.
 type sim struct {
-	opt     Options
-	plan    plan
-	total   bool       // the protocol orders all commits alike, without end
-	store   bool       // its replicas are the data, and all of them answer
-	keeps   bool       // the data of its replicas are on disk, and reads take time
-	choosy  bool       // its requests say how many replicas they need
-	part    bool       // it is a store that orders what conflicts: its promises hold for each key by itself
-	ends    bool       // it commits so much and no more
-	lying   bool       // its replicas may lie, and its groups have no learners
-	mines   bool       // its replicas seal blocks
-	strayed process.ID // who has forgotten a session
-	w       *world.World
-	heap    eventqueue.Queue
-	now     time.Duration
+	opt      Options
+	plan     plan
+	total    bool       // the protocol orders all commits alike, without end
+	store    bool       // its replicas are the data, and all of them answer
+	keeps    bool       // the data of its replicas are on disk, and reads take time
+	choosy   bool       // its requests say how many replicas they need
+	part     bool       // it is a store that orders what conflicts: its promises hold for each key by itself
+	approves bool       // its members each approve a change of the group
+	ends     bool       // it commits so much and no more
+	lying    bool       // its replicas may lie, and its groups have no learners
+	mines    bool       // its replicas seal blocks
+	strayed  process.ID // who has forgotten a session
+	w        *world.World
+	heap     eventqueue.Queue
+	now      time.Duration
 
 	protocol  process.Protocol
 	adversary *adversary.Adversary // nil if there is none, or no longer
@@ -144,7 +145,7 @@ func run(p process.Protocol, o Options) (*sim, error) {
 func newSim(p process.Protocol, o Options) *sim {
 	s := &sim{protocol: p, opt: o, plan: planned(&o), total: p.Facts.Serves(), ends: p.Facts.Decrees > 0,
 		store: p.Facts.Stores, keeps: process.Keeps(p), choosy: p.Facts.Quorums,
-		part:  p.Facts.Stores && p.Facts.Order == process.Partial,
+		part: p.Facts.Stores && p.Facts.Order == process.Partial, approves: approves(p),
 		lying: p.Facts.Faults == process.Byzantine, mines: p.Facts.Seals, counts: map[string]int{}, started: time.Now()}
 	if s.mines {
 		s.opt.Settle *= 3 // each answer waits for several blocks

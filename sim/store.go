@@ -41,7 +41,11 @@ func (s *sim) useStore(i int) {
 	case calm && c.guest.Moving(): // nobody who is left may have what it has seen
 		c.guest.Begin()
 	case !calm && c.Chance(50_000):
-		if c.target = process.ID(1 + c.Below(s.plan.nodes)); s.part {
+		n := s.plan.nodes
+		if s.approves && s.operator.asked > 0 {
+			n = s.w.Replicas()
+		}
+		if c.target = process.ID(1 + c.Below(n)); s.part {
 			c.guest.Begin() // its token is about one key alone
 		} else {
 			c.guest.Move()

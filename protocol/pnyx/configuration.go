@@ -2,6 +2,7 @@ package pnyx
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -29,6 +30,14 @@ func (c *Configuration) Equal(o *Configuration) bool {
 		return c == o
 	}
 	return c.Era == o.Era && slices.Equal(c.Voters, o.Voters) && bytes.Equal(c.Document, o.Document)
+}
+
+// String returns the era, the voters, and the beginning of the Document's digest.
+func (c *Configuration) String() string {
+	if len(c.Document) == 0 {
+		return fmt.Sprintf("era %d of %v", c.Era, c.Voters)
+	}
+	return fmt.Sprintf("era %d of %v with document %v", c.Era, c.Voters, signed.Digest(sha256.Sum256(c.Document)))
 }
 
 // Append appends the form on the wire, which is canonical.
@@ -72,8 +81,7 @@ func Reconfigurable(founding Rules, rulesOf func(document []byte) (Rules, error)
 // process.Invalid if the voters or the Document are not acceptable, process.Behind at a replica without a state, and
 // process.NotLeader at one that was removed.
 func Approve(next Configuration) process.Request {
-	cmd := wire.AppendUints(process.AppendGroup(nil, process.Group{Voters: next.Voters}), next.Era)
-	return process.Request{Kind: process.Members, Cmd: append(cmd, next.Document...)}
+	return process.Approval(next.Era, next.Voters, next.Document)
 }
 
 // Withdraw returns the request that withdraws the approval of a Configuration whose Era is next. It is answered like

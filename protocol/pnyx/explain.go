@@ -10,8 +10,22 @@ import (
 	"althing/protocol/internal/signed"
 )
 
-// Explain implements process.Explainer: it tells of the senior transaction that is not finished.
+// Explain implements process.Explainer: it tells what this replica lacks for the latest era, or else of the senior
+// transaction that is not finished.
 func (r *Replica) Explain(now time.Duration) string {
+	switch g := r.trusted(); r.Standing() {
+	case Joining:
+		return fmt.Sprintf("this replica is joining: it needs the data for which %d of %v vouch%s", g.Faults()+1, g,
+			r.transfers.explain())
+	case Late:
+		return fmt.Sprintf("this replica has the data of era %d, and catches up with era %d of %v%s", r.era,
+			len(r.chain), g, r.transfers.explain())
+	case Leaving:
+		return fmt.Sprintf("this replica was removed, and helps until %d of %v have gone on without it: %d have",
+			g.Quorum(), g, g.Count(r.begun))
+	case Retired:
+		return ""
+	}
 	for _, m := range r.open {
 		if m.transaction != nil || m.decided != nil {
 			return m.explain(r.group) + r.contacts.Silent(r.group, r.cfg.Self, now, r.cfg.Election.Max)
@@ -20,10 +34,22 @@ func (r *Replica) Explain(now time.Duration) string {
 	return ""
 }
 
+// explain says how far the download is, behind a semicolon; "" if there is none.
+func (d *download) explain() string {
+	if d.from == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; it has fetched %d of %d bytes from replica %d", d.got, d.size, d.from)
+}
+
 // explain says who endorsed the transaction, who did not and why, and what it waits for.
 func (m *pendingTxn) explain(g signed.Group) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "transaction %v is endorsed by %d of %d", m.id, len(m.said), g.Quorum())
+	fmt.Fprintf(&b, "transaction %v", m.id)
+	if t := m.transaction; t != nil && t.Next != nil {
+		fmt.Fprintf(&b, ", the change to %v,", t.Next)
+	}
+	fmt.Fprintf(&b, " is endorsed by %d of %d", len(m.said), g.Quorum())
 	b.WriteString(opinions(m.said, m.refusals))
 	locks := 0
 	if m.certificate != nil {

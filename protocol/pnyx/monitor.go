@@ -19,6 +19,8 @@ import (
 //	Complete Image   an image marks as finished every transaction that was done before its barrier
 //	One Order        all replicas do two transactions that conflict in the same order
 //	One State        after a barrier all have the same data
+//
+// eraMonitor has the properties of changes.
 type monitor struct {
 	signed.Witness
 	lanes map[process.ID][]*Transaction // what each replica has done, in its order; not what a barrier made it forget
@@ -26,16 +28,25 @@ type monitor struct {
 
 	passed map[process.ID]uint64 // how many barriers each replica has passed
 	epochs map[ID]uint64         // how many barriers came before each transaction that is done
+
+	eras eraMonitor
 }
 
 func newMonitor() process.Monitor {
 	return &monitor{signed.NewWitness(), map[process.ID][]*Transaction{}, map[[2]ID]process.ID{},
-		map[process.ID]uint64{}, map[ID]uint64{}}
+		map[process.ID]uint64{}, map[ID]uint64{}, newEraMonitor()}
 }
 
 // Clone returns an independent copy.
 func (m *monitor) Clone() process.Monitor {
-	return &monitor{m.Copy(), maps.Clone(m.lanes), maps.Clone(m.order), maps.Clone(m.passed), maps.Clone(m.epochs)}
+	return &monitor{m.Copy(), maps.Clone(m.lanes), maps.Clone(m.order), maps.Clone(m.passed), maps.Clone(m.epochs),
+		m.eras.clone()}
+}
+
+// Lies is told of a replica whose votes and approvals mean nothing.
+func (m *monitor) Lies(id process.ID) {
+	m.Witness.Lies(id)
+	m.eras.liars = append(m.eras.liars, id)
 }
 
 // Crashed implements process.Monitor. What is recovered will be heard of.
@@ -46,6 +57,9 @@ func (m *monitor) Crashed(id process.ID) {
 
 // Stepped implements process.Monitor.
 func (m *monitor) Stepped(id process.ID, p process.Process, in *process.Input, effects []process.Effect) error {
+	if err := m.eras.stepped(id, p, in, effects); err != nil {
+		return err
+	}
 	if in.Kind == process.Recover {
 		return m.recovered(id, in.Msg)
 	}
@@ -122,6 +136,9 @@ func (m *monitor) decided(id process.ID, d *Decision) error {
 		return fmt.Errorf("once: replica %d does %v after %d barriers, but it was done after %d", id, t.ID,
 			m.passed[id], epoch)
 	}
+	if err := m.eras.done(id, t, m.passed[id], m.lanes[id], m.epochs); err != nil {
+		return err
+	}
 	if m.epochs[t.ID] = m.passed[id]; t.Upto != nil {
 		m.passed[id]++
 	}
@@ -176,5 +193,5 @@ func (m *monitor) AppendState(b []byte) []byte {
 	for _, p := range pairs {
 		b = wire.AppendUints(b, uint64(p[0]), uint64(p[1]))
 	}
-	return b
+	return m.eras.append(b)
 }
