@@ -36,6 +36,7 @@
 //	submit ID [NAME.SEQ] CMD  CMD is put K V, append K V, cas K OLD NEW or get K
 //	read ID [NAME.SEQ] CMD    a read that is not in the log
 //	members ID 1,2,3 [4,5]    asks for these voters, and these learners
+//	approve ID ERA 1,2,3      in a consortium, the operator of ID approves these voters for an era
 //	transfer ID TO            asks the leader ID to hand over
 //	sync ID [N]               N records become durable, or all
 //	fetch ID [N]              data for the N-th input that waits for them were read, or for the first

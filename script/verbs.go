@@ -26,6 +26,7 @@ func init() { // a literal would refer to itself
 		"submit":    submit(process.Command),
 		"read":      submit(process.Read),
 		"members":   members,
+		"approve":   approve,
 		"transfer":  transfer,
 		"sync":      sync,
 		"fetch":     fetch,
@@ -216,6 +217,21 @@ func members(s *script, args []string) error {
 		return err
 	}
 	return s.submit(args[0], process.Request{Kind: process.Members, Cmd: process.AppendGroup(nil, g)})
+}
+
+func approve(s *script, args []string) error {
+	if len(args) != 3 {
+		return errUsage
+	}
+	era, err := strconv.ParseUint(args[1], 10, 64)
+	if err != nil {
+		return errUsage
+	}
+	voters, err := s.ids(strings.Split(args[2], ","))
+	if err != nil {
+		return err
+	}
+	return s.submit(args[0], process.Approval(era, voters, nil))
 }
 
 func transfer(s *script, args []string) error {

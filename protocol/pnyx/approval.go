@@ -16,8 +16,13 @@ const (
 	// approvalTicks is how long an approval counts without being repeated. A change that a member approved and cannot
 	// endorse, because it is down, would hold up all transactions again and again.
 	approvalTicks = 4 * patience
+	// changeTicks is how long a change waits for the transactions in its way to be dropped.
+	changeTicks = 2 * patience
 	// turnTicks is how long a member has for its change before the next one submits it too.
-	turnTicks = 4 * patience
+	turnTicks = 2 * changeTicks
+	// maxAttempts bounds how often the pause between a member's attempts doubles. They all fail if a Byzantine member
+	// completes the quorum of approvals, and does not endorse.
+	maxAttempts = 6
 )
 
 // An approval is the latest Approval of a member.
@@ -45,7 +50,9 @@ func (r *Replica) approves(next *Configuration) bool {
 	return own != nil && own.Next.Equal(next)
 }
 
+// noteApproval keeps a new approval. The change may succeed with it, so the pauses after failed attempts end.
 func (r *Replica) noteApproval(m *Approval) {
+	r.attempts, r.turn = 0, min(r.turn, turnTicks*uint64(len(r.group)))
 	if i, found := r.approvalOf(m.By); found {
 		r.approvals[i] = approval{Approval: m}
 	} else {
@@ -124,14 +131,16 @@ func (r *Replica) invalid(next *Configuration) string {
 	return ""
 }
 
-// onApproval takes in what the operator of another member has approved.
+// onApproval takes in what the operator of another member has approved. It does not parse the Document, which only
+// counts if this replica's operator approves the same.
 func (r *Replica) onApproval(m *Approval) {
 	i, found := r.approvalOf(m.By)
 	switch {
 	case m.By == r.cfg.Self || m.Era != r.era || found && m.Serial < r.approvals[i].Serial:
 	case found && m.Serial == r.approvals[i].Serial:
 		r.approvals[i].age = 0
-	case m.Next == nil || m.Next.Era == r.era+1 && r.invalid(m.Next) == "":
+	case m.Next == nil || m.Next.Era == r.era+1 && len(m.Next.Document) <= MaxDocument &&
+		len(m.Next.Voters) <= process.MaxGroup:
 		r.noteApproval(m)
 	}
 }
@@ -154,13 +163,18 @@ func (r *Replica) tickApprovals(out *process.Output) {
 		r.turn = 0
 		return
 	}
+	if r.crowded() { // The barrier that is overdue goes first.
+		return
+	}
 	if r.turn == 0 {
 		r.turn = 1 + turnTicks*uint64(slices.Index(approvers, r.cfg.Self))
 	}
 	if r.turn--; r.turn > 0 {
 		return
 	}
-	if r.turn = turnTicks * uint64(len(approvers)); r.mayIssue() {
-		r.issue(&Transaction{ID: NewID(r.cfg.Self, r.number+1), Upto: r.upto(), Next: r.ownApproval().Next}, out)
+	r.turn, r.attempts = turnTicks*uint64(len(approvers))<<r.attempts, min(r.attempts+1, maxAttempts)
+	if r.mayIssue() {
+		id := NewID(r.cfg.Self, r.number+1)
+		r.issue(&Transaction{ID: id, Upto: origins(r.group, r.era), Next: r.ownApproval().Next}, out)
 	}
 }

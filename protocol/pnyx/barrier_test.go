@@ -2,6 +2,7 @@ package pnyx
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"althing/process"
@@ -124,4 +125,24 @@ func TestCertificateThatNamesAForgottenTransaction(t *testing.T) {
 	c.submit(1, "put k honest")
 	c.tick(8 * patience)
 	c.agree("k", "honest")
+}
+
+// Replicas stop endorsing when a barrier is overdue, but the transactions in flight are still done. Then more precede
+// the barrier than an endorsement can name. A change has to wait for that barrier.
+func TestBarrierAfterMoreTransactionsThanAnEndorsementNames(t *testing.T) {
+	c := newCluster(t, 4, process.Config{})
+	for i := range maxDeps - 8 {
+		c.submit(process.ID(1+i%4), "put k%d v", i)
+	}
+	c.step(1, process.Input{Kind: process.Submit,
+		Reqs: slices.Repeat([]process.Request{{Cmd: []byte("do add n 1")}}, 16)})
+	if c.deliver(); len(c.replicas[1].since) <= maxDeps {
+		t.Fatalf("only %d transactions are done", len(c.replicas[1].since))
+	}
+	c.approve(Configuration{Era: 2, Voters: c.group}, 1, 2, 3)
+	c.submit(1, "do add n 1")
+	c.tick(3)
+	if c.agree("n", "17"); c.replicas[1].era != 2 {
+		t.Errorf("era %d", c.replicas[1].era)
+	}
 }

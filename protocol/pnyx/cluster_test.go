@@ -3,6 +3,7 @@ package pnyx
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -25,11 +26,15 @@ type cluster struct {
 	answers  []string
 
 	unverified int // messages that failed the signature check
+
+	known   map[process.ID][]process.ID  // of joiners
+	keys    func(at, of process.ID) bool // whether a host has a key; nil: all have all
+	monitor process.Monitor              // nil: none
 }
 
 func newCluster(t *testing.T, n int, cfg process.Config) *cluster {
 	c := &cluster{T: t, cfg: cfg, replicas: map[process.ID]*Replica{}, disks: map[process.ID][][]byte{},
-		down: map[process.ID]bool{}}
+		down: map[process.ID]bool{}, known: map[process.ID][]process.ID{}}
 	for id := range process.ID(n) {
 		c.group = append(c.group, id+1)
 	}
@@ -56,17 +61,28 @@ func (c *cluster) decode(b []byte) process.Msg {
 func (c *cluster) restart(id process.ID) {
 	cfg := c.cfg
 	cfg.Self = id
-	c.replicas[id] = newReplica(cfg, nil)
-	for _, b := range c.disks[id] {
-		c.replicas[id].Step(process.Input{Kind: process.Recover, Msg: c.decode(b)}, &process.Output{})
+	state := &process.State{Group: process.Group{Voters: slices.Clone(c.group)}}
+	if known := c.known[id]; known != nil {
+		cfg.Known, state = &process.Group{Voters: known}, &process.State{}
 	}
-	c.step(id, process.Input{Kind: process.Start, State: &process.State{Group: process.Group{Voters: c.group}}})
+	if c.replicas[id] = Protocol.New(cfg).(*Replica); c.monitor != nil {
+		c.monitor.Crashed(id)
+	}
+	for _, b := range c.disks[id] {
+		c.step(id, process.Input{Kind: process.Recover, Msg: c.decode(b)})
+	}
+	c.step(id, process.Input{Kind: process.Start, State: state})
 }
 
 func (c *cluster) step(id process.ID, in process.Input) {
 	var out process.Output
 	in.Now = c.now
 	c.replicas[id].Step(in, &out)
+	if c.monitor != nil {
+		if err := c.monitor.Stepped(id, c.replicas[id], &in, out.Effects); err != nil {
+			c.Fatal(err)
+		}
+	}
 	for _, e := range out.Effects {
 		switch e.Kind {
 		case process.Checkpoint:
@@ -81,6 +97,8 @@ func (c *cluster) step(id process.ID, in process.Input) {
 			c.answers = append(c.answers, string(e.Data))
 		case process.Refuse:
 			c.answers = append(c.answers, e.Why.String()+": "+string(e.Data))
+		case process.Unsure:
+			c.answers = append(c.answers, "Unsure: "+string(e.Data))
 		}
 	}
 }
@@ -96,19 +114,32 @@ func (c *cluster) send(from process.ID, m process.Msg, to ...process.ID) {
 func (c *cluster) deliver() {
 	for len(c.queue) > 0 {
 		f := c.queue[0]
-		if c.queue = c.queue[1:]; c.down[f.to] {
-			continue
-		}
-		b := encode(simsig.Sign(f.msg, f.from))
-		if len(b) > c.cfg.Frame() {
-			c.Fatalf("replica %d sends a %s of %d bytes", f.from, f.msg.Kind(), len(b))
-		}
-		if m := c.decode(b); simsig.Holds(m, f.from) {
-			c.step(f.to, process.Input{Kind: process.Receive, From: f.from, Msg: m})
-		} else {
-			c.unverified++
-		}
+		c.queue = c.queue[1:]
+		c.arrive(f)
 	}
+}
+
+func (c *cluster) arrive(f flight) {
+	if c.down[f.to] || c.replicas[f.to] == nil {
+		return
+	}
+	b := encode(simsig.Sign(f.msg, f.from))
+	if len(b) > c.cfg.Frame() {
+		c.Fatalf("replica %d sends a %s of %d bytes", f.from, f.msg.Kind(), len(b))
+	}
+	has := func(id process.ID) bool { return c.keys == nil || c.keys(f.to, id) }
+	if m := c.decode(b); process.Authentic(m, f.from, keyring(has)) {
+		c.step(f.to, process.Input{Kind: process.Receive, From: f.from, Msg: m})
+	} else {
+		c.unverified++
+	}
+}
+
+// A keyring verifies the signatures of the replicas for which it is true.
+type keyring func(process.ID) bool
+
+func (k keyring) Verify(by process.ID, digest, signature []byte) bool {
+	return k(by) && bytes.Equal(signature, simsig.Signature(by, digest))
 }
 
 func (c *cluster) submit(id process.ID, format string, args ...any) {

@@ -94,7 +94,8 @@ type Approver struct {
 	Next Configuration
 }
 
-// Approvals returns the approvals of the current era that this replica knows, with its own, ascending by member.
+// Approvals returns the approvals of the current era that this replica knows, with its own, ascending by member. Those
+// of others may be invalid: a Byzantine member can send any.
 func (r *Replica) Approvals() (all []Approver) {
 	for _, a := range r.approvals {
 		if a.Next != nil {

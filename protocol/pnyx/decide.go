@@ -153,15 +153,18 @@ func (r *Replica) begins(m *pendingTxn) bool {
 }
 
 // expired reports whether a transaction has waited for too long. One that is in the way of a senior one has less
-// time; and that one waits until the others are dropped, so that one of them is done.
+// time; and that one waits until the others are dropped, so that one of them is done. A change holds up all
+// others, so its time is short and never starts again.
 func (r *Replica) expired(m *pendingTxn) bool {
 	limit := uint64(patience)
 	for _, o := range r.open {
 		if o != m && m.transaction != nil && o.transaction != nil && o.transaction.Conflicts(m.transaction) {
-			if o.id < m.id {
+			if o.senior(m) {
 				return m.age >= haste
 			}
-			limit = 4 * patience
+			if limit = 4 * patience; m.changes() {
+				limit = changeTicks
+			}
 		}
 	}
 	return m.age >= limit
@@ -174,7 +177,8 @@ func (r *Replica) finish(m *pendingTxn, d *Decision, out *process.Output) {
 		r.noteFailure(m)
 	}
 	for _, o := range r.open {
-		if m.transaction != nil && o.transaction != nil && !o.vote.Began() && o.transaction.Conflicts(m.transaction) {
+		if m.transaction != nil && o.transaction != nil && !o.vote.Began() && !o.changes() &&
+			o.transaction.Conflicts(m.transaction) {
 			o.age = 0 // its way is free now
 		}
 	}

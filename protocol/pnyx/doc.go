@@ -24,6 +24,9 @@
 //	certificate  settled endorsements of a quorum, which also meet the policies
 //	lock         the promise of a replica to keep to a certificate
 //	barrier      a transaction that conflicts with all others: directly after it, all replicas have the same data
+//	era          the period of one Configuration: the members, and a document from which their rules follow
+//	approval     the word of a member's operator that exactly this Configuration may follow the present one
+//	change       a barrier that carries the next Configuration, and ends its era. It is senior to all else
 //
 // # What commutes
 //
@@ -52,6 +55,8 @@
 //	State        replica, one far behind   these data, with the signatures of a quorum; or an offer of them
 //	Fetch        one far behind, replica   it was offered data that it has not received in a State
 //	Chunk        replica, one far behind   the next part of these data
+//	Approval     replica, all              regularly, once its operator has approved a change or withdrawn that
+//	Lacks        replica, latest members   it is new, late or removed: the changes and data that it needs
 //
 // # Steps
 //
@@ -64,6 +69,14 @@
 //     One instance of Tendermint decides to keep or to drop it. Nothing else drops a transaction.
 //     (Pledge, Proposal, Prevote, Precommit)
 //  5. A client whose transaction was dropped because of others is served by another one.
+//  6. When a quorum has approved the same Configuration, the approvers take turns to submit the change. A replica
+//     endorses it only if its own operator has approved it. (Approval, Transaction)
+//  7. A replica that does the change discards what is unfinished, and submits it again in the next era for the clients
+//     that wait. If it is no member there, it refuses them, and helps until a quorum of the members has gone on.
+//     (Lacks, Status)
+//  8. A replica of an earlier era is sent the change that ended it, learns the next members from that, and asks those.
+//     It catches up by decisions if it can, and else by an image. A joiner starts from an image.
+//     (Status, Decision, Lacks, State)
 //
 // All that a replica signs is on its disk before it leaves. Times are counted in ticks of each replica's own clock.
 // They matter for progress only.
@@ -76,6 +89,12 @@
 // quorum of locks. What a transaction requires is looked at once more when it is done, where all replicas have the
 // same values of its keys.
 //
+// A change conflicts with everything, and no honest replica endorses anything of its era after it. So every transaction
+// that is done in an era is done before its change, an era has one change, and what is unfinished at a replica that
+// does the change is never done anywhere. The era is a part of each ID, and every signed statement covers an ID or the
+// digest of an image, or names its era: none counts in another era. The Decision of a change proves the next
+// Configuration to whoever trusts the present one.
+//
 // # Memory
 //
 // After some transactions a replica submits a barrier. Once a quorum has signed the data after it, the decisions
@@ -86,11 +105,18 @@
 // Bytes are bounded too: a transaction has at most a quarter of a frame, and a submitter's unfinished transactions half
 // a frame. Dropped and large transactions bring the next barrier sooner. A barrier that covers too little is refused.
 //
+// The configurations and the Decisions of the changes are kept for ever: at most 4,096, of 64 MiB together.
+//
 // # State transfer
 //
 // An image names every transaction that was done before its barrier. If it exceeds a frame, the receiver fetches it in
 // chunks from one replica at a time, and turns to another if the source is too slow or the digest is wrong. It trusts
-// a digest that has the certificate of a quorum, or for which f+1 replicas have voted.
+// a digest that has the certificate of a quorum, or for which f+1 replicas have voted: of the latest members that it
+// knows, or of those that the operator of a joiner has named in process.Config.Known. A member that was removed gets no
+// image of a later era.
+//
+// An image has all configurations. The certificate of a change differs between replicas, so the receiver fetches each
+// Decision afterwards, as a message that its host verifies with the keys that it has learned by then.
 //
 // # What differs from the paper
 //
@@ -105,7 +131,13 @@
 //
 // # Limits
 //
-// The group is fixed: another one can begin with its data, see Founded.
+// A change needs a quorum, and most members must stay (see signed.Group.Change). A consortium that has lost its quorum
+// can only be founded again with its data: see Founded. A joiner counts as faulty until it has the data. A member that
+// missed changes needs one honest replica of each of those eras that still runs, and trusts each era to have had at most
+// f Byzantine members, counting those whose keys leaked later.
+//
+// A change that is in flight holds up all transactions. While fewer than a quorum of honest members have approved it, a
+// Byzantine member can use that to delay them: the operators should complete their approvals, or withdraw them.
 //
 // Keys that many write at one time are slow: one of the writers succeeds, and the others try
 // again. A barrier holds up all transactions for three message delays. The data are in memory. A Byzantine replica can

@@ -70,17 +70,23 @@ const storeFull = "the store is full: export its data, and found a consortium wi
 
 // objection says why this replica may not endorse a transaction now, and whether it never may.
 func (r *Replica) objection(t *Transaction) (why string, never bool) {
-	if t.Upto != nil {
-		if t.Next != nil && !r.approves(t.Next) {
+	if t.Next != nil {
+		if !r.approves(t.Next) {
 			return "its operator has not approved this change", true
 		}
-		if t.Next == nil && !r.due(2) {
+		if r.crowded() {
+			return "a barrier has to come before the change", true
+		}
+		return "", false
+	}
+	if t.Upto != nil {
+		if !r.due(2) {
 			return "no barrier is due", true
 		}
 		if slices.ContainsFunc(t.Upto, func(id ID) bool { return r.line(id.By()).upto < id.Number() }) {
 			return "what comes before the barrier is not finished", false
 		}
-		if t.Next == nil && r.stale(t) {
+		if r.stale(t) || len(r.dependencies(t)) > maxDeps {
 			return "the barrier covers too little", true
 		}
 		return "", false
@@ -118,12 +124,12 @@ func (r *Replica) conditions(m *pendingTxn) (conds []ID, after ID) {
 		switch {
 		case o == m:
 		case o.endorsed != nil && o.endorsed.Transaction.Conflicts(m.transaction):
-			if o.age < haste || o.id < m.id || o.certificate != nil || o.decided != nil {
+			if o.age < haste || o.senior(m) || o.certificate != nil || o.decided != nil {
 				return nil, o.id
 			}
 			conds = append(conds, o.id)
 		case o.transaction != nil && o.transaction.Upto != nil && o.endorsed == nil && o.pledge == nil &&
-			o.age < patience:
+			o.age < patience && !m.changes():
 			return nil, o.id // else others would always come before a barrier
 		}
 	}
@@ -131,6 +137,9 @@ func (r *Replica) conditions(m *pendingTxn) (conds []ID, after ID) {
 }
 
 // dependencies returns what is done and conflicts with the transaction. The last barrier stands for all before it.
+//
+// More may precede a barrier than an endorsement can name, because those in flight are still done when no further ones
+// are endorsed. It then leaves out what the barrier covers: no replica does the barrier before those are finished.
 func (r *Replica) dependencies(t *Transaction) (deps []ID) {
 	if r.barrier != 0 {
 		deps = append(deps, r.barrier)
@@ -139,6 +148,9 @@ func (r *Replica) dependencies(t *Transaction) (deps []ID) {
 		if r.decided[id].Case.Transaction.Conflicts(t) {
 			deps = append(deps, id)
 		}
+	}
+	if len(deps) > maxDeps {
+		deps = slices.DeleteFunc(deps, func(id ID) bool { return id != r.barrier && covered(id, t.Upto) })
 	}
 	slices.Sort(deps)
 	return deps

@@ -82,7 +82,7 @@ func (r *Replica) link(d *Decision) {
 // ordinary barrier.
 func opening(last *Image, chain []*Configuration) *Image {
 	next := chain[len(chain)-1]
-	first := &Image{Barriers: last.Barriers, Barrier: last.Barrier, Data: last.Data,
+	first := &Image{Barriers: last.Barriers, Barrier: last.Barrier, Upto: origins(next.Voters, next.Era), Data: last.Data,
 		Past: Past{Chain: chain, Finished: last.Past.Finished + uint64(len(last.Beyond)) + 1}}
 	for _, id := range last.Upto {
 		first.Past.Finished += id.serial()
@@ -95,7 +95,7 @@ func opening(last *Image, chain []*Configuration) *Image {
 				ended = max(ended, id)
 			}
 		}
-		first.Upto, first.Past.Ended = append(first.Upto, NewID(by, origin(next.Era))), append(first.Past.Ended, ended)
+		first.Past.Ended = append(first.Past.Ended, ended)
 	}
 	return first
 }
@@ -107,7 +107,7 @@ func (r *Replica) enter(image *Image) {
 	}
 	r.era = image.era()
 	r.group, r.number = r.votersOf(r.era), origin(r.era)
-	r.open, r.lines, r.approvals, r.turn = nil, nil, nil, 0
+	r.open, r.lines, r.approvals, r.turn, r.attempts = nil, nil, nil, 0, 0
 	for _, by := range r.group {
 		r.line(by)
 	}

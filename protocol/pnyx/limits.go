@@ -70,6 +70,9 @@ func (r *Replica) mayIssue() bool {
 	return r.number < r.line(r.cfg.Self).upto+window && r.number&maxSerial < maxSerial
 }
 
+// crowded reports whether the endorsement of a change could not name all that precedes it.
+func (r *Replica) crowded() bool { return len(r.since) >= maxDeps }
+
 // due reports whether the decisions since the last barrier have reached one part in n of what calls for the next.
 func (r *Replica) due(n int) bool {
 	return uint64(len(r.since))+r.drops >= r.cfg.Trailing/uint64(n) || r.sinceSize >= r.cfg.Frame()/n

@@ -78,6 +78,18 @@ func (m *Refusal) of(by process.ID) int { return cmp.Compare(m.By, by) }
 // known reports whether the submitter has signed a transaction with this ID, so that it has to be decided.
 func (m *pendingTxn) known() bool { return m.transaction != nil || m.noRoom }
 
+// changes reports whether the transaction is known to be a change.
+func (m *pendingTxn) changes() bool { return m.transaction != nil && m.transaction.Next != nil }
+
+// senior reports whether m prevails if it conflicts with o. A change is senior to all other transactions: under load
+// one of those is always in its way.
+func (m *pendingTxn) senior(o *pendingTxn) bool {
+	if m.changes() != o.changes() {
+		return m.changes()
+	}
+	return m.id < o.id
+}
+
 // hear keeps the first endorsement of each replica.
 func (m *pendingTxn) hear(e *Endorsement) {
 	i, found := slices.BinarySearchFunc(m.said, e.By, (*Endorsement).of)
@@ -170,7 +182,7 @@ func (r *Replica) consider(c *Case) {
 }
 
 // settled reports whether all of an endorsement's conditions are dropped here, and all that the transaction comes
-// after is done. A condition is junior to the transaction: so conditions form no circle.
+// after is done. A condition is junior to the transaction: so conditions form no circle. Any may be junior to a change.
 //
 // The outcome of what the last barrier covers does not matter, because that barrier orders the two transactions. Some
 // replicas have forgotten it, and what is settled at one honest replica must become settled at all.
@@ -180,7 +192,7 @@ func (r *Replica) settled(t *Transaction, e *Endorsement) bool {
 		o := r.outcome(id)
 		return o == want || o == forgotten || last != nil && covered(id, last.Upto)
 	}
-	return !slices.ContainsFunc(e.Conds, func(id ID) bool { return id <= t.ID || !is(id, dropped) }) &&
+	return !slices.ContainsFunc(e.Conds, func(id ID) bool { return id <= t.ID && t.Next == nil || !is(id, dropped) }) &&
 		!slices.ContainsFunc(e.Deps, func(id ID) bool { return !is(id, done) }) &&
 		!slices.ContainsFunc(t.Upto, func(id ID) bool { return r.line(id.By()).upto < id.Number() })
 }

@@ -108,6 +108,7 @@ type Replica struct {
 	transfers transfers
 	approvals []approval    // the latest of each member, ascending; that of this replica is saved
 	turn      uint64        // ticks until it submits the change that a quorum has approved; 0: there is none
+	attempts  uint64        // how often it has, since the last new approval
 	stalled   uint64        // ticks that it has asked for what it lacks of other eras, since it last got further
 	told      signed.Images // when each replica of an earlier era was last sent the change
 	begun     signed.Group  // who has gone on without this replica
@@ -372,7 +373,8 @@ func (r *Replica) AppendState(b []byte) []byte {
 	b = signed.AppendList(b, r.answers, func(b []byte, a answer) []byte {
 		return wire.AppendBytes(appendRequest(wire.AppendUints(b, a.number), &a.req), a.data)
 	})
-	b = signed.AppendList(wire.AppendUints(b, r.turn, r.stalled), r.approvals, func(b []byte, a approval) []byte {
+	b = wire.AppendUints(b, r.turn, r.attempts, r.stalled)
+	b = signed.AppendList(b, r.approvals, func(b []byte, a approval) []byte {
 		b, _ = a.AppendBinary(wire.AppendUints(b, a.age)) // never fails, by its contract
 		return b
 	})

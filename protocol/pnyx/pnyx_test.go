@@ -24,7 +24,13 @@ func FuzzDecode(f *testing.F) {
 	image := &Image{Barriers: 1, Upto: []ID{1}, Beyond: []ID{2}, Barrier: 3, Data: contents{"k": {[]byte("v"), 2}}}
 	state := &State{By: 1, Image: image, Proof: proof}
 	d := &Decision{By: 1, ID: t.ID, Case: c, Proof: proof}
-	processtest.Fuzz(f, Protocol, t, e, v, d, state, &Transaction{ID: 5, Upto: []ID{1, 2}},
+	next := &Configuration{Era: 2, Voters: []process.ID{1, 3}, Document: []byte("text")}
+	change := &Transaction{ID: 5, Upto: []ID{1, 2}, Next: next}
+	later := opening(image, []*Configuration{{Era: 1, Voters: []process.ID{1, 2}}, next})
+	processtest.Fuzz(f, Protocol, change, &State{By: 1, Image: later, Proof: proof},
+		&Approval{By: 1, Era: 1, Serial: 2, Next: next}, &Approval{By: 1, Era: 1, Serial: 3},
+		&Lacks{By: 1, Eras: []uint64{1, 2}, Barriers: 3, Image: true},
+		&Link{Decision: &Decision{By: 1, ID: 5, Case: &Case{Transaction: change}, Proof: proof}}, t, e, v, d, state, &Transaction{ID: 5, Upto: []ID{1, 2}},
 		&Decision{By: 1, Proof: proof},
 		&Report{By: 1, Case: c, Votes: []*signed.Vote{v}}, &Proposal{Vote: v, Lock: proof, Case: c, Promises: proof},
 		&Refusal{By: 1, ID: 3, After: 4, Why: "why"}, &Status{By: 1, Upto: []ID{1}, Beyond: []ID{2}, Barriers: 3},

@@ -25,6 +25,15 @@ const (
 // origin returns the number before the first one of an era.
 func origin(era uint64) uint64 { return (era - 1) << serialBits }
 
+// origins returns for each replica of a group the ID before its first one in an era.
+func origins(g signed.Group, era uint64) []ID {
+	all := make([]ID, len(g))
+	for i, by := range g {
+		all[i] = NewID(by, origin(era))
+	}
+	return all
+}
+
 // NewID returns the ID of a submitter's transaction.
 func NewID(by process.ID, number uint64) ID { return ID(number<<byBits | uint64(by)) }
 
@@ -115,7 +124,8 @@ type Transaction struct {
 	// Upto makes it a barrier, which conflicts with every other transaction. It has the ID of one transaction of each
 	// replica, in the order of the group: all up to these are finished before it.
 	Upto []ID
-	// Next makes a barrier a change: it ends its era, and Next is in force after it.
+	// Next makes a barrier a change: it ends its era, and Next is in force after it. Its Upto covers nothing, so all
+	// changes to one Configuration are equally good, whoever submits them.
 	Next *Configuration
 	Sig  signed.Signature
 
@@ -160,7 +170,7 @@ func (t *Transaction) sensible(g signed.Group) bool {
 	if !g.Has(t.ID.By()) || t.ID.Number() == 0 || len(t.Ops) > maxOps {
 		return false
 	}
-	if t.Next != nil && (t.Upto == nil || t.Next.Era != t.ID.Era()+1) {
+	if era := t.ID.Era(); t.Next != nil && (t.Next.Era != era+1 || !slices.Equal(t.Upto, origins(g, era))) {
 		return false
 	}
 	if t.Upto != nil {
