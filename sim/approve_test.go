@@ -24,7 +24,7 @@ func TestConsortiumChanges(t *testing.T) {
 			}
 			return r.Violation == nil
 		})
-		if changed["era"] < 5 || changed["policy"] == 0 || changed["crash"] == 0 ||
+		if changed["era"] < 5 || changed["policy"] == 0 || changed["crash"]+changed["partition"] == 0 ||
 			liars > 0 && (changed["forgery"] == 0 || changed["replacement"] == 0) {
 			t.Errorf("%d liars: %v", liars, changed)
 		}

@@ -33,7 +33,9 @@ type approval struct {
 
 // approvalOf returns where the approval of a member is, or would be.
 func (r *Replica) approvalOf(by process.ID) (int, bool) {
-	return slices.BinarySearchFunc(r.approvals, by, func(a approval, by process.ID) int { return cmp.Compare(a.By, by) })
+	return slices.BinarySearchFunc(r.approvals, by, func(a approval, id process.ID) int {
+		return cmp.Compare(a.By, id)
+	})
 }
 
 // ownApproval returns the latest of this replica in its era, which may be a withdrawal; nil if there is none.
@@ -109,7 +111,8 @@ func (r *Replica) invalid(next *Configuration) string {
 		last, size = max(last, slices.Max(c.Voters)), size+c.size()
 	}
 	voters := signed.Group(next.Voters)
-	_, _, refused := r.group.Change(&process.Request{Cmd: process.AppendGroup(nil, process.Group{Voters: voters})}, last)
+	q := Approve(Configuration{Voters: voters})
+	_, _, refused := r.group.Change(&q, last)
 	switch limit := min(MaxDocument, r.maxTransaction()-(&Configuration{Voters: voters}).size()); {
 	case next.Era > maxEra || size > maxChain:
 		return fmt.Sprintf("a consortium has at most %d configurations, of %d MiB together: export its data, and "+

@@ -223,7 +223,8 @@ func TestCrashDuringAChange(t *testing.T) {
 				c.queue = c.queue[1:]
 				if c.arrive(f); delivered == n/5 {
 					crashed = true
-					c.queue = slices.DeleteFunc(c.queue, func(f flight) bool { return f.from == victim || f.to == victim })
+					lost := func(f flight) bool { return f.from == victim || f.to == victim }
+					c.queue = slices.DeleteFunc(c.queue, lost)
 					c.restart(victim)
 				}
 			}

@@ -133,8 +133,8 @@
 //
 // A change needs a quorum, and most members must stay (see signed.Group.Change). A consortium that has lost its quorum
 // can only be founded again with its data: see Founded. A joiner counts as faulty until it has the data. A member that
-// missed changes needs one honest replica of each of those eras that still runs, and trusts each era to have had at most
-// f Byzantine members, counting those whose keys leaked later.
+// missed changes needs one honest replica of each of those eras that still runs, and trusts each era to have had at
+// most f Byzantine members, counting those whose keys leaked later.
 //
 // A change that is in flight holds up all transactions. While fewer than a quorum of honest members have approved it, a
 // Byzantine member can use that to delay them: the operators should complete their approvals, or withdraw them.

@@ -9,7 +9,7 @@ import (
 	"althing/protocol/internal/signed"
 )
 
-// A Past is what the images of an era after the first say about the earlier eras. It is the same at all honest replicas.
+// A Past is what the images of an era after the first say about the earlier eras. All honest replicas agree on it.
 type Past struct {
 	Chain []*Configuration // from era 1 to that of the image
 	// Ended has one ID of each member, in the order of the group. None of its later transactions of an earlier era was
@@ -82,8 +82,8 @@ func (r *Replica) link(d *Decision) {
 // ordinary barrier.
 func opening(last *Image, chain []*Configuration) *Image {
 	next := chain[len(chain)-1]
-	first := &Image{Barriers: last.Barriers, Barrier: last.Barrier, Upto: origins(next.Voters, next.Era), Data: last.Data,
-		Past: Past{Chain: chain, Finished: last.Past.Finished + uint64(len(last.Beyond)) + 1}}
+	first := &Image{Barriers: last.Barriers, Barrier: last.Barrier, Upto: origins(next.Voters, next.Era),
+		Data: last.Data, Past: Past{Chain: chain, Finished: last.Past.Finished + uint64(len(last.Beyond)) + 1}}
 	for _, id := range last.Upto {
 		first.Past.Finished += id.serial()
 	}

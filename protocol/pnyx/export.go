@@ -45,8 +45,8 @@ func Newer(items []Item, p process.Protocol) (keys []string) {
 	return keys
 }
 
-// Founded returns p, which is Protocol or a result of Under or Reconfigurable, for a group that begins with data. All replicas need the
-// same data, so their digest becomes a part of the Variant.
+// Founded returns p, which is Protocol or a result of Under or Reconfigurable, for a group that begins with data. All
+// replicas need the same data, so their digest becomes a part of the Variant.
 func Founded(p process.Protocol, items []Item) (process.Protocol, error) {
 	data := contents{}
 	for _, x := range items {

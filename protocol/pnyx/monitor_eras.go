@@ -114,9 +114,11 @@ func (m *eraMonitor) knows(id process.ID, c *Configuration) error {
 	return nil
 }
 
-// done checks a transaction that a replica does after so many barriers, and after those of its lane. epochs has all that
-// were done anywhere before.
-func (m *eraMonitor) done(id process.ID, t *Transaction, epoch uint64, lane []*Transaction, epochs map[ID]uint64) error {
+// done checks a transaction that a replica does after so many barriers, and after those of its lane. epochs has all
+// that were done anywhere before.
+func (m *eraMonitor) done(
+	id process.ID, t *Transaction, epoch uint64, lane []*Transaction, epochs map[ID]uint64,
+) error {
 	_, again := epochs[t.ID]
 	if !again && t.Upto == nil && !slices.Contains(m.liars, t.ID.By()) && !m.spend(wishOf(t.ID.By(), t.Ops), 1) {
 		return fmt.Errorf("exactly once: replica %d does %v, %s, more often than it was requested", id, t.ID, t.Text())

@@ -18,7 +18,7 @@ var drop = signed.Hash("drop", nil)
 type pendingTxn struct {
 	id          ID
 	transaction *Transaction   // nil: it was only heard of
-	noRoom      bool           // it came, but its submitter had used up its share, or it is a change that is not approved
+	noRoom      bool           // it came, but its submitter had used up its share, or it is an unapproved change
 	said        []*Endorsement // the first of each replica, ascending
 	offer       *Case          // the last with the endorsements of a quorum that somebody sent
 	pledges     []*signed.Vote // of each replica: to lock it, or never to do so

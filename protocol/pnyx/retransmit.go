@@ -86,8 +86,8 @@ func (r *Replica) repeat(m *pendingTxn, out *process.Output) {
 	}
 }
 
-// onStatus sends a replica the decisions that it lacks; or the data, if those are forgotten here. A replica of
-// an earlier era is sent the change that ended it, and then asks for the data itself.
+// onStatus sends a replica the decisions that it lacks; or the data, if those are forgotten here. A replica
+// of an earlier era is sent the change that ended it, and then asks for the data itself.
 func (r *Replica) onStatus(m *Status, now time.Duration, out *process.Output) {
 	if r.removed() {
 		r.onGoneOn(m)
