@@ -99,7 +99,8 @@ func (r *Replica) onStatus(m *Status, now time.Duration, out *process.Output) {
 	if era < uint64(len(r.chain)) && r.told.Due(m.By, now, r.cfg.Election.Min) {
 		r.sendChange(m.By, era, out)
 	}
-	if s := r.stable; s != nil && s.Image.era() == era && m.Barriers < s.Image.Barriers && !covers(m.Upto, s.Image.Upto) {
+	s := r.stable
+	if s != nil && s.Image.era() == era && m.Barriers < s.Image.Barriers && !covers(m.Upto, s.Image.Upto) {
 		r.offerState(m.By, now, out)
 		return
 	}
