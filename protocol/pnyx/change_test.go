@@ -108,6 +108,22 @@ func TestIDsOfLaterEras(t *testing.T) {
 	}
 }
 
+func TestEndorsementsOfLaterErasStayShort(t *testing.T) {
+	size := func(era uint64) int {
+		e := &Endorsement{By: 1, ID: NewID(1, origin(era)+200), Deps: IDs{NewID(2, 7)}}
+		for n := range uint64(100) {
+			e.Deps = append(e.Deps, NewID(3, origin(era)+n+1))
+		}
+		if m, err := Decode(encode(e)); err != nil || !slices.Equal(m.(*Endorsement).Deps, e.Deps) {
+			t.Errorf("era %d: %v, %v", era, m, err)
+		}
+		return len(encode(e))
+	}
+	if first, later := size(1), size(3); later > first+16 {
+		t.Errorf("%d bytes in era 1, and %d in era 3", first, later)
+	}
+}
+
 func TestInvalidApprovals(t *testing.T) {
 	c := watched(t, process.Config{})
 	c.reconfigure(ids(1, 2, 3), "", 1, 2, 3)

@@ -64,13 +64,20 @@ func (d *decoder) Certificate() *signed.Certificate {
 // Append appends the form on the wire.
 func (e *Endorsement) Append(b []byte) []byte {
 	b = append(wire.AppendUints(b, uint64(e.By), uint64(e.ID)), e.Digest[:]...)
-	return wire.AppendBytes(appendIDs(appendIDs(b, e.Conds), e.Deps), e.Sig)
+	write := func(b []byte, id ID) []byte { return wire.AppendUints(b, uint64(id.within(e.ID))) }
+	return wire.AppendBytes(signed.AppendList(signed.AppendList(b, e.Conds, write), e.Deps, write), e.Sig)
 }
 
 func (d *decoder) endorsement() *Endorsement {
-	return &Endorsement{By: d.ID(), ID: ID(d.Uint()), Digest: d.Digest(), Conds: d.ids(), Deps: d.ids(),
-		Sig: d.detach(d.Bytes())}
+	e := &Endorsement{By: d.ID(), ID: ID(d.Uint()), Digest: d.Digest()}
+	read := func() ID { return ID(d.Uint()).within(e.ID) }
+	e.Conds, e.Deps, e.Sig = signed.List(d.Decoder, read), signed.List(d.Decoder, read), d.detach(d.Bytes())
+	return e
 }
+
+// within toggles the bits of another transaction's era, so it is its own inverse. An endorsement may name hundreds of
+// transactions of its era, which thus take no more bytes than in era 1.
+func (i ID) within(o ID) ID { return i ^ NewID(0, origin(o.Era())) }
 
 // Append appends the form on the wire.
 func (c *Case) Append(b []byte) []byte {
