@@ -10,11 +10,29 @@ import (
 	"althing/protocol/internal/signed"
 )
 
-// An ID identifies a transaction: its submitter, and a number that grows with each of its transactions. The order
-// of IDs is that of seniority: the lower number first.
+// An ID identifies a transaction: its submitter, and a number that grows with each of its transactions. The high bits
+// of the number are the era, so whatever is signed about a transaction counts in one era only. The order of IDs is that
+// of seniority: the lower number first.
 type ID uint64
 
-const byBits = 16
+const (
+	byBits     = 16
+	serialBits = 36 // the low bits of a number, which count within an era
+	// maxSerial bounds the transactions of one submitter in one era, and maxEra the eras.
+	maxSerial, maxEra = 1<<serialBits - 1, 1 << (64 - byBits - serialBits)
+)
+
+// origin returns the number before the first one of an era.
+func origin(era uint64) uint64 { return (era - 1) << serialBits }
+
+// origins returns for each replica of a group the ID before its first one in an era.
+func origins(g signed.Group, era uint64) []ID {
+	all := make([]ID, len(g))
+	for i, by := range g {
+		all[i] = NewID(by, origin(era))
+	}
+	return all
+}
 
 // NewID returns the ID of a submitter's transaction.
 func NewID(by process.ID, number uint64) ID { return ID(number<<byBits | uint64(by)) }
@@ -22,11 +40,22 @@ func NewID(by process.ID, number uint64) ID { return ID(number<<byBits | uint64(
 // By returns the submitter.
 func (i ID) By() process.ID { return process.ID(i & (1<<byBits - 1)) }
 
-// Number returns which transaction of the submitter it is, from 1.
+// Number returns which transaction of the submitter it is: from 1, with a jump at the start of each later era.
 func (i ID) Number() uint64 { return uint64(i >> byBits) }
 
-// String returns the submitter and the number.
-func (i ID) String() string { return fmt.Sprintf("%d.%d", i.By(), i.Number()) }
+// Era returns the era in which the transaction was submitted. It can be done in no other.
+func (i ID) Era() uint64 { return i.Number()>>serialBits + 1 }
+
+// serial returns which transaction of the submitter it is in its era, from 1.
+func (i ID) serial() uint64 { return i.Number() & maxSerial }
+
+// String returns the submitter and the number within the era, as in 2.17. An era after the first precedes them: 3.2.17.
+func (i ID) String() string {
+	if i.Era() == 1 {
+		return fmt.Sprintf("%d.%d", i.By(), i.serial())
+	}
+	return fmt.Sprintf("%d.%d.%d", i.Era(), i.By(), i.serial())
+}
 
 // IDs are the names of transactions.
 type IDs []ID
@@ -95,6 +124,9 @@ type Transaction struct {
 	// Upto makes it a barrier, which conflicts with every other transaction. It has the ID of one transaction of each
 	// replica, in the order of the group: all up to these are finished before it.
 	Upto []ID
+	// Next makes a barrier a change: it ends its era, and Next is in force after it. Its Upto covers nothing, so all
+	// changes to one Configuration are equally good, whoever submits them.
+	Next *Configuration
 	Sig  signed.Signature
 
 	sum signed.Digest // of all but Sig; zero if it was not computed yet
@@ -138,6 +170,9 @@ func (t *Transaction) sensible(g signed.Group) bool {
 	if !g.Has(t.ID.By()) || t.ID.Number() == 0 || len(t.Ops) > maxOps {
 		return false
 	}
+	if era := t.ID.Era(); t.Next != nil && (t.Next.Era != era+1 || !slices.Equal(t.Upto, origins(g, era))) {
+		return false
+	}
 	if t.Upto != nil {
 		return len(t.Ops) == 0 && slices.EqualFunc(t.Upto, g, func(id ID, by process.ID) bool { return id.By() == by })
 	}
@@ -170,8 +205,15 @@ func (*Transaction) Kind() string { return "Transaction" }
 // Bulk implements process.Bulk.
 func (*Transaction) Bulk() {}
 
+// changeMark takes the place of the first operation's verb in a change, so that other transactions keep their bytes.
+const changeMark = 0x80
+
 func (t *Transaction) appendContent(b []byte) []byte {
-	b = wire.AppendUints(b, uint64(t.ID), uint64(len(t.Ops)))
+	if t.Next == nil {
+		b = wire.AppendUints(b, uint64(t.ID), uint64(len(t.Ops)))
+	} else {
+		b = t.Next.Append(append(wire.AppendUints(b, uint64(t.ID), uint64(len(t.Ops)+1)), changeMark))
+	}
 	for i := range t.Ops {
 		o := &t.Ops[i]
 		b = wire.AppendBytes(wire.AppendString(append(b, byte(o.Verb)), o.Key), o.Value)
@@ -205,11 +247,20 @@ func (t *Transaction) Verify(v process.Verifier) bool {
 
 func (d *decoder) transaction() *Transaction {
 	t := &Transaction{ID: ID(d.Uint())}
+	first := true
 	t.Ops = signed.List(d.Decoder, func() Op {
 		v := Verb(d.Byte())
+		change := first && v == changeMark
+		if first = false; change {
+			t.Next = d.configuration()
+			return Op{}
+		}
 		d.Require(v > 0 && v < verbs)
 		return Op{Verb: v, Key: string(d.Bytes()), Value: d.Bytes()}
 	})
+	if t.Next != nil && len(t.Ops) > 0 {
+		t.Ops = append([]Op(nil), t.Ops[1:]...)
+	}
 	t.Upto = d.ids()
 	if !d.Bad {
 		t.sum = signed.Hash("transaction", t.appendContent(nil))
