@@ -23,6 +23,9 @@ const (
 	tagSnapshot
 	tagFetch
 	tagChunk
+	tagApproval
+	tagLacks
+	tagLink
 )
 
 // A decoder reads the parts that messages share.
@@ -61,13 +64,20 @@ func (d *decoder) Certificate() *signed.Certificate {
 // Append appends the form on the wire.
 func (e *Endorsement) Append(b []byte) []byte {
 	b = append(wire.AppendUints(b, uint64(e.By), uint64(e.ID)), e.Digest[:]...)
-	return wire.AppendBytes(appendIDs(appendIDs(b, e.Conds), e.Deps), e.Sig)
+	write := func(b []byte, id ID) []byte { return wire.AppendUints(b, uint64(id.within(e.ID))) }
+	return wire.AppendBytes(signed.AppendList(signed.AppendList(b, e.Conds, write), e.Deps, write), e.Sig)
 }
 
 func (d *decoder) endorsement() *Endorsement {
-	return &Endorsement{By: d.ID(), ID: ID(d.Uint()), Digest: d.Digest(), Conds: d.ids(), Deps: d.ids(),
-		Sig: d.detach(d.Bytes())}
+	e := &Endorsement{By: d.ID(), ID: ID(d.Uint()), Digest: d.Digest()}
+	read := func() ID { return ID(d.Uint()).within(e.ID) }
+	e.Conds, e.Deps, e.Sig = signed.List(d.Decoder, read), signed.List(d.Decoder, read), d.detach(d.Bytes())
+	return e
 }
+
+// within toggles the bits of another transaction's era, so it is its own inverse. An endorsement may name hundreds of
+// transactions of its era, which thus take no more bytes than in era 1.
+func (i ID) within(o ID) ID { return i ^ NewID(0, origin(o.Era())) }
 
 // Append appends the form on the wire.
 func (c *Case) Append(b []byte) []byte {
@@ -77,7 +87,9 @@ func (c *Case) Append(b []byte) []byte {
 func (d *decoder) theCase() *Case {
 	t := d.transaction()
 	if t.size() < d.size/2 { // the rest may be padding
-		t.Sig = d.detach(t.Sig)
+		if t.Sig = d.detach(t.Sig); t.Next != nil {
+			t.Next.Document = d.detach(t.Next.Document)
+		}
 		for i := range t.Ops {
 			t.Ops[i].Value = d.detach(t.Ops[i].Value)
 		}
@@ -142,6 +154,20 @@ func (m *Chunk) AppendBinary(b []byte) ([]byte, error) {
 	return wire.AppendBytes(wire.AppendBytes(wire.AppendUints(b, m.Size, m.Offset), m.Data), m.Sig), nil
 }
 
+func (m *Approval) AppendBinary(b []byte) ([]byte, error) {
+	b = wire.AppendUints(append(b, tagApproval), uint64(m.By), m.Era, m.Serial)
+	return wire.AppendBytes(signed.AppendOptional(b, m.Next, signed.Append), m.Sig), nil
+}
+
+func (m *Lacks) AppendBinary(b []byte) ([]byte, error) {
+	b = wire.AppendUints(appendUints(wire.AppendUints(append(b, tagLacks), uint64(m.By)), m.Eras), m.Barriers)
+	return wire.AppendBytes(append(b, wire.Flag(m.Image, 1)), m.Sig), nil
+}
+
+func (m *Link) AppendBinary(b []byte) ([]byte, error) {
+	return m.Decision.Append(append(b, tagLink)), nil
+}
+
 func (m *Endorsed) AppendBinary(b []byte) ([]byte, error) {
 	return m.Endorsement.Append(m.Transaction.Append(append(b, tagEndorsed))), nil
 }
@@ -179,6 +205,13 @@ func (d *decoder) message(tag byte) process.Msg {
 		return &Fetch{By: d.ID(), Digest: d.Digest(), Offset: d.Uint(), Sig: d.Bytes()}
 	case tagChunk:
 		return &Chunk{By: d.ID(), Digest: d.Digest(), Size: d.Uint(), Offset: d.Uint(), Data: d.Bytes(), Sig: d.Bytes()}
+	case tagApproval:
+		return &Approval{By: d.ID(), Era: d.Uint(), Serial: d.Uint(), Next: signed.Optional(d.Decoder, d.configuration),
+			Sig: d.Bytes()}
+	case tagLacks:
+		return &Lacks{By: d.ID(), Eras: d.uints(), Barriers: d.Uint(), Image: d.Flag(), Sig: d.Bytes()}
+	case tagLink:
+		return &Link{Decision: d.decision()}
 	case tagEndorsed:
 		return &Endorsed{Transaction: d.transaction(), Endorsement: d.endorsement()}
 	case tagStored:

@@ -18,7 +18,7 @@ var drop = signed.Hash("drop", nil)
 type pendingTxn struct {
 	id          ID
 	transaction *Transaction   // nil: it was only heard of
-	noRoom      bool           // it came, but its submitter had used up its share
+	noRoom      bool           // it came, but its submitter had used up its share, or it is an unapproved change
 	said        []*Endorsement // the first of each replica, ascending
 	offer       *Case          // the last with the endorsements of a quorum that somebody sent
 	pledges     []*signed.Vote // of each replica: to lock it, or never to do so
@@ -77,6 +77,18 @@ func (m *Refusal) of(by process.ID) int { return cmp.Compare(m.By, by) }
 
 // known reports whether the submitter has signed a transaction with this ID, so that it has to be decided.
 func (m *pendingTxn) known() bool { return m.transaction != nil || m.noRoom }
+
+// changes reports whether the transaction is known to be a change.
+func (m *pendingTxn) changes() bool { return m.transaction != nil && m.transaction.Next != nil }
+
+// senior reports whether m prevails if it conflicts with o. A change is senior to all other transactions: under load
+// one of those is always in its way.
+func (m *pendingTxn) senior(o *pendingTxn) bool {
+	if m.changes() != o.changes() {
+		return m.changes()
+	}
+	return m.id < o.id
+}
 
 // hear keeps the first endorsement of each replica.
 func (m *pendingTxn) hear(e *Endorsement) {
@@ -137,12 +149,15 @@ func (m *pendingTxn) append(b []byte) []byte {
 
 // hearOf takes in a transaction: the first with its ID. One for which there is no room still expires here, or
 // the replicas that hold it might be too few to drop it.
+//
+// There is no room for a change that this replica has not approved, until a quorum has endorsed it. Otherwise a
+// Byzantine member could have it relayed to releases that cannot decode it.
 func (r *Replica) hearOf(t *Transaction) {
 	if !t.sensible(r.group) {
 		return
 	}
 	if m := r.accept(t.ID); m != nil && m.transaction == nil {
-		if m.noRoom = !r.hasRoom(t); !m.noRoom {
+		if m.noRoom = !r.hasRoom(t) || t.Next != nil && !r.approves(t.Next); !m.noRoom {
 			m.transaction = t
 		}
 	}
@@ -167,7 +182,7 @@ func (r *Replica) consider(c *Case) {
 }
 
 // settled reports whether all of an endorsement's conditions are dropped here, and all that the transaction comes
-// after is done. A condition is junior to the transaction: so conditions form no circle.
+// after is done. A condition is junior to the transaction: so conditions form no circle. Any may be junior to a change.
 //
 // The outcome of what the last barrier covers does not matter, because that barrier orders the two transactions. Some
 // replicas have forgotten it, and what is settled at one honest replica must become settled at all.
@@ -177,7 +192,7 @@ func (r *Replica) settled(t *Transaction, e *Endorsement) bool {
 		o := r.outcome(id)
 		return o == want || o == forgotten || last != nil && covered(id, last.Upto)
 	}
-	return !slices.ContainsFunc(e.Conds, func(id ID) bool { return id <= t.ID || !is(id, dropped) }) &&
+	return !slices.ContainsFunc(e.Conds, func(id ID) bool { return id <= t.ID && t.Next == nil || !is(id, dropped) }) &&
 		!slices.ContainsFunc(e.Deps, func(id ID) bool { return !is(id, done) }) &&
 		!slices.ContainsFunc(t.Upto, func(id ID) bool { return r.line(id.By()).upto < id.Number() })
 }

@@ -3,6 +3,7 @@ package pnyx
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -10,15 +11,19 @@ import (
 	"althing/protocol/internal/signed"
 )
 
-// ParseID reads what ID.String wrote: the submitter, a point, and the number.
+// ParseID reads what ID.String wrote.
 func ParseID(text string) (ID, error) {
-	by, number, _ := strings.Cut(text, ".")
-	b, err := strconv.ParseUint(by, 10, byBits)
-	n, err2 := strconv.ParseUint(number, 10, 64-byBits)
-	if id := NewID(process.ID(b), n); err == nil && err2 == nil && b > 0 && n > 0 && id.String() == text {
+	var parts [3]uint64 // the last three: era, submitter and number
+	for part := range strings.SplitSeq(text, ".") {
+		n, _ := strconv.ParseUint(part, 10, 64) // The comparison below finds every error.
+		parts = [3]uint64{max(parts[1], 1), parts[2], n}
+	}
+	id := NewID(process.ID(parts[1]), origin(parts[0])+parts[2])
+	if id.By() > 0 && id.serial() > 0 && id.String() == text {
 		return id, nil
 	}
-	return 0, fmt.Errorf("%q is no transaction: expected the number of its submitter and its own, as in 2.17", text)
+	return 0, fmt.Errorf("%q is no transaction: expected the number of its submitter and its own, as in 2.17, "+
+		"behind the era if that is not the first, as in 3.2.17", text)
 }
 
 // An Account is what a replica knows of a transaction.
@@ -40,9 +45,13 @@ func (r *Replica) Account(id ID) Account {
 	a := Account{Outcome: words[r.outcome(id)]}
 	tell := func(t *Transaction, said []*Endorsement, refusals []*Refusal) {
 		a.Transaction, a.Text = t, fmt.Sprintf("transaction %v is %s, and was endorsed by %d of %d%s", id, a.Outcome,
-			len(said), r.group.Quorum(), opinions(said, refusals))
+			len(said), r.votersOf(id.Era()).Quorum(), opinions(said, refusals))
 	}
-	if d := r.decided[id]; d != nil {
+	d := r.decided[id]
+	if i := slices.IndexFunc(r.changes, func(d *Decision) bool { return d != nil && d.ID == id }); i >= 0 {
+		d = r.changes[i]
+	}
+	if d != nil {
 		a.Receipt, _ = d.AppendBinary(nil) // never fails, by its contract
 		if a.Outcome = "dropped"; d.Case != nil {
 			a.Outcome = "done"
@@ -70,22 +79,31 @@ func (r *Replica) Value(key string) (value []byte, version uint64) {
 
 // Proves returns an error unless a quorum of a group signed that this became of the transaction. It needs nothing but
 // the signatures of the replicas: so anybody can check it, at any time.
+//
+// The group must be that of the transaction's era; see Configuration.Verify.
 func (d *Decision) Proves(group []process.ID, v process.Verifier) error {
+	if err := d.wrong(group); err != nil {
+		return err
+	}
+	if !d.Proof.Verify(v) || !d.Case.verify(v) {
+		return errors.New("a signature is not real")
+	}
+	return nil
+}
+
+// wrong is Proves for a Decision whose signatures are verified.
+func (d *Decision) wrong(g signed.Group) error {
 	want := drop
 	if d.Case != nil {
 		if want = d.Case.Transaction.Digest(); d.Case.Transaction.ID != d.ID {
 			return errors.New("it is about another transaction")
 		}
 	}
-	g := signed.Group(group)
-	p := d.Proof
-	switch {
+	switch p := d.Proof; {
 	case p.N != uint64(d.ID) || p.Digest != want:
 		return errors.New("the signatures are for something else")
 	case p.Phase != signed.Precommit && (p.Phase != signed.Pledge || d.Case == nil) || !g.Valid(p, p.Phase):
 		return fmt.Errorf("%d members signed it, of %d that are needed", len(p.Votes), g.Quorum())
-	case !p.Verify(v) || !d.Case.verify(v):
-		return errors.New("a signature is not real")
 	}
 	return nil
 }
