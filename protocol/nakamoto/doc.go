@@ -59,24 +59,25 @@
 //
 // With Protocol, the miners are a fixed group. With Open, the group is only the founders, and any replica may mine.
 //
-//		Body          replica, one that lacks    Content, without the sender's signature
-//		Gossip        replica, its peers         Relay, likewise
-//		Archive       replica, its block store   the application has these blocks
-//		Archived      block store, replica       they are durable
-//		Load          replica, its block store   a peer or the application needs archived blocks
+//	Body          replica, one that lacks    Content, without the sender's signature
+//	Gossip        replica, its peers         Relay, likewise
+//	Archive       replica, its block store   the application has these blocks
+//	Archived      block store, replica       they are durable
+//	Load          replica, its block store   a peer or the application needs archived blocks
 //
-//	 1. A replica announces its chain to the contacts that its host names. Whoever it hears is a peer, until it falls
-//	    silent. Finding addresses and bounding each connection is the host's part.
-//	 2. A joiner starts with the founders' state, fetches all headers and then all contents, and commits as they come.
-//	    It mines and serves once it is within 16 blocks of the most work. No state ever comes from a peer.
-//	 3. A replica outside the group has no key. Its transactions are by process.Anonymous, so the application can deny
-//	    them what takes a member. Each is known by its digest, and valid in a window of 64 blocks, within which the
-//	    ledger remembers it. One that expires is made again.
-//	 4. Each peer has a share of the mempool, and a turn in each block. Headers are stored only if they lead to more
-//     work.
-//	 5. Contents that the application has go to the host's block store, and then leave memory and the log.
-//	 6. An adrift replica without a state of its own has its host reset the application, and replays the chain. See
-//	    process.Replayer.
+// The steps differ as follows.
+//
+//   - A replica announces its chain to the contacts that its host names. Whoever it hears is a peer, until it falls
+//     silent. Finding addresses and bounding each connection is the host's part.
+//   - A joiner starts with the founders' state, fetches all headers and then all contents, and commits as they come. It
+//     mines and serves once it is within 16 blocks of the most work. No state ever comes from a peer.
+//   - A replica outside the group has no key. Its transactions are by process.Anonymous, so the application can deny
+//     them what takes a member. Each is known by its digest, and valid in a window of 64 blocks, within which the
+//     ledger remembers it. One that expires is made again.
+//   - Each peer has a share of the mempool, and a turn in each block. Only headers that lead to more work are stored.
+//   - Contents that the application has go to the host's block store, and then leave memory and the log.
+//   - An adrift replica without a state of its own has its host reset the application, and replays the chain. See
+//     process.Replayer.
 //
 // # Depth and time
 //

@@ -54,7 +54,7 @@ var cells = []struct {
 		"[four zones, or three of equal size](../operating/zones.md#how-many-zones-and-members)"},
 	{capability.FullBackups, "full backups", "[`--backup-url`](../operating/continuous-backup.md) uploads a full " +
 		"backup in each interval, and no changes between them"},
-	{capability.Unasked, "open", "miners [join, leave and move](../operating/proof-of-work.md) without approval; the " +
+	{capability.Unasked, "open", "miners [join, leave and move](../operating/open-network.md) without approval; the " +
 		"member list keeps the founders"},
 	{capability.IntoClosed, "closed", "the new cluster has fixed members, because a miner that joins could not " +
 		"verify restored data"},
