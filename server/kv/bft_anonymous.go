@@ -84,8 +84,8 @@ func spendOps(o Op, left *int) error {
 	return nil
 }
 
-// neverForgotten reports whether a signer is kept out of the crowded share of anonymous entries because its number is
-// from the future. A member checks that before it submits a command, but a stranger does not.
+// neverForgotten reports whether a number from the future would keep a signer in the crowded share of anonymous entries
+// for good. A member checks the number before it submits a command, but a stranger does not.
 func (w *applyBatch) neverForgotten(c *Signed) bool {
 	return w.proposer == process.Anonymous && w.s.crowded(w.proposer) &&
 		c.Number > w.s.meta.clock+uint64(MaxClockAhead)

@@ -72,12 +72,17 @@ func TestAnonymousCommandCannotCostMuchMoreThanItsBytes(t *testing.T) {
 }
 
 func TestStrangerCannotFillTheAnonymousShareForGood(t *testing.T) {
-	s := newBFT(t, ClusterVersion, 8)
-	for i := range 20 {
-		_ = s.sign(process.Anonymous, 100+i, math.MaxUint64) // The first ones get in.
-		s.tick(0)
+	for _, numbers := range [][]uint64{{math.MaxUint64}, {numberAt(0), math.MaxUint64}} {
+		s := newBFT(t, ClusterVersion, 8)
+		for i := range 20 {
+			for _, number := range numbers {
+				_ = s.sign(process.Anonymous, 100+i, number) // The first ones get in.
+			}
+			s.tick(0)
+		}
+		s.tick(2 * time.Minute)
+		s.check(s.sign(process.Anonymous, 1, numberAt(2*time.Minute)))
 	}
-	s.check(s.sign(process.Anonymous, 1, numberAt(0)))
 }
 
 func TestAnonymousSignersAreBounded(t *testing.T) {

@@ -74,11 +74,11 @@ func (w *applyBatch) useNumber(c *Signed) error {
 	if !n.take(c.Number) {
 		return ErrDuplicate
 	}
+	if w.neverForgotten(c) {
+		return ErrTooManySigners
+	}
 	if moves {
 		if s.signerShares[w.proposer] >= s.limits.signers || s.reservedForUsers(&s.meta, w.proposer, c.Client) {
-			return ErrTooManySigners
-		}
-		if w.neverForgotten(c) {
 			return ErrTooManySigners
 		}
 		n.by = w.proposer
