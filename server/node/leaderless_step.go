@@ -67,6 +67,9 @@ func (s *LeaderlessReplica) step(in process.Input) {
 	}
 	in.Now = s.date
 	s.proc.Step(in, &s.out)
+	if s.o.Observer != nil {
+		s.o.Observer.Stepped(s.proc, s.out.Effects)
+	}
 	for i := range s.out.Effects {
 		s.countFreed(in.Records, s.out.Effects[i].Records)
 		s.effect(&s.out.Effects[i])
@@ -236,6 +239,9 @@ func (s *LeaderlessReplica) recover(rec []byte) error {
 	m, err := s.o.Protocol.Decode(b)
 	if err != nil {
 		return err
+	}
+	if s.o.Observer != nil {
+		s.o.Observer.Replaying(s.proc, m)
 	}
 	s.proc.Step(process.Input{Kind: process.Recover, Msg: m}, &s.out)
 	s.out.Reset()
