@@ -1,8 +1,6 @@
 package pnyx
 
-import "slices"
-
-// This file has what a host needs to serve fresh reads and to archive receipts. None of it changes the replica.
+import "althing/process"
 
 // Endorsing returns the unfinished transactions that this replica has endorsed. A transaction that is done anywhere has
 // the endorsements of a quorum, so every quorum has an honest replica that lists it here or in its Frontier.
@@ -23,10 +21,16 @@ func (r *Replica) Unfinished(id ID) (*Transaction, bool) {
 	return nil, r.outcome(id) == unfinished
 }
 
-// Failed reports whether a transaction is among the latest that were dropped or void.
-func (r *Replica) Failed(id ID) bool {
-	return slices.ContainsFunc(r.failures, func(f failure) bool { return f.id == id })
+// Governed returns p, which is a result of Under or Founded, as if it had been made by Reconfigurable. If founding is
+// nil, p keeps its rules for era 1.
+func Governed(p process.Protocol, founding Rules, rulesOf func(document []byte) (Rules, error)) process.Protocol {
+	plain := p.New
+	p.New = func(c process.Config) process.Process {
+		r := plain(c).(*Replica)
+		if r.rulesOf = rulesOf; founding != nil {
+			r.rules = founding
+		}
+		return r
+	}
+	return p
 }
-
-// Holds reports whether the data meet the preconditions of a transaction now.
-func (r *Replica) Holds(t *Transaction) bool { return r.data.holds(t) }

@@ -1,6 +1,8 @@
 package etcd
 
 import (
+	"cmp"
+
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -12,7 +14,7 @@ func (r *replica) checkCapability(p capability.Procedure, here capability.Target
 	if r.Mode == nil {
 		return nil
 	}
-	advice := r.Mode().Refusal(p, here)
+	advice := cmp.Or(r.Mode().Refusal(p, here), r.Mode().Approval(p, here))
 	if advice == "" {
 		return nil
 	}

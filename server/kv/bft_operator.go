@@ -41,3 +41,13 @@ func (s *Store) CheckOperatorSignature(cmd []byte) error {
 	}
 	return nil
 }
+
+// allowsChange reports whether members may vote for the Cmd of a Members request.
+func (s *Store) allowsChange(cmd []byte) bool {
+	if s.opts.Prescribed != nil {
+		if g, _, err := process.CutGroup(cmd); err != nil || !slices.Equal(g.Voters, g.Outgoing) {
+			return s.opts.Prescribed(cmd)
+		}
+	}
+	return s.CheckOperatorSignature(cmd) == nil
+}

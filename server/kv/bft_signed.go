@@ -61,7 +61,7 @@ func (s *Store) Sensible(reqs []process.Request) bool {
 	var all []*Signed
 	for i := range reqs {
 		q := &reqs[i]
-		if q.Kind == process.Members && q.Client == 0 && s.CheckOperatorSignature(q.Cmd) == nil {
+		if q.Kind == process.Members && q.Client == 0 && s.allowsChange(q.Cmd) {
 			continue
 		}
 		if q.Kind != process.Command || q.Client != 0 { // these groups have no sessions

@@ -42,7 +42,9 @@ func (b *bootstrap) identity(ctx context.Context, o *kv.Options) (*core.Identity
 	if err != nil {
 		return nil, err
 	}
-	id.Protocol, id.Variant = b.config.Protocol.Name, b.config.Protocol.Variant
+	if id.Protocol = b.config.Protocol.Name; !id.Amended {
+		id.Variant = b.config.Protocol.Variant
+	}
 	if id.Incarnation == 0 {
 		id.Incarnation = rand.Uint64() | 1
 	}
@@ -63,6 +65,7 @@ func (b *bootstrap) checkSettings(id *core.Identity) error {
 	case id.ProtocolName() != c.Protocol.Name:
 		return fmt.Errorf("%s was created with protocol %s, and %s cannot read its log: start with "+
 			"--protocol=%[2]s", c.Dir, id.ProtocolName(), c.Protocol.Name)
+	case id.Amended:
 	case id.Variant != c.Protocol.Variant:
 		return b.mode.VariantError(id.Variant)
 	}

@@ -17,8 +17,9 @@ func (r *Restoration) saveStore(f *backup.File, from *core.Origin, revision int6
 	}
 	digest, err := deploy.SaveRestored(r.dir(), f.Chunks)
 	from.Store = &core.StoreOrigin{Protocol: f.Protocol, Digest: digest, Bytes: f.Store.Bytes, Revision: revision,
-		Founding: f.Store.Founding}
-	from.Digest = fmt.Sprintf("%x", sha256.Sum256([]byte(from.Digest+" "+digest+f.Store.Founding)))
+		Founding: f.Store.Founding, Rules: f.Store.Rules}
+	all := from.Digest + " " + digest + f.Store.Founding + string(f.Store.Rules)
+	from.Digest = fmt.Sprintf("%x", sha256.Sum256([]byte(all)))
 	return err
 }
 

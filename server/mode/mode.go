@@ -27,6 +27,8 @@ type Settings struct {
 	Ranges  sharded.Settings
 	// DataCache is the number of bytes of a leaderless store that are cached in memory; 0: 64 MiB.
 	DataCache int64
+
+	Consortium consortium.Settings
 }
 
 // A row says which protocols a mode runs, and how it is created.
@@ -38,7 +40,7 @@ type row struct {
 // table lists the modes. The first one that runs a protocol is chosen, and the last one runs all.
 func (s Settings) table(h *deploy.Host) []row {
 	return []row{
-		{consortium.Runs, func() deploy.Mode { return consortium.New(h, s.Signing, s.DataCache) }},
+		{consortium.Runs, func() deploy.Mode { return consortium.New(h, s.Signing, s.Consortium, s.DataCache) }},
 		{pow.Runs, func() deploy.Mode { return pow.New(h, s.Signing, s.Sealing) }},
 		{bft.Runs, func() deploy.Mode { return bft.New(h, s.Signing) }},
 		{dynamo.Runs, func() deploy.Mode { return dynamo.New(h, s.DataCache) }},

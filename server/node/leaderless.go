@@ -26,15 +26,9 @@ type LeaderlessOptions struct {
 	Records    Records
 	CacheBytes int64
 	Rebuild    RebuildOptions // for a process.Rebuilder
-	Observer   Observer       // nil: none
-}
-
-// An Observer follows the process of a store on its event loop. It must neither modify nor retain the process.
-type Observer interface {
-	// Replaying is called before the process recovers a record of the WAL.
-	Replaying(p process.Process, record process.Msg)
-	// Stepped is called after each later step, before its effects are carried out.
-	Stepped(p process.Process, effects []process.Effect)
+	// Stepped, if set, is called on the event loop after each step, before its effects are carried out, and without
+	// effects after each record that is replayed. It must neither modify nor retain the process.
+	Stepped func(process.Process, []process.Effect)
 }
 
 // Records is the database that holds the data of a process.Keeper. It must be safe for concurrent use.

@@ -67,8 +67,8 @@ func (s *LeaderlessReplica) step(in process.Input) {
 	}
 	in.Now = s.date
 	s.proc.Step(in, &s.out)
-	if s.o.Observer != nil {
-		s.o.Observer.Stepped(s.proc, s.out.Effects)
+	if s.o.Stepped != nil {
+		s.o.Stepped(s.proc, s.out.Effects)
 	}
 	for i := range s.out.Effects {
 		s.countFreed(in.Records, s.out.Effects[i].Records)
@@ -240,10 +240,10 @@ func (s *LeaderlessReplica) recover(rec []byte) error {
 	if err != nil {
 		return err
 	}
-	if s.o.Observer != nil {
-		s.o.Observer.Replaying(s.proc, m)
-	}
 	s.proc.Step(process.Input{Kind: process.Recover, Msg: m}, &s.out)
+	if s.o.Stepped != nil {
+		s.o.Stepped(s.proc, nil)
+	}
 	s.out.Reset()
 	return nil
 }

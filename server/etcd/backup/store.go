@@ -37,6 +37,8 @@ type StoreInfo struct {
 	Caveat string `json:"caveat,omitempty"`
 	// Founding is the digest of the initial data that the cluster's members are started with, if any.
 	Founding string `json:"founding,omitempty"`
+	// Rules are the policies of a consortium that has changed its configuration, in the format of its mode.
+	Rules []byte `json:"rules,omitempty"`
 }
 
 func chunkKey(number int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(number)) }

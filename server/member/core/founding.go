@@ -98,6 +98,8 @@ type StoreOrigin struct {
 	Revision int64  `json:"revision"` // at which the new cluster begins
 	// Founding is backup.StoreInfo.Founding.
 	Founding string `json:"founding,omitempty"`
+	// Rules is backup.StoreInfo.Rules.
+	Rules []byte `json:"rules,omitempty"`
 }
 
 // An EtcdState describes a data directory of etcd at the time of its conversion.

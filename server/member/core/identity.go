@@ -12,6 +12,9 @@ import (
 
 const (
 	identityFormat = 1
+	// AmendableFormat is that of an Identity whose cluster may change what its Variant stands for. Earlier releases
+	// refuse it, because they would go on with the original.
+	AmendableFormat = 2
 	// defaultProtocol wrote the log if the identity names no protocol.
 	defaultProtocol = "raft"
 )
@@ -34,6 +37,8 @@ type Identity struct {
 	Protocol string `json:"protocol,omitempty"`
 	// Variant is process.Protocol.Variant.
 	Variant string `json:"variant,omitempty"`
+	// Amended means that the data have replaced what Variant stands for, so the flags no longer have to match it.
+	Amended bool `json:"amended,omitempty"`
 	AddressTable
 	Lineage
 	// Incarnation identifies the data of this directory. Incarnations are those that the other replicas had at their

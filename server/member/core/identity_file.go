@@ -85,8 +85,9 @@ func (f *identityFile) decode(needsChecksum bool) error {
 	case !f.checked && (needsChecksum || stored.Checksum != nil):
 		return fmt.Errorf("%w: its checksum does not match (after an edit, delete the line with the checksum)",
 			ErrUnreadable)
-	case id.Format != identityFormat:
-		return fmt.Errorf("the file has format %d, but this release reads only format %d", id.Format, identityFormat)
+	case id.Format != identityFormat && id.Format != AmendableFormat:
+		return fmt.Errorf("the file has format %d, but this release reads only formats up to %d", id.Format,
+			AmendableFormat)
 	case id.Cluster == 0 || id.Replica == 0 || ReplicaOf(id.Member) != id.Replica:
 		return fmt.Errorf("%w: the IDs in it are invalid", ErrUnreadable)
 	}

@@ -49,6 +49,8 @@ type DB struct {
 	cache *pebble.Cache
 	fault *engine.Fault
 
+	interrupted sync.Once
+
 	config engine.Config
 	close  func() error // releases everything once
 
@@ -261,12 +263,19 @@ func (d *DB) Sync() error {
 	return d.state.UnlessFailed(func() error { return d.state.Flush(context.Background()) })
 }
 
+// Interrupt fails the calls that wait for disk space or for a flush. Only Close may follow.
+func (d *DB) Interrupt() {
+	d.interrupted.Do(func() {
+		d.files.End()
+		d.state.End()
+	})
+}
+
 // Close implements node.Records. It may be called again.
 func (d *DB) Close() error { return d.close() }
 
 func (d *DB) release() error {
-	d.files.End()
-	d.state.End()
+	d.Interrupt()
 	d.state.Release()
 	err := errors.Join(d.state.Wait(), d.dir.Close())
 	d.cache.Unref()

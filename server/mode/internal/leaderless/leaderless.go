@@ -32,6 +32,8 @@ type Storage struct {
 
 	// Spans divide the records of a process.Rebuilder; see recorddb.Salvage.
 	Spans []process.Range
+	// Stepped is node.LeaderlessOptions.Stepped.
+	Stepped func(process.Process, []process.Effect)
 }
 
 // NewStorage returns storage that is not open yet. A cacheBytes of 0 selects the default.
@@ -43,7 +45,7 @@ func NewStorage(h *deploy.Host, cacheBytes int64) *Storage {
 func (s *Storage) Open(o *node.Options, p process.Protocol, config process.Config) error {
 	h := s.host
 	config.Election = process.Span{Min: h.Election / 2, Max: h.Election}
-	store := node.LeaderlessOptions{Protocol: p, CacheBytes: s.cacheBytes, Config: config}
+	store := node.LeaderlessOptions{Protocol: p, CacheBytes: s.cacheBytes, Config: config, Stepped: s.Stepped}
 	if h.Founding || h.Self.Identity().JustRestored() { // Restored members found an empty store.
 		store.Group = h.Store.State().Group
 	}
