@@ -120,7 +120,7 @@ func (d *deployment) follow(advice string, h *host) (stdout string) {
 	}
 	with := values{"NAME": h.name, "DIR": h.dir, "KEY": h.key, "SCHEME": "https", "HOST": h.ip,
 		"PORT": strings.TrimPrefix(h.address(peerPort), h.ip+":"), "PEER_URL": h.peerURL(),
-		"URL": d.other(h).clientURL(), "PROXY": h.address(proxyPort)}
+		"URL": d.other(h).clientURL(), "PROXY": h.address(proxyPort), "OWN_MEMBER": d.list((*host).clientURL)}
 	for _, command := range commands {
 		if strings.HasPrefix(command, "althing proxy") {
 			defer d.startProxy(command, with["PROXY"]).kill()

@@ -146,6 +146,8 @@ func (w *walk) change(p capability.Procedure, command string, h *host) bool {
 		return false
 	case capability.Signed:
 		w.follow(w.refused(direct)+" `"+command+" --endpoints=http://PROXY`", h)
+	case capability.Approved:
+		w.follow(w.refused(direct), h)
 	default:
 		w.must(direct, nil)
 	}

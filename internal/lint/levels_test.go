@@ -33,8 +33,9 @@ var levels = map[string]int{
 	"server/objects": 4, "server/ranges": 4, "server/dashboard": 4, "server/discovery": 1,
 	"server/archive/blob": 1, "server/archive": 5,
 	"server/member/core": 4, "server/member/deploy": 5, "server/member": 6,
-	"server/bftproxy": 5, "server/consortium/api": 5,
-	"server/consortium/client": 6, "server/ethrpc": 3, "server/oraclerelay": 6,
+	"server/bftproxy": 5, "server/consortium/governance": 4, "server/consortium/receipts": 5,
+	"server/consortium/api":    6,
+	"server/consortium/client": 7, "server/ethrpc": 3, "server/oraclerelay": 6,
 	// Deployment modes. A new one needs no entry.
 	"server/mode/internal": 6, "server/mode/bft": 6, "server/mode": 7,
 	// The library for a user's state machine. "." is the root package.

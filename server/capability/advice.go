@@ -29,6 +29,8 @@ func (m Mode) Grow(t Target) string {
 	switch m.Cells[Add] {
 	case No:
 		return m.Refusal(Add, t)
+	case Approved:
+		return m.Approval(Add, t)
 	case Signed:
 		add := throughProxy + fmt.Sprintf("`etcdctl member add %s --peer-urls=%s --endpoints=http://PROXY`", t.name(),
 			cmp.Or(t.PeerURL, "SCHEME://KEY@HOST:PORT"))
@@ -47,6 +49,8 @@ func (m Mode) LostData(t Target) string {
 	switch m.Cells[Replace] {
 	case No:
 		return m.Refusal(Replace, t)
+	case Approved:
+		return "replace the member: " + m.Approval(Replace, t) + start
 	case Signed:
 		return "replace the member: " + newKey + throughProxy + fmt.Sprintf("`althing member replace %s "+
 			"--peer-urls=SCHEME://KEY@HOST:PORT --endpoints=http://PROXY`", t.name()) + start

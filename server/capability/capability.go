@@ -45,6 +45,7 @@ const (
 	Ranged                     // keeps the remaining member's ranges, and gives up others only with consent
 	FourZones                  // works if the zone has at most a third of the members: four zones, or three equal ones
 	FullBackups                // restores only the points of full backups
+	Approved                   // works once a quorum of the members' operators has approved it
 )
 
 // A Mode is a deployment mode, and a row of the matrix.
@@ -75,7 +76,7 @@ var Modes = []Mode{
 	row("pbft", Signed, Signed, Signed, Signed, Yes, Yes, Yes, No, Yes, Vouched),
 	row("hotstuff", Signed, Signed, Signed, Signed, Yes, Yes, Yes, No, Yes, Vouched),
 	row("tendermint", Signed, Signed, Signed, Signed, Yes, Yes, Yes, No, Yes, Vouched),
-	row("pnyx", No, No, No, Signed, Yes, Yes, Yes, No, Yes, Vouched),
+	row("pnyx", Approved, Approved, Approved, Signed, Yes, Yes, Yes, No, Yes, Vouched),
 	row("nakamoto", No, No, No, No, Yes, Yes, Yes, No, Yes, Vouched),
 	row("dynamo", Yes, Yes, Yes, Yes, Yes, Yes, Yes, Partial, Yes, Yes),
 	row("multileader", Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes, Yes),

@@ -45,6 +45,8 @@ var cells = []struct {
 	{capability.Yes, "yes", "works"},
 	{capability.Signed, "signed", "works through [a proxy with an operator's key]" +
 		"(../operating/byzantine.md#change-the-membership)"},
+	{capability.Approved, "approved", "takes effect once [a quorum of the organisations has approved it]" +
+		"(../operating/consortium.md#change-members-or-policies)"},
 	{capability.Partial, "partial", "keeps only the store's keys of which the remaining member has a replica"},
 	{capability.Ranged, "own ranges", "keeps the ranges of which the remaining member has a replica; if others are " +
 		"missing, it [names them and needs a further flag](../operating/sharding.md#recover-from-quorum-loss)"},
@@ -109,7 +111,8 @@ func TestRows(t *testing.T) {
 		}
 		m := capability.Of(p.Name, false)
 		for procedure, cell := range m.Cells[:capability.RollingRestart] {
-			if cell != capability.No && (cell == capability.Signed) != (p.Facts.Faults == process.Byzantine) {
+			signed := cell == capability.Signed || cell == capability.Approved
+			if cell != capability.No && signed != (p.Facts.Faults == process.Byzantine) {
 				t.Errorf("%s: %s must be signed exactly if the protocol is Byzantine", p.Name,
 					capability.Procedure(procedure))
 			}
@@ -141,6 +144,9 @@ func TestAdvice(t *testing.T) {
 			all = append(all, refusal)
 		}
 		for p, command := range commands {
+			if m.Cells[p] == capability.Approved {
+				command = strings.Replace(command, "member", "tx change", 1)
+			}
 			if m.Supports(p) != strings.Contains(strings.Join(all, "\n"), command) {
 				t.Errorf("%s: supports %s: %v, but the advice is %q", m.Name, p, m.Supports(p), all)
 			}

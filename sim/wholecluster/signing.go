@@ -23,7 +23,10 @@ func operatorKey() ed25519.PrivateKey { return keyOf("the operator") }
 
 // addSigning gives each member its key, and the public keys of the operator and of the other members: a founder gets
 // those of the founders, and a joiner those of the current members.
-func addSigning(s *rig.Scenario) {
+func addSigning(s *rig.Scenario) { addSigningWith(s, keyOf) }
+
+// addSigningWith is addSigning for members whose keys may change.
+func addSigningWith(s *rig.Scenario, keyOf func(name string) ed25519.PrivateKey) {
 	s.Configure = append(s.Configure, func(m *rig.Machine, _ *member.Config, settings *mode.Settings) {
 		members := make(map[string]signing.Public)
 		if len(m.Founders) == 0 {

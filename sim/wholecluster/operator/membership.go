@@ -88,12 +88,13 @@ func (x *matrix) add(ctx context.Context, r *rng.Source) error {
 	if len(x.Machines()) >= maxMembers {
 		return rig.ErrSkipped
 	}
-	return x.join(ctx, r, x.NewMachine(x.newName()))
+	return x.join(ctx, r, x.NewMachine(x.newName()), capability.Add)
 }
 
 // join makes a machine with an empty disk a voter, in one of the ways that the manual allows.
-func (x *matrix) join(ctx context.Context, r *rng.Source, m *rig.Machine) error {
-	byPeers, startsFirst := r.Below(2) == 0, r.Below(3) == 0
+func (x *matrix) join(ctx context.Context, r *rng.Source, m *rig.Machine, p capability.Procedure) error {
+	// An approved replacement has no key until it is approved.
+	byPeers, startsFirst := r.Below(2) == 0, r.Below(3) == 0 && (x.Approve == nil || p == capability.Add)
 	// The Byzantine protocols and virtual synchrony have no permanent learners.
 	learner := r.Below(3) == 0 && x.Row.Cells[capability.Add] == capability.Yes && !x.Protocol.Facts.Shrinks
 	for _, other := range x.Machines() {
@@ -110,17 +111,7 @@ func (x *matrix) join(ctx context.Context, r *rng.Source, m *rig.Machine) error 
 		m.Boot()
 		rig.Sleep(ctx, r.Between(0, 2*time.Second))
 	}
-	if err := x.admin(ctx, func(ctx context.Context, c *clientv3.Client) error {
-		listed, err := listedAt(ctx, c, m)
-		switch {
-		case err != nil || listed != nil:
-		case learner:
-			_, err = c.MemberAddAsLearner(ctx, x.listedURLs(m))
-		default:
-			_, err = c.MemberAdd(ctx, x.listedURLs(m))
-		}
-		return err
-	}); err != nil {
+	if err := x.list(ctx, m, p, learner); err != nil {
 		return fmt.Errorf("add %s: %w", m, err)
 	}
 	if !startsFirst {
@@ -136,6 +127,24 @@ func (x *matrix) join(ctx context.Context, r *rng.Source, m *rig.Machine) error 
 		return err
 	}
 	return x.rebalanced(ctx)
+}
+
+// list adds a member to the member list.
+func (x *matrix) list(ctx context.Context, m *rig.Machine, p capability.Procedure, learner bool) error {
+	if x.Approve != nil {
+		return x.Approve(ctx, p, m)
+	}
+	return x.admin(ctx, func(ctx context.Context, c *clientv3.Client) error {
+		listed, err := listedAt(ctx, c, m)
+		switch {
+		case err != nil || listed != nil:
+		case learner:
+			_, err = c.MemberAddAsLearner(ctx, x.listedURLs(m))
+		default:
+			_, err = c.MemberAdd(ctx, x.listedURLs(m))
+		}
+		return err
+	})
 }
 
 func (x *matrix) promote(ctx context.Context, m *rig.Machine) error {
@@ -156,6 +165,10 @@ func (x *matrix) promote(ctx context.Context, m *rig.Machine) error {
 
 // unlist removes a member from the member list.
 func (x *matrix) unlist(ctx context.Context, m *rig.Machine) error {
+	if x.Approve != nil {
+		defer x.Swap(m, nil)
+		return x.Approve(ctx, capability.Remove, m)
+	}
 	if err := x.admin(ctx, func(ctx context.Context, c *clientv3.Client) error {
 		listed, err := listedAt(ctx, c, m)
 		if listed != nil {
@@ -193,7 +206,8 @@ func (x *matrix) remove(ctx context.Context, r *rng.Source) error {
 func (x *matrix) mayLoseDisk() bool {
 	n := len(x.Machines())
 	// Even the smallest Byzantine cluster replaces a member: it has one fewer only until the new one is added.
-	return (n > x.MinSize || x.Row.Cells[capability.Replace] == capability.Signed) && x.Tolerates(n) > 0
+	return (n > x.MinSize || x.Approve != nil || x.Row.Cells[capability.Replace] == capability.Signed) &&
+		x.Tolerates(n) > 0
 }
 
 func (x *matrix) replace(ctx context.Context, r *rng.Source) error {
@@ -211,7 +225,9 @@ func (x *matrix) replace(ctx context.Context, r *rng.Source) error {
 func (x *matrix) replaceMachine(ctx context.Context, r *rng.Source, old *rig.Machine) error {
 	x.Logf("destroy %s", old)
 	old.Down(rig.PowerLoss)
-	if err := x.unlist(ctx, old); err != nil {
+	if x.Approve != nil { // One change removes the old member and adds the new.
+		x.Swap(old, nil)
+	} else if err := x.unlist(ctx, old); err != nil {
 		return err
 	}
 	name := old.Name
@@ -224,7 +240,7 @@ func (x *matrix) replaceMachine(ctx context.Context, r *rng.Source, old *rig.Mac
 		// A network fault of the old machine goes on at its address, and none lasts as long as this.
 		time.AfterFunc(2*x.Patience, m.Impair())
 	}
-	return x.join(ctx, r, m)
+	return x.join(ctx, r, m, capability.Replace)
 }
 
 func (x *matrix) move(ctx context.Context, r *rng.Source) error {

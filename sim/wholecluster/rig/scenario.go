@@ -6,6 +6,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"althing/server/capability"
 	"althing/server/etcd/backup"
 	"althing/sim/diskfault"
 	"althing/sim/rng"
@@ -41,6 +42,8 @@ type Hooks struct {
 	ListedURL func(*Machine) string
 	// Admin retries a membership change until it succeeds or ctx ends. The default is Cluster.Ask.
 	Admin func(ctx context.Context, change func(context.Context, *clientv3.Client) error) error
+	// Approve, if set, takes the place of Admin for adding, removing and replacing a machine's member.
+	Approve func(ctx context.Context, p capability.Procedure, m *Machine) error
 	// BeforeRemove is called before a running member is removed, and before a member's disk is destroyed.
 	BeforeRemove func(ctx context.Context, m *Machine, destroyed bool) error
 	// Rebalanced waits until the data are where they belong after a membership change.

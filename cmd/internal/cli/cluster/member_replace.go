@@ -1,7 +1,9 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/url"
@@ -76,6 +78,10 @@ func (r *replaceCommand) replace(ctx context.Context, c *memberClient) (*Replace
 	old, err := r.find(c.members)
 	if err != nil {
 		return nil, err
+	}
+	lost := capability.Target{Member: cmp.Or(old.Name, r.Member)}
+	if advice := c.mode.Approval(capability.Replace, lost); advice != "" {
+		return nil, errors.New("the members of a consortium decide on a replacement together: " + advice)
 	}
 	done, urls := new(Replacement), r.PeerURLs
 	if len(urls) == 0 {

@@ -41,7 +41,7 @@ func (s *Command) Config() (*instance.Config, error) {
 		s.configureLogging, s.configureLimits, s.configureMemory, s.configureCompaction, s.configureURLs,
 		s.configureTLS, s.configureBackups,
 		s.configureClientAPI, s.configureAuth, s.configureDiscovery, s.configureBootstrap, s.configureSigning,
-		s.configurePolicies, s.configureMining, s.configureSharding, s.configureZone,
+		s.configurePolicies, s.configureReceipts, s.configureMining, s.configureSharding, s.configureZone,
 	} {
 		if err := configure(cfg); err != nil {
 			return nil, err

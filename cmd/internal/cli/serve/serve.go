@@ -79,6 +79,7 @@ type Command struct {
 	tlsFlags
 	discoveryFlags
 	signingFlags
+	consortiumFlags
 	powFlags
 	rangeFlags
 	zoneFlags
@@ -119,10 +120,10 @@ func (Command) FlagHelp() map[string]string {
 		"acks": "Number of backups that must store a write before it is acknowledged; for primarybackup-semisync.",
 		"quorums": "Quorum sizes of multipaxos: for elections, then for writes (default: majorities). They never " +
 			"change, and all members need the same. A member that joins adds the number of voters: Q1,Q2,N.",
-		"initial-data": "With --protocol=pnyx: the cluster's initial data, from althing tx export. All members need " +
-			"the same file, at every start.",
+		"initial-data": "With --protocol=pnyx: the cluster's initial data, from althing tx export. All founders " +
+			"need the same file at every start, until the first althing tx change.",
 		"policies": "With --protocol=pnyx: a file with the endorsement policies (docs/operating/consortium.md). All " +
-			"members need the same file, and it cannot change.",
+			"founders need the same file at every start, until the first althing tx change.",
 		"quota-backend-bytes": "Limit on the size of the stored keys and values in bytes; above it, puts fail.",
 		"max-request-bytes":   "Largest write request in bytes.",
 		"max-txn-ops":         "Largest number of operations in a transaction.",

@@ -29,7 +29,7 @@ func (signingFlags) FlagHelp() map[string]string {
 			"the current members' keys, and learns the rest if enough of them remain. Later starts do not need the " +
 			"flag.",
 		"operator-keys": "Public keys that may add and remove members of a Byzantine cluster, separated by commas; " +
-			"see althing proxy --operator-key.",
+			"see althing proxy --operator-key. In a consortium they approve for this member; see althing tx change.",
 	}
 }
 

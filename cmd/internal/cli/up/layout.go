@@ -102,7 +102,7 @@ func (u *Command) newLayout() (*localcluster.Layout, error) {
 	if _, err = c.Quorums.Apply(p, nodes); err != nil {
 		return nil, err
 	}
-	if _, err = serve.WithPolicies(p, u.Policies, nil, nil); err != nil {
+	if _, _, err = serve.WithPolicies(p, u.Policies, nil, nil); err != nil {
 		return nil, err
 	}
 	if _, err = serve.WithInitialData(p, u.InitialData); err != nil {
@@ -180,8 +180,9 @@ func (u *Command) keepFile(flag, file, as string, isNew bool) error {
 		return member.WriteFile(kept, text)
 	}
 	if old, err := os.ReadFile(kept); errors.Is(err, fs.ErrNotExist) || err == nil && !bytes.Equal(old, text) {
-		return terminal.Wrong(flag, file, "%s holds a cluster with other %s, and they cannot "+
-			"change: leave out this flag, or use another --data", u.Data, strings.ReplaceAll(flag, "-", " "))
+		return terminal.Wrong(flag, file, "%s holds a cluster that was founded with other %s: leave out this flag, or "+
+			"use another --data; althing tx change policies changes policies", u.Data,
+			strings.ReplaceAll(flag, "-", " "))
 	}
 	return nil
 }

@@ -38,7 +38,8 @@ type Command struct {
 	Quorums   flagutil.Quorums `placeholder:"Q1,Q2"`
 	Policies  string           `placeholder:"FILE"`
 
-	InitialData string `placeholder:"FILE"`
+	InitialData      string        `placeholder:"FILE"`
+	ReceiptRetention time.Duration `placeholder:"TIME"`
 
 	BlockTime       time.Duration `placeholder:"TIME"`
 	Confirmations   int           `placeholder:"N"`
@@ -69,7 +70,8 @@ func (Command) FlagHelp() map[string]string {
 		"confirmations": "Blocks that confirm a write before it is acknowledged, with nakamoto (default 6).",
 		"initial-hash-rate": "With nakamoto: the hashes per second of a new cluster, for the first difficulty " +
 			"(default 1048576). Too low a value lets early forks undo acknowledged writes.",
-		"log-level": "Lowest level to log: debug, info, warn or error.",
+		"receipt-retention": "With --protocol=pnyx: how long the members keep receipts (default 168h).",
+		"log-level":         "Lowest level to log: debug, info, warn or error.",
 	}
 }
 
@@ -123,6 +125,9 @@ func (u *Command) validate() error {
 	if err := serve.CheckRanges(u.Ranges, cmp.Or(u.Protocol, raft.Protocol.Name)); err != nil {
 		return err
 	}
+	if err := serve.CheckReceiptRetention(u.ReceiptRetention); u.ReceiptRetention != 0 && err != nil {
+		return err
+	}
 	if u.Protocol != "" {
 		if _, err := serve.FindProtocol(u.Protocol); err != nil {
 			return err
@@ -172,6 +177,9 @@ func (u *Command) ServeFlags(c *localcluster.Layout, i int) []string {
 	}
 	if data := filepath.Join(u.Data, initialDataFile); fileExists(data) {
 		flags = append(flags, "--initial-data="+data)
+	}
+	if u.ReceiptRetention != 0 {
+		flags = append(flags, "--receipt-retention="+u.ReceiptRetention.String())
 	}
 	if c.Quorums != nil {
 		flags = append(flags, "--quorums="+c.Quorums.String())

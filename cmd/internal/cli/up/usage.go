@@ -40,9 +40,11 @@ func (u *Command) printUsage(c *localcluster.Layout, link string, to *terminal.O
 	case p.Name == pnyx.Protocol.Name:
 		try = fmt.Sprintf("  althing tx submit --url http://%s set greeting hello\n"+
 			"  althing tx get --url http://%s greeting\n"+
-			"  # A backup, which etcdctl cannot make. Members are fixed; a new cluster loads it with --initial-data:\n"+
-			"  althing tx export --url http://%[1]s > data.jsonl\n",
-			c.Members[0].Client, c.Members[1%len(c.Members)].Client)
+			"  althing tx config --url http://%[1]s\n"+
+			"  # The operator's key approves a change at all members; see althing tx change --help:\n"+
+			"  althing tx change policies FILE --signing-key %[3]s --url %[4]s\n",
+			c.Members[0].Client, c.Members[1%len(c.Members)].Client,
+			filepath.Join(dir, localcluster.OperatorKeyFile), all)
 	case p.Facts.Stores:
 		first, last := c.Members[0], c.Members[len(c.Members)-1]
 		try = fmt.Sprintf("  curl -X PUT http://%s/buckets/fruit/keys/apple -H 'Content-Type: text/plain' -d green\n"+
