@@ -98,7 +98,7 @@ func parse(text []byte) (*Policies, error) {
 		}
 		return nil, err
 	}
-	p := &Policies{members: map[string]process.ID{}}
+	p := &Policies{members: map[string]process.ID{}, named: map[process.ID]bool{}}
 	names := map[string][]process.ID{}
 	for _, name := range slices.Sorted(maps.Keys(f.Members)) {
 		id := process.ID(f.Members[name])
@@ -138,6 +138,14 @@ func speakable(name string) bool {
 		!slices.Contains([]string{"and", "or", "of"}, strings.ToLower(name))
 }
 
+// require notes that a role or a policy names some members, and returns them.
+func (p *Policies) require(ids []process.ID) []process.ID {
+	for _, id := range ids {
+		p.named[id] = true
+	}
+	return ids
+}
+
 // listed returns the members in a list of names, ascending.
 func (p *Policies) listed(words []word, roles map[string][]process.ID) (ids []process.ID, err error) {
 	for _, w := range words {
@@ -148,7 +156,7 @@ func (p *Policies) listed(words []word, roles map[string][]process.ID) (ids []pr
 		if more == nil {
 			return nil, w.wrong(0, "%q is none of the members", w.text)
 		}
-		ids = append(ids, more...)
+		ids = append(ids, p.require(more)...)
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids), nil
@@ -163,7 +171,7 @@ func (p *Policies) policy(f *file, i int, names map[string][]process.ID) (x poli
 		p.suspect = g.Keys.wrong(at, "%w", errNoBreak)
 	}
 	if g.Endorse.text != "" {
-		who := func(name string) []process.ID { return names[name] }
+		who := func(name string) []process.ID { return p.require(names[name]) }
 		if x.endorse, err = parseExpression(g.Endorse.text, who); err != nil {
 			var m *mistake
 			errors.As(err, &m)

@@ -25,6 +25,7 @@ package policy
 
 import (
 	"fmt"
+	"maps"
 	"math/big"
 	"slices"
 	"strings"
@@ -45,12 +46,13 @@ func (o *Op) reads() bool { return o.Verb == "equal" || o.Verb == "at" }
 // Policies are the rules of a consortium. They never change, and have no state.
 type Policies struct {
 	members map[string]process.ID
+	named   map[process.ID]bool // by a role or a policy
 	all     []policy
 	suspect error
 }
 
 // Suspect returns an error if the file is valid, but hardly means what its author intended. A new cluster should
-// refuse it. An existing one must go on with it, because its policies cannot change.
+// refuse it. An existing one must go on with it until its members agree on other policies.
 func (p *Policies) Suspect() error { return p.suspect }
 
 // A policy holds for the keys that fit.
@@ -104,6 +106,12 @@ func (p *Policies) Name(id process.ID) string {
 	}
 	return ""
 }
+
+// Number returns the number of the member with a name; 0 if there is none.
+func (p *Policies) Number(name string) process.ID { return p.members[name] }
+
+// Required returns the members that a role or a policy names, ascending. All policies can be met if they all exist.
+func (p *Policies) Required() []process.ID { return slices.Sorted(maps.Keys(p.named)) }
 
 // Enough reports whether these members, with the quorum that every change needs, may endorse a change. More members
 // are never too many.

@@ -3,6 +3,7 @@ package api
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"althing/internal/printable"
 	"althing/protocol/pnyx"
 )
 
@@ -102,7 +104,11 @@ func ParseExport(text []byte) (items []pnyx.Item, err error) {
 
 func (a *api) export(w http.ResponseWriter, r *http.Request) {
 	var items []pnyx.Item
-	if !a.may(w, r, false) || !a.look(w, func(p *pnyx.Replica) { items = p.Items() }) {
+	if !a.may(w, r, false) {
+		return
+	}
+	stale, ok := a.catchUp(w, r, "")
+	if !ok || !a.look(w, func(p *pnyx.Replica) { items = p.Items() }) {
 		return
 	}
 	if slices.ContainsFunc(items, func(x pnyx.Item) bool { return !a.reads(r, x.Key) }) {
@@ -110,5 +116,6 @@ func (a *api) export(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", "application/jsonl")
+	w.Header().Set(StaleHeader, cmp.Or(printable.String(stale), NotStale))
 	_ = WriteExport(w, items) // the client is gone, or sees from the first line that keys are missing
 }

@@ -1,16 +1,20 @@
 // Package api is the HTTP API of a consortium's store, which package pnyx replicates.
 //
 //	POST /tx               operations, as pnyx.ParseCommand reads them: an Answer, when they are done or refused
-//	GET  /tx?key=KEY       a Value
+//	GET  /tx?key=KEY       a Reading; see ReadMode
 //	GET  /tx/ID            an Answer: the outcome of a transaction, or what it waits for
 //	GET  /tx/ID/receipt    a Receipt
 //	GET  /tx/troubled      Answers about the last transactions that changed nothing, and those that are open
-//	GET  /tx/export        all data; see WriteExport
+//	GET  /tx/export        all data; see WriteExport and StaleHeader
+//	GET  /tx/config        a Configuration
+//	POST /tx/config        a governance.SignedApproval: an Approved
+//	GET  /tx/history       a History
 //
 // A client that asks one member trusts that member, but a Receipt proves the outcome of a transaction by itself.
 package api
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -22,6 +26,8 @@ import (
 
 	"althing/process"
 	"althing/protocol/pnyx"
+	"althing/server/consortium/governance"
+	"althing/server/consortium/receipts"
 	"althing/server/node"
 	"althing/server/objects"
 )
@@ -31,12 +37,31 @@ const maxBody = 4 << 20
 
 // Options configure the API.
 type Options struct {
-	Store *node.LeaderlessReplica
-	Guard objects.Guard
-	// Receipt returns one without its proof: with the cluster and the keys of its members.
-	Receipt func() Receipt
+	Store  *node.LeaderlessReplica
+	Guard  objects.Guard
+	Member Member
 	// Served is called with the latency of each completed transaction and of each read.
 	Served func(kind process.Kind, took time.Duration)
+}
+
+// A Member has what the API needs beside the store's process.
+type Member interface {
+	// Admit returns an error if the member has no data yet, or takes no writes any more.
+	Admit(ctx context.Context, write bool) error
+	// CatchUp waits until the member has all acknowledged writes of a key, or of all keys if that is empty. If it gives
+	// up, it returns the reason.
+	CatchUp(ctx context.Context, key string) (stale string)
+
+	// Archived returns the member's own record of a transaction, and Fetch a verified one of its peers; nil: none.
+	Archived(pnyx.ID) *receipts.Record
+	Fetch(context.Context, pnyx.ID) *receipts.Record
+	// Receipt completes the encoded decision of a transaction.
+	Receipt(id pnyx.ID, decision []byte) (*Receipt, error)
+
+	Configuration() (*Configuration, error)
+	History() (*History, error)
+	// Approve returns the digest of the document that the member now approves, if any, or governance.ErrInEffect.
+	Approve(context.Context, *governance.SignedApproval) (digest string, err error)
 }
 
 // An Answer reports the outcome of a transaction.
@@ -68,7 +93,20 @@ func New(o Options) http.Handler {
 	mux.HandleFunc("GET /tx/{id}/receipt", a.receipt)
 	mux.HandleFunc("GET /tx/troubled", a.troubled)
 	mux.HandleFunc("GET /tx/export", a.export)
-	return mux
+	mux.HandleFunc("GET /tx/config", a.configuration)
+	mux.HandleFunc("POST /tx/config", a.approve)
+	mux.HandleFunc("GET /tx/history", a.history)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		write := r.Method == http.MethodPost && r.URL.Path == "/tx"
+		switch err := a.Member.Admit(r.Context(), write); {
+		case err == nil:
+			mux.ServeHTTP(w, r)
+		case write:
+			answer(w, http.StatusServiceUnavailable, Answer{Outcome: "refused", Text: err.Error()})
+		default:
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		}
+	})
 }
 
 type api struct{ Options }
@@ -164,32 +202,52 @@ func (a *api) look(w http.ResponseWriter, f func(*pnyx.Replica)) bool {
 	return known
 }
 
-func (a *api) get(w http.ResponseWriter, r *http.Request) {
-	v := pnyx.Item{Key: r.URL.Query().Get("key")}
-	if v.Key == "" {
-		http.Error(w, "expected a key, as in /tx?key=KEY", http.StatusBadRequest)
-		return
-	}
-	began := time.Now()
-	if a.may(w, r, false, v.Key) && a.look(w, func(p *pnyx.Replica) { v.Value, v.Version = p.Value(v.Key) }) {
-		a.Served(process.Read, time.Since(began))
-		answer(w, http.StatusOK, valueOf(v))
-	}
-}
-
-// account returns what this member knows of the transaction in the path.
-func (a *api) account(w http.ResponseWriter, r *http.Request) (id pnyx.ID, known pnyx.Account, ok bool) {
+// account returns what this member knows of the transaction in the path. It asks the other members if it has
+// finished the transaction without keeping its proof, or if the proof is needed.
+func (a *api) account(w http.ResponseWriter, r *http.Request, proof bool) (id pnyx.ID, known pnyx.Account, ok bool) {
 	id, err := pnyx.ParseID(r.PathValue("id"))
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return id, known, false
 	}
 	ok = a.may(w, r, false) && a.look(w, func(p *pnyx.Replica) { known = p.Account(id) })
+	if ok && known.Outcome != "void" {
+		record := a.Member.Archived(id)
+		finished := known.Outcome != "open" && known.Outcome != "unknown"
+		if record == nil && known.Receipt == nil && (proof || finished) {
+			record = a.Member.Fetch(r.Context(), id)
+		}
+		known = withRecord(known, record)
+	}
 	if ok && !a.sees(r, known.Transaction) {
 		http.Error(w, fmt.Sprintf("this user may not read all keys of transaction %v", id), http.StatusForbidden)
 		return id, known, false
 	}
 	return id, known, ok
+}
+
+// withRecord adds what an archived record says, which may be nil.
+func withRecord(known pnyx.Account, record *receipts.Record) pnyx.Account {
+	if record == nil || known.Receipt != nil && !record.Void {
+		return known
+	}
+	d, err := governance.DecodeDecision(record.Decision)
+	switch {
+	case err != nil:
+		return known
+	case d.Case == nil: // The replica may know the reasons.
+		known.Outcome, known.Receipt = "dropped", record.Decision
+		return known
+	case record.Void:
+		return pnyx.Account{Outcome: "void", Transaction: d.Case.Transaction, Text: fmt.Sprintf(
+			"transaction %v changed nothing: what it requires did not hold when its turn came", d.ID)}
+	}
+	endorsed, _ := d.Signers()
+	text := fmt.Sprintf("transaction %v is done, and was endorsed by %d", d.ID, len(endorsed))
+	for _, id := range endorsed {
+		text += fmt.Sprintf("; replica %d", id)
+	}
+	return pnyx.Account{Outcome: "done", Text: text, Receipt: record.Decision, Transaction: d.Case.Transaction}
 }
 
 // maxShown bounds Answer.Operations, in characters.
@@ -227,22 +285,35 @@ func (a *api) troubled(w http.ResponseWriter, r *http.Request) {
 }
 
 func (a *api) explain(w http.ResponseWriter, r *http.Request) {
-	if id, known, ok := a.account(w, r); ok {
+	if id, known, ok := a.account(w, r, false); ok {
 		answer(w, http.StatusOK, answerOf(id, &known))
 	}
 }
 
 func (a *api) receipt(w http.ResponseWriter, r *http.Request) {
-	id, known, ok := a.account(w, r)
+	id, known, ok := a.account(w, r, true)
 	if !ok {
 		return
 	}
-	if known.Receipt == nil {
-		http.Error(w, fmt.Sprintf("this member has no proof of transaction %v, which is %s to it: members keep "+
-			"proofs for some hundred transactions", id, known.Outcome), http.StatusNotFound)
+	if known.Outcome == "void" {
+		http.Error(w, known.Text+", so it has no receipt", http.StatusNotFound)
 		return
 	}
-	x := a.Receipt()
-	x.Transaction, x.Proof = id.String(), known.Receipt
+	if known.Receipt == nil {
+		http.Error(w, fmt.Sprintf("this member has no proof of transaction %v, which is %s to it, and no other member "+
+			"has supplied one: members keep receipts for their --receipt-retention", id, known.Outcome),
+			http.StatusNotFound)
+		return
+	}
+	receipt, err := a.Member.Receipt(id, known.Receipt)
+	answerOr(w, receipt, err)
+}
+
+// answerOr answers with x, unless the member could not produce it.
+func answerOr(w http.ResponseWriter, x any, err error) {
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
 	answer(w, http.StatusOK, x)
 }

@@ -8,6 +8,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -18,6 +19,7 @@ import (
 	"strings"
 	"time"
 
+	"althing/internal/printable"
 	"althing/protocol/pnyx"
 	"althing/server/consortium/api"
 )
@@ -40,7 +42,8 @@ type Client struct {
 	HTTP *http.Client
 	// User and Password are needed if the cluster has authentication enabled.
 	User, Password string
-	// MemberKeys has the public keys of all members, by name. If it is empty, the client trusts the member it asks.
+	// MemberKeys has the public keys of all members, by name: the current ones, or those of any earlier time. If it is
+	// empty, the client trusts the member it asks.
 	MemberKeys map[string]PublicKey
 }
 
@@ -110,22 +113,32 @@ func (c *Client) Troubled(ctx context.Context) (all []api.Answer, err error) {
 	return all, err
 }
 
-// Get returns the value of a key. Its version is 0 if the key was never written.
+// Get is like Read with api.ReadDefault, but does not say whether the value may be stale.
+func (c *Client) Get(ctx context.Context, key string) (pnyx.Item, error) {
+	item, _, err := c.Read(ctx, key, api.ReadDefault)
+	return item, err
+}
+
+// Read returns the value of a key. Its version is 0 if the key was never written. stale is empty if the value reflects
+// every transaction that was acknowledged before the call, and otherwise says why it may not.
 //
-// Without MemberKeys the value may be stale. With them, Get submits a transaction that requires this value and changes
-// nothing, so it takes as long as a write.
-func (c *Client) Get(ctx context.Context, key string) (item pnyx.Item, err error) {
+// With MemberKeys, Read submits a transaction that requires this value and changes nothing. It then takes as long as a
+// write, and the value is never stale.
+func (c *Client) Read(ctx context.Context, key string, mode api.ReadMode) (item pnyx.Item, stale string, err error) {
 	for reads := 1; ; reads++ {
-		b, err := c.fetch(ctx, "/tx?key="+url.QueryEscape(key))
+		b, err := c.fetch(ctx, "/tx?"+url.Values{"key": {key}, "read": {string(mode)}}.Encode())
 		if err != nil {
-			return item, err
+			return item, "", err
 		}
-		var v api.Value
+		v := api.Reading{Stale: true} // Earlier releases do not say.
 		if err := json.Unmarshal(b, &v); err != nil {
-			return item, fmt.Errorf("read the answer of %s: %w", c.URL, err)
+			return item, "", fmt.Errorf("read the answer of %s: %w", c.URL, err)
 		}
 		if item = v.Item(); len(c.MemberKeys) == 0 {
-			return item, nil
+			if v.Stale {
+				stale, err = staleness(v.Reason, mode)
+			}
+			return item, stale, err
 		}
 		condition := fmt.Sprintf("equal %q %q", key, item.Value)
 		if item.Version == 0 {
@@ -133,26 +146,47 @@ func (c *Client) Get(ctx context.Context, key string) (item pnyx.Item, err error
 		}
 		a, err := c.Submit(ctx, condition)
 		if err == nil {
-			return item, nil
+			return item, "", nil
 		}
 		if a.Outcome != "refused" || reads == maxReads {
-			return item, fmt.Errorf("no quorum has confirmed the value of %s at %s; try again, or ask another "+
+			return item, "", fmt.Errorf("no quorum has confirmed the value of %s at %s; try again, or ask another "+
 				"member: %w", key, c.URL, err)
 		}
 	}
 }
 
-// Export returns all of the member's data, in the format of api.ParseExport. It checks that the export is complete,
-// but it trusts the member for the contents, even with MemberKeys.
+// staleness returns why an answer may be stale, and an error if the mode does not allow that.
+func staleness(reason string, mode api.ReadMode) (string, error) {
+	reason = cmp.Or(printable.String(reason), "the member runs an earlier release, which reads only its own copy")
+	if mode == api.ReadFresh {
+		return reason, errors.New(api.StalePrefix + reason)
+	}
+	return reason, nil
+}
+
+// Export is like ReadAll with api.ReadDefault, but does not say whether the data may be stale.
 func (c *Client) Export(ctx context.Context) ([]byte, error) {
-	b, err := c.fetch(ctx, exportPath)
+	b, _, err := c.ReadAll(ctx, api.ReadDefault)
+	return b, err
+}
+
+// ReadAll returns all of the member's data, in the format of api.ParseExport, and stale as Read does. It checks that
+// the export is complete, but it trusts the member for the contents, even with MemberKeys.
+func (c *Client) ReadAll(ctx context.Context, mode api.ReadMode) (export []byte, stale string, err error) {
+	r, err := c.do(ctx, http.MethodGet, exportPath+"?read="+url.QueryEscape(string(mode)), "")
+	if err == nil && r.status != http.StatusOK {
+		err = c.responseError(r)
+	}
+	if err == nil {
+		_, err = api.ParseExport(r.body)
+	}
+	if reason := r.header.Get(api.StaleHeader); err == nil && reason != api.NotStale {
+		stale, err = staleness(reason, mode)
+	}
 	if err != nil {
-		return nil, err
+		return nil, stale, err
 	}
-	if _, err := api.ParseExport(b); err != nil {
-		return nil, err
-	}
-	return b, nil
+	return r.body, stale, nil
 }
 
 // OutcomeError returns nil if the transaction is done, and otherwise an error with its outcome and the reason.

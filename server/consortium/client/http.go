@@ -19,48 +19,55 @@ const exportPath = "/tx/export"
 
 func (c *Client) httpClient() *http.Client { return cmp.Or(c.HTTP, http.DefaultClient) }
 
-// do sends a request, and returns the status and the body of the response.
-func (c *Client) do(ctx context.Context, method, path, body string) (int, []byte, error) {
+// A reply is a response with its whole body.
+type reply struct {
+	status int
+	header http.Header
+	body   []byte
+}
+
+// do sends a request.
+func (c *Client) do(ctx context.Context, method, path, body string) (reply, error) {
 	r, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(c.URL, "/")+path, strings.NewReader(body))
 	if err != nil {
-		return 0, nil, RequestError{err}
+		return reply{}, RequestError{err}
 	}
 	if c.User != "" {
 		r.SetBasicAuth(c.User, c.Password)
 	}
 	response, err := c.httpClient().Do(r)
 	if err != nil {
-		return 0, nil, err
+		return reply{}, err
 	}
 	defer response.Body.Close()
 	limit := int64(maxResponseBytes)
-	if path == exportPath {
+	if strings.HasPrefix(path, exportPath) {
 		limit = api.MaxExportBytes
 	}
 	b, err := io.ReadAll(io.LimitReader(response.Body, limit))
 	if err == nil && response.StatusCode == http.StatusNotFound && bytes.HasPrefix(b, []byte("404")) {
 		err = fmt.Errorf("%s has no transactions: its cluster needs --protocol=pnyx", c.URL)
 	}
-	return response.StatusCode, b, err
+	return reply{response.StatusCode, response.Header, b}, err
 }
 
 // fetch returns the body of a GET that must succeed.
 func (c *Client) fetch(ctx context.Context, path string) ([]byte, error) {
-	status, b, err := c.do(ctx, http.MethodGet, path, "")
-	if err == nil && status != http.StatusOK {
-		err = c.responseError(status, b)
+	r, err := c.do(ctx, http.MethodGet, path, "")
+	if err == nil && r.status != http.StatusOK {
+		err = c.responseError(r)
 	}
-	return b, err
+	return r.body, err
 }
 
 // answer sends a request whose response describes a transaction, whatever its HTTP status.
 func (c *Client) answer(ctx context.Context, method, path, body string) (a api.Answer, err error) {
-	status, b, err := c.do(ctx, method, path, body)
+	r, err := c.do(ctx, method, path, body)
 	if err != nil {
 		return a, err
 	}
-	if c.needsLogin(status) || json.Unmarshal(b, &a) != nil || a.Outcome == "" {
-		return api.Answer{}, RequestError{c.responseError(status, b)}
+	if c.needsLogin(r.status) || json.Unmarshal(r.body, &a) != nil || a.Outcome == "" {
+		return api.Answer{}, RequestError{c.responseError(r)}
 	}
 	sanitize(&a)
 	return a, nil
@@ -70,11 +77,11 @@ func (c *Client) needsLogin(status int) bool {
 	return status == http.StatusUnauthorized && c.User == ""
 }
 
-func (c *Client) responseError(status int, body []byte) error {
-	if c.needsLogin(status) {
+func (c *Client) responseError(r reply) error {
+	if c.needsLogin(r.status) {
 		return ErrLoginRequired
 	}
-	return errors.New(printable.String(strings.TrimSpace(string(body))))
+	return errors.New(printable.String(strings.TrimSpace(string(r.body))))
 }
 
 func sanitize(a *api.Answer) {

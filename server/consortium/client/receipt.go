@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/url"
 
@@ -9,6 +10,7 @@ import (
 	"althing/internal/signing"
 	"althing/protocol/pnyx"
 	"althing/server/consortium/api"
+	"althing/server/consortium/governance"
 )
 
 // A PublicKey identifies a member. Its UnmarshalText method reads what "althing keys show" prints.
@@ -16,16 +18,27 @@ type PublicKey = signing.Public
 
 // Receipt returns the verified receipt of a transaction, as JSON. Anyone can check it later with VerifyReceipt.
 func (c *Client) Receipt(ctx context.Context, id string) ([]byte, error) {
-	b, _, err := c.receipt(ctx, id)
+	b, _, err := c.receipt(ctx, id, false)
 	return b, err
 }
 
-func (c *Client) receipt(ctx context.Context, id string) ([]byte, api.Proven, error) {
+// History returns the changes of the configuration, as JSON, for VerifyReceiptWithHistory. It verifies nothing.
+func (c *Client) History(ctx context.Context) ([]byte, error) {
+	b, err := c.fetch(ctx, "/tx/history")
+	if err == nil {
+		_, err = api.ParseHistory(b)
+	}
+	return b, err
+}
+
+// receipt fetches and verifies a receipt. If current is set, the members of an era before that of MemberKeys are not
+// trusted: they may have left, and could sign anything now.
+func (c *Client) receipt(ctx context.Context, id string, current bool) ([]byte, api.Proven, error) {
 	b, err := c.fetch(ctx, "/tx/"+url.PathEscape(id)+"/receipt")
 	if err != nil {
 		return nil, api.Proven{}, err
 	}
-	p, err := VerifyReceipt(b, c.MemberKeys)
+	p, err := verify(b, nil, c.MemberKeys, current)
 	if err != nil {
 		return nil, p, err
 	}
@@ -34,7 +47,7 @@ func (c *Client) receipt(ctx context.Context, id string) ([]byte, api.Proven, er
 
 // verifyDone checks that the receipt of a transaction proves that exactly these operations are done.
 func (c *Client) verifyDone(ctx context.Context, id, operations string) error {
-	_, p, err := c.receipt(ctx, id)
+	_, p, err := c.receipt(ctx, id, true)
 	if err != nil {
 		return err
 	}
@@ -45,22 +58,73 @@ func (c *Client) verifyDone(ctx context.Context, id, operations string) error {
 	return nil
 }
 
-// VerifyReceipt checks the signatures of a receipt offline, and returns what they prove. A receipt lists the members'
-// keys itself. They must equal known; if that is empty, the caller trusts whoever supplied the receipt for them.
+// VerifyReceipt checks the signatures of a receipt offline, and returns what they prove. known has the keys of all
+// members at some time: that of the transaction, or any other that the changes in the receipt link to it. If known is
+// empty, the caller trusts whoever supplied the receipt for the keys in it.
 func VerifyReceipt(receipt []byte, known map[string]PublicKey) (api.Proven, error) {
+	return verify(receipt, nil, known, false)
+}
+
+// VerifyReceiptWithHistory is like VerifyReceipt, for keys that are newer than the receipt. history is the result of
+// Client.History, or a later receipt. It need not come from a trusted source.
+func VerifyReceiptWithHistory(receipt, history []byte, known map[string]PublicKey) (api.Proven, error) {
+	h, err := api.ParseHistory(history)
+	if err != nil {
+		return api.Proven{}, err
+	}
+	return verify(receipt, h, known, false)
+}
+
+func verify(receipt []byte, history *api.History, known map[string]PublicKey, current bool) (api.Proven, error) {
 	r, err := api.Parse(receipt)
 	if err != nil {
 		return api.Proven{}, err
 	}
-	if len(known) > 0 && len(known) != len(r.Members) {
-		return api.Proven{}, fmt.Errorf("the receipt is of %d members, which is not the number in %w", len(r.Members),
-			ErrKeyMismatch)
+	if history != nil && history.Cluster != r.Cluster {
+		return api.Proven{}, fmt.Errorf("the receipt is of cluster %q, and the history of cluster %q", r.Cluster,
+			history.Cluster)
 	}
+	if history != nil && len(history.Changes) > len(r.Changes) {
+		r.Changes = history.Changes
+	}
+	group, err := r.Signers()
+	if err == nil && len(known) > 0 && !group.Are(known) {
+		group, err = linkedGroup(r, known, current)
+	}
+	if err != nil {
+		return api.Proven{}, err
+	}
+	return r.Check(group)
+}
+
+// linkedGroup returns the members of a receipt's era, if its changes link them to the known keys.
+func linkedGroup(r *api.Receipt, known map[string]PublicKey, current bool) (governance.Members, error) {
+	id, err := pnyx.ParseID(r.Transaction)
+	if err != nil || len(r.Changes) == 0 {
+		return nil, mismatch(r, known)
+	}
+	context, err := r.Context()
+	if err != nil {
+		return nil, err
+	}
+	history, err := governance.ParseHistory(context, r.Changes)
+	if err != nil {
+		return nil, err
+	}
+	group, err := history.Trust(id.Era(), known, current)
+	if errors.Is(err, governance.ErrUnknownKeys) {
+		return nil, mismatch(r, known)
+	}
+	return group, err
+}
+
+// mismatch says how the members of a receipt differ from the known ones.
+func mismatch(r *api.Receipt, known map[string]PublicKey) error {
 	for _, m := range r.Members {
-		if k, ok := known[m.Name]; len(known) > 0 && (!ok || k != m.Key) {
-			return api.Proven{}, fmt.Errorf("the receipt has the key %s for %s, which is not that in %w", m.Key,
+		if k, ok := known[m.Name]; len(known) == len(r.Members) && (!ok || k != m.Key) {
+			return fmt.Errorf("the receipt has the key %s for %s, which is not that in %w", m.Key,
 				printable.String(m.Name), ErrKeyMismatch)
 		}
 	}
-	return r.Check()
+	return fmt.Errorf("the receipt is of %d members, which is not the number in %w", len(r.Members), ErrKeyMismatch)
 }

@@ -36,7 +36,28 @@ func (m *Mode) JoinURLs() (urls []string, err error) {
 
 // Join prefers a roster that f+1 members have signed to the answer of one member, which may be Byzantine.
 func (m *Mode) Join(ctx context.Context, a deploy.JoinAttempt) (*core.Identity, error) {
-	answer, confirmed := a.Answer, m.confirmJoin(ctx, a)
+	return m.joinBy(m.confirmJoin(ctx, a), a)
+}
+
+// JoinConfirmed is like Join, but accepts only a signed roster, and takes the Variant from there too.
+func (m *Mode) JoinConfirmed(ctx context.Context, a deploy.JoinAttempt) (*core.Identity, error) {
+	confirmed := m.confirmJoin(ctx, a)
+	id, err := m.joinBy(confirmed, a)
+	if err != nil {
+		return nil, err
+	}
+	if confirmed == nil {
+		return nil, fmt.Errorf("the member list has this member, but fewer than %d of those in --member-keys have "+
+			"signed it: check that they run, and that this member reaches their peer URLs",
+			joinTally(m.signing.others(m.Host.Name)).need)
+	}
+	id.Variant = confirmed.Variant
+	return id, nil
+}
+
+// joinBy returns the identity that a confirmed roster gives this member, or the answer of one member if that is nil.
+func (m *Mode) joinBy(confirmed *roster, a deploy.JoinAttempt) (*core.Identity, error) {
+	answer := a.Answer
 	if confirmed != nil {
 		answer = &deploy.Introduction{Cluster: confirmed.Cluster, Protocol: confirmed.Protocol,
 			Members: confirmed.Members}
@@ -102,7 +123,7 @@ func (m *Mode) Introduce(
 // signRoster returns this member's signedRoster for a member list, in JSON.
 func (m *Mode) signRoster(members []*pb.Member, last process.ID) (json.RawMessage, error) {
 	id := m.Host.Self.Identity()
-	r := roster{id.Cluster, id.ProtocolName(), members, make(map[process.ID]signing.Public), last}
+	r := roster{id.Cluster, id.ProtocolName(), members, make(map[process.ID]signing.Public), last, id.Variant}
 	for _, member := range members {
 		replica := core.ReplicaOf(member.ID)
 		if k, ok := id.Keys[replica]; ok {

@@ -27,6 +27,8 @@ type roster struct {
 	// removed from one whose addition the signer has not applied yet. It is 0 while the cluster may still need its
 	// removed members, and from earlier releases.
 	LastReplica process.ID `json:"lastReplica,omitempty"`
+	// Variant is that of the signer's identity, for a joiner whose flags do not determine it.
+	Variant string `json:"variant,omitempty"`
 }
 
 // A signedRoster is one member's statement of the roster.
@@ -76,7 +78,8 @@ func witnesses(n int) int { return quorum.MostFaults(n, quorum.Byzantine) + 1 }
 // add counts the signature of a roster, and reports whether that has enough.
 func (t *tally) add(r *roster, signer signing.Public) bool {
 	// Other releases sign more or fewer fields.
-	b, err := json.Marshal(roster{Cluster: r.Cluster, Protocol: r.Protocol, Members: r.Members, Keys: r.Keys})
+	b, err := json.Marshal(roster{Cluster: r.Cluster, Protocol: r.Protocol, Members: r.Members, Keys: r.Keys,
+		Variant: r.Variant})
 	if err != nil {
 		return false
 	}

@@ -29,10 +29,19 @@ func (m *Mode) backUp(ctx context.Context, put func([]byte) error) (info backup.
 			"state: " + m.peers.Describe(absent)
 	}
 	var items []pnyx.Item
-	if err := m.replica.Inspect(func(p process.Process) { items = p.(*pnyx.Replica).Items() }); err != nil {
+	var v *view
+	if err := m.inspect(func(r *pnyx.Replica) { items, v = r.Items(), m.view.Load() }); err != nil {
 		return info, err
 	}
-	info.Keys, info.Founding = int64(len(items)), pnyx.Founding(m.Host.Protocol)
+	if v.standing == pnyx.Joining {
+		return info, fmt.Errorf("%w: %w", backup.ErrIncomplete, errJoining)
+	}
+	if info.Rules, err = m.encodeRules(v); err != nil {
+		return info, err
+	}
+	// The flags of this start may lack the initial data.
+	info.Founding = pnyx.Founding(process.Protocol{Variant: m.Host.Self.Identity().Variant})
+	info.Keys = int64(len(items))
 	return info, pnyx.Chunks(items, put)
 }
 

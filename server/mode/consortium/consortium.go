@@ -1,17 +1,29 @@
 // Package consortium is the deployment mode of a leaderless store with Byzantine fault tolerance. Every member holds
-// all data, and clients use the transaction API of package server/consortium/api. A Tendermint log with a fixed
-// membership holds the rest. Members sign as in package bft.
+// all data, and clients use the transaction API of package server/consortium/api. A Tendermint log holds the rest.
+// Members sign as in package bft.
+//
+// The store's configuration, a governance.Document, says who the members are and which policies hold. Operators change
+// it by approving the same successor at a quorum of the members, and the log then follows.
 package consortium
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"althing/process"
+	"althing/protocol/pnyx"
 	"althing/protocol/tendermint"
 	"althing/server/consortium/api"
+	"althing/server/consortium/governance"
+	"althing/server/consortium/receipts"
+	"althing/server/kv"
 	"althing/server/member/core"
 	"althing/server/member/deploy"
 	"althing/server/mode/bft"
@@ -20,52 +32,111 @@ import (
 	"althing/server/objects"
 )
 
+// joinElections is how long a request waits for a new member's first state, in election timeouts.
+const joinElections = 10
+
+var errJoining = errors.New("this member has not received the consortium's data yet: try again, or ask another member")
+
+// Settings are a member's own settings.
+type Settings struct {
+	// Policies is the file from which the protocol has its founding rules, if any.
+	Policies []byte
+	Receipts receipts.Limits
+}
+
 // Mode is the deployment mode of a consortium.
 type Mode struct {
 	*bft.Mode
-	storage *leaderless.Storage
-	replica *node.LeaderlessReplica // its process is a pnyx.Replica; nil before Start
-	peers   *leaderless.Peers       // likewise
+	settings  Settings
+	signing   bft.Signing
+	storage   *leaderless.Storage
+	view      atomic.Pointer[view]
+	rounds    rounds
+	approvals approvals
+	marked    atomic.Bool // see markAmendable
+	amended   bool        // see markAmended
+
+	// These are set by ConfigureNode.
+	founding  founding
+	storeKeys *storeKeys
+	archive   *receipts.Archive
+	recorder  *recorder
+
+	// These are set by Start.
+	replica *node.LeaderlessReplica // its process is a pnyx.Replica
+	peers   *leaderless.Peers
 }
 
 // Runs reports whether p is a leaderless store that tolerates Byzantine members.
 func Runs(p process.Protocol) bool { return p.Facts.Stores && bft.Runs(p) }
 
 // New returns the mode for a member. cacheBytes is the size of the record cache; 0 selects the default.
-func New(h *deploy.Host, keys bft.Signing, cacheBytes int64) *Mode {
-	return &Mode{Mode: bft.New(h, keys), storage: leaderless.NewStorage(h, cacheBytes)}
+func New(h *deploy.Host, keys bft.Signing, s Settings, cacheBytes int64) *Mode {
+	m := &Mode{Mode: bft.New(h, keys), settings: s, signing: keys, storage: leaderless.NewStorage(h, cacheBytes),
+		approvals: approvals{used: make(map[string]time.Time)}}
+	m.view.Store(&view{standing: pnyx.Joining, outdated: make(chan struct{})})
+	return m
 }
 
-// LogProtocol returns Tendermint, without membership changes.
-func (m *Mode) LogProtocol() process.Protocol { return fixed(tendermint.Protocol) }
+// LogProtocol returns Tendermint.
+func (m *Mode) LogProtocol() process.Protocol { return tendermint.Protocol }
 
 // VariantError takes a variant for the policies and the initial data.
 func (m *Mode) VariantError(string) error {
 	return fmt.Errorf("%s was created with other policies or initial data, or with none: start with the same "+
-		"--policies and --initial-data", m.Host.Dir.Path)
+		"--policies and --initial-data, which a member needs until it has taken part in a change; althing tx change "+
+		"policies changes them", m.Host.Dir.Path)
+}
+
+// Join takes the Variant from the members, because the state that a joiner receives has the policies and the data.
+func (m *Mode) Join(ctx context.Context, a deploy.JoinAttempt) (*core.Identity, error) {
+	id, err := m.JoinConfirmed(ctx, a)
+	if err == nil {
+		id.Format, id.Amended = core.AmendableFormat, true
+	}
+	return id, err
+}
+
+// ConfigureStore lets the log change its voters only as the store prescribes.
+func (m *Mode) ConfigureStore(o *kv.Options) {
+	m.Mode.ConfigureStore(o)
+	o.Prescribed = m.prescribed
 }
 
 // ConfigureNode adds the store, with a keyring of its own, so that no signature is valid in both protocols.
 func (m *Mode) ConfigureNode(o *node.Options) error {
+	h := m.Host
 	if err := m.Mode.ConfigureNode(o); err != nil {
 		return err
 	}
-	storeKeys, err := m.NewKeyring(leaderless.Group)
+	ring, err := m.NewKeyring(leaderless.Group)
 	if err != nil {
 		return err
 	}
-	logKeys := o.Keys
+	logKeys, id := o.Keys, h.Self.Identity()
 	o.Keys = func(group uint32) node.Keys {
 		if group == leaderless.Group {
-			return storeKeys
+			return ring
 		}
 		return logKeys(group)
+	}
+	m.storeKeys, m.amended = newStoreKeys(ring, id.Keys), id.Amended
+	if m.marked.Store(id.Format == core.AmendableFormat); id.Amended {
+		h.MinWireVersion.Store(wireVersion)
+	}
+	rules, err := m.foundingRules()
+	if err != nil {
+		return err
 	}
 	p, err := m.storeProtocol()
 	if err != nil {
 		return err
 	}
-	return m.storage.Open(o, p, process.Config{Heartbeat: m.Host.Heartbeat})
+	m.openArchive()
+	m.recorder = &recorder{host: h, archive: m.archive}
+	m.storage.Stepped = m.stepped
+	return m.storage.Open(o, pnyx.Governed(p, rules, governance.RulesOf), process.Config{Heartbeat: h.Heartbeat,
+		Known: &process.Group{Voters: slices.Sorted(maps.Keys(id.Keys))}})
 }
 
 // Start makes Run collect the store's evidence too.
@@ -75,6 +146,12 @@ func (m *Mode) Start() {
 	m.replica = h.Node.Leaderless(leaderless.Group)
 	m.CollectEvidence(leaderless.Group, m.accusations)
 	m.peers = leaderless.NewPeers(h, m.replica, leaderless.AnswerFrontier(m.replica))
+	m.replica.Answer(m.answer)
+}
+
+// inspect calls f on the store's event loop.
+func (m *Mode) inspect(f func(*pnyx.Replica)) error {
+	return m.replica.Inspect(func(p process.Process) { f(p.(*pnyx.Replica)) })
 }
 
 func (m *Mode) accusations() []process.Proof {
@@ -94,7 +171,7 @@ func (m *Mode) accusations() []process.Proof {
 func (m *Mode) ClientHandler(next http.Handler) http.Handler {
 	h := m.Host
 	tx := leaderless.NewListingGate(h).Handler(api.New(api.Options{Store: m.replica, Guard: objects.NewUsers(h.Store),
-		Receipt: m.blankReceipt, Served: leaderless.CountRequests(h)}))
+		Member: m, Served: leaderless.CountRequests(h)}))
 	mux := http.NewServeMux()
 	mux.Handle("/tx", tx)
 	mux.Handle("/tx/", tx)
@@ -102,16 +179,39 @@ func (m *Mode) ClientHandler(next http.Handler) http.Handler {
 	return mux
 }
 
-// blankReceipt returns the fields that all receipts share.
-func (m *Mode) blankReceipt() api.Receipt {
-	return api.Receipt{Format: api.Format, Cluster: core.Hex(m.Host.Self.Cluster()), Group: leaderless.Group,
-		Members: bft.Signers(m.Host)}
+// Admit implements api.Member.
+func (m *Mode) Admit(ctx context.Context, write bool) error {
+	v := m.view.Load()
+	if v.standing == pnyx.Joining {
+		ctx, cancel := context.WithTimeout(ctx, joinElections*m.Host.Election)
+		defer cancel()
+		for ; v.standing == pnyx.Joining; v = m.view.Load() {
+			select {
+			case <-v.outdated:
+			case <-ctx.Done():
+				return errJoining
+			}
+		}
+	}
+	if write && v.standing != pnyx.Serving && v.standing != pnyx.Late {
+		return errors.New("this member was removed from the consortium: ask another member")
+	}
+	return nil
 }
 
-// Run also watches the storage.
+// Run also watches the storage, and makes the log follow the store.
 func (m *Mode) Run(ctx context.Context) {
 	var tasks sync.WaitGroup
 	tasks.Go(func() { m.storage.Watch(ctx) })
+	tasks.Go(func() { m.follow(ctx) })
 	m.Mode.Run(ctx)
 	tasks.Wait()
+}
+
+// Close closes the archive of receipts.
+func (m *Mode) Close() error {
+	if m.archive != nil {
+		m.archive.Close()
+	}
+	return m.Mode.Close()
 }

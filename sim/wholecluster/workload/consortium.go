@@ -27,10 +27,13 @@ const (
 	reachedOutdated = "consortium: refused for a precondition"
 	reachedPolicy   = "consortium: refused by a policy"
 	reachedLate     = "consortium: committed without an answer"
+	reachedFresh    = "consortium: fresh export"
+	reachedStale    = "consortium: export that may be stale"
 )
 
 // ConsortiumEvents are the events that a campaign with a Consortium must reach.
-var ConsortiumEvents = []string{reachedReceipt, reachedDropped, reachedOutdated, reachedPolicy, reachedLate}
+var ConsortiumEvents = []string{reachedReceipt, reachedDropped, reachedOutdated, reachedPolicy, reachedLate,
+	reachedFresh, reachedStale}
 
 // maxPayment is the bound of the policy for accounts.
 const maxPayment = 100
@@ -40,52 +43,28 @@ const maxPayment = 100
 // serializable execution; see txHistory.
 type Consortium struct {
 	cluster *rig.Cluster
-	keyOf   func(name string) client.PublicKey
-	keys    int    // of each kind; fewer keys cause more conflicts
-	auditor string // who must endorse each payment; empty if there are no policies
+	charter *Charter
+	keys    int // of each kind; fewer keys cause more conflicts
 	log     io.Writer
 
 	mu      sync.Mutex
 	history txHistory
 	exports [][]pnyx.Item
+	// receipts have been verified with the founders' keys, by transaction ID.
+	receipts map[string][]byte
 }
 
-// NewConsortium returns the workload for a cluster whose members will be called m1, m2 and so on.
-func NewConsortium(c *rig.Cluster, r *rng.Source, keyOf func(name string) client.PublicKey) *Consortium {
-	w := &Consortium{cluster: c, keyOf: keyOf, keys: r.Scale(1, 8), log: c.File("consortium.txt")}
-	if r.Below(3) > 0 {
-		w.auditor = fmt.Sprint("m", 1+r.Below(c.Size))
-	}
-	return w
+// NewConsortium returns the workload for a cluster.
+func NewConsortium(c *rig.Cluster, r *rng.Source, charter *Charter) *Consortium {
+	return &Consortium{cluster: c, charter: charter, keys: r.Scale(1, 8), log: c.File("consortium.txt"),
+		receipts: make(map[string][]byte)}
 }
 
-// Policies returns the file of endorsement policies that the members need. It is empty if they have none.
-func (w *Consortium) Policies() string {
-	if w.auditor == "" {
-		return ""
-	}
-	var members []string
-	for i := 1; i <= w.cluster.Size; i++ {
-		members = append(members, fmt.Sprintf("m%d: %d", i, i))
-	}
-	return fmt.Sprintf(`members: {%s}
-policies:
-  - {keys: "asset/*", owner: true}
-  - {keys: "account/*", endorse: %s, operations: [add], min: -%d, max: %[3]d}
-`, strings.Join(members, ", "), w.auditor, maxPayment)
+func consortiumClient(c *rig.Cluster, m *rig.Machine) *client.Client {
+	return &client.Client{URL: m.ClientURL(), HTTP: c.HTTP(), User: rig.RootUser, Password: rig.RootPassword}
 }
 
-func (w *Consortium) at(m *rig.Machine) *client.Client {
-	return &client.Client{URL: m.ClientURL(), HTTP: w.cluster.HTTP(), User: rig.RootUser, Password: rig.RootPassword}
-}
-
-func (w *Consortium) memberKeys() map[string]client.PublicKey {
-	keys := make(map[string]client.PublicKey)
-	for _, m := range w.cluster.Machines() {
-		keys[m.Name] = w.keyOf(m.Name)
-	}
-	return keys
-}
+func (w *Consortium) at(m *rig.Machine) *client.Client { return consortiumClient(w.cluster, m) }
 
 // Run implements rig.Workload.
 func (w *Consortium) Run(ctx context.Context) {
@@ -105,19 +84,19 @@ func (w *Consortium) Run(ctx context.Context) {
 // Probe implements rig.Prober. It trusts only a quorum, so the member must also supply a receipt.
 func (w *Consortium) Probe(ctx context.Context, m *rig.Machine) error {
 	c := w.at(m)
-	c.MemberKeys = w.memberKeys()
+	c.MemberKeys = w.charter.founderKeys(m)
 	_, err := w.submit(ctx, c, &transaction{by: m.Name, text: "add probes 1"})
 	return err
 }
 
 // draw returns a random transaction. Its preconditions come from reads at the member, which may be stale.
 func (w *Consortium) draw(ctx context.Context, m *rig.Machine, r *rng.Source) (*transaction, error) {
-	t, a, b := &transaction{by: m.Name}, r.Below(w.keys), r.Below(w.keys)
+	t, a, b := &transaction{by: m.Name, at: m}, r.Below(w.keys), r.Below(w.keys)
 	switch r.Below(5) {
 	case 0, 1:
 		amount := 1 + r.Below(maxPayment*11/10)
 		t.text = fmt.Sprintf("add account/%d -%d ; add account/%d %[2]d", a, amount, w.keys+b)
-		t.forbidden = w.auditor != "" && amount > maxPayment
+		t.forbidden = w.charter.hasPolicies() && amount > maxPayment
 	case 2:
 		t.text = fmt.Sprintf("append list/%d # ; append list/%d #", a, w.keys+b)
 	case 3: // Two of these with the keys swapped are a write skew, unless they are ordered.
@@ -128,7 +107,7 @@ func (w *Consortium) draw(ctx context.Context, m *rig.Machine, r *rng.Source) (*
 		asset, err := w.at(m).Get(ctx, fmt.Sprint("asset/", a))
 		if t.text = fmt.Sprintf("at asset/%d 0", a); asset.Version > 0 {
 			t.text = fmt.Sprintf("equal asset/%d %s", a, asset.Value)
-			t.forbidden = w.auditor != "" && string(asset.Value) != m.Name
+			t.forbidden = w.charter.hasPolicies() && string(asset.Value) != m.Name
 		}
 		t.text += fmt.Sprintf(" ; set asset/%d %s ; append list/deeds/%[1]d #", a, w.cluster.Pick(r))
 		return t, err
@@ -150,7 +129,7 @@ func (w *Consortium) submit(ctx context.Context, c *client.Client, t *transactio
 	answer, err := c.Submit(ctx, t.text)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	t.outcome, t.ended = answer.Outcome, w.cluster.Elapsed()
+	t.id, t.outcome, t.ended = answer.ID, answer.Outcome, w.cluster.Elapsed()
 	fmt.Fprintf(w.log, "%v to %v at %s: %s: %s %s %v\n", t.began, t.ended, t.by, t.text, answer.ID, t.outcome, err)
 	switch {
 	case strings.Contains(answer.Text, "the policy for"):
@@ -168,18 +147,55 @@ func (w *Consortium) submit(ctx context.Context, c *client.Client, t *transactio
 func (w *Consortium) checkReceipt(ctx context.Context, m *rig.Machine, id string, t *transaction) {
 	receipt, err := w.cluster.Get(ctx, m.ClientURL()+"/tx/"+id+"/receipt")
 	if err != nil {
-		return // The member may be behind, or have dropped the proof.
+		return // The member may be partitioned.
 	}
-	switch p, err := client.VerifyReceipt(receipt, w.memberKeys()); {
+	parsed, _ := pnyx.ParseID(id) // The member has accepted it.
+	auditor := w.charter.auditor(parsed)
+	switch p, err := client.VerifyReceipt(receipt, w.charter.founderKeys(m)); {
 	case err != nil:
 		w.cluster.Failf("the receipt of %v from %s is invalid: %v", t, m, err)
 	case p.Outcome != "done" || p.Operations != t.text || p.Submitter != t.by:
 		w.cluster.Failf("the receipt of %v from %s says: %s", t, m, p.String())
-	case w.auditor != "" && strings.HasPrefix(t.text, "add account/") && !slices.Contains(p.Endorsed, w.auditor):
-		w.cluster.Failf("%v committed without the endorsement of %s: %s", t, w.auditor, p.String())
+	case auditor != "" && strings.HasPrefix(t.text, "add account/") && !slices.Contains(p.Endorsed, auditor):
+		w.cluster.Failf("%v committed without the endorsement of %s: %s", t, auditor, p.String())
 	default:
 		w.cluster.Reach(reachedReceipt)
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.receipts[id] = receipt
 	}
+}
+
+// checkOldReceipts verifies the saved receipts with the keys of the present members. A member must also still supply
+// the receipts of the transactions that it has acknowledged.
+func (w *Consortium) checkOldReceipts(ctx context.Context) error {
+	keys, machines := w.charter.currentKeys(), w.cluster.Machines()
+	var history []byte
+	if err := w.cluster.Retry(ctx, func(ctx context.Context) (err error) {
+		history, err = w.at(machines[len(machines)-1]).History(ctx)
+		return err
+	}); err != nil {
+		return fmt.Errorf("fetch the history: %w", err)
+	}
+	for id, receipt := range w.receipts {
+		if _, err := client.VerifyReceiptWithHistory(receipt, history, keys); err != nil {
+			return fmt.Errorf("the receipt of %s does not verify with the present keys: %w", id, err)
+		}
+	}
+	for i, t := range w.history {
+		if t.outcome != "done" || i%4 != 0 || !slices.Contains(machines, t.at) {
+			continue
+		}
+		c := w.at(t.at)
+		c.MemberKeys = keys
+		if err := w.cluster.Retry(ctx, func(ctx context.Context) error {
+			_, err := c.Receipt(ctx, t.id)
+			return err
+		}); err != nil {
+			return fmt.Errorf("fetch the receipt of %v: %w", t, err)
+		}
+	}
+	return nil
 }
 
 func (w *Consortium) countDropped(ctx context.Context, m *rig.Machine) {
@@ -192,15 +208,18 @@ func (w *Consortium) countDropped(ctx context.Context, m *rig.Machine) {
 // export checks a member's data against the history so far.
 func (w *Consortium) export(ctx context.Context, m *rig.Machine) error {
 	began := w.cluster.Elapsed()
-	text, err := w.at(m).Export(ctx)
+	text, stale, err := w.at(m).ReadAll(ctx, api.ReadDefault)
 	if err != nil {
 		return fmt.Errorf("export the data of %s: %w", m, err)
 	}
+	w.cluster.Reach(map[bool]string{true: reachedFresh, false: reachedStale}[stale == ""])
 	items, _ := api.ParseExport(text) // The client has parsed it.
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	// A member answers only once the transaction is durable there. It may lack those that others have answered.
-	err = w.history.explains(items, func(t *transaction) bool { return t.by == m.Name && t.ended < began })
+	// A member answers only once the transaction is durable there. A stale export may lack the others' answers.
+	err = w.history.explains(items, func(t *transaction) bool {
+		return (stale == "" || t.by == m.Name) && t.ended < began
+	})
 	if err != nil {
 		w.cluster.Failf("the export of %s: %v", m, err)
 	}
@@ -270,6 +289,9 @@ func (w *Consortium) Check(ctx context.Context) error {
 	if err := w.history.explains(final, func(*transaction) bool { return true }); err != nil {
 		return err
 	}
+	if err := w.checkOldReceipts(ctx); err != nil {
+		return err
+	}
 	data := indexItems(final)
 	for i, t := range w.history {
 		if t.outcome != "done" && data[markPrefix+strconv.Itoa(i)].Version > 0 {
@@ -317,7 +339,7 @@ func (w *Consortium) verifyRestored(ctx context.Context, initial []pnyx.Item) er
 	}
 	for _, m := range w.cluster.Machines() {
 		c := w.at(m)
-		c.MemberKeys = w.memberKeys()
+		c.MemberKeys = w.charter.founderKeys(m)
 		if err := w.cluster.Retry(ctx, func(ctx context.Context) error {
 			_, err := c.Submit(ctx, text)
 			return err

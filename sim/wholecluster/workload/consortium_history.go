@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"althing/protocol/pnyx"
+	"althing/sim/wholecluster/rig"
 )
 
 const (
@@ -19,7 +20,9 @@ const (
 
 // A transaction is one submission to a consortium.
 type transaction struct {
-	by           string // the member that was asked
+	by           string       // the member that was asked
+	at           *rig.Machine // nil for a probe
+	id           string
 	text         string
 	ops          []pnyx.Op
 	forbidden    bool   // by the policies

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 	"time"
@@ -26,7 +27,10 @@ type Commands struct {
 	Get     getCommand     `cmd:"" help:"Print the value of a key."`
 	Explain explainCommand `cmd:"" help:"Say who endorsed a transaction, who did not and why, and what it waits for."`
 	Receipt receiptCommand `cmd:"" help:"Print or check the proof of what became of a transaction."`
-	Export  exportCommand  `cmd:"" help:"Print all data, as a backup or to found a cluster with other members."`
+	Export  exportCommand  `cmd:"" help:"Print all data, as a backup or to found another cluster."`
+	Config  configCommand  `cmd:"" help:"Show the members, the policies and the pending changes."`
+	Change  changeCommands `cmd:"" help:"Approve a change of the members or the policies."`
+	History historyCommand `cmd:"" help:"Print the proofs of all changes, which link old receipts to today's keys."`
 }
 
 // clientFlags say which member is asked, and how.
@@ -36,27 +40,82 @@ type clientFlags struct {
 	connect.Flags
 }
 
-// run validates the flags, and calls use with a client and a context that ends with a signal.
+// run is connectTo for one member, with the keys to trust.
 func (c *clientFlags) run(keys flagutil.MemberKeys, use func(context.Context, *client.Client) error) error {
-	if c.Timeout <= 0 {
-		return terminal.Wrong("timeout", c.Timeout, "expected more than 0")
+	return connectTo([]string{c.URL}, c.Timeout, &c.Flags, func(ctx context.Context, all []*client.Client) error {
+		all[0].MemberKeys = keys
+		return use(ctx, all[0])
+	})
+}
+
+// connectTo validates the flags, and calls use with a client for each URL and a context that ends with a signal.
+func connectTo(
+	urls []string, timeout time.Duration, flags *connect.Flags, use func(context.Context, []*client.Client) error,
+) error {
+	if timeout <= 0 {
+		return terminal.Wrong("timeout", timeout, "expected more than 0")
 	}
-	if !strings.Contains(c.URL, "://") {
-		c.URL = c.Scheme() + c.URL
+	if len(urls) == 0 {
+		return terminal.Wrong("url", "", "expected a client URL of a member")
 	}
-	if _, err := flagutil.ParseURLs("url", []string{c.URL}); err != nil {
-		return err
-	}
-	transport, err := c.HTTP(c.Timeout)
+	transport, err := flags.HTTP(timeout)
 	if err != nil {
 		return err
 	}
 	defer transport.CloseIdleConnections()
-	user, password, _ := c.Login() // HTTP has checked the flags.
+	user, password, _ := flags.Login() // HTTP has checked the flags.
+	var members []*client.Client
+	for _, u := range urls {
+		if !strings.Contains(u, "://") {
+			u = flags.Scheme() + u
+		}
+		if _, err := flagutil.ParseURLs("url", []string{u}); err != nil {
+			return err
+		}
+		members = append(members, &client.Client{URL: u, HTTP: transport, User: user, Password: password})
+	}
 	ctx, stop := terminal.Interrupted()
 	defer stop()
-	return advise(use(ctx, &client.Client{URL: c.URL, HTTP: transport, User: user, Password: password,
-		MemberKeys: keys}))
+	return advise(use(ctx, members))
+}
+
+// maxFileBytes bounds a receipt, a history or policies that are read from a file.
+const maxFileBytes = 64 << 20
+
+// readFile returns the exact bytes of a file.
+func readFile(name string) ([]byte, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	b, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
+	if err == nil && len(b) > maxFileBytes {
+		err = fmt.Errorf("the file is longer than %d bytes", maxFileBytes)
+	}
+	return b, err
+}
+
+// readFlags say how fresh an answer must be.
+type readFlags struct {
+	Local bool `xor:"read" help:"Answer at once from the member's own copy, which may be stale."`
+	Fresh bool `xor:"read" help:"Fail instead of printing what may be stale."`
+}
+
+func (f *readFlags) mode() api.ReadMode {
+	switch {
+	case f.Local:
+		return api.ReadLocal
+	case f.Fresh:
+		return api.ReadFresh
+	}
+	return api.ReadDefault
+}
+
+func warnIfStale(to *terminal.Output, reason string) {
+	if reason != "" {
+		fmt.Fprintln(to.Err, "althing: warning:", api.StalePrefix+reason)
+	}
 }
 
 // advise adds the way out on the command line to an error of the client, and marks rejected requests as usage errors.
@@ -67,7 +126,8 @@ func advise(err error) error {
 	case errors.Is(err, client.ErrOutcomeUnknown):
 		err = fmt.Errorf("%w: althing tx explain shows its ID and what it waits for", err)
 	case errors.Is(err, client.ErrKeyMismatch):
-		err = fmt.Errorf("%w (--member-keys)", err)
+		err = fmt.Errorf("%w (--member-keys), which must have all members of one time. If the members have changed "+
+			"since a receipt was saved, add --history", err)
 	}
 	if errors.As(err, new(client.RequestError)) {
 		return terminal.Usage(err)
@@ -144,6 +204,7 @@ func (c *waitCommand) Run(to *terminal.Output) error {
 
 type getCommand struct {
 	clientFlags
+	readFlags
 	Name       string              `arg:"" name:"key-name" placeholder:"KEY"`
 	MemberKeys flagutil.MemberKeys `placeholder:"NAME=KEY,..."`
 }
@@ -158,18 +219,21 @@ func (getCommand) FlagHelp() map[string]string {
 
 // Help says whom the command trusts.
 func (getCommand) Help() string {
-	return `Without --member-keys you trust the member that you ask, and its value may be a moment old. With them, a
-quorum has to sign that the key has this value now, which takes as long as a transaction.`
+	return `The member first catches up with a quorum, so the value has every transaction that was acknowledged before.
+If it cannot, it still answers, and a warning on standard error says why the value may be stale.
+
+Without --member-keys you trust the member that you ask. With them, a quorum has to sign that the key has this value
+now, which takes as long as a transaction.`
 }
 
 // Run prints the value unchanged.
 func (c *getCommand) Run(to *terminal.Output) error {
 	return c.run(c.MemberKeys, func(ctx context.Context, member *client.Client) error {
-		item, err := member.Get(ctx, c.Name)
+		item, stale, err := member.Read(ctx, c.Name, c.mode())
 		if err != nil {
 			return err
 		}
-		if item.Version == 0 {
+		if warnIfStale(to, stale); item.Version == 0 {
 			return fmt.Errorf("%s has no value", c.Name)
 		}
 		fmt.Fprintf(to.Out, "%s\n", item.Value)
@@ -210,23 +274,28 @@ func (c *explainCommand) answers(ctx context.Context, member *client.Client) ([]
 	return []api.Answer{a}, err
 }
 
-type exportCommand struct{ clientFlags }
+type exportCommand struct {
+	clientFlags
+	readFlags
+}
 
 // Help shows how to start a new cluster from an export.
 func (exportCommand) Help() string {
-	return `etcdctl snapshot save lacks these data. A new cluster, with any members and policies, begins with them:
+	return `A new cluster, with any members and policies, can begin with these data:
 
   althing tx export > data.jsonl
   althing up --protocol=pnyx --nodes=7 --data=new --initial-data=data.jsonl
 
-You trust the member that you ask. While nothing is written, all honest members print the same bytes.`
+You trust the member that you ask. While nothing is written, all honest members print the same bytes. As with tx get, a
+warning says if they may be stale.`
 }
 
 // Run prints the export, and nothing if it is incomplete.
 func (c *exportCommand) Run(to *terminal.Output) error {
 	return c.run(nil, func(ctx context.Context, member *client.Client) error {
-		b, err := member.Export(ctx)
+		b, stale, err := member.ReadAll(ctx, c.mode())
 		if err == nil {
+			warnIfStale(to, stale)
 			_, err = to.Out.Write(b)
 		}
 		return err
@@ -236,13 +305,16 @@ func (c *exportCommand) Run(to *terminal.Output) error {
 type receiptCommand struct {
 	clientFlags
 	ID         string              `arg:"" name:"id-or-file"`
+	History    string              `placeholder:"FILE|URL"`
 	MemberKeys flagutil.MemberKeys `placeholder:"NAME=KEY,..."`
 }
 
 // FlagHelp implements terminal.FlagHelper.
 func (receiptCommand) FlagHelp() map[string]string {
 	return map[string]string{
-		"id-or-file":  "Transaction, as submit printed it; or a file with a receipt.",
+		"id-or-file": "Transaction, as submit printed it; or a file with a receipt.",
+		"history": "For a receipt that is older than --member-keys: a file from althing tx history, a later receipt, " +
+			"or the client URL of a member to fetch the history from.",
 		"member-keys": "Trusted public keys of the members: NAME=KEY,NAME=KEY, as for serve.",
 	}
 }
@@ -256,21 +328,18 @@ and no member is asked:
   althing tx receipt receipt.json --member-keys n1=KEY,n2=KEY,n3=KEY,n4=KEY
 
 The file has the public keys, too. Without --member-keys you trust whoever gave you the file that they are those of the
-members. It exits with 1 if the receipt proves nothing.`
+members. --member-keys may have the keys of any one time, such as the founders' or today's: a receipt has the changes up
+to the time when it was fetched, and --history has later ones. It exits with 1 if the receipt proves nothing.`
 }
 
 // Run prints a receipt, or what it proves.
 func (c *receiptCommand) Run(to *terminal.Output) error {
-	if text, err := os.ReadFile(c.ID); err == nil {
-		p, err := client.VerifyReceipt(text, c.MemberKeys)
-		if err != nil {
-			return advise(err)
-		}
-		for line := range strings.Lines(p.String()) {
-			fmt.Fprintln(to.Out, printable.String(line))
-		}
-		return nil
+	if text, err := readFile(c.ID); err == nil {
+		return c.verify(to, text)
 	} else if _, bad := pnyx.ParseID(c.ID); bad != nil {
+		if !errors.Is(err, os.ErrNotExist) {
+			return terminal.Usage(err)
+		}
 		return terminal.Usage(fmt.Errorf("%w; and there is no such file", bad))
 	}
 	return c.run(c.MemberKeys, func(ctx context.Context, member *client.Client) error {
@@ -280,4 +349,39 @@ func (c *receiptCommand) Run(to *terminal.Output) error {
 		}
 		return err
 	})
+}
+
+// verify prints what a receipt proves.
+func (c *receiptCommand) verify(to *terminal.Output, receipt []byte) error {
+	p, err := client.VerifyReceipt(receipt, c.MemberKeys)
+	if c.History != "" {
+		history, unread := c.history()
+		if unread != nil {
+			return unread
+		}
+		p, err = client.VerifyReceiptWithHistory(receipt, history, c.MemberKeys)
+	}
+	if err != nil {
+		return advise(err)
+	}
+	for line := range strings.Lines(p.String()) {
+		fmt.Fprintln(to.Out, printable.String(line))
+	}
+	return nil
+}
+
+// history returns what --history names.
+func (c *receiptCommand) history() (text []byte, err error) {
+	if !strings.Contains(c.History, "://") {
+		if text, err = readFile(c.History); err != nil {
+			return nil, terminal.Wrong("history", c.History, "%v", err)
+		}
+		return text, nil
+	}
+	c.URL = c.History
+	err = c.run(nil, func(ctx context.Context, member *client.Client) (err error) {
+		text, err = member.History(ctx)
+		return err
+	})
+	return text, err
 }

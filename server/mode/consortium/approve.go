@@ -1,0 +1,221 @@
+package consortium
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"althing/internal/signing"
+	"althing/process"
+	"althing/protocol/pnyx"
+	"althing/server/consortium/api"
+	"althing/server/consortium/governance"
+	"althing/server/member/core"
+	"althing/server/node"
+)
+
+// settleElections is how long an approval waits for the log to follow the previous change, in election timeouts.
+const settleElections = 10
+
+// approvals serializes the instructions of this member's operators.
+type approvals struct {
+	mu sync.Mutex
+	// used has the signatures that were accepted, until they expire: a replay could undo a withdrawal.
+	used map[string]time.Time
+}
+
+// use returns an error if a signed approval has been seen before.
+func (a *approvals) use(s *governance.SignedApproval, issued, now time.Time) error {
+	if _, replayed := a.used[string(s.Signature)]; replayed {
+		return errors.New("this approval has been sent before: run the command again")
+	}
+	for signature, at := range a.used {
+		if now.Sub(at) > governance.MaxSkew {
+			delete(a.used, signature)
+		}
+	}
+	a.used[string(s.Signature)] = issued
+	return nil
+}
+
+// Approve implements api.Member.
+func (m *Mode) Approve(ctx context.Context, s *governance.SignedApproval) (digest string, err error) {
+	h := m.Host
+	trusted := append([]signing.Public{signing.Of(m.signing.Key)}, m.signing.Operators...)
+	a, err := s.Open(trusted, core.Hex(h.Self.Cluster()), h.Self.Replica(), h.Clock.Date())
+	if err != nil {
+		return "", err
+	}
+	m.approvals.mu.Lock()
+	err = m.approvals.use(s, a.Issued, h.Clock.Date())
+	m.approvals.mu.Unlock()
+	if err != nil {
+		return "", err
+	}
+	m.CatchUp(ctx, api.NoncePrefix) // If it stays behind, the approval is for an era that has ended, and has no effect.
+	v := m.view.Load()
+	if a.Change.Action == governance.Withdraw {
+		return "", m.withdraw(ctx, v, a)
+	}
+	next, err := m.plan(ctx, v, a)
+	if err != nil {
+		return "", err
+	}
+	if err := m.markAmendable(false); err != nil {
+		return "", fmt.Errorf("save %s: %w", core.IdentityFile, err)
+	}
+	if err := m.submit(ctx, pnyx.Approve(next.Configuration())); err != nil {
+		if _, now := governance.Plan(m.documents(m.view.Load()), &a.Change); errors.Is(now, governance.ErrInEffect) {
+			return "", now // The others were enough.
+		}
+		return "", err
+	}
+	digest = fmt.Sprintf("%x", next.Digest())
+	chain := m.documents(v)
+	h.Log.Info("the operator has approved a change of the configuration", "era", next.Era, "signer", s.Signer.String(),
+		"change", next.Describe(chain[len(chain)-1].Policies))
+	return digest, nil
+}
+
+func (m *Mode) withdraw(ctx context.Context, v *view, a *governance.Approval) error {
+	if a.Era != v.era {
+		return errOtherEra(a, v)
+	}
+	if m.Host.Self.Identity().Format != core.AmendableFormat { // It has never approved anything.
+		return nil
+	}
+	return m.submit(ctx, pnyx.Withdraw(v.era+1))
+}
+
+func errOtherEra(a *governance.Approval, v *view) error {
+	return fmt.Errorf("the approval is for era %d, and this member is in era %d: look at althing tx config, and run "+
+		"the command again if it still applies", a.Era, v.era)
+}
+
+func (m *Mode) submit(ctx context.Context, q process.Request) error {
+	_, err := m.replica.Do(ctx, q.Kind, q.Cmd)
+	if refused := new(node.RefusedError); errors.As(err, &refused) && refused.Text != "" {
+		return errors.New(refused.Text)
+	}
+	return err
+}
+
+// plan returns the document that an approval stands for, if the cluster is ready for it.
+func (m *Mode) plan(ctx context.Context, v *view, a *governance.Approval) (*governance.Document, error) {
+	h := m.Host
+	if v.era == 0 {
+		return nil, errJoining
+	}
+	next, err := governance.Plan(m.documents(v), &a.Change)
+	switch {
+	case errors.Is(err, governance.ErrInEffect):
+		return nil, err
+	case a.Era != v.era:
+		return nil, errOtherEra(a, v)
+	case err != nil:
+		return nil, err
+	}
+	for began := h.Clock.Now(); !m.settled(m.view.Load()); {
+		if h.Since(began) > settleElections*h.Election || !h.Sleep(ctx, h.Heartbeat) {
+			return nil, errors.New("the previous change is not complete at this member: start the members that are " +
+				"down or new, and try again")
+		}
+	}
+	if v.era == 1 { // Later, peers of earlier releases are refused.
+		if err := m.checkReleases(next); err != nil {
+			return nil, err
+		}
+	}
+	return next, m.checkAddresses(next)
+}
+
+// checkReleases returns an error that names a member which stays, and may not understand the change.
+func (m *Mode) checkReleases(next *governance.Document) error {
+	for _, member := range next.Members {
+		if member.Replica == m.Host.Self.Replica() || !next.Stays(member.Replica) {
+			continue
+		}
+		switch v := m.replica.PeerWireVersion(member.Replica); {
+		case v < 0:
+			return fmt.Errorf("member %s has not been reached since this one started, so its release is unknown: "+
+				"start it, or remove or replace it first", member.Name)
+		case v < wireVersion:
+			return fmt.Errorf("member %s runs an earlier release, which cannot change the configuration: upgrade it "+
+				"first", member.Name)
+		}
+	}
+	return nil
+}
+
+// checkAddresses returns an error if a new member would have the address of one that stays.
+func (m *Mode) checkAddresses(next *governance.Document) error {
+	joined, _ := next.Difference()
+	if joined == nil {
+		return nil
+	}
+	for _, r := range m.Host.Store.Members() {
+		stays := next.Members.Replica(process.ID(r.Replica))
+		for _, u := range r.PeerURLs {
+			same := func(own string) bool { return strings.EqualFold(core.HostOf(own), core.HostOf(u)) }
+			if stays != nil && stays != joined && slices.ContainsFunc(joined.PeerURLs, same) {
+				return fmt.Errorf("member %s has the address %s: give the new member another one", stays.Name,
+					core.HostOf(u))
+			}
+		}
+	}
+	return nil
+}
+
+// Configuration implements api.Member.
+func (m *Mode) Configuration() (*api.Configuration, error) {
+	h := m.Host
+	var v *view
+	var approvers []pnyx.Approver
+	if err := m.inspect(func(r *pnyx.Replica) { v, approvers = m.view.Load(), r.Approvals() }); err != nil {
+		return nil, err
+	}
+	if v.era == 0 {
+		return nil, errJoining
+	}
+	chain := m.documents(v)
+	now := chain[len(chain)-1]
+	c := &api.Configuration{Cluster: core.Hex(now.Cluster), Era: now.Era, Digest: fmt.Sprintf("%x", now.Digest()),
+		Member: h.Name, Replica: h.Self.Replica(), Standing: v.standing.String(), Settled: m.settled(v),
+		Quorum: now.Members.Quorum(), Pending: pending(now, approvers)}
+	c.SetPolicies(now.Policies)
+	listed := h.Store.Members()
+	for _, member := range now.Members {
+		x := api.ConfiguredMember{Name: member.Name, Number: member.Number, Replica: member.Replica,
+			ID: core.Hex(member.ID), Key: member.Key, PeerURLs: member.PeerURLs}
+		for _, r := range listed {
+			if process.ID(r.Replica) == member.Replica {
+				x.PeerURLs, x.ClientURLs, x.Zone = r.PeerURLs, r.ClientURLs, r.Zone
+			}
+		}
+		c.Members = append(c.Members, x)
+	}
+	return c, nil
+}
+
+// pending groups the approvals by what they approve.
+func pending(now *governance.Document, approvers []pnyx.Approver) []api.Proposal {
+	all := []api.Proposal{}
+	for _, a := range approvers {
+		next, err := governance.Open(&a.Next)
+		by := now.Members.Replica(a.By)
+		if err != nil || by == nil || next.Era != now.Era+1 {
+			continue
+		}
+		digest := fmt.Sprintf("%x", next.Digest())
+		i := slices.IndexFunc(all, func(p api.Proposal) bool { return p.Digest == digest })
+		if i < 0 {
+			i, all = len(all), append(all, api.Proposal{Digest: digest, Change: next.Describe(now.Policies)})
+		}
+		all[i].ApprovedBy = append(all[i].ApprovedBy, by.Name)
+	}
+	return all
+}
