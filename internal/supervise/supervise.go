@@ -40,14 +40,16 @@ type Lines struct {
 // NewLines returns Lines that go to w.
 func NewLines(w io.Writer) *Lines { return &Lines{to: w} }
 
-// pass passes on what r says, each line with the name before it.
-func (l *Lines) pass(name string, r io.Reader) {
+// pass passes on what r says, each line with the name before it. It returns the last line.
+func (l *Lines) pass(name string, r io.Reader) (last string) {
 	s := bufio.NewScanner(r)
 	s.Buffer(nil, maxLine)
 	for s.Scan() {
-		l.say(name, s.Text())
+		last = s.Text()
+		l.say(name, last)
 	}
 	_, _ = io.Copy(io.Discard, r) // after a line that is too long, or the child would wait for us
+	return last
 }
 
 func (l *Lines) say(name, text string) {
@@ -62,10 +64,15 @@ type Child struct {
 	Path  string   // of the program
 	Args  []string // without the program's name
 	Lines *Lines   // takes what it writes to standard error, and what becomes of it
+	// Final, if set, reports whether a child that has failed with this last line must not be started again.
+	Final func(lastLine string) bool
 
 	mu      sync.Mutex
 	process *os.Process // nil: none runs
 }
+
+// ErrFinal is returned by Run if Child.Final says so.
+var ErrFinal = errors.New("the process has ended for good")
 
 var errNone = errors.New("the process does not run")
 
@@ -97,6 +104,9 @@ func (c *Child) Run(ctx context.Context) error {
 		err := c.once(ctx)
 		if ctx.Err() != nil {
 			return nil
+		}
+		if errors.Is(err, ErrFinal) {
+			return err
 		}
 		if time.Since(began) >= steady {
 			deaths = 0
@@ -134,8 +144,11 @@ func (c *Child) once(ctx context.Context) error {
 	c.is(cmd.Process)
 	defer c.is(nil)
 	c.Lines.say(c.Name, fmt.Sprintf("process %d", cmd.Process.Pid))
-	c.Lines.pass(c.Name, stderr)
+	last := c.Lines.pass(c.Name, stderr)
 	if err := cmd.Wait(); err != nil {
+		if c.Final != nil && c.Final(last) {
+			return ErrFinal
+		}
 		return err
 	}
 	return errEnded

@@ -27,10 +27,12 @@ func (c *Cluster) RunProcesses(ctx context.Context, flags [][]string) error {
 	targets := make([]faultinject.Target, len(c.Members))
 	for i := range c.Members {
 		child := &supervise.Child{Name: c.Members[i].Name, Path: self, Lines: lines,
-			Args: append([]string{"serve"}, flags[i]...)}
-		m := &childMember{ctx: ctx, fail: cancel, work: &group, child: child}
-		targets[i] = m
-		m.start()
+			Args: append([]string{"serve"}, flags[i]...), Final: saysRemoved}
+		m := &childMember{ctx: ctx, fail: cancel, work: &group, child: child,
+			onRemoval: func() error { return c.markRemoved(i) }}
+		if targets[i] = m; !c.removed(i) {
+			m.start()
+		}
 	}
 	link, err := c.serveDashboard(ctx, targets)
 	if err != nil {
@@ -57,8 +59,8 @@ func (c *Cluster) RunProcesses(ctx context.Context, flags [][]string) error {
 
 // awaitStarted waits until all members are ready. It returns false if ctx ends first.
 func (c *Cluster) awaitStarted(ctx context.Context) bool {
-	for _, m := range c.Members {
-		if awaitReady(ctx, m.Metrics) != nil {
+	for i := range c.Members {
+		if !c.removed(i) && awaitReady(ctx, c.Members[i].Metrics) != nil {
 			return false
 		}
 	}
@@ -71,6 +73,8 @@ type childMember struct {
 	ctx   context.Context // ends with the cluster
 	fail  func(error)     // stops the cluster
 	work  *sync.WaitGroup // counts the running supervisors
+
+	onRemoval func() error // is called when the member has exited because it was removed
 
 	busy sync.Mutex // serializes actions
 
@@ -92,7 +96,13 @@ func (m *childMember) start() {
 	m.end, m.done, m.paused = end, done, false
 	m.work.Go(func() {
 		defer close(done)
-		if err := m.child.Run(ctx); err != nil {
+		err := m.child.Run(ctx)
+		if errors.Is(err, supervise.ErrFinal) {
+			end()
+			m.setState(nil, false)
+			err = m.onRemoval()
+		}
+		if err != nil {
 			m.fail(err)
 		}
 	})

@@ -25,10 +25,14 @@ type Cluster struct {
 	Out, Log io.Writer        // for progress reports, and for the members' logs
 	// Started is called with the URL of the dashboard once the members have been started.
 	Started func(dashboardURL string)
+
+	mu sync.Mutex // guards Founded and each member's Removed
 }
 
 // markFounded records that all members have been started. From then on, a missing data directory means lost data.
 func (c *Cluster) markFounded() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if c.Founded {
 		return nil
 	}
@@ -45,8 +49,10 @@ func (c *Cluster) reportReady(ctx context.Context) {
 	began := time.Now()
 	errs := make([]error, len(c.Members))
 	var group sync.WaitGroup
-	for i, m := range c.Members {
-		group.Go(func() { errs[i] = awaitReady(ctx, m.Metrics) })
+	for i := range c.Members {
+		if !c.removed(i) {
+			group.Go(func() { errs[i] = awaitReady(ctx, c.Members[i].Metrics) })
+		}
 	}
 	group.Wait()
 	for i, err := range errs {

@@ -25,7 +25,8 @@ const dashboardTimeout = time.Second
 func (c *Cluster) serveDashboard(ctx context.Context, targets []faultinject.Target) (string, error) {
 	var places []dashboard.Place
 	var members []faultinject.Member
-	for i, m := range c.Members {
+	for i := range c.Members {
+		m := &c.Members[i]
 		places = append(places, dashboard.Place{Name: m.Name, URL: "http://" + m.Client})
 		members = append(members, faultinject.Member{Name: m.Name, Address: m.Client, Target: targets[i]})
 	}

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 
 	"althing/cmd/internal/faultinject"
 	"althing/cmd/internal/instance"
 	"althing/server/dashboard"
+	"althing/server/member"
 	"althing/server/telemetry"
 )
 
@@ -160,7 +162,12 @@ func (c *Cluster) RunInProcess(ctx context.Context, configs []*instance.Config) 
 		level.Set(slog.LevelError)
 		err = errors.Join(err, each(func(i int) error { return members[i].close() }))
 	}()
-	if err = each(func(i int) error { return members[i].start(ctx) }); err != nil {
+	if err = each(func(i int) error {
+		if c.removed(i) {
+			return nil
+		}
+		return members[i].start(ctx)
+	}); err != nil {
 		return err
 	}
 	if err := c.markFounded(); err != nil {
@@ -172,11 +179,24 @@ func (c *Cluster) RunInProcess(ctx context.Context, configs []*instance.Config) 
 	}
 	c.Started(link)
 	go c.reportReady(ctx)
-	select {
-	case <-ctx.Done():
-		fmt.Fprintln(c.Out, "Stopping. Press Ctrl-C again to exit immediately.")
-		return nil
-	case m := <-failed:
-		return fmt.Errorf("member %s: %w", m.Name(), m.Err())
+	return c.awaitEnd(ctx, members, failed)
+}
+
+// awaitEnd returns when ctx ends, or when a member fails for another reason than its removal.
+func (c *Cluster) awaitEnd(ctx context.Context, members []*inProcessMember, failed <-chan *instance.Member) error {
+	for {
+		select {
+		case <-ctx.Done():
+			fmt.Fprintln(c.Out, "Stopping. Press Ctrl-C again to exit immediately.")
+			return nil
+		case m := <-failed:
+			if !errors.Is(m.Err(), member.ErrRemoved) {
+				return fmt.Errorf("member %s: %w", m.Name(), m.Err())
+			}
+			i := slices.IndexFunc(members, func(x *inProcessMember) bool { return x.config.Member.Name == m.Name() })
+			if err := errors.Join(members[i].close(), c.markRemoved(i)); err != nil {
+				return err
+			}
+		}
 	}
 }

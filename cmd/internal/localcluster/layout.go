@@ -59,7 +59,8 @@ type Member struct {
 	Client  string `json:"client"`
 	Peer    string `json:"peer"`
 	Metrics string `json:"metrics"`
-	Redis   string `json:"redis,omitempty"` // if the protocol has that API
+	Redis   string `json:"redis,omitempty"`   // if the protocol has that API
+	Removed bool   `json:"removed,omitempty"` // from the cluster, so it is not started
 }
 
 // NewLayout returns a layout with a fresh cluster token and no members.

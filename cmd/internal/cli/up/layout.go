@@ -66,7 +66,7 @@ func (u *Command) Layout() (*localcluster.Layout, error) {
 	}
 	for _, m := range c.Members {
 		own := filepath.Join(u.Data, m.Name, "member.json")
-		if c.Founded && !member.HasData(filepath.Dir(own)) {
+		if c.Founded && !m.Removed && !member.HasData(filepath.Dir(own)) {
 			return nil, fmt.Errorf("%s is missing, and without its data %s could contradict its earlier votes: "+
 				"bring the file back, or start a new cluster with another --data", own, m.Name)
 		}
