@@ -187,7 +187,8 @@ func (s *secured) deceive(t *testing.T) {
 	txSays(t, "of another transaction", args...)
 }
 
-// refound begins a cluster of five with an export. It keeps its members, and after a restart what it has written.
+// refound begins a cluster of five with an export. It removes a member only by approvals, and after a restart
+// has what it has written.
 func refound(t *testing.T, file string) {
 	dir := t.TempDir()
 	up := launch(t, "up", "--protocol=pnyx", "--nodes=5", "--data="+dir, "--initial-data="+file,
@@ -206,8 +207,15 @@ func refound(t *testing.T, file string) {
 		if err == nil {
 			t.Fatal("a member was removed that the store goes on with")
 		}
-		return strings.Contains(err.Error(), "cannot do this") && strings.Contains(err.Error(), "snapshot save")
+		return strings.Contains(err.Error(), "cannot do this") && strings.Contains(err.Error(), "tx change remove")
 	})
+	key := "--signing-key=" + filepath.Join(dir, localcluster.OperatorKeyFile)
+	txSays(t, "1 of the 4 needed", "change", "remove", "n1", key, "--url="+at[1])
+	txSays(t, "Approved by n2 (1 of 4): remove n1", "config", "--url="+at[1])
+	txSays(t, "approves no change", "change", "withdraw", key, "--url="+at[1])
+	txSays(t, "No change is pending", "config", "--url="+at[1])
+	txSays(t, "in effect: era 2 has 4 members", "change", "remove", "n1", key, "--url="+strings.Join(at, ","))
+	up.await(t, `Member n1 was removed`, 1)
 	up.stop(t, syscall.SIGTERM)
 	launch(t, "up", "--data="+dir).await(t, `Ready after`, 1)
 	txSays(t, "secrets\n", "get", "pay", "--url="+at[4])

@@ -212,7 +212,7 @@ func TestHabits(t *testing.T) {
 	}{
 		{"raft", []string{changes, "", ""}, "elections", "new cluster"},
 		{"tendermint", []string{changes, "", ""}, "[]", "elections"},
-		{"pnyx", []string{changes, "", "down"}, "etcdctl snapshot save", "member replace"},
+		{"pnyx", []string{changes, "", "down"}, "tx change replace", "member replace"},
 		{"nakamoto", []string{"", "", "down", "down", "down"}, "no-spare-member", "majority-lost"},
 		{"nakamoto", []string{""}, "althing restore", "member add"},
 		{"chain", []string{"", "", "down"}, "etcdctl snapshot save", "member replace"},

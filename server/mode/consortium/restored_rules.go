@@ -17,7 +17,8 @@ import (
 type founding struct {
 	policies []byte
 	// numbers are those of the founders in the policies, if these are from a backup. Otherwise they are replica IDs.
-	numbers map[process.ID]process.ID
+	numbers    map[process.ID]process.ID
+	lastNumber process.ID // The policies may still list former members, whose numbers must not be given again.
 }
 
 // savedRules are the policies in the backup of a consortium whose flags no longer say what they are. Their JSON form is
@@ -98,7 +99,7 @@ func (m *Mode) foundingRules() (pnyx.Rules, error) {
 		return nil, fmt.Errorf("the policies in the backup do not fit the new members: %w; start all members with "+
 			"--policies and a new file, which numbers them from 1 in the order of their names", err)
 	}
-	m.founding = founding{saved.Policies, make(map[process.ID]process.ID)}
+	m.founding = founding{saved.Policies, make(map[process.ID]process.ID), saved.LastNumber}
 	for _, member := range d.Members {
 		m.founding.numbers[member.Replica] = member.Number
 	}

@@ -76,7 +76,9 @@ func (m *Mode) foundingDocument(voters []process.ID) *governance.Document {
 		founders = append(founders, governance.Member{Name: cmp.Or(flagged[keys[id]], listed[id]),
 			Number: m.founding.numbers[id], Replica: id, ID: ids[id], Key: keys[id]})
 	}
-	return governance.Founding(h.Self.Cluster(), founders, m.founding.policies)
+	d := governance.Founding(h.Self.Cluster(), founders, m.founding.policies)
+	d.LastNumber = max(d.LastNumber, m.founding.lastNumber)
+	return d
 }
 
 // membersOf returns the members of an era; nil if this member does not know them.
