@@ -200,7 +200,7 @@ func (a *Archive) write(records []*Record, durably bool) error {
 		err = db.add(records, now)
 	}
 	if err == nil {
-		err = db.expire(now.Add(-a.o.Retention), limit)
+		err = db.enforce(Limits{a.o.Retention, limit}, now)
 	}
 	if err == nil && durably {
 		err = db.Sync()

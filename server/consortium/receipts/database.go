@@ -1,9 +1,10 @@
 package receipts
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
-	"fmt"
+	"slices"
 	"time"
 
 	"althing/internal/wire"
@@ -14,18 +15,21 @@ import (
 )
 
 // The keys of the database. Numbers in keys are big-endian, in 8 bytes; those in values are varints.
+//
+// Records are stored in chunks, in the order of their arrival. The engine keeps such large values in files of their
+// own, so its compactions rewrite little more than the index.
 const (
-	headKey     = "h" // format, cluster, next sequence number, bytes
-	recordKeys  = "r" // transaction ID: void, decision
-	arrivalKeys = "t" // sequence number: Unix time in seconds, transaction ID, bytes
-	format      = 1
+	chunkKeys = "c" // sequence number: Unix time in seconds, and then each record after its transaction ID
+	headKey   = "h" // format, cluster, next sequence number, bytes
+	indexKeys = "i" // transaction ID: sequence number of its chunk
+	format    = 1
 )
 
 const (
-	// recordOverhead is about what a record takes on disk beside its decision.
-	recordOverhead = 64
-	// expireBytes of arrivals are read at a time.
-	expireBytes = 64 << 10
+	// chunkBytes is the size at which a chunk ends. It is read for each of its records, and expires as a whole.
+	chunkBytes = 32 << 10
+	// indexBytes is about what a record takes on disk beside its chunk.
+	indexBytes = 32
 	// bufferBytes is the size of the write buffer, and of the block cache.
 	bufferBytes = 2 << 20
 )
@@ -61,10 +65,11 @@ func key(prefix string, n uint64) string {
 // A database has the records, and the order of their arrival. One goroutine changes it, and any may call get.
 type database struct {
 	*recorddb.DB
-	cluster uint64
-	next    uint64 // sequence number
-	oldest  uint64 // no arrival has a lower sequence number
-	bytes   int64
+	cluster  uint64
+	next     uint64    // sequence number
+	oldest   uint64    // no chunk has a lower sequence number
+	oldestAt time.Time // nor an earlier time, unless the clock has gone back
+	bytes    int64
 }
 
 func openDatabase(o *Options) (*database, error) {
@@ -88,12 +93,35 @@ func openDatabase(o *Options) (*database, error) {
 	return d, nil
 }
 
+// parseChunk returns the time of a chunk, and its records.
+func parseChunk(b []byte) (at time.Time, records []*Record, err error) {
+	d := wire.Decoder{B: b}
+	at = time.Unix(int64(d.Uint()), 0)
+	for len(d.B) > 0 && !d.Bad {
+		r, err := ParseRecord(pnyx.ID(d.Uint()), d.Bytes())
+		d.Require(err == nil)
+		records = append(records, r)
+	}
+	if d.Bad {
+		return at, nil, errMalformed
+	}
+	return at, records, nil
+}
+
 func (d *database) get(id pnyx.ID) (*Record, error) {
-	b, err := d.Read(key(recordKeys, uint64(id)))
-	if err != nil || b == nil {
+	number, err := d.Read(key(indexKeys, uint64(id)))
+	if err != nil || number == nil {
 		return nil, err
 	}
-	return ParseRecord(id, b)
+	chunk, err := d.Read(key(chunkKeys, (&wire.Decoder{B: number}).Uint()))
+	if err != nil || chunk == nil { // It has just expired.
+		return nil, err
+	}
+	_, records, err := parseChunk(chunk)
+	if i := slices.IndexFunc(records, func(r *Record) bool { return r.ID == id }); i >= 0 {
+		return records[i], nil
+	}
+	return nil, cmp.Or(err, errMalformed)
 }
 
 // apply makes changes atomically, together with the head.
@@ -105,20 +133,32 @@ func (d *database) apply(changes []process.Record) error {
 // add stores the records that are new. The WAL replays some after a restart, and then knows less about them.
 func (d *database) add(records []*Record, now time.Time) error {
 	var changes []process.Record
+	var chunk []byte
+	endChunk := func() {
+		changes = append(changes, process.Record{Key: key(chunkKeys, d.next), Value: chunk})
+		d.next, d.bytes, chunk = d.next+1, d.bytes+int64(len(chunk)), nil
+	}
 	added := make(map[pnyx.ID]bool, len(records))
 	for _, r := range records {
-		old, err := d.get(r.ID)
+		index := key(indexKeys, uint64(r.ID))
+		old, err := d.Read(index)
 		if err != nil {
 			return err
 		}
 		if old != nil || added[r.ID] {
 			continue
 		}
-		size := len(r.Decision) + recordOverhead
-		arrival := wire.AppendUints(nil, uint64(max(now.Unix(), 0)), uint64(r.ID), uint64(size))
-		changes = append(changes, process.Record{Key: key(recordKeys, uint64(r.ID)), Value: r.Append(nil)},
-			process.Record{Key: key(arrivalKeys, d.next), Value: arrival})
-		added[r.ID], d.next, d.bytes = true, d.next+1, d.bytes+int64(size)
+		if chunk == nil {
+			chunk = wire.AppendUints(nil, uint64(max(now.Unix(), 0)))
+		}
+		chunk = wire.AppendBytes(wire.AppendUints(chunk, uint64(r.ID)), r.Append(nil))
+		changes = append(changes, process.Record{Key: index, Value: wire.AppendUints(nil, d.next)})
+		if added[r.ID], d.bytes = true, d.bytes+indexBytes; len(chunk) >= chunkBytes {
+			endChunk()
+		}
+	}
+	if chunk != nil {
+		endChunk()
 	}
 	if len(changes) == 0 {
 		return nil
@@ -126,32 +166,45 @@ func (d *database) add(records []*Record, now time.Time) error {
 	return d.apply(changes)
 }
 
-// expire deletes the oldest records, until none arrived before a time and the rest fit into limit bytes.
+// enforce keeps the database within its limits. It deletes in bursts, a little late and a little more than it must: a
+// table that has both the oldest and the newest keys makes the engine rewrite all that lies between.
+func (d *database) enforce(l Limits, now time.Time) error {
+	const slack = 16 // of either limit
+	before := now.Add(-l.Retention)
+	switch {
+	case d.bytes > l.Bytes:
+		return d.expire(before, l.Bytes-l.Bytes/slack)
+	case d.oldestAt.Before(before.Add(-l.Retention / slack)):
+		return d.expire(before, l.Bytes)
+	}
+	return nil
+}
+
+// expire deletes the oldest chunks, until none was written before a time and the rest fit into limit bytes.
 func (d *database) expire(before time.Time, limit int64) error {
-	for d.oldest < d.next {
-		arrivals, _, err := d.Scan(process.Range{From: key(arrivalKeys, d.oldest), To: key(arrivalKeys, d.next),
-			Bytes: expireBytes})
+	for d.oldest < d.next && (d.bytes > limit || d.oldestAt.Unix() < before.Unix()) {
+		first, _, err := d.Scan(process.Range{From: key(chunkKeys, d.oldest), To: key(chunkKeys, d.next)})
 		if err != nil {
 			return err
 		}
-		var changes []process.Record
-		for _, a := range arrivals {
-			v := wire.Decoder{B: a.Value}
-			at, id, size := v.Uint(), v.Uint(), v.Uint()
-			if !v.Done() || len(a.Key) != len(key(arrivalKeys, 0)) {
-				return fmt.Errorf("expire receipts: %w", errMalformed)
-			}
-			if d.oldest = binary.BigEndian.Uint64([]byte(a.Key[len(arrivalKeys):])); int64(at) >= before.Unix() &&
-				d.bytes <= limit {
-				break
-			}
-			changes = append(changes, process.Record{Key: a.Key}, process.Record{Key: key(recordKeys, id)})
-			d.oldest, d.bytes = d.oldest+1, d.bytes-int64(size)
-		}
-		if len(changes) == 0 {
+		if len(first) == 0 || len(first[0].Key) != len(key(chunkKeys, 0)) {
+			d.oldest = d.next
 			return nil
 		}
-		if err := d.apply(changes); err != nil || len(changes) < 2*len(arrivals) {
+		var records []*Record
+		if d.oldestAt, records, err = parseChunk(first[0].Value); err != nil {
+			return err
+		}
+		d.oldest = binary.BigEndian.Uint64([]byte(first[0].Key[len(chunkKeys):]))
+		if d.bytes <= limit && d.oldestAt.Unix() >= before.Unix() {
+			return nil
+		}
+		changes := []process.Record{{Key: first[0].Key}}
+		for _, r := range records {
+			changes = append(changes, process.Record{Key: key(indexKeys, uint64(r.ID))})
+		}
+		d.oldest, d.bytes = d.oldest+1, d.bytes-int64(len(first[0].Value)+len(records)*indexBytes)
+		if err := d.apply(changes); err != nil {
 			return err
 		}
 	}
