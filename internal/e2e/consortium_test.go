@@ -149,7 +149,9 @@ func (d *deployment) tx(h *host, command, want string) string {
 	return stdout
 }
 
-func (d *deployment) keys() string { return d.list(func(h *host) string { return h.name + "=" + h.key }) }
+func (d *deployment) keys() string {
+	return d.list(func(h *host) string { return h.name + "=" + h.key })
+}
 
 // approve has some organisations approve a change, each with its member's own key. It returns the last output.
 func (c *consortium) approve(change string, by []*host) (stdout string) {
@@ -192,6 +194,7 @@ func TestConsortiumChanges(t *testing.T) {
 	const founders, today = ` --member-keys="$(cat founders)"`, " --member-keys=MEMBERS"
 	id := strings.Fields(c.tx(lost, "submit 'at asset/1 0 ; set asset/1 west'", "is done"))[1]
 	c.file("before.json", c.tx(lost, "receipt "+id, "proof"))
+	c.restartAfterApproval(stay[0])
 	c.awaitWrites(1000) // The protocol has forgotten the proof by then.
 
 	lost.kill()
@@ -220,6 +223,38 @@ func TestConsortiumChanges(t *testing.T) {
 
 	c.restartAll()
 	c.restoreRenamed()
+}
+
+// restartAfterApproval restarts a founder with policies that are not in force. It refuses them, or ignores them once it
+// has approved them.
+func (c *consortium) restartAfterApproval(h *host) {
+	c.t.Helper()
+	original, edited := h.bootstrap, []string{"--policies=" + filepath.Join(c.dir, "edited.yaml")}
+	c.file("edited.yaml", strings.Replace(firstPolicies, "owner: true", "max: 1", 1))
+	restart := func(flags []string) {
+		h.kill()
+		h.bootstrap = flags
+		c.serve(h)
+	}
+	if restart(edited); !strings.Contains(c.awaitExit(h), "founding-policies.yaml is a copy") {
+		c.t.Fatalf("%s does not refuse other policies: %s", h.name, h.lastLine())
+	}
+	restart(original)
+	c.awaitReady(h)
+	eventually(c.t, func(context.Context) string { // It must have reached all members.
+		_, stderr, _ := c.try("althing tx change policies edited.yaml --signing-key=OPERATOR_KEY --url="+h.clientURL(),
+			nil)
+		if !strings.Contains(stderr, "1 of the 3 needed") {
+			return stderr
+		}
+		return ""
+	})
+	restart(edited)
+	c.awaitReady(h)
+	h.await("--policies is ignored")
+	c.tx(h, "submit set asset/9 1", "refused: set asset/9: the policy for asset/* lets only the owner")
+	c.tx(h, "config", "Approved by m1 (1 of 3)")
+	h.bootstrap = original
 }
 
 // restartAll kills all members under load. The founders return with the old policies, the new ones and none.
@@ -278,10 +313,7 @@ func (c *consortium) restoreRenamed() {
 
 // TestConsortiumUpgradeAndChange upgrades a consortium of 0.2 except for a member that is lost, and replaces that.
 func TestConsortiumUpgradeAndChange(t *testing.T) {
-	old := os.Getenv("TEST_BINARY_02")
-	if old == "" {
-		old = released(t, release02)
-	}
+	old := released(t, release02)
 	t.Parallel()
 	c := newConsortium(t, old)
 	stay, lost := c.hostsNow()[:3], c.members[3]

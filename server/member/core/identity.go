@@ -37,7 +37,7 @@ type Identity struct {
 	Protocol string `json:"protocol,omitempty"`
 	// Variant is process.Protocol.Variant.
 	Variant string `json:"variant,omitempty"`
-	// Amended means that the data have replaced what Variant stands for, so the flags no longer have to match it.
+	// Amended means that the directory has what Variant stands for, or its successor, so the flags no longer count.
 	Amended bool `json:"amended,omitempty"`
 	AddressTable
 	Lineage

@@ -65,8 +65,8 @@ func (m *Mode) Approve(ctx context.Context, s *governance.SignedApproval) (diges
 	if err != nil {
 		return "", err
 	}
-	if err := m.markAmendable(false); err != nil {
-		return "", fmt.Errorf("save %s: %w", core.IdentityFile, err)
+	if err := m.amend(); err != nil {
+		return "", err
 	}
 	if err := m.submit(ctx, pnyx.Approve(next.Configuration())); err != nil {
 		if _, now := governance.Plan(m.documents(m.view.Load()), &a.Change); errors.Is(now, governance.ErrInEffect) {
@@ -85,7 +85,7 @@ func (m *Mode) withdraw(ctx context.Context, v *view, a *governance.Approval) er
 	if a.Era != v.era {
 		return errOtherEra(a, v)
 	}
-	if m.Host.Self.Identity().Format != core.AmendableFormat { // It has never approved anything.
+	if !m.amended.Load() { // It has never approved anything.
 		return nil
 	}
 	return m.submit(ctx, pnyx.Withdraw(v.era+1))
@@ -104,11 +104,22 @@ func (m *Mode) submit(ctx context.Context, q process.Request) error {
 	return err
 }
 
+// requireDocument returns an error if this member cannot describe the era of a view.
+func (m *Mode) requireDocument(v *view) error {
+	switch {
+	case v.era == 0:
+		return errJoining
+	case v.era == 1 && m.founding.lost:
+		return errFoundingLost
+	}
+	return nil
+}
+
 // plan returns the document that an approval stands for, if the cluster is ready for it.
 func (m *Mode) plan(ctx context.Context, v *view, a *governance.Approval) (*governance.Document, error) {
 	h := m.Host
-	if v.era == 0 {
-		return nil, errJoining
+	if err := m.requireDocument(v); err != nil {
+		return nil, err
 	}
 	next, err := governance.Plan(m.documents(v), &a.Change)
 	switch {
@@ -178,8 +189,8 @@ func (m *Mode) Configuration() (*api.Configuration, error) {
 	if err := m.inspect(func(r *pnyx.Replica) { v, approvers = m.view.Load(), r.Approvals() }); err != nil {
 		return nil, err
 	}
-	if v.era == 0 {
-		return nil, errJoining
+	if err := m.requireDocument(v); err != nil {
+		return nil, err
 	}
 	chain := m.documents(v)
 	now := chain[len(chain)-1]

@@ -9,7 +9,6 @@ package consortium
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -53,8 +52,7 @@ type Mode struct {
 	view      atomic.Pointer[view]
 	rounds    rounds
 	approvals approvals
-	marked    atomic.Bool // see markAmendable
-	amended   bool        // see markAmended
+	amended   atomic.Bool // see amend
 
 	// These are set by ConfigureNode.
 	founding  founding
@@ -80,13 +78,6 @@ func New(h *deploy.Host, keys bft.Signing, s Settings, cacheBytes int64) *Mode {
 
 // LogProtocol returns Tendermint.
 func (m *Mode) LogProtocol() process.Protocol { return tendermint.Protocol }
-
-// VariantError takes a variant for the policies and the initial data.
-func (m *Mode) VariantError(string) error {
-	return fmt.Errorf("%s was created with other policies or initial data, or with none: start with the same "+
-		"--policies and --initial-data, which a member needs until it has taken part in a change; althing tx change "+
-		"policies changes them", m.Host.Dir.Path)
-}
 
 // Join takes the Variant from the members, because the state that a joiner receives has the policies and the data.
 func (m *Mode) Join(ctx context.Context, a deploy.JoinAttempt) (*core.Identity, error) {
@@ -120,10 +111,8 @@ func (m *Mode) ConfigureNode(o *node.Options) error {
 		}
 		return logKeys(group)
 	}
-	m.storeKeys, m.amended = newStoreKeys(ring, id.Keys), id.Amended
-	if m.marked.Store(id.Format == core.AmendableFormat); id.Amended {
-		h.MinWireVersion.Store(wireVersion)
-	}
+	m.storeKeys = newStoreKeys(ring, id.Keys)
+	m.amended.Store(id.Amended)
 	rules, err := m.foundingRules()
 	if err != nil {
 		return err

@@ -7,10 +7,8 @@ import (
 	"time"
 
 	"althing/process"
-	"althing/protocol/pnyx"
 	"althing/server/consortium/governance"
 	"althing/server/kv"
-	"althing/server/member/core"
 )
 
 // The store decides who the members are, and the log follows it. Any member submits the log's change, and the others
@@ -68,15 +66,18 @@ func (m *Mode) settled(v *view) bool {
 // follow acts on each new configuration of the store, until ctx ends.
 func (m *Mode) follow(ctx context.Context) {
 	h := m.Host
-	for announced := uint64(1); ; {
+	for announced := uint64(0); ; {
 		v := m.view.Load()
 		if v.era > announced {
 			announced = v.era
-			m.announce(v.chain[len(v.chain)-1])
+			m.announce(v)
 		}
 		var retry <-chan time.Time
-		if marked := m.markAmended(ctx, v); !m.changeLog(ctx, v) || !marked {
-			retry = h.Clock.After(h.Heartbeat)
+		if v.era > 1 {
+			h.MinWireVersion.Store(wireVersion)
+			if err := m.amend(); !m.changeLog(ctx, v) || err != nil { // The disk monitor reports a full disk.
+				retry = h.Clock.After(h.Heartbeat)
+			}
 		}
 		select {
 		case <-v.outdated:
@@ -88,7 +89,9 @@ func (m *Mode) follow(ctx context.Context) {
 }
 
 // announce logs the configuration in force.
-func (m *Mode) announce(d *governance.Document) {
+func (m *Mode) announce(v *view) {
+	chain := m.documents(v)
+	d := chain[len(chain)-1]
 	var names []string
 	for _, member := range d.Members {
 		names = append(names, member.Name)
@@ -97,17 +100,19 @@ func (m *Mode) announce(d *governance.Document) {
 	if len(d.Policies) > 0 {
 		log = log.With("policies", governance.Fingerprint(d.Policies))
 	}
-	log.Info("the consortium has changed its configuration")
+	if d.Era > 1 {
+		log.Info("the consortium has changed its configuration")
+	}
 	if given := m.settings.Policies; len(given) > 0 && !bytes.Equal(given, d.Policies) {
-		log.Warn("--policies is ignored, because the members have agreed on other policies: leave out the flag; " +
-			"althing tx config prints those in force")
+		log.Warn("--policies is ignored, because other policies are in force: althing tx config prints them, and " +
+			"althing tx change policies changes them")
 	}
 }
 
 // changeLog submits the change of the log that is due, if any. It reports whether the log had followed the view.
 func (m *Mode) changeLog(ctx context.Context, v *view) bool {
 	h := m.Host
-	if v.era <= 1 || m.settled(v) {
+	if m.settled(v) {
 		return true
 	}
 	due := func() []byte { return v.nextLogChange(h.Store.State().Group.Voters, h.Store.LastReplica()) }
@@ -124,41 +129,4 @@ func (m *Mode) changeLog(ctx context.Context, v *view) bool {
 		}
 	}
 	return false
-}
-
-// markAmendable makes earlier releases refuse the data directory.
-func (m *Mode) markAmendable(amended bool) error {
-	err := m.Host.Self.Update(func(id *core.Identity) bool {
-		id.Format, id.Amended = core.AmendableFormat, id.Amended || amended
-		return !m.marked.Load() || amended
-	})
-	if err == nil {
-		m.marked.Store(true)
-	}
-	return err
-}
-
-// markAmended frees the member from its founding flags, once a change is durable in its WAL: no restart will need the
-// policies or the data of era 1 then. It reports whether nothing is left to do.
-func (m *Mode) markAmended(ctx context.Context, v *view) bool {
-	h := m.Host
-	if v.era <= 1 || m.amended {
-		return true
-	}
-	h.MinWireVersion.Store(wireVersion)
-	err := m.markAmendable(false)
-	if err == nil && v.standing == pnyx.Serving {
-		ctx, cancel := context.WithTimeout(ctx, h.Election)
-		defer cancel()
-		// The store answers a read when all that it has done is durable.
-		if _, err := m.replica.Do(ctx, process.Read, []byte("get era")); err != nil {
-			return false
-		}
-		err = m.markAmendable(true)
-		m.amended = err == nil
-	}
-	if err != nil {
-		h.Log.Debug("could not note the change of the configuration", "file", core.IdentityFile, "error", err)
-	}
-	return err == nil
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"strings"
 
 	"althing/policy"
 	"althing/process"
@@ -12,14 +11,6 @@ import (
 	"althing/server/consortium/governance"
 	"althing/server/member/core"
 )
-
-// founding has the policies of era 1.
-type founding struct {
-	policies []byte
-	// numbers are those of the founders in the policies, if these are from a backup. Otherwise they are replica IDs.
-	numbers    map[process.ID]process.ID
-	lastNumber process.ID // The policies may still list former members, whose numbers must not be given again.
-}
 
 // savedRules are the policies in the backup of a consortium whose flags no longer say what they are. Their JSON form is
 // a disk format.
@@ -30,9 +21,6 @@ type savedRules struct {
 	// Variant is that of the old cluster. It identifies the file that its members may still have in their flags.
 	Variant string `json:"variant,omitempty"`
 }
-
-// PoliciesVariant returns the start of the Variant of a cluster that is founded with policies.
-func PoliciesVariant(policies []byte) string { return "policies " + governance.Fingerprint(policies) }
 
 // encodeRules returns the savedRules for a backup; nil if --policies determines them.
 func (m *Mode) encodeRules(v *view) ([]byte, error) {
@@ -54,7 +42,7 @@ func (m *Mode) encodeRules(v *view) ([]byte, error) {
 // apply reports whether a restored member with a file of policies, or with none, uses the saved ones. Only a file that
 // the old cluster did not have replaces them.
 func (s *savedRules) apply(given []byte) bool {
-	return len(given) == 0 || bytes.Equal(given, s.Policies) || strings.HasPrefix(s.Variant, PoliciesVariant(given))
+	return len(given) == 0 || bytes.Equal(given, s.Policies) || foundedWith(s.Variant, given)
 }
 
 // founders gives each founder the number of the old member with its name, or an unused one. If no name is the same,
@@ -78,11 +66,9 @@ func (s *savedRules) founders(names []string) (all governance.Members) {
 	return all
 }
 
-// foundingRules sets m.founding. It returns the rules of era 1, or nil if they are those of the protocol.
-func (m *Mode) foundingRules() (pnyx.Rules, error) {
-	h, id := m.Host, m.Host.Self.Identity()
-	m.founding = founding{policies: m.settings.Policies}
-	if id.Origin == nil || id.Amended {
+// restoredRules returns the rules of era 1 if they are from a backup, and notes them in m.founding.
+func (m *Mode) restoredRules(id *core.Identity) (pnyx.Rules, error) {
+	if id.Origin == nil {
 		return nil, nil
 	}
 	var saved savedRules
@@ -91,23 +77,28 @@ func (m *Mode) foundingRules() (pnyx.Rules, error) {
 			return nil, fmt.Errorf("read the policies of the restored backup: %w", err)
 		}
 	}
-	if len(saved.Policies) == 0 || !saved.apply(m.settings.Policies) {
-		return nil, checkRestoredNumbers(id, m.settings.Policies)
+	if len(saved.Policies) == 0 || !saved.apply(m.founding.file) {
+		return nil, checkRestoredNumbers(id, m.founding.file)
 	}
 	d := governance.Founding(id.Cluster, saved.founders(id.Origin.Founders), saved.Policies)
 	if err := d.CheckPolicies(); err != nil {
 		return nil, fmt.Errorf("the policies in the backup do not fit the new members: %w; start all members with "+
 			"--policies and a new file, which numbers them from 1 in the order of their names", err)
 	}
-	m.founding = founding{saved.Policies, make(map[process.ID]process.ID), saved.LastNumber}
+	m.founding = founding{file: m.founding.file, policies: saved.Policies, lastNumber: saved.LastNumber,
+		numbers: make(map[process.ID]process.ID)}
 	for _, member := range d.Members {
 		m.founding.numbers[member.Replica] = member.Number
 	}
 	if id.JustRestored() {
-		h.Log.Warn("the consortium begins with the policies in the backup: check them with althing tx config",
+		m.Host.Log.Warn("the consortium begins with the policies in the backup: check them with althing tx config",
 			"policies", governance.Fingerprint(saved.Policies))
 	}
-	if err := m.markAmendable(false); err != nil { // An earlier release would run without these policies.
+	if err := m.Host.Self.Update(func(id *core.Identity) bool { // An earlier release would run without these policies.
+		changed := id.Format != core.AmendableFormat
+		id.Format = core.AmendableFormat
+		return changed
+	}); err != nil {
 		return nil, err
 	}
 	return d.Rules()
