@@ -16,19 +16,14 @@ const (
 	// approvalTicks is how long an approval counts without being repeated. A change that a member approved and cannot
 	// endorse, because it is down, would hold up all transactions again and again.
 	approvalTicks = 4 * patience
-	// changeTicks is how long a change waits for the transactions in its way to be dropped.
-	changeTicks = 2 * patience
-	// turnTicks is how long a member has for its change before the next one submits it too.
-	turnTicks = 2 * changeTicks
-	// maxAttempts bounds how often the pause between a member's attempts doubles. They all fail if a Byzantine member
-	// completes the quorum of approvals, and does not endorse.
-	maxAttempts = 6
 )
 
 // An approval is the latest Approval of a member.
 type approval struct {
 	*Approval
 	age uint64 // ticks since it was last heard; for this replica's own, since it was last sent
+	// matched says that an approval of this member has equaled the present one of this replica.
+	matched bool
 }
 
 // approvalOf returns where the approval of a member is, or would be.
@@ -52,13 +47,22 @@ func (r *Replica) approves(next *Configuration) bool {
 	return own != nil && own.Next.Equal(next)
 }
 
-// noteApproval keeps a new approval. The change may succeed with it, so the pauses after failed attempts end.
+// noteApproval keeps a new approval. The change may succeed with it, so the pauses after failed attempts end: for each
+// one of this replica, and once for each member that agrees with it.
 func (r *Replica) noteApproval(m *Approval) {
-	r.attempts, r.turn = 0, min(r.turn, turnTicks*uint64(len(r.group)))
-	if i, found := r.approvalOf(m.By); found {
-		r.approvals[i] = approval{Approval: m}
-	} else {
-		r.approvals = slices.Insert(r.approvals, i, approval{Approval: m})
+	i, found := r.approvalOf(m.By)
+	if !found {
+		r.approvals = slices.Insert(r.approvals, i, approval{})
+	}
+	r.approvals[i].Approval, r.approvals[i].age = m, 0
+	own := m.By == r.cfg.Self
+	for j := range r.approvals {
+		a := &r.approvals[j]
+		if own || j == i && !a.matched {
+			if a.matched = a.Next != nil && r.approves(a.Next); a.matched {
+				r.endPauses()
+			}
+		}
 	}
 }
 
@@ -151,6 +155,7 @@ func (r *Replica) onApproval(m *Approval) {
 // tickApprovals repeats this replica's approval, and submits the change when a quorum has approved it. The approvers
 // take turns, so one that is faulty delays the change by one turn.
 func (r *Replica) tickApprovals(out *process.Output) {
+	r.tickPaces()
 	var approvers []process.ID
 	for i := range r.approvals {
 		a := &r.approvals[i]
@@ -163,7 +168,7 @@ func (r *Replica) tickApprovals(out *process.Output) {
 		}
 	}
 	if len(approvers) < r.group.Quorum() || r.late() {
-		r.turn = 0
+		r.turn = max(r.turn, 1) - 1 // A pause goes on, or a member could end it by withdrawing for a moment.
 		return
 	}
 	if r.crowded() { // The barrier that is overdue goes first.
@@ -175,7 +180,7 @@ func (r *Replica) tickApprovals(out *process.Output) {
 	if r.turn--; r.turn > 0 {
 		return
 	}
-	r.turn, r.attempts = turnTicks*uint64(len(approvers))<<r.attempts, min(r.attempts+1, maxAttempts)
+	r.turn, r.attempts = r.ownPause(r.attempts), min(r.attempts+1, maxAttempts)
 	if r.mayIssue() {
 		id := NewID(r.cfg.Self, r.number+1)
 		r.issue(&Transaction{ID: id, Upto: origins(r.group, r.era), Next: r.ownApproval().Next}, out)

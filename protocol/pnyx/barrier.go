@@ -64,7 +64,7 @@ func (r *Replica) pass(t *Transaction) {
 	}
 	beyond = slices.DeleteFunc(beyond, func(id ID) bool { return id == t.ID })
 	slices.Sort(beyond)
-	r.barriers++
+	r.barriers, r.transfers.doubted = r.barriers+1, 0
 	r.mark = &Image{Barriers: r.barriers, Barrier: t.ID, Upto: upto, Beyond: beyond, Data: maps.Clone(r.data),
 		Past: past}
 	if t.Next != nil {

@@ -17,14 +17,32 @@ func (r *Replica) trusted() signed.Group {
 	return r.latestGroup()
 }
 
-// certifies reports whether a quorum has signed an image: of the trusted group, or of one since this replica's era.
-func (r *Replica) certifies(c *signed.Certificate) bool {
-	for era := r.era; era > 0 && era < uint64(len(r.chain)); era++ {
-		if r.votersOf(era).Valid(c, signed.Stable) {
-			return true
-		}
+// believes reports whether a certificate is a reason to load or fetch an image.
+//
+// The members of an ended era may have been removed for a reason. Their certificate is the last resort for when the
+// latest members cannot vouch for any image, because they need this replica for that.
+func (r *Replica) believes(c *signed.Certificate) bool {
+	if r.trusted().Valid(c, signed.Stable) {
+		return true
 	}
-	return r.trusted().Valid(c, signed.Stable)
+	if r.stalled < 2*patience || slices.ContainsFunc(r.marks, r.vouched) {
+		return false
+	}
+	return slices.ContainsFunc(r.chain[r.era-1:], func(era *Configuration) bool {
+		return signed.Group(era.Voters).Valid(c, signed.Stable)
+	})
+}
+
+// certifies reports whether those who signed an image may speak for it: a quorum of the trusted group, or of its era.
+func (r *Replica) certifies(c *signed.Certificate, image *Image) bool {
+	g := r.votersOf(image.era())
+	return r.trusted().Valid(c, signed.Stable) || g != nil && image.era() >= r.era && g.Valid(c, signed.Stable)
+}
+
+// vouched reports whether a vote is for an image ahead of this replica, and f+1 of the trusted group have cast it.
+func (r *Replica) vouched(v *signed.Vote) bool {
+	g := r.trusted()
+	return v.N > r.barriers && len(r.vouchers(g, v.N, v.Digest).Votes) > g.Faults()
 }
 
 // knows reports whether a replica is or was a member. Only those are heard.
@@ -44,16 +62,14 @@ func (r *Replica) ask(out *process.Output) {
 		r.stalled = min(r.stalled+1, 4*patience)
 		m.Eras, m.Image = []uint64{uint64(len(r.chain))}, r.stalled >= patience && !r.removed()
 	default:
-		if !slices.Contains(r.changes, nil) {
+		if r.asked = max(r.asked, 1) - 1; r.asked > 0 || !slices.Contains(r.changes, nil) {
 			return
 		}
-		if r.stalled++; r.stalled%patience != 1 { // The host may lack the keys for good, so this is slow.
-			return
-		}
-	}
-	for i, d := range r.changes {
-		if d == nil && len(m.Eras) < maxCatchUp {
-			m.Eras = append(m.Eras, uint64(i+1))
+		r.asked = patience // The host may lack the keys for good, so this is slow.
+		for i, d := range r.changes {
+			if d == nil && len(m.Eras) < maxCatchUp {
+				m.Eras = append(m.Eras, uint64(i+1))
+			}
 		}
 	}
 	for _, id := range r.trusted() {
@@ -64,9 +80,9 @@ func (r *Replica) ask(out *process.Output) {
 }
 
 // onLacks sends a replica the changes that it asks for. A member is offered the data too. One that was removed gets no
-// data, but a Status, which tells it whether this replica has gone on without it.
+// data, but a Status, which tells it only the era of this replica. An honest replica asks once in a tick.
 func (r *Replica) onLacks(m *Lacks, now time.Duration, out *process.Output) {
-	if r.era == 0 || len(m.Eras) > maxCatchUp {
+	if r.era == 0 || len(m.Eras) > maxCatchUp || !ascending(m.Eras) || !r.helped.Due(m.By, now, r.cfg.Heartbeat/2) {
 		return
 	}
 	size := 0
@@ -78,7 +94,7 @@ func (r *Replica) onLacks(m *Lacks, now time.Duration, out *process.Output) {
 	switch last := r.latest(); {
 	case r.era == 1:
 	case !r.group.Has(m.By):
-		out.Send(m.By, r.status())
+		out.Send(m.By, &Status{By: r.cfg.Self, Upto: origins(r.group, r.era)})
 	case m.Image && m.Barriers < last.Barriers:
 		r.offerState(m.By, now, out)
 	}

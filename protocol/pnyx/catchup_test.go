@@ -92,6 +92,8 @@ func TestRemovedMemberHasNoVote(t *testing.T) {
 	forged := *c.replicas[2].latest()
 	forged.Barriers, forged.Data = 9, contents{"k": {[]byte("forged"), 1}}
 	c.monitor, c.down[1] = nil, true
+	offer(c, 2, &forged, 1, 4)
+	c.tick(patience)
 	if offer(c, 2, &forged, 1, 4); len(c.replicas[2].data) > 0 {
 		t.Errorf("replica 2 has loaded %v", c.replicas[2].data)
 	}

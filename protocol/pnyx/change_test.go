@@ -210,6 +210,9 @@ func TestWithdrawnApprovalEndorsesNothing(t *testing.T) {
 		}
 		return true
 	}
+	if c.send(4, setOf(1, "k", 1), 2, 3); c.replicas[1].outcome(NewID(4, 1)) != done {
+		t.Fatal("the other transaction is still in the way")
+	}
 	c.await("it is dropped", func() bool { return c.replicas[1].outcome(NewID(4, 2)) == dropped })
 }
 

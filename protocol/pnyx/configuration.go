@@ -62,7 +62,7 @@ func (d *decoder) configuration() *Configuration {
 // replica can approve the Document. If rulesOf is nil, the founding rules stay. The result may be passed to Founded.
 //
 // Founders start from a State with the voters of era 1. A replica that joins later starts from the zero State, and
-// needs process.Config.Known.
+// needs process.Config.Known: the voters of the era that adds it, without any member that was removed.
 func Reconfigurable(founding Rules, rulesOf func(document []byte) (Rules, error)) process.Protocol {
 	p := Under(founding)
 	p.New = func(c process.Config) process.Process {

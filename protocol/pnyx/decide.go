@@ -153,18 +153,25 @@ func (r *Replica) begins(m *pendingTxn) bool {
 }
 
 // expired reports whether a transaction has waited for too long. One that is in the way of a senior one has less
-// time; and that one waits until the others are dropped, so that one of them is done. A change holds up all
-// others, so its time is short and never starts again.
+// time; and that one waits until the others are dropped, so that one of them is done.
+//
+// A change gives way to a senior one only if a quorum has endorsed that: its submitter may have sent it to few.
 func (r *Replica) expired(m *pendingTxn) bool {
+	if m.changes() {
+		return m.age >= changeTicks+m.grace || m.age >= haste && slices.ContainsFunc(r.open, func(o *pendingTxn) bool {
+			return o.senior(m) && (&Case{Transaction: o.transaction, Endorsements: o.said}).quorate(r.group) != nil
+		})
+	}
 	limit := uint64(patience)
 	for _, o := range r.open {
+		if o.changes() {
+			return m.age >= haste // also if there is no room for it here: others may have endorsed it
+		}
 		if o != m && m.transaction != nil && o.transaction != nil && o.transaction.Conflicts(m.transaction) {
 			if o.senior(m) {
 				return m.age >= haste
 			}
-			if limit = 4 * patience; m.changes() {
-				limit = changeTicks
-			}
+			limit = 4 * patience
 		}
 	}
 	return m.age >= limit
@@ -176,8 +183,9 @@ func (r *Replica) finish(m *pendingTxn, d *Decision, out *process.Output) {
 	if !held {
 		r.noteFailure(m)
 	}
+	changing := slices.ContainsFunc(r.open, (*pendingTxn).changes) // then nothing gets more time
 	for _, o := range r.open {
-		if m.transaction != nil && o.transaction != nil && !o.vote.Began() && !o.changes() &&
+		if m.transaction != nil && o.transaction != nil && !o.vote.Began() && !changing &&
 			o.transaction.Conflicts(m.transaction) {
 			o.age = 0 // its way is free now
 		}

@@ -17,7 +17,8 @@
 //	conflict     two transactions do to one key what does not commute: see the table below
 //	senior       of two transactions, the one with the lower number, or else of the lower replica
 //	endorsement  the signed word of a replica that it accepts a transaction, once only
-//	condition    of an endorsement: a junior transaction that must be dropped
+//	condition    of an endorsement: a junior transaction that must be dropped. That of a change is another change,
+//	             which must be finished
 //	dependency   of an endorsement: a transaction that is done before
 //	settled      an endorsement whose conditions are dropped here, and whose dependencies are done here;
 //	             those that the last barrier covers do not count
@@ -70,7 +71,9 @@
 //     (Pledge, Proposal, Prevote, Precommit)
 //  5. A client whose transaction was dropped because of others is served by another one.
 //  6. When a quorum has approved the same Configuration, the approvers take turns to submit the change. A replica
-//     endorses it only if its own operator has approved it. (Approval, Transaction)
+//     endorses it only if its own operator has approved it, and once the other kinds of transaction that it has
+//     endorsed are finished. Meanwhile it endorses no further ones. It takes in one change of each submitter in a
+//     round of turns, and the rounds double in length. (Approval, Transaction)
 //  7. A replica that does the change discards what is unfinished, and submits it again in the next era for the clients
 //     that wait. If it is no member there, it refuses them, and helps until a quorum of the members has gone on.
 //     (Lacks, Status)
@@ -91,9 +94,10 @@
 //
 // A change conflicts with everything, and no honest replica endorses anything of its era after it. So every transaction
 // that is done in an era is done before its change, an era has one change, and what is unfinished at a replica that
-// does the change is never done anywhere. The era is a part of each ID, and every signed statement covers an ID or the
-// digest of an image, or names its era: none counts in another era. The Decision of a change proves the next
-// Configuration to whoever trusts the present one.
+// does the change is never done anywhere. Of two changes, one is a condition or a dependency of the other, which is
+// settled only where the first is finished and the era goes on. The era is a part of each ID, and every signed
+// statement covers an ID or the digest of an image, or names its era: none counts in another era. The Decision of a
+// change proves the next Configuration to whoever trusts the present one.
 //
 // # Memory
 //
@@ -112,8 +116,11 @@
 // An image names every transaction that was done before its barrier. If it exceeds a frame, the receiver fetches it in
 // chunks from one replica at a time, and turns to another if the source is too slow or the digest is wrong. It trusts
 // a digest that has the certificate of a quorum, or for which f+1 replicas have voted: of the latest members that it
-// knows, or of those that the operator of a joiner has named in process.Config.Known. A member that was removed gets no
-// image of a later era.
+// knows, or of those that the operator of a joiner has named in process.Config.Known. A replica that has data first
+// gives the others time to send it a change that it has missed, before it takes the word of f+1. The certificate of an
+// ended era counts only for an image of that era, and only if the latest members have vouched for none for a while.
+//
+// A member that was removed gets no image and no transaction of a later era. It does get the later changes.
 //
 // An image has all configurations. The certificate of a change differs between replicas, so the receiver fetches each
 // Decision afterwards, as a message that its host verifies with the keys that it has learned by then.
@@ -134,10 +141,14 @@
 // A change needs a quorum, and most members must stay (see signed.Group.Change). A consortium that has lost its quorum
 // can only be founded again with its data: see Founded. A joiner counts as faulty until it has the data. A member that
 // missed changes needs one honest replica of each of those eras that still runs, and trusts each era to have had at
-// most f Byzantine members, counting those whose keys leaked later.
+// most f Byzantine members, counting those whose keys leaked later. Beyond that, former members can forge the data of a
+// replica only while it is cut off from the honest members: f+1 of the latest group that it knows, or a quorum of an
+// era that it has not left. They can at once if that group has a quorum of them, or if a joiner's Known names them: it
+// must be the voters of the era that adds the joiner.
 //
 // A change that is in flight holds up all transactions. While fewer than a quorum of honest members have approved it, a
 // Byzantine member can use that to delay them: the operators should complete their approvals, or withdraw them.
+// After that it can still spoil an attempt with a change of its own, but gets no more attempts than an honest member.
 //
 // Keys that many write at one time are slow: one of the writers succeeds, and the others try
 // again. A barrier holds up all transactions for three message delays. The data are in memory. A Byzantine replica can

@@ -68,6 +68,7 @@ func (r *Replica) extend(c *Configuration) {
 	}
 	if r.chain = append(slices.Clip(r.chain), c); c.Era > 1 {
 		r.changes = append(slices.Clip(r.changes), nil)
+		r.transfers.download, r.transfers.doubted = download{}, 0 // Those who vouched may have been removed.
 	}
 }
 
@@ -107,7 +108,7 @@ func (r *Replica) enter(image *Image) {
 	}
 	r.era = image.era()
 	r.group, r.number = r.votersOf(r.era), origin(r.era)
-	r.open, r.lines, r.approvals, r.turn, r.attempts = nil, nil, nil, 0, 0
+	r.open, r.lines, r.approvals, r.paces, r.turn, r.attempts = nil, nil, nil, nil, 0, 0
 	for _, by := range r.group {
 		r.line(by)
 	}

@@ -59,8 +59,8 @@ func TestChangeCounts(t *testing.T) {
 		bounds              group.Bounds
 		generated, distinct uint64
 	}{
-		{ids(1, 2), group.Bounds{Replicas: 2, Elections: 3, Requests: 1, Ordered: true}, 16_060, 8013},
-		{ids(2), group.Bounds{Replicas: 2, Elections: 2, Requests: 1, Crashes: 1, Ordered: true}, 23_342, 11_221},
+		{ids(1, 2), group.Bounds{Replicas: 2, Elections: 3, Requests: 1, Ordered: true}, 16_248, 8138},
+		{ids(2), group.Bounds{Replicas: 2, Elections: 2, Requests: 1, Crashes: 1, Ordered: true}, 23_722, 11_442},
 	} {
 		next, p, changed := &Configuration{Era: 2, Voters: c.voters}, Protocol, new(atomic.Bool)
 		p.New = func(cfg process.Config) process.Process {

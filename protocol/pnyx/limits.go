@@ -95,7 +95,7 @@ func (e *Endorsement) wellFormed() bool {
 	return len(e.Conds) <= maxDeps && len(e.Deps) <= maxDeps && ascending(e.Conds) && ascending(e.Deps)
 }
 
-func ascending(ids []ID) bool {
+func ascending[T ID | uint64](ids []T) bool {
 	for i := 1; i < len(ids); i++ {
 		if ids[i-1] >= ids[i] {
 			return false

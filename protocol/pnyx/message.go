@@ -97,7 +97,7 @@ type Approval struct {
 // Lacks says what By needs for taking part in the latest era, or for leaving.
 type Lacks struct {
 	By       process.ID
-	Eras     []uint64 // it asks for the Decisions that ended these, and knows their voters
+	Eras     []uint64 // it asks for the Decisions that ended these, ascending, and knows their voters
 	Barriers uint64
 	Image    bool // it asks for the data
 	Sig      signed.Signature

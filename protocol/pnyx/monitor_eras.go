@@ -18,6 +18,7 @@ import (
 //	Approved           a change is decided only if a quorum, less its Byzantine members, has approved exactly that
 //	End                whatever is done in an era is done before its change, at every replica
 //	Exactly Once       a request becomes at most one transaction that is done, in all eras, and none if it is refused
+//	Members Only       the transactions and data of an era are sent only to its members; changes go to all
 type eraMonitor struct {
 	liars    []process.ID
 	chain    map[uint64]*Configuration
@@ -69,14 +70,47 @@ func (m *eraMonitor) stepped(id process.ID, p process.Process, in *process.Input
 			}
 		}
 	}
-	if r, ok := p.(*Replica); ok {
-		for _, c := range r.chain {
-			if err := m.knows(id, c); err != nil {
-				return err
-			}
+	r, ok := p.(*Replica)
+	if !ok {
+		return nil
+	}
+	for _, c := range r.chain {
+		if err := m.knows(id, c); err != nil {
+			return err
+		}
+	}
+	for i := range effects {
+		x := &effects[i]
+		if era := eraOfData(r, x.Msg); x.Kind == process.Send && era > 0 && !r.votersOf(era).Has(x.To) {
+			return fmt.Errorf("members only: replica %d sends replica %d a %s of era %d", id, x.To, x.Msg.Kind(), era)
 		}
 	}
 	return nil
+}
+
+// eraOfData returns the era of the transaction or data that a message of a replica discloses; 0 if there are none.
+func eraOfData(r *Replica, msg process.Msg) uint64 {
+	switch m := msg.(type) {
+	case *Transaction:
+		return m.ID.Era()
+	case *Report:
+		return m.Case.Transaction.ID.Era()
+	case *Proposal:
+		return ID(m.Vote.N).Era()
+	case *Decision:
+		if m.Next() == nil {
+			return m.ID.Era()
+		}
+	case *State:
+		if m.Image.Upto != nil {
+			return m.Image.era()
+		}
+	case *Chunk:
+		if image := r.imageOf(m.Digest); image != nil {
+			return image.era()
+		}
+	}
+	return 0
 }
 
 func (m *eraMonitor) count(id process.ID, reqs []process.Request, n int) error {

@@ -18,13 +18,14 @@ var drop = signed.Hash("drop", nil)
 type pendingTxn struct {
 	id          ID
 	transaction *Transaction   // nil: it was only heard of
-	noRoom      bool           // it came, but its submitter had used up its share, or it is an unapproved change
+	noRoom      bool           // it came, but its submitter had used up its share, or it is an unwanted change
 	said        []*Endorsement // the first of each replica, ascending
 	offer       *Case          // the last with the endorsements of a quorum that somebody sent
 	pledges     []*signed.Vote // of each replica: to lock it, or never to do so
 	decided     *signed.Certificate
 	refusals    []*Refusal // ascending, of a transaction of this replica
 	age         uint64     // ticks, since something that conflicts with it was finished
+	grace       uint64     // ticks that a change has beyond changeTicks
 	after       ID         // this replica does not endorse it before that is finished
 	why         string     // this replica does not endorse it yet
 	told        *Refusal   // the last that the submitter was told
@@ -138,7 +139,7 @@ func (m *pendingTxn) clone() *pendingTxn {
 
 // append appends what records does not have, in one canonical form.
 func (m *pendingTxn) append(b []byte) []byte {
-	b = signed.AppendOptional(wire.AppendUints(b, uint64(m.id), m.age), m.transaction, signed.Append)
+	b = signed.AppendOptional(wire.AppendUints(b, uint64(m.id), m.age, m.grace), m.transaction, signed.Append)
 	b = signed.AppendOptional(signed.AppendList(b, m.said, signed.Append), m.offer, signed.Append)
 	b = signed.AppendOptional(signed.AppendList(b, m.pledges, signed.Append), m.decided, signed.Append)
 	b = signed.AppendOptional(signed.AppendList(b, m.refusals, signed.Append), m.told, signed.Append)
@@ -151,13 +152,13 @@ func (m *pendingTxn) append(b []byte) []byte {
 // the replicas that hold it might be too few to drop it.
 //
 // There is no room for a change that this replica has not approved, until a quorum has endorsed it. Otherwise a
-// Byzantine member could have it relayed to releases that cannot decode it.
+// Byzantine member could have it relayed to releases that cannot decode it. Nor is there during its submitter's pause.
 func (r *Replica) hearOf(t *Transaction) {
 	if !t.sensible(r.group) {
 		return
 	}
 	if m := r.accept(t.ID); m != nil && m.transaction == nil {
-		if m.noRoom = !r.hasRoom(t) || t.Next != nil && !r.approves(t.Next); !m.noRoom {
+		if m.noRoom = !r.hasRoom(t) || t.Next != nil && !r.admitChange(m, t.Next); !m.noRoom {
 			m.transaction = t
 		}
 	}
@@ -182,7 +183,10 @@ func (r *Replica) consider(c *Case) {
 }
 
 // settled reports whether all of an endorsement's conditions are dropped here, and all that the transaction comes
-// after is done. A condition is junior to the transaction: so conditions form no circle. Any may be junior to a change.
+// after is done. A condition is junior to the transaction: so conditions form no circle.
+//
+// The conditions of a change are other changes, and need only be finished. One that is done while the era goes on was
+// a different transaction with the same ID, and those who endorsed that name it as a dependency.
 //
 // The outcome of what the last barrier covers does not matter, because that barrier orders the two transactions. Some
 // replicas have forgotten it, and what is settled at one honest replica must become settled at all.
@@ -192,7 +196,13 @@ func (r *Replica) settled(t *Transaction, e *Endorsement) bool {
 		o := r.outcome(id)
 		return o == want || o == forgotten || last != nil && covered(id, last.Upto)
 	}
-	return !slices.ContainsFunc(e.Conds, func(id ID) bool { return id <= t.ID && t.Next == nil || !is(id, dropped) }) &&
+	unmet := func(id ID) bool {
+		if t.Next != nil {
+			return r.outcome(id) == unfinished
+		}
+		return id <= t.ID || !is(id, dropped)
+	}
+	return !slices.ContainsFunc(e.Conds, unmet) &&
 		!slices.ContainsFunc(e.Deps, func(id ID) bool { return !is(id, done) }) &&
 		!slices.ContainsFunc(t.Upto, func(id ID) bool { return r.line(id.By()).upto < id.Number() })
 }

@@ -109,7 +109,10 @@ type Replica struct {
 	approvals []approval    // the latest of each member, ascending; that of this replica is saved
 	turn      uint64        // ticks until it submits the change that a quorum has approved; 0: there is none
 	attempts  uint64        // how often it has, since the last new approval
-	stalled   uint64        // ticks that it has asked for what it lacks of other eras, since it last got further
+	paces     []pace        // of those whose changes it has taken in since then
+	stalled   uint64        // ticks that it has been late or leaving, since it last got further
+	asked     uint64        // ticks until it asks again for the changes that an image did not have
+	helped    signed.Images // when the Lacks of each replica was last answered
 	told      signed.Images // when each replica of an earlier era was last sent the change
 	begun     signed.Group  // who has gone on without this replica
 	finished  []Result      // in the last step
@@ -357,6 +360,7 @@ func (r *Replica) Clone() process.Process {
 	c.marks, c.clients, c.answers = slices.Clone(r.marks), slices.Clone(r.clients), slices.Clone(r.answers)
 	c.failures, c.finished = slices.Clone(r.failures), slices.Clone(r.finished)
 	c.approvals, c.told = slices.Clone(r.approvals), slices.Clone(r.told)
+	c.paces, c.helped = slices.Clone(r.paces), slices.Clone(r.helped)
 	c.transfers, c.contacts = r.transfers.clone(), slices.Clone(r.contacts)
 	return &c
 }
@@ -373,10 +377,11 @@ func (r *Replica) AppendState(b []byte) []byte {
 	b = signed.AppendList(b, r.answers, func(b []byte, a answer) []byte {
 		return wire.AppendBytes(appendRequest(wire.AppendUints(b, a.number), &a.req), a.data)
 	})
-	b = wire.AppendUints(b, r.turn, r.attempts, r.stalled)
+	b = appendPaces(wire.AppendUints(b, r.turn, r.attempts, r.stalled, r.asked), r.paces)
+	b = r.helped.AppendState(wire.AppendUints(b, uint64(len(r.helped))))
 	b = signed.AppendList(b, r.approvals, func(b []byte, a approval) []byte {
 		b, _ = a.AppendBinary(wire.AppendUints(b, a.age)) // never fails, by its contract
-		return b
+		return append(b, wire.Flag(a.matched, 1))
 	})
 	b = signed.AppendGroup(wire.AppendUints(b, uint64(len(r.told))), r.begun)
 	return r.transfers.append(r.told.AppendState(b))

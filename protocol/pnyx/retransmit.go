@@ -26,7 +26,7 @@ func (r *Replica) onTick(out *process.Output) {
 		return
 	}
 	for _, m := range r.open {
-		if m.known() && m.age < 4*patience {
+		if m.known() && m.age < 4*patience+m.grace {
 			m.age++
 		}
 		m.vote.Tick(seat{r, m, out})
@@ -106,6 +106,9 @@ func (r *Replica) onStatus(m *Status, now time.Duration, out *process.Output) {
 	}
 	beyond := slices.Sorted(slices.Values(m.Beyond))
 	lacks := func(id ID) bool {
+		if id.Era() != era { // The sender may be no member in another one.
+			return false
+		}
 		if !slices.ContainsFunc(m.Upto, func(o ID) bool {
 			return o.By() == id.By() && o < id && id.Number() <= o.Number()+window
 		}) {

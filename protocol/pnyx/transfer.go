@@ -48,6 +48,7 @@ type transfers struct {
 	download
 	failed   []process.ID // sources that are passed over while others make offers
 	failures uint64       // downloads since an image was last loaded
+	doubted  uint64       // ticks since f+1 replicas offered an image, up to patience; 0 after a barrier or a change
 }
 
 func (r *Replica) chunkSize() uint64 { return uint64(min(maxChunk, r.cfg.Frame()/4)) }
@@ -89,15 +90,16 @@ func checkpoint(barriers uint64, d signed.Digest) *signed.Certificate {
 }
 
 // onState loads an image that this replica is behind, or starts to fetch it. One honest replica's word is enough for
-// an image, so the votes of f+1 replace a certificate.
+// an image, so the votes of f+1 replace a certificate. But they may have been removed in a change that this replica
+// has missed, so it first gives the others time to send it that.
 func (r *Replica) onState(m *State, out *process.Output) {
 	c := m.Proof
 	if m.Image.Barriers <= r.barriers || c.N != m.Image.Barriers {
 		return
 	}
-	certified := r.certifies(c)
+	certified := r.believes(c)
 	if certified && c.Digest == m.Image.digest() {
-		if r.mayHave(r.cfg.Self, m.Image) {
+		if r.mayHave(r.cfg.Self, m.Image) && r.certifies(c, m.Image) {
 			r.load(m, out)
 		}
 		return
@@ -107,9 +109,11 @@ func (r *Replica) onState(m *State, out *process.Output) {
 		return
 	}
 	if !certified {
-		g := r.trusted()
-		i := slices.IndexFunc(r.marks, func(v *signed.Vote) bool { return v.By == m.By && v.N > r.barriers })
-		if i < 0 || len(r.vouchers(g, r.marks[i].N, r.marks[i].Digest).Votes) <= g.Faults() {
+		i := slices.IndexFunc(r.marks, func(v *signed.Vote) bool { return v.By == m.By })
+		if i < 0 || !r.vouched(r.marks[i]) {
+			return
+		}
+		if x.doubted = max(x.doubted, 1); r.era > 0 && x.doubted < patience {
 			return
 		}
 		c = checkpoint(r.marks[i].N, r.marks[i].Digest)
@@ -189,7 +193,7 @@ func (r *Replica) onChunk(m *Chunk, out *process.Output) {
 	}
 	image, proof := decodeImage(slices.Concat(x.chunks...), x.proof.Digest), x.proof
 	switch {
-	case image == nil || !r.mayHave(r.cfg.Self, image):
+	case image == nil || !r.mayHave(r.cfg.Self, image) || len(proof.Votes) > 0 && !r.certifies(proof, image):
 		x.fail()
 	case image.Barriers > r.barriers:
 		r.load(&State{By: r.cfg.Self, Image: image, Proof: proof}, out)
@@ -205,6 +209,9 @@ func (x *transfers) fail() {
 // tickTransfers repeats a Fetch that got no answer, and ends the transfers that have stalled.
 func (r *Replica) tickTransfers(out *process.Output) {
 	x := &r.transfers
+	if x.doubted > 0 {
+		x.doubted = min(x.doubted+1, patience)
+	}
 	for i := range x.uploads {
 		x.uploads[i].idle++
 	}
@@ -233,7 +240,7 @@ func (r *Replica) load(m *State, out *process.Output) {
 	if entered {
 		r.enter(i)
 	}
-	r.stalled = 0
+	r.stalled, r.transfers.doubted = 0, 0
 	r.data, r.barriers, r.barrier, r.since = maps.Clone(i.Data), i.Barriers, i.Barrier, nil
 	r.size, r.sinceSize, r.drops = r.data.size(), 0, 0
 	r.stable, r.mark = m, nil
@@ -276,6 +283,6 @@ func (x *transfers) append(b []byte) []byte {
 		return append(wire.AppendUints(b, uint64(u.to), u.idle), u.digest[:]...)
 	})
 	b = signed.AppendOptional(wire.AppendUints(b, uint64(x.from), x.size, x.credit, x.idle), x.proof, signed.Append)
-	b = signed.AppendList(wire.AppendUints(b, x.failures), x.chunks, wire.AppendBytes)
+	b = signed.AppendList(wire.AppendUints(b, x.failures, x.doubted), x.chunks, wire.AppendBytes)
 	return x.offered.AppendState(signed.AppendGroup(b, x.failed))
 }

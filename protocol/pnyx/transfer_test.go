@@ -97,7 +97,8 @@ func TestImageWithoutAnHonestVote(t *testing.T) {
 		return true
 	}
 	image := &Image{Barriers: 1, Data: contents{"n": {[]byte("forged"), 1}}}
-	for _, id := range []process.ID{6, 7} {
+	for _, id := range []process.ID{6, 7, 6, 7} {
+		c.tick(patience)
 		c.send(id, &signed.Vote{Phase: signed.Stable, By: id, N: 1, Digest: image.digest()}, 1)
 		c.send(id, &State{By: id, Image: image, Proof: certify(image, 6, 7)}, 1)
 	}
