@@ -74,10 +74,12 @@ func (s *sim) operate() {
 const maxReplacements = 5
 
 // replace asks to exchange an honest voter for one that does not run yet, as "althing member replace" does. The new
-// one then knows the group that it is part of.
+// one then knows the group that it is part of. Where members approve changes, it may also be a liar: that goes on
+// lying, and must get no more data.
 func (s *sim) replace(g *process.Group) {
 	o, out := &s.operator, rng.Pick(&s.operator.Source, g.Voters)
-	if s.settling.on || o.waits && s.now < o.until || s.w.Lies(out) || s.counts["replacement"] == maxReplacements {
+	if s.settling.on || o.waits && s.now < o.until || s.w.Lies(out) && !s.approves ||
+		s.counts["replacement"] == maxReplacements {
 		return
 	}
 	remove(g, out)
