@@ -149,6 +149,7 @@
 // A change that is in flight holds up all transactions. While fewer than a quorum of honest members have approved it, a
 // Byzantine member can use that to delay them: the operators should complete their approvals, or withdraw them.
 // After that it can still spoil an attempt with a change of its own, but gets no more attempts than an honest member.
+// An ordinary barrier has no such protection, and a change needs one once 1,024 transactions follow the last.
 //
 // Keys that many write at one time are slow: one of the writers succeeds, and the others try
 // again. A barrier holds up all transactions for three message delays. The data are in memory. A Byzantine replica can
