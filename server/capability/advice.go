@@ -31,6 +31,8 @@ func (m Mode) Grow(t Target) string {
 		return m.Refusal(Add, t)
 	case Unasked:
 		return "run " + joinCommand(t)
+	case Approved:
+		return m.Approval(Add, t)
 	case Signed:
 		add := throughProxy + fmt.Sprintf("`etcdctl member add %s --peer-urls=%s --endpoints=http://PROXY`", t.name(),
 			cmp.Or(t.PeerURL, "SCHEME://KEY@HOST:PORT"))
@@ -51,6 +53,8 @@ func (m Mode) LostData(t Target) string {
 		return m.Refusal(Replace, t)
 	case Unasked:
 		return rejoin(t)
+	case Approved:
+		return "replace the member: " + m.Approval(Replace, t) + start
 	case Signed:
 		return "replace the member: " + newKey + throughProxy + fmt.Sprintf("`althing member replace %s "+
 			"--peer-urls=SCHEME://KEY@HOST:PORT --endpoints=http://PROXY`", t.name()) + start

@@ -48,6 +48,7 @@ const (
 	Unasked                    // needs no approval, and does not change the member list
 	IntoClosed                 // gives a cluster with fixed members
 	Replayed                   // computes the state again from all blocks
+	Approved                   // works once a quorum of the members' operators has approved it
 )
 
 // A Mode is a deployment mode, and a row of the matrix.
@@ -78,7 +79,7 @@ var Modes = []Mode{
 	row("pbft", Signed, Signed, Signed, Signed, Yes, Yes, Yes, No, Yes, Vouched),
 	row("hotstuff", Signed, Signed, Signed, Signed, Yes, Yes, Yes, No, Yes, Vouched),
 	row("tendermint", Signed, Signed, Signed, Signed, Yes, Yes, Yes, No, Yes, Vouched),
-	row("pnyx", No, No, No, Signed, Yes, Yes, Yes, No, Yes, Vouched),
+	row("pnyx", Approved, Approved, Approved, Signed, Yes, Yes, Yes, No, Yes, Vouched),
 	row("nakamoto", No, No, No, No, Yes, Yes, Yes, No, Yes, Vouched),
 	OpenNetwork(),
 	row("dynamo", Yes, Yes, Yes, Yes, Yes, Yes, Yes, Partial, Yes, Yes),

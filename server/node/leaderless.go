@@ -26,6 +26,9 @@ type LeaderlessOptions struct {
 	Records    Records
 	CacheBytes int64
 	Rebuild    RebuildOptions // for a process.Rebuilder
+	// Stepped, if set, is called on the event loop after each step, before its effects are carried out, and without
+	// effects after each record that is replayed. It must neither modify nor retain the process.
+	Stepped func(process.Process, []process.Effect)
 }
 
 // Records is the database that holds the data of a process.Keeper. It must be safe for concurrent use.

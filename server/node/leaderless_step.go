@@ -67,6 +67,9 @@ func (s *LeaderlessReplica) step(in process.Input) {
 	}
 	in.Now = s.date
 	s.proc.Step(in, &s.out)
+	if s.o.Stepped != nil {
+		s.o.Stepped(s.proc, s.out.Effects)
+	}
 	for i := range s.out.Effects {
 		s.countFreed(in.Records, s.out.Effects[i].Records)
 		s.effect(&s.out.Effects[i])
@@ -238,6 +241,9 @@ func (s *LeaderlessReplica) recover(rec []byte) error {
 		return err
 	}
 	s.proc.Step(process.Input{Kind: process.Recover, Msg: m}, &s.out)
+	if s.o.Stepped != nil {
+		s.o.Stepped(s.proc, nil)
+	}
 	s.out.Reset()
 	return nil
 }

@@ -13,6 +13,9 @@ import (
 
 const (
 	identityFormat = 1
+	// AmendableFormat is that of an Identity whose cluster may change what its Variant stands for. Earlier releases
+	// refuse it, because they would go on with the original.
+	AmendableFormat = 2
 	// defaultProtocol wrote the log if the identity names no protocol.
 	defaultProtocol = "raft"
 )
@@ -35,6 +38,8 @@ type Identity struct {
 	Protocol string `json:"protocol,omitempty"`
 	// Variant is process.Protocol.Variant.
 	Variant string `json:"variant,omitempty"`
+	// Amended means that the directory has what Variant stands for, or its successor, so the flags no longer count.
+	Amended bool `json:"amended,omitempty"`
 	AddressTable
 	Lineage
 	// Incarnation identifies the data of this directory. Incarnations are those that the other replicas had at their

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -80,6 +81,10 @@ func (r *replaceCommand) replace(ctx context.Context, c *memberClient) (*Replace
 	old, err := r.find(c.members)
 	if err != nil {
 		return nil, err
+	}
+	lost := capability.Target{Member: cmp.Or(old.Name, r.Member)}
+	if advice := c.mode.Approval(capability.Replace, lost); advice != "" {
+		return nil, errors.New("the members of a consortium decide on a replacement together: " + advice)
 	}
 	done, urls := new(Replacement), r.PeerURLs
 	if len(urls) == 0 {

@@ -70,7 +70,7 @@ func (u *Command) Layout() (*localcluster.Layout, error) {
 	}
 	for _, m := range c.Members {
 		own := filepath.Join(u.Data, m.Name, "member.json")
-		if c.Founded && !member.HasData(filepath.Dir(own)) {
+		if c.Founded && !m.Removed && !member.HasData(filepath.Dir(own)) {
 			return nil, fmt.Errorf("%s is missing, and without its data %s could contradict its earlier votes: "+
 				"bring the file back, or start a new cluster with another --data", own, m.Name)
 		}
@@ -106,7 +106,7 @@ func (u *Command) newLayout() (*localcluster.Layout, error) {
 	if _, err = c.Quorums.Apply(p, nodes); err != nil {
 		return nil, err
 	}
-	if _, err = serve.WithPolicies(p, u.Policies, nil, nil); err != nil {
+	if _, _, err = serve.WithPolicies(p, u.Policies, nil, nil); err != nil {
 		return nil, err
 	}
 	if _, err = serve.WithInitialData(p, u.InitialData); err != nil {
@@ -187,8 +187,9 @@ func (u *Command) keepFile(flag, file, as string, isNew bool) error {
 		return member.WriteFile(kept, text)
 	}
 	if old, err := os.ReadFile(kept); errors.Is(err, fs.ErrNotExist) || err == nil && !bytes.Equal(old, text) {
-		return terminal.Wrong(flag, file, "%s holds a cluster with other %s, and they cannot "+
-			"change: leave out this flag, or use another --data", u.Data, strings.ReplaceAll(flag, "-", " "))
+		return terminal.Wrong(flag, file, "%s holds a cluster that was founded with other %s: leave out this flag, or "+
+			"use another --data; althing tx change policies changes policies", u.Data,
+			strings.ReplaceAll(flag, "-", " "))
 	}
 	return nil
 }
