@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -105,6 +106,17 @@ func catchSyncPanic(do func() error) (err error) {
 // UnlessFailed returns the result of do, or the engine's fault if that comes first: a commit or a flush would then wait
 // forever. It is for callers that do not watch the Fault themselves.
 func (s *State) UnlessFailed(do func() error) error { return s.fault.race(do) }
+
+// FlushUnlessFailed is Flush under UnlessFailed. The caller may close the state as soon as it returns.
+func (s *State) FlushUnlessFailed() error {
+	return s.UnlessFailed(func() error {
+		if !s.Acquire() { // After a fault, this may run later than the caller.
+			return errClosing
+		}
+		defer s.Release()
+		return s.fault.unlessStuck(func() error { return s.Flush(context.Background()) })
+	})
+}
 
 // Sync flushes the state. It gives up if the engine fails, since a flush into a deleted directory is retried forever.
 func (s *State) Sync() error {

@@ -52,6 +52,8 @@ type DB struct {
 	config engine.Config
 	close  func() error // releases everything once
 
+	interrupt sync.Once
+
 	cacheBytes int64
 	unmeasured atomic.Int64 // bytes written since measure
 	quick      atomic.Bool
@@ -257,16 +259,21 @@ func (d *DB) Settle(ctx context.Context) error {
 }
 
 // Sync implements node.Records.
-func (d *DB) Sync() error {
-	return d.state.UnlessFailed(func() error { return d.state.Flush(context.Background()) })
+func (d *DB) Sync() error { return d.state.FlushUnlessFailed() }
+
+// Interrupt fails the calls that wait for free space, now and later, so that their callers can end before Close.
+func (d *DB) Interrupt() {
+	d.interrupt.Do(func() {
+		d.files.End()
+		d.state.End()
+	})
 }
 
 // Close implements node.Records. It may be called again.
 func (d *DB) Close() error { return d.close() }
 
 func (d *DB) release() error {
-	d.files.End()
-	d.state.End()
+	d.Interrupt()
 	d.state.Release()
 	err := errors.Join(d.state.Wait(), d.dir.Close())
 	d.cache.Unref()
