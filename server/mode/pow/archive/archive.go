@@ -3,6 +3,7 @@
 package archive
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -45,8 +46,11 @@ type Options struct {
 // A Store has the blocks. Its methods may be called by any goroutine.
 type Store struct {
 	o     Options
-	db    *recorddb.DB
 	tasks sync.WaitGroup
+
+	// Only the goroutine that writes changes db, while it holds reading and mu. It is nil after a failed replacement.
+	db      *recorddb.DB
+	reading sync.Mutex
 
 	mu     sync.Mutex
 	more   sync.Cond
@@ -59,22 +63,65 @@ type Store struct {
 
 // Open opens or creates a store. It replaces a damaged one by an empty one, because peers have the same blocks.
 func Open(o Options) (*Store, error) {
-	options := recorddb.Options{Dir: o.Dir, FS: o.FS, Log: o.Log, MemTableBytes: memTableBytes, CacheBytes: cacheBytes}
-	db, err := recorddb.Open(options)
+	s := &Store{o: o}
+	err := s.open()
 	if errors.Is(err, engine.ErrDamaged) {
-		o.Log.Warn("the archive of old blocks is damaged, and is replaced by an empty one. "+advice, "error", err)
-		if err = o.FS.RemoveAll(o.Dir); err == nil {
-			db, err = recorddb.Open(options)
-		}
+		err = s.replace(err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open the archive of old blocks: %w", err)
 	}
-	s := &Store{o: o, db: db}
 	s.more.L = &s.mu
 	s.tasks.Go(func() { work(s, &s.writes, s.write) })
 	s.tasks.Go(func() { work(s, &s.loads, s.load) })
 	return s, nil
+}
+
+func (s *Store) open() error {
+	db, err := recorddb.Open(recorddb.Options{Dir: s.o.Dir, FS: s.o.FS, Log: s.o.Log, MemTableBytes: memTableBytes,
+		CacheBytes: cacheBytes})
+	if err == nil {
+		s.swap(db)
+	}
+	return err
+}
+
+// swap sets the database, and returns the previous one, which nobody reads any more.
+func (s *Store) swap(db *recorddb.DB) (previous *recorddb.DB) {
+	s.reading.Lock()
+	defer s.reading.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if previous, s.db = s.db, db; s.closed && db != nil {
+		db.Interrupt()
+	}
+	return previous
+}
+
+// replace puts an empty database in the place of a damaged one.
+func (s *Store) replace(damage error) error {
+	if damage != nil {
+		s.o.Log.Warn("the archive of old blocks is damaged, and is replaced by an empty one. "+advice, "error", damage)
+	}
+	if db := s.swap(nil); db != nil {
+		_ = db.Close() // Its files are removed.
+	}
+	if err := s.o.FS.RemoveAll(s.o.Dir); err != nil {
+		return err
+	}
+	return s.open()
+}
+
+// repair replaces the database if a read, a write or a compaction has found damage, or if the last replacement failed.
+func (s *Store) repair() error {
+	if s.db == nil {
+		return s.replace(nil)
+	}
+	err := s.db.Err()
+	if errors.Is(err, engine.ErrDamaged) {
+		return s.replace(err)
+	}
+	return err
 }
 
 const advice = "New miners must get the missing blocks from others. To fetch them again, stop this miner, remove the " +
@@ -117,7 +164,8 @@ func work[M any](s *Store, queue *[]M, handle func(M)) {
 	}
 }
 
-// write makes blocks durable, and only then says so: the miner drops its own copies.
+// write makes blocks durable, and only then says so: the miner drops its own copies. After a failure, it
+// sends them again.
 func (s *Store) write(m *nakamoto.Archive) {
 	var change node.Change
 	var last blocks.Hash
@@ -126,15 +174,19 @@ func (s *Store) write(m *nakamoto.Archive) {
 		last = b.Header.Hash()
 		change.Records = append(change.Records, process.Record{Key: string(last[:]), Value: value})
 	}
-	err := s.db.Apply([]node.Change{change})
+	err := s.repair()
+	if err == nil {
+		err = s.db.Apply([]node.Change{change})
+	}
 	if err == nil {
 		err = s.db.Sync()
 	}
-	if err != nil {
+	switch {
+	case err == nil:
+		s.o.Deliver(s.o.Self, &nakamoto.Archived{Last: last})
+	case !errors.Is(err, context.Canceled): // by Close
 		s.o.Log.Error("could not archive old blocks, so they stay in memory", "error", err)
-		return
 	}
-	s.o.Deliver(s.o.Self, &nakamoto.Archived{Last: last})
 }
 
 // load sends the blocks up to the first that is missing.
@@ -153,6 +205,11 @@ func (s *Store) load(m *nakamoto.Load) {
 
 // read returns a block only if it is intact: a peer would ban a miner that sends another.
 func (s *Store) read(h blocks.Hash) (*nakamoto.Body, error) {
+	s.reading.Lock()
+	defer s.reading.Unlock()
+	if s.db == nil {
+		return nil, errors.New("the archive is being replaced")
+	}
 	value, err := s.db.Read(string(h[:]))
 	if err != nil {
 		return nil, err
@@ -168,15 +225,17 @@ func (s *Store) read(h blocks.Hash) (*nakamoto.Body, error) {
 	return body, nil
 }
 
-// Size returns the bytes on disk.
-func (s *Store) Size() uint64 { return s.db.Size() }
-
 // Close drops the messages that wait, and closes the files.
 func (s *Store) Close() error {
 	s.mu.Lock()
-	s.closed = true
+	if s.closed = true; s.db != nil {
+		s.db.Interrupt() // A write may wait for free space.
+	}
 	s.mu.Unlock()
 	s.more.Broadcast()
 	s.tasks.Wait()
+	if s.db == nil {
+		return nil
+	}
 	return s.db.Close()
 }

@@ -2,10 +2,15 @@ package archive
 
 import (
 	"bytes"
+	"errors"
 	"log/slog"
+	"sync"
+	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"althing/blocks"
 	"althing/process"
@@ -99,4 +104,36 @@ func TestDamagedArchiveIsReplaced(t *testing.T) {
 	<-answers
 	s.Send(&nakamoto.Load{For: 1, Blocks: []blocks.Hash{b.Header.Hash()}})
 	wantBody(t, <-answers, 1, b)
+}
+
+func TestDamageAtRunTimeIsRepaired(t *testing.T) {
+	s, answers := open(t, vfs.NewMem())
+	s.db.Condemn(errors.New("a table is corrupt"))
+	b := block(1)
+	s.write(&nakamoto.Archive{Blocks: []nakamoto.Block{b}})
+	if len(answers) != 1 || s.db.Err() != nil {
+		t.Fatalf("%d answers; the database: %v", len(answers), s.db.Err())
+	}
+	<-answers
+	s.Send(&nakamoto.Load{For: 1, Blocks: []blocks.Hash{b.Header.Hash()}})
+	wantBody(t, <-answers, 1, b)
+}
+
+func TestClosesOnAFullDisk(t *testing.T) {
+	var full atomic.Bool
+	refused := make(chan struct{})
+	refuse := sync.OnceFunc(func() { close(refused) })
+	s, answers := open(t, errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind != errorfs.OpCreate || !full.Load() {
+			return nil
+		}
+		refuse()
+		return syscall.ENOSPC
+	})))
+	full.Store(true)
+	s.Send(&nakamoto.Archive{Blocks: []nakamoto.Block{block(1)}})
+	<-refused
+	if err := s.Close(); err != nil || len(answers) > 0 {
+		t.Errorf("%d answers; Close: %v", len(answers), err)
+	}
 }
