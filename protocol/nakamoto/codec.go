@@ -33,6 +33,7 @@ const (
 	tagArchived
 	tagLoad
 	tagReplay
+	tagUnknown // the first that this release does not know
 )
 
 type decoder struct{ *signed.Decoder }
@@ -65,9 +66,11 @@ func (t *Transaction) Append(b []byte) []byte {
 	return b
 }
 
-func (d *decoder) transaction() *Transaction {
+func (d *decoder) transaction() *Transaction { return d.transactionWith(d.Request) }
+
+func (d *decoder) transactionWith(request func() process.Request) *Transaction {
 	t := &Transaction{By: d.ID(), Life: d.Uint(), Number: d.Uint(), Since: d.place(),
-		Reqs: signed.List(d.Decoder, d.Request), Sig: d.Bytes()}
+		Reqs: signed.List(d.Decoder, request), Sig: d.Bytes()}
 	if t.By == process.Anonymous {
 		t.Expires = d.Uint()
 	}
@@ -95,11 +98,17 @@ func appendBlock(to []byte, b Block) []byte {
 }
 
 func (d *decoder) block() Block {
+	b := d.blockHead()
+	b.Txs = signed.List(d.Decoder, d.transaction)
+	return b
+}
+
+// blockHead reads a block up to its transactions.
+func (d *decoder) blockHead() Block {
 	b := Block{Header: d.header(), By: d.ID()}
 	extra := d.Uint()
 	d.Require(extra < 1<<32)
 	b.Extra, b.Vote = uint32(extra), Vote{d.Uint(), d.Digest()}
-	b.Txs = signed.List(d.Decoder, d.transaction)
 	return b
 }
 

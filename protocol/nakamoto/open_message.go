@@ -1,6 +1,7 @@
 package nakamoto
 
 import (
+	"fmt"
 	"slices"
 
 	"althing/blocks"
@@ -114,4 +115,48 @@ func (d *decoder) openMessage(tag byte) process.Msg {
 		return &Load{For: d.ID(), Blocks: signed.List(d.Decoder, d.hash)}
 	}
 	return nil
+}
+
+// DecodeFromPeer is Decode for what a stranger sends in an open network. It accepts only the kinds that peers exchange,
+// and stops at the first item that exceeds a limit. For a kind of a later release, it returns neither a message nor an
+// error.
+func DecodeFromPeer(b []byte) (process.Msg, error) {
+	tag, o := signed.Open(b)
+	d := decoder{o}
+	var m process.Msg
+	switch tag {
+	case tagHeaders:
+		m = &Headers{signed.List(o, atMost(o, maxHeaders, d.header))}
+	case tagLocate:
+		m = &Locate{signed.List(o, atMost(o, maxLocator+1, d.hash))} // locateAt may add one.
+	case tagFetch:
+		m = &Fetch{signed.List(o, atMost(o, maxOpen, d.hash))}
+	case tagGossip:
+		m = &Gossip{d.openTransactions()}
+	case tagBody:
+		block := d.blockHead()
+		block.Txs = d.openTransactions()
+		m = &Body{block}
+	default:
+		if tag >= tagUnknown {
+			return nil, nil
+		}
+		return nil, fmt.Errorf("nakamoto: peers do not exchange messages with the tag %d", tag)
+	}
+	return d.Close("nakamoto", m)
+}
+
+// openTransactions reads the transactions of a Body or a Gossip.
+func (d *decoder) openTransactions() []*Transaction {
+	request := atMost(d.Decoder, maxRequests, d.Request)
+	return signed.List(d.Decoder, atMost(d.Decoder, maxTxs, func() *Transaction { return d.transactionWith(request) }))
+}
+
+// atMost returns a function like read that fails the decoder when it is called more than n times.
+func atMost[T any](d *signed.Decoder, n int, read func() T) func() T {
+	return func() T {
+		n--
+		d.Require(n >= 0)
+		return read()
+	}
 }

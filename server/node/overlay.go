@@ -9,7 +9,7 @@ import (
 )
 
 // An Overlay connects a node with the peers of an open network. The IDs that it uses name its connections, and are no
-// replicas. It gives what it receives to Group.Receive.
+// replicas. It gives what it receives to Group.Verify, and then to Group.Deliver.
 type Overlay interface {
 	transport.Overlay
 	// Send sends a signed message, or drops it. It must not block.
@@ -22,22 +22,16 @@ var overlayQuota = quota{bytes: 2 << 20, messages: 128}
 // errForged says that a message has an invalid signature, or a request that no honest node would pass on.
 var errForged = errors.New("it is forged or malformed")
 
-// Receive decodes and verifies a message from an Overlay, and passes it to Deliver. An error proves that the sender is
-// faulty.
-func (g *Group) Receive(from process.ID, payload []byte) error {
-	m, err := g.decode(payload)
-	if err != nil {
-		return fmt.Errorf("decode a message: %w", err)
-	}
+// Verify checks the signatures in a message from an Overlay. An error proves that the sender is faulty.
+func (g *Group) Verify(from process.ID, m process.Msg) error {
 	if !process.Authentic(m, from, g.signer.keys) {
 		return fmt.Errorf("verify a message of kind %s: %w", m.Kind(), errForged)
 	}
-	g.Deliver(from, m, len(payload))
 	return nil
 }
 
-// Deliver gives the process a message of so many bytes that needs no verification. It blocks while the sender has too
-// much in the inbox.
+// Deliver gives the process a verified message of so many bytes. It blocks while the sender has too much
+// in the inbox.
 func (g *Group) Deliver(from process.ID, m process.Msg, size int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

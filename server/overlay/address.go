@@ -56,9 +56,13 @@ type reach int
 
 const (
 	anywhere reach = iota
+	private
 	sameLink
 	sameHost
 )
+
+// sharedSpace is private to a carrier or a VPN (RFC 6598).
+var sharedSpace = netip.MustParsePrefix("100.64.0.0/10")
 
 func reachOfIP(ip netip.Addr) reach {
 	switch {
@@ -66,6 +70,8 @@ func reachOfIP(ip netip.Addr) reach {
 		return sameHost
 	case ip.IsLinkLocalUnicast():
 		return sameLink
+	case ip.IsPrivate() || sharedSpace.Contains(ip):
+		return private
 	}
 	return anywhere
 }
@@ -77,9 +83,11 @@ func reachOf(host string) reach {
 	return reachOfIP(ipOf(host))
 }
 
-// mayTell reports whether a peer at one host is believed about a host with a reach. A remote peer must not make this
-// node dial services that only this machine or its link can reach.
-func mayTell(source string, r reach) bool { return r == anywhere || r == reachOf(source) }
+// mayTell reports whether a peer at one host is believed, and is told, about a host with a reach. A remote peer must
+// not make this node dial services that only this machine, its link or its private network can reach.
+func mayTell(source string, r reach) bool {
+	return r == anywhere || r == reachOf(source) || r == private && reachOf(source) != anywhere
+}
 
 // subnetOf returns the group of hosts that one operator gets cheaply: a /16 of IPv4, a /32 of IPv6, or a domain. In a
 // private network, each host is a group of its own.

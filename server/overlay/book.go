@@ -22,6 +22,8 @@ const (
 	minRetry       = time.Second
 	maxRetry       = 30 * time.Second
 	maxLonelyRetry = 4 * time.Second
+	// toldNames is the one subnet of all host names that peers tell, since any number of domains can lead to one host.
+	toldNames = "(names)"
 	// bookFormat is the version of the saved book.
 	bookFormat = 1
 )
@@ -75,6 +77,9 @@ func (b *book) add(address, source string) *entry {
 		return e
 	}
 	e := &entry{Address: address, Source: source, subnet: subnetOf(hostOf(address)), sourceSubnet: subnetOf(source)}
+	if host := hostOf(address); source != "" && !ipOf(host).IsValid() && reachOf(host) == anywhere {
+		e.subnet = toldNames
+	}
 	sameSource := func(o *entry) bool { return o.sourceSubnet == e.sourceSubnet && !o.verified() }
 	sameSubnet := func(o *entry) bool { return o.subnet == e.subnet }
 	if !b.makeRoom(maxPerSubnet, sameSource) || !b.makeRoom(maxPerSubnet, sameSubnet) ||

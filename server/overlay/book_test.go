@@ -41,11 +41,11 @@ func TestFloodsFillOnlyTheirShareOfTheBook(t *testing.T) {
 		address, source func(i int) string
 		want            int
 	}{
-		{"one source subnet", func(i int) string { return fmt.Sprintf("h.d%d.test:1", i) },
+		{"one source subnet", func(i int) string { return fmt.Sprintf("[2001:%x::1]:1", i) },
 			func(i int) string { return fmt.Sprint("203.0.113.", i%250) }, maxPerSubnet + 1},
 		{"one subnet", func(i int) string { return fmt.Sprint("198.51.100.2:", i+1) },
 			func(i int) string { return fmt.Sprintf("s%d.test", i) }, maxPerSubnet},
-		{"many of both", func(i int) string { return fmt.Sprintf("h.d%d.test:1", i) },
+		{"many of both", func(i int) string { return fmt.Sprintf("[2001:%x::1]:1", i) },
 			func(i int) string { return fmt.Sprintf("s%d.test", i) }, maxEntries},
 	} {
 		var b book
@@ -119,5 +119,33 @@ func TestSavedBook(t *testing.T) {
 	}
 	if b.load([]byte(`{"format": 2}`)) == nil {
 		t.Error("a later format was read")
+	}
+}
+
+func TestPrivateAddressesStayPrivate(t *testing.T) {
+	for _, host := range []string{"10.1.2.3", "172.31.0.1", "192.168.1.1", "100.127.0.1", "fd00::1", "::ffff:10.0.0.1"} {
+		for source, want := range map[string]bool{"203.0.113.9": false, "100.128.0.1": false, "2001:db8::1": false,
+			"a.example": false, "": false, "10.0.0.9": true, "fd00::2": true, "127.0.0.1": true, "fe80::1": true} {
+			if mayTell(source, reachOf(host)) != want {
+				t.Errorf("%q and %s: want %v", source, host, want)
+			}
+		}
+	}
+	if mayTell("10.0.0.9", sameHost) || mayTell("10.0.0.9", sameLink) {
+		t.Error("a private source is believed about local addresses")
+	}
+}
+
+// TestNamesFromPeersAreOneSubnet: any number of domains can lead to one host.
+func TestNamesFromPeersAreOneSubnet(t *testing.T) {
+	var b book
+	for i := range 2 * maxPerSubnet {
+		b.add(fmt.Sprintf("d%d.test:1", i), fmt.Sprintf("203.%d.0.1", i))
+	}
+	if len(b.entries) != maxPerSubnet {
+		t.Errorf("the book has %d names", len(b.entries))
+	}
+	if e := b.add("seed.test:1", ""); e == nil || e.subnet == b.entries[0].subnet {
+		t.Errorf("the operator's name is %+v", e)
 	}
 }

@@ -38,7 +38,9 @@ func (o *Overlay) nextDial(rotate bool) (entry, bool) {
 	longest, load := maxLonelyRetry, make(map[string]int)
 	for p := range o.table.peers {
 		if longest = maxRetry; p.outbound {
-			load[subnetOf(hostOf(p.dialed[0]))]++
+			if load[p.subnet]++; p.picked != p.subnet { // It was dialed by name.
+				load[p.picked]++
+			}
 		}
 	}
 	now := o.now()
@@ -65,7 +67,7 @@ func (o *Overlay) dial(e entry) {
 	defer conn.Close()
 	defer context.AfterFunc(o.ctx, func() { conn.Close() })()
 	p := newPeer(conn, true)
-	p.dialed = []string{e.Address}
+	p.dialed, p.picked = []string{e.Address}, e.subnet
 	if err = o.readHello(p); o.dialEnded(e.Address, p, err) {
 		if err = o.writeHello(p); err == nil {
 			err = o.exchange(p)
@@ -105,7 +107,7 @@ func (o *Overlay) dialer(source string) transport.Dial {
 	return (&net.Dialer{Control: func(_, resolved string, _ syscall.RawConn) error {
 		_, err := ParseAddress(resolved)
 		if source != "" && (err != nil || !mayTell(source, reachOf(hostOf(resolved)))) {
-			return fmt.Errorf("the name came from %s, and resolves to the local address %s", source, resolved)
+			return fmt.Errorf("the name came from %s, and resolves to the local or private address %s", source, resolved)
 		}
 		return nil
 	}}).DialContext

@@ -35,7 +35,8 @@ const (
 
 // Memory.
 const (
-	// maxQueuedBytes may wait for one peer, and maxAllQueuedBytes for all together. An empty queue takes any message.
+	// maxQueuedBytes may wait for one peer, and maxAllQueuedBytes for all together. The latter binds only inbound peers
+	// that have more than their equal share. A queue that is below its limit takes a message of any size.
 	maxQueuedBytes    = 16 << 20
 	maxAllQueuedBytes = 96 << 20
 	// minFrameCost is what a small frame counts for in these limits, which bounds their number.
@@ -52,6 +53,13 @@ var (
 	// frameRate and byteRate are for one peer, the latter in each direction. A node syncs at up to these rates.
 	frameRate = rate{perSecond: 4000, burst: 4000}
 	byteRate  = rate{perSecond: 16 << 20, burst: 8 << 20}
+	// dropRate is for the messages to one peer that are dropped. They may be answers, which have cost work.
+	dropRate = rate{perSecond: 16, burst: 64}
+	// These are for the microseconds that decoding and verifying take: the messages of one outbound peer, of one
+	// inbound peer, and of all inbound peers.
+	outboundCheckRate   = rate{perSecond: 500_000, burst: 5_000_000}
+	inboundCheckRate    = rate{perSecond: 250_000, burst: 2_000_000}
+	allInboundCheckRate = rate{perSecond: 500_000, burst: 4_000_000}
 	// addressRate is for the addresses that are taken from one peer: as many as an honest one sends.
 	addressRate = rate{perSecond: maxGossip / 10.0, burst: 2 * maxGossip}
 	// handshakeRate is for all inbound connections, and subnetHandshakeRate for those of one subnet.

@@ -43,8 +43,9 @@ type Seed struct {
 	Source  string // the host that has told it; "": the operator, whose addresses are never dropped
 }
 
-// A Receiver takes a message from the peer in a slot. It may block, which slows that peer down. An error bans the peer.
-type Receiver func(slot int, payload []byte) error
+// A Receiver decodes and verifies a message from the peer in a slot, which is charged for the time. An error bans the
+// peer. Otherwise deliver is called, unless it is nil. It may block, which slows the peer down at no charge.
+type Receiver func(slot int, payload []byte) (deliver func(), err error)
 
 // An Overlay is one node's part of the network. It implements transport.Overlay, and is safe for concurrent use.
 type Overlay struct {
@@ -62,6 +63,7 @@ type Overlay struct {
 	dialing []string
 	own     []string // addresses that have led to this node
 	queued  int      // the sum of peer.queued
+	checks  bucket   // of all inbound peers
 	lines   bucket   // of the log
 	totals  Status   // only its counters and LastError
 }
@@ -178,6 +180,9 @@ func (o *Overlay) Send(slot int, m encoding.BinaryAppender) bool {
 	room := p != nil && o.hasRoom(p)
 	if p != nil && !room {
 		o.totals.Dropped++
+		if p.drops.spend(dropRate, 1, o.now()) >= idleTimeout { // A burst of broadcasts must not silence it for long.
+			p.drops.used--
+		}
 	}
 	o.mu.Unlock()
 	if !room {
@@ -207,7 +212,8 @@ func (o *Overlay) Send(slot int, m encoding.BinaryAppender) bool {
 // hasRoom reports whether a peer may be sent another message. The caller holds mu.
 func (o *Overlay) hasRoom(p *peer) bool {
 	debt := p.bytesOut.spend(byteRate, 0, o.now()).Seconds() * byteRate.perSecond
-	return debt < maxQueuedBytes && (p.queued == 0 || p.queued < maxQueuedBytes && o.queued < maxAllQueuedBytes)
+	return debt < maxQueuedBytes && p.queued < maxQueuedBytes &&
+		(p.outbound || p.queued < maxAllQueuedBytes/Slots || o.queued < maxAllQueuedBytes)
 }
 
 // Addresses returns a random sample of the nodes that are probably up, for the node at a host.

@@ -73,11 +73,17 @@ func (n *testNode) start(t *testing.T, nat bool, seeds ...*testNode) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o.Start(func(_ int, payload []byte) error {
+	o.Start(func(_ int, payload []byte) (func(), error) {
 		if n.received.Add(int64(len(payload))); string(payload) == "forged" {
-			return errors.New("forged")
+			return nil, errors.New("forged")
 		}
-		return nil
+		switch string(payload) {
+		case "costly":
+			time.Sleep(time.Second)
+		case "queued":
+			return func() { time.Sleep(time.Second) }, nil
+		}
+		return nil, nil
 	})
 	n.Overlay, n.stop = o, func() { o.Close(); _ = peerPort.Close(); sockets.Kill() }
 	t.Cleanup(n.stop)

@@ -19,6 +19,7 @@ type peer struct {
 	host     string // the IP address of the other end
 	subnet   string
 	outbound bool
+	picked   string // if it is outbound, the subnet of its entry in the book
 
 	// These are set by the hello.
 	nonce  uint64
@@ -33,7 +34,7 @@ type peer struct {
 	queued int      // the cost of those, and of the ones that are being written
 	wake   chan struct{}
 
-	framesIn, bytesIn, bytesOut, addresses bucket
+	framesIn, bytesIn, bytesOut, drops, checks, addresses bucket
 }
 
 func newPeer(conn net.Conn, outbound bool) *peer {
@@ -158,22 +159,31 @@ func (o *Overlay) exchange(p *peer) error {
 
 // readLoop handles the frames of a peer, no faster than its rates allow.
 func (o *Overlay) readLoop(ctx context.Context, p *peer) error {
+	if pause := o.firstPause(p); pause > 0 {
+		o.o.Sleep(ctx, pause)
+	}
 	for ctx.Err() == nil {
 		f, err := p.readFrame(o.o.MaxMessage, idleTimeout)
 		if err != nil {
 			return err
 		}
-		if err := o.handle(p, f); err != nil {
+		began := o.now()
+		deliver, err := o.handle(p, f)
+		pause := o.chargeCheck(p, o.o.Since(began))
+		if err != nil {
 			return violation{err}
 		}
-		if pause := o.charge(p, len(f.Payload)); pause > 0 {
+		if deliver != nil {
+			deliver()
+		}
+		if pause = max(pause, o.charge(p, len(f.Payload))); pause > 0 {
 			o.o.Sleep(ctx, pause)
 		}
 	}
 	return nil
 }
 
-func (o *Overlay) handle(p *peer, f transport.Frame) error {
+func (o *Overlay) handle(p *peer, f transport.Frame) (deliver func(), err error) {
 	switch f.Kind {
 	case frameMessage:
 		return o.receive(p.slot, f.Payload)
@@ -182,20 +192,44 @@ func (o *Overlay) handle(p *peer, f transport.Frame) error {
 		o.mu.Lock()
 		defer o.mu.Unlock()
 		o.learn(p, addresses)
-		return err
+		return nil, err
 	}
-	return nil
+	return nil, nil
 }
 
-// charge counts a received frame, and returns how long the next one must wait. What was sent to the peer counts too,
-// because a small request can ask for a large answer.
+// firstPause returns how long the first frame of a peer must wait, so that a new connection escapes no debt.
+func (o *Overlay) firstPause(p *peer) time.Duration {
+	if p.outbound {
+		return 0
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.checks.spend(allInboundCheckRate, 0, o.now())
+}
+
+// chargeCheck counts the time that a frame took to decode and verify, and returns how long the next one must wait.
+// While the inbound peers are in debt together, each still has its equal share, so cheap messages hardly wait.
+func (o *Overlay) chargeCheck(p *peer, took time.Duration) time.Duration {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	now, micros := o.now(), int(took.Microseconds())
+	if p.outbound {
+		return p.checks.spend(outboundCheckRate, micros, now)
+	}
+	atEqualShare := time.Duration(float64(micros*(Slots-maxOutbound)) / allInboundCheckRate.perSecond * 1e9)
+	return max(p.checks.spend(inboundCheckRate, micros, now),
+		min(o.checks.spend(allInboundCheckRate, micros, now), atEqualShare))
+}
+
+// charge counts a received frame, and returns how long the next one must wait. What was sent to the peer or dropped
+// counts too, because a small request can ask for a large answer.
 func (o *Overlay) charge(p *peer, bytes int) time.Duration {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	now := o.now()
 	o.totals.ReceivedBytes += uint64(bytes)
 	return max(p.framesIn.spend(frameRate, 1, now), p.bytesIn.spend(byteRate, bytes, now),
-		p.bytesOut.spend(byteRate, 0, now))
+		p.bytesOut.spend(byteRate, 0, now), p.drops.spend(dropRate, 0, now))
 }
 
 // writeLoop writes the queue of a peer, and its pings and gossip.

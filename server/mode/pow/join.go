@@ -1,6 +1,7 @@
 package pow
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -131,7 +132,8 @@ func (c *Contact) askPeerPort(ctx context.Context, u *url.URL) reply {
 	if err != nil {
 		return reply{err: err, final: true}
 	}
-	b, err := transport.AskVia(ctx, c.DialContext, u.Host, config)
+	d := &notingDialer{Env: c.Env}
+	b, err := transport.AskVia(ctx, d.dial, u.Host, config)
 	var answer deploy.Introduction
 	if err == nil {
 		err = json.Unmarshal(b, &answer)
@@ -144,7 +146,7 @@ func (c *Contact) askPeerPort(ctx context.Context, u *url.URL) reply {
 	case answer.Invitation == nil:
 		return reply{err: ErrClosed, final: true}
 	}
-	r := c.accept(answer.Invitation, u.Hostname())
+	r := c.accept(answer.Invitation, u.Hostname(), d.remote)
 	r.seeds = append([]overlay.Seed{{Address: u.Host}}, r.seeds...)
 	return r
 }
@@ -154,7 +156,8 @@ func (c *Contact) askClientPort(ctx context.Context, u *url.URL) reply {
 	if err != nil {
 		return reply{err: err, final: true}
 	}
-	code, b, err := c.get(ctx, u.Scheme+"://"+u.Host+NetworkPath, config)
+	d := &notingDialer{Env: c.Env}
+	code, b, err := get(ctx, d.dial, u.Scheme+"://"+u.Host+NetworkPath, config)
 	switch {
 	case err != nil:
 		return reply{err: fmt.Errorf("as a client URL: %s", printable.String(err.Error()))}
@@ -163,16 +166,31 @@ func (c *Contact) askClientPort(ctx context.Context, u *url.URL) reply {
 	case code != http.StatusOK:
 		return reply{err: fmt.Errorf("as a client URL: status %d, %.80q", code, strings.TrimSpace(string(b)))}
 	}
-	return c.accept(b, u.Hostname())
+	return c.accept(b, u.Hostname(), d.remote)
+}
+
+// A notingDialer records the IP address that its one connection leads to. A host name does not show whether a node may
+// tell private addresses.
+type notingDialer struct {
+	core.Env
+	remote string
+}
+
+func (d *notingDialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := d.DialContext(ctx, network, address)
+	if err == nil {
+		d.remote, _, _ = net.SplitHostPort(conn.RemoteAddr().String())
+	}
+	return conn, err
 }
 
 // get makes an HTTP request. It follows no redirect, which could lead anywhere.
-func (c *Contact) get(ctx context.Context, at string, config *tls.Config) (code int, body []byte, err error) {
+func get(ctx context.Context, dial transport.Dial, at string, config *tls.Config) (code int, body []byte, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, at, nil)
 	if err != nil {
 		return 0, nil, err
 	}
-	client := &http.Transport{TLSClientConfig: config, DialContext: c.DialContext, DisableKeepAlives: true}
+	client := &http.Transport{TLSClientConfig: config, DialContext: dial, DisableKeepAlives: true}
 	answer, err := client.RoundTrip(request)
 	if err != nil {
 		return 0, nil, err
@@ -182,8 +200,8 @@ func (c *Contact) get(ctx context.Context, at string, config *tls.Config) (code 
 	return answer.StatusCode, body, err
 }
 
-// accept validates the invitation of the node at a host.
-func (c *Contact) accept(b []byte, host string) reply {
+// accept validates the invitation of the node at a host, which has the IP address remote.
+func (c *Contact) accept(b []byte, host, remote string) reply {
 	var in invitation
 	if json.Unmarshal(b, &in) != nil || in.Network == nil {
 		return reply{err: ErrClosed, final: true}
@@ -195,13 +213,15 @@ func (c *Contact) accept(b []byte, host string) reply {
 	if err != nil {
 		return reply{err: err, final: true}
 	}
-	own := overlay.Seed{Address: overlay.ListenAddress(in.Listen, host), Source: host}
+	source := cmp.Or(remote, host)
+	own := overlay.Seed{Source: source,
+		Address: cmp.Or(overlay.ListenAddress(in.Listen, host), overlay.ListenAddress(in.Listen, source))}
 	if named, _, _ := net.SplitHostPort(own.Address); named == host { // The operator has chosen this host.
 		own.Source = ""
 	}
-	r := reply{network: n, seeds: append(n.seeds(host), own), final: true}
+	r := reply{network: n, seeds: append(n.seeds(source), own), final: true}
 	for _, address := range in.Peers[:min(len(in.Peers), overlay.Slots)] {
-		r.seeds = append(r.seeds, overlay.Seed{Address: address, Source: host})
+		r.seeds = append(r.seeds, overlay.Seed{Address: address, Source: source})
 	}
 	return r
 }

@@ -87,3 +87,13 @@ func TestJoin(t *testing.T) {
 		}
 	}
 }
+
+func TestJoinByNameInAPrivateNetwork(t *testing.T) {
+	b, _ := json.Marshal(invitation{Network: testNetwork(t, "one").encode(), Listen: "10.0.0.1:2380"})
+	for remote, want := range map[string]bool{"10.0.0.1": true, "203.0.113.1": false} {
+		seeds := new(Contact).accept(b, "a.example", remote).seeds
+		if strings.Contains(fmt.Sprint(seeds), "10.0.0.1:2380") != want {
+			t.Errorf("from %s: %v", remote, seeds)
+		}
+	}
+}

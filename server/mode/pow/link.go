@@ -4,6 +4,7 @@ import (
 	"net"
 
 	"althing/process"
+	"althing/protocol/nakamoto"
 	"althing/server/member/deploy"
 	"althing/server/mode/pow/archive"
 	"althing/server/node"
@@ -37,7 +38,17 @@ func openLink(h *deploy.Host, o *overlay.Overlay) (*link, error) {
 func (l *link) start(g *node.Group) {
 	l.group = g
 	close(l.started)
-	l.overlay.Start(func(slot int, payload []byte) error { return g.Receive(firstSlotID+process.ID(slot), payload) })
+	l.overlay.Start(l.receive)
+}
+
+// receive is the overlay.Receiver.
+func (l *link) receive(slot int, payload []byte) (deliver func(), err error) {
+	from := firstSlotID + process.ID(slot)
+	m, err := nakamoto.DecodeFromPeer(payload)
+	if m == nil || err != nil {
+		return nil, err
+	}
+	return func() { l.group.Deliver(from, m, len(payload)) }, l.group.Verify(from, m)
 }
 
 // Admit implements node.Overlay.
