@@ -123,7 +123,7 @@ func TestSavedBook(t *testing.T) {
 }
 
 func TestPrivateAddressesStayPrivate(t *testing.T) {
-	for _, host := range []string{"10.1.2.3", "172.31.0.1", "192.168.1.1", "100.127.0.1", "fd00::1", "::ffff:10.0.0.1"} {
+	for _, host := range []string{"10.1.2.3", "172.31.0.1", "192.168.1.1", "100.127.0.1", "fd00::1", "::ffff:a00:1"} {
 		for source, want := range map[string]bool{"203.0.113.9": false, "100.128.0.1": false, "2001:db8::1": false,
 			"a.example": false, "": false, "10.0.0.9": true, "fd00::2": true, "127.0.0.1": true, "fe80::1": true} {
 			if mayTell(source, reachOf(host)) != want {

@@ -107,7 +107,7 @@ func (o *Overlay) dialer(source string) transport.Dial {
 	return (&net.Dialer{Control: func(_, resolved string, _ syscall.RawConn) error {
 		_, err := ParseAddress(resolved)
 		if source != "" && (err != nil || !mayTell(source, reachOf(hostOf(resolved)))) {
-			return fmt.Errorf("the name came from %s, and resolves to the local or private address %s", source, resolved)
+			return fmt.Errorf("the name came from %s, and resolves to the private address %s", source, resolved)
 		}
 		return nil
 	}}).DialContext
