@@ -121,7 +121,10 @@ func (s *leaseService) renew(ctx context.Context, r *pb.LeaseKeepAliveRequest) (
 	if err != nil {
 		return nil, err
 	}
-	if !x.quorumReady() {
+	if x.open && !x.await(ctx) { // There, the session's tokens authorize no unsigned renewal.
+		return nil, rpctypes.ErrGRPCTimeout
+	}
+	if !x.open && !x.quorumReady() {
 		return x.renewAlone(ctx, r)
 	}
 	response, err := doAs(ctx, x, pb.Lease_LeaseKeepAlive_FullMethodName, r, newMessage[pb.LeaseKeepAliveResponse])

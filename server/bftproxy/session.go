@@ -164,7 +164,8 @@ func (a *authService) Authenticate(ctx context.Context, r *pb.AuthenticateReques
 }
 
 // credentials returns the request and the headers with which a signer signs in. The request has the password only if
-// f+1 members say that the user has no password key: a Byzantine member then learns it.
+// f+1 members say that the user has no password key: a Byzantine member then learns it. In an open network it never
+// has, since the endpoints may all be strangers.
 func (a *authService) credentials(
 	ctx context.Context, s *signer, r *pb.AuthenticateRequest,
 ) (*pb.AuthenticateRequest, metadata.MD, error) {
@@ -179,6 +180,11 @@ func (a *authService) credentials(
 		},
 		header: func(int) metadata.MD { return metadata.Pairs(etcd.HeaderSalt, "1") }})
 	if errors.Is(err, rpctypes.ErrGRPCAuthFailed) {
+		if a.open {
+			a.log.Warn("a user is unknown, or has no password key: set the password with etcdctl user passwd at a "+
+				"founder", "user", r.GetName())
+			return nil, nil, err
+		}
 		return r, md, nil
 	}
 	if err != nil {

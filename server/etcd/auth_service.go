@@ -83,8 +83,8 @@ func (s *authService) Authenticate(ctx context.Context, r *pb.AuthenticateReques
 		s.Log.Warn("a client gave a wrong user name or password", "user", r.GetName())
 		return nil, rpctypes.ErrGRPCAuthFailed
 	}
-	secret := s.tokenSecret(t)
-	for len(secret) == 0 {
+	secret := t.Secret
+	for len(secret) == 0 && !s.Tokens.IsOpen() {
 		mine := make([]byte, secretBytes)
 		_, _ = rand.Read(mine) // It never fails.
 		set := auth.Change{Verb: auth.SetSecret, Secret: mine}
@@ -99,7 +99,11 @@ func (s *authService) Authenticate(ctx context.Context, r *pb.AuthenticateReques
 	}
 	// The revision is the one at which the password was right.
 	claims := token.Claims{User: u.Name, Revision: t.Revision}
-	claims.Password = s.trust.TokenPassword(ctx, u, secret, r.GetPassword())
+	// Any miner that a proxy signs in at can replay the proof. The proxy's changes rest on its signature.
+	claims.ReadOnly = s.Tokens.IsOpen() && headerOf(ctx, HeaderProof) != ""
+	if claims.Password, err = s.trust.TokenPassword(ctx, u, secret, r.GetPassword()); err != nil {
+		return nil, clientError(ctx, err)
+	}
 	text, err := s.Tokens.Issue(secret, claims)
 	if err != nil {
 		return nil, clientError(ctx, err)
@@ -110,14 +114,6 @@ func (s *authService) Authenticate(ctx context.Context, r *pb.AuthenticateReques
 		}
 	}
 	return &pb.AuthenticateResponse{Header: s.headerNow(), Token: text}, nil
-}
-
-// tokenSecret returns the secret that signs simple tokens, which is empty until the first one is issued.
-func (r *replica) tokenSecret(t *auth.Table) []byte {
-	if r.TokenSecret != nil {
-		return r.TokenSecret
-	}
-	return t.Secret
 }
 
 // knowsPassword reports whether the client of a call has a user's password, or a proof by its key.

@@ -50,18 +50,22 @@ func tokenOf(ctx context.Context) (text string, given bool) {
 	return strings.TrimPrefix(tokens[0], "Bearer "), true
 }
 
-// identify authenticates the caller by its token, or else by the certificate of its connection.
-func (a *authorizer) identify(ctx context.Context, t *auth.Table) (auth.Identity, error) {
+// identify authenticates the caller by its token, or else by the certificate of its connection. It refuses a
+// read-only token if the request r needs more.
+func (a *authorizer) identify(ctx context.Context, t *auth.Table, r any) (auth.Identity, error) {
 	if text, given := tokenOf(ctx); text == AnonymousToken {
 		return auth.Identity{}, auth.ErrNoName
 	} else if given {
-		c, err := a.Tokens.Read(a.tokenSecret(t), text)
+		c, err := a.Tokens.Read(t.Secret, text)
 		who := auth.Identity{User: c.User, Revision: c.Revision}
 		if err == nil {
 			_, err = t.Authenticate(who)
 		}
 		if err != nil { // The client must sign in again.
 			return auth.Identity{}, rpctypes.ErrGRPCInvalidAuthToken
+		}
+		if c.ReadOnly && changesOnToken(ctx, r) {
+			return auth.Identity{}, rpctypes.ErrGRPCPermissionDenied
 		}
 		return who, nil
 	}
@@ -82,11 +86,26 @@ func (a *authorizer) authorize(ctx context.Context, t *auth.Table, r any) (conte
 	if !t.On || isPublic(r) {
 		return ctx, nil
 	}
-	who, err := a.identify(ctx, t)
+	who, err := a.identify(ctx, t, r)
 	if err != nil {
 		return ctx, err
 	}
 	return context.WithValue(ctx, identityKey{}, who), a.permit(t, who, r)
+}
+
+// changesOnToken reports whether a request may change something on the authority of its token. A signed command has
+// that of its signature.
+func changesOnToken(ctx context.Context, r any) bool {
+	switch r := r.(type) {
+	case *pb.PutRequest, *pb.DeleteRangeRequest, *pb.TxnRequest, *pb.CompactionRequest, *pb.LeaseGrantRequest,
+		*pb.LeaseRevokeRequest:
+		return !signed(ctx) && !isRead(r)
+	case *pb.AlarmRequest:
+		return r.GetAction() != pb.AlarmRequest_GET
+	case *pb.StatusRequest, *pb.WatchRequest:
+		return false
+	}
+	return !isRead(r)
 }
 
 // isPublic reports whether a request needs no identity.
@@ -262,7 +281,7 @@ func (a *authorizer) authorizeWatch(ctx context.Context, key, end []byte) (who a
 		if !t.On {
 			return who, nil
 		}
-		if who, err = a.identify(ctx, t); err == nil {
+		if who, err = a.identify(ctx, t, (*pb.WatchRequest)(nil)); err == nil {
 			err = t.Permit(who, auth.Read, key, end)
 		}
 		// This member may be the last to learn of a permission, so it catches up once before it refuses.

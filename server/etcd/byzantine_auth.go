@@ -9,6 +9,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -25,7 +26,7 @@ import (
 
 // byzantineCredentials is the credentialPolicy of a Byzantine fault-tolerant cluster. Every member can forge tokens, so
 // a token alone authorizes no administration. The token of a user with the role root therefore carries the password,
-// encrypted with the cluster's secret. The member that gets a change of users and roles signs it with the password key,
+// encrypted for the members. The member that gets a change of users and roles signs it with the password key,
 // which all members verify.
 type byzantineCredentials struct {
 	*replica
@@ -57,11 +58,17 @@ func (p *byzantineCredentials) PasswordSalt(ctx context.Context, u *auth.User) (
 	return string(u.Hash[:saltBytes]), nil
 }
 
-func (p *byzantineCredentials) TokenPassword(ctx context.Context, u *auth.User, secret []byte, password string) string {
+func (p *byzantineCredentials) TokenPassword(
+	ctx context.Context, u *auth.User, secret []byte, password string,
+) (string, error) {
 	if !u.Has(auth.Root) || signed(ctx) {
-		return ""
+		return "", nil
 	}
-	return sealPassword(secret, password)
+	key, envelope, err := p.Tokens.Wrap(secret)
+	if err != nil || envelope == nil {
+		return sealPassword(key, password), err
+	}
+	return sealPassword(key, password) + "." + base64.RawURLEncoding.EncodeToString(envelope), nil
 }
 
 // attestMethod asks another member to check a password, and to attest its key.
@@ -82,6 +89,18 @@ func sealPassword(secret []byte, password string) string {
 	return base64.RawURLEncoding.EncodeToString(passwordCipher(secret).Seal(nil, nil, plain, nil))
 }
 
+// openPassword reverses TokenPassword.
+func (p *byzantineCredentials) openPassword(secret []byte, claim string) ([]byte, error) {
+	first, second, _ := strings.Cut(claim, ".")
+	sealed, badText := base64.RawURLEncoding.DecodeString(first)
+	envelope, badEnvelope := base64.RawURLEncoding.DecodeString(second)
+	key, err := p.Tokens.Unwrap(secret, envelope)
+	if err = errors.Join(badText, badEnvelope, err); err != nil {
+		return nil, err
+	}
+	return passwordCipher(key).Open(nil, nil, sealed, nil)
+}
+
 // rootLogin returns the name and password of the administrator who makes a call. It returns nil if this member's word
 // for the user is enough, or rests on something that no member can forge: a certificate, or a token issued elsewhere.
 func (p *byzantineCredentials) rootLogin(ctx context.Context) (*pb.AuthenticateRequest, error) {
@@ -96,13 +115,12 @@ func (p *byzantineCredentials) rootLogin(ctx context.Context) (*pb.AuthenticateR
 	if !t.On || p.Store.ClusterVersion() == 0 || !given {
 		return nil, nil
 	}
-	c, err := p.Tokens.Read(p.tokenSecret(t), text)
+	c, err := p.Tokens.Read(t.Secret, text)
 	if err == nil && c.Password == "" && p.Tokens.VerifiesOnly() {
 		return nil, nil
 	}
-	sealed, badText := base64.RawURLEncoding.DecodeString(c.Password)
-	password, badSeal := passwordCipher(p.tokenSecret(t)).Open(nil, nil, sealed, nil)
-	if errors.Join(err, badText, badSeal) != nil || !hasPassword(t.User(c.User), string(password)) {
+	password, badSeal := p.openPassword(t.Secret, c.Password)
+	if errors.Join(err, badSeal) != nil || !hasPassword(t.User(c.User), string(password)) {
 		return nil, rpctypes.ErrGRPCInvalidAuthToken // Clients then sign in again.
 	}
 	if err := t.CheckRoot(auth.Identity{User: c.User, Revision: c.Revision}); err != nil {

@@ -101,8 +101,6 @@ type Options struct {
 
 	// Tokens issues and verifies the tokens of clients. The default is simple tokens.
 	Tokens *token.Issuer
-	// TokenSecret, if set, takes the place of the secret in the store.
-	TokenSecret []byte
 	// PasswordCost is the bcrypt cost. The default is that of bcrypt.
 	PasswordCost int
 	// NamedByCertificate authenticates a client as the user that its certificate's common name names.

@@ -65,7 +65,7 @@ type credentialPolicy interface {
 	// PasswordSalt returns the salt of a user's password key if the call asks for that instead of a token, or else "".
 	PasswordSalt(ctx context.Context, u *auth.User) (string, error)
 	// TokenPassword returns what a user's token must carry for VerifyRoot.
-	TokenPassword(ctx context.Context, u *auth.User, secret []byte, password string) string
+	TokenPassword(ctx context.Context, u *auth.User, secret []byte, password string) (string, error)
 }
 
 type (

@@ -137,6 +137,8 @@ func (t *crashTrust) ChangeAccess(ctx context.Context, c auth.Change, _ proto.Me
 
 // No member forges tokens, so a token is proof enough and carries no password.
 
-func (t *crashTrust) VerifyRoot(context.Context) error                                 { return nil }
-func (t *crashTrust) PasswordSalt(context.Context, *auth.User) (string, error)         { return "", nil }
-func (t *crashTrust) TokenPassword(context.Context, *auth.User, []byte, string) string { return "" }
+func (t *crashTrust) VerifyRoot(context.Context) error                         { return nil }
+func (t *crashTrust) PasswordSalt(context.Context, *auth.User) (string, error) { return "", nil }
+func (t *crashTrust) TokenPassword(context.Context, *auth.User, []byte, string) (string, error) {
+	return "", nil
+}

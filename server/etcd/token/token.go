@@ -8,9 +8,9 @@ package token
 
 import (
 	"bytes"
-	"crypto/ed25519"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -36,6 +36,7 @@ type Claims struct {
 	User     string
 	Revision uint64
 	Password string // encrypted; only of administrators of a Byzantine fault-tolerant cluster
+	ReadOnly bool   // it authorizes no change by itself
 }
 
 // An Issuer issues and verifies tokens.
@@ -45,6 +46,7 @@ type Issuer struct {
 	sliding      bool // each use extends a token's life
 	life         time.Duration
 	now          func() time.Time
+	open         *openNetwork // nil in a closed cluster
 
 	mu     sync.Mutex
 	secret []byte // that seen were signed with
@@ -61,6 +63,7 @@ type onWire struct {
 	User     string `json:"username"`
 	Revision uint64 `json:"revision"`
 	Password string `json:"althing_password,omitempty"`
+	ReadOnly bool   `json:"althing_read_only,omitempty"`
 	jwt.RegisteredClaims
 }
 
@@ -74,21 +77,8 @@ func Simple(life time.Duration) *Issuer {
 
 // WithClock returns an issuer with the same keys that reads the date from now.
 func (i *Issuer) WithClock(now func() time.Time) *Issuer {
-	return &Issuer{method: i.method, sign: i.sign, verify: i.verify, sliding: i.sliding, life: i.life, now: now}
-}
-
-// WithoutSecret returns an issuer for a cluster whose data anybody can read, so that it can keep no secret. Its simple
-// tokens are signed with a private key, and it accepts those of that key and of the trusted ones. An issuer that has
-// the operator's keys is returned as it is.
-func (i *Issuer) WithoutSecret(own ed25519.PrivateKey, trusted []ed25519.PublicKey) *Issuer {
-	if i.verify != nil {
-		return i
-	}
-	all := jwt.VerificationKeySet{Keys: []jwt.VerificationKey{own.Public()}}
-	for _, k := range trusted {
-		all.Keys = append(all.Keys, k)
-	}
-	return &Issuer{method: jwt.SigningMethodEdDSA, sign: own, verify: all, sliding: true, life: i.life, now: i.now}
+	return &Issuer{method: i.method, sign: i.sign, verify: i.verify, sliding: i.sliding, life: i.life, now: now,
+		open: i.open}
 }
 
 // Issue returns a token. The secret is that of the cluster.
@@ -100,8 +90,11 @@ func (i *Issuer) Issue(secret []byte, c Claims) (string, error) {
 	case key == nil:
 		return "", ErrVerifyOnly
 	}
-	text, err := jwt.NewWithClaims(i.method, &onWire{User: c.User, Revision: c.Revision, Password: c.Password,
-		RegisteredClaims: jwt.RegisteredClaims{ExpiresAt: jwt.NewNumericDate(i.now().Add(i.life))}}).SignedString(key)
+	w := &onWire{User: c.User, Revision: c.Revision, Password: c.Password, ReadOnly: c.ReadOnly}
+	if w.ExpiresAt = jwt.NewNumericDate(i.now().Add(i.life)); i.open != nil {
+		w.Audience = jwt.ClaimStrings{i.open.id}
+	}
+	text, err := jwt.NewWithClaims(i.method, w).SignedString(key)
 	if err != nil {
 		return "", fmt.Errorf("sign a token: %w", err)
 	}
@@ -148,7 +141,10 @@ func (i *Issuer) parse(secret []byte, text string) (seen, error) {
 	if err != nil || c.User == "" {
 		return seen{}, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	return seen{Claims{c.User, c.Revision, c.Password}, c.ExpiresAt.Time}, nil
+	if i.open != nil && !slices.Contains(c.Audience, i.open.id) {
+		return seen{}, fmt.Errorf("%w: its audience is not the network %s", ErrInvalid, i.open.id)
+	}
+	return seen{Claims{c.User, c.Revision, c.Password, c.ReadOnly}, c.ExpiresAt.Time}, nil
 }
 
 func (i *Issuer) remember(text string, s seen) {

@@ -133,7 +133,7 @@ func (m *OpenMode) ConfigureNode(o *node.Options) (err error) {
 	return nil
 }
 
-// unknownSource stands for the host that once told a saved description. It is not believed about local addresses.
+// unknownSource stands for the host that once told a saved description. It is not believed about private addresses.
 const unknownSource = "description"
 
 func (m *OpenMode) configureKeys(o *node.Options) error {
@@ -165,7 +165,7 @@ func (m *OpenMode) Start() {
 func (m *OpenMode) ConfigureServer(o *etcd.Options) {
 	m.Mode.ConfigureServer(o)
 	o.Unregistered, o.WireVersions, o.Connected = !m.isFounder(), nil, nil
-	o.Tokens, o.TokenSecret = m.tokens(cmp.Or(o.Tokens, token.Simple(0))), []byte(m.settings.Network.String())
+	o.Tokens = m.tokens(cmp.Or(o.Tokens, token.Simple(0)))
 }
 
 // tokens returns an issuer that needs no secret from the chain, with which any miner could forge the tokens of all
@@ -179,7 +179,7 @@ func (m *OpenMode) tokens(configured *token.Issuer) *token.Issuer {
 	for _, f := range m.settings.Network.Founders {
 		founders = append(founders, f.Key[:])
 	}
-	return configured.WithoutSecret(own, founders)
+	return configured.InOpenNetwork(m.settings.Network.String(), own, founders)
 }
 
 // Register adds NetworkPath.
