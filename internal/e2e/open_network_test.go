@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -147,6 +148,46 @@ func TestOpenNetworkOutlivesItsFounder(t *testing.T) {
 	n.keep(n.grow(1)...)
 	n.grow(1)
 	n.requireConverged()
+}
+
+// TestJoinerThatNeverSynced: it serves no empty store after a restart, and finds its peers without --join.
+func TestJoinerThatNeverSynced(t *testing.T) {
+	t.Parallel()
+	n := foundOpenNetwork(t, 1, 1)
+	founder := n.other()
+	var invitation string
+	eventually(t, func(ctx context.Context) string {
+		code, body, err := n.request(ctx, http.MethodGet, founder.clientURL()+"/network", "")
+		if invitation = body; err != nil || code != http.StatusOK {
+			return fmt.Sprintf("the invitation: %d %v", code, err)
+		}
+		return ""
+	})
+	founder.kill()
+	stale := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, invitation)
+	}))
+	defer stale.Close()
+	h := n.newHost("joiner")
+	h.unregistered, h.bootstrap = true, []string{"--join=" + stale.URL}
+	for range 3 {
+		n.serve(h)
+		eventually(t, func(ctx context.Context) string {
+			const read = `{"key":"YQ==","serializable":true}`
+			code, body, err := n.request(ctx, http.MethodPost, h.clientURL()+"/v3/kv/range", read)
+			if code == http.StatusOK {
+				t.Fatalf("it answers from an empty store: %s", body)
+			} else if !strings.Contains(body, "has not synced") {
+				return fmt.Sprintf("a read: %d %s %v", code, body, err)
+			}
+			return ""
+		})
+		h.kill()
+		h.bootstrap = nil
+	}
+	n.serve(founder)
+	n.serve(h)
+	n.awaitReady(h)
 }
 
 // TestOpenNetwork grows a network from 2 to 12 miners, and shrinks it to 3 that are no founders, under a writer.

@@ -118,12 +118,14 @@ type Sync struct {
 	Height  uint64 // of the chain
 	Target  uint64 // of the chain with the most work whose headers are known
 	Peers   int
+	// Behind says that the application's state may be far in the past: the miner has not caught up since it started.
+	Behind bool
 }
 
 // Sync returns the progress of this miner.
 func (r *Nakamoto) Sync() Sync {
 	s := Sync{Applied: r.ledger.Height, Height: r.tip().Height, Target: r.tip().Height, Peers: len(r.peers)}
-	if len(r.path) > 0 {
+	if s.Behind = r.open != nil && !r.mayMine(); len(r.path) > 0 {
 		s.Target = r.nodes[r.path[len(r.path)-1]].Height
 	}
 	return s

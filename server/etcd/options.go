@@ -90,6 +90,8 @@ type Options struct {
 	// Rebuilding, if set, reports whether the store has replaced a damaged one and is not up to date yet. Such a store
 	// may lack keys, and also users and their permissions, so the member serves only its status. It must be fast.
 	Rebuilding func() bool
+	// Syncing, if set, reports the same of a miner that executes the old blocks of an open network.
+	Syncing func() bool
 	// CheckDisk, if set, returns an error while the member's disk is stalled.
 	CheckDisk func() error
 	// Unrepaired, if set, describes the member's unfinished repairs of corrupted data.

@@ -19,14 +19,22 @@ var errRebuilding = status.Error(codes.Unavailable, "etcdserver: this member is 
 // errDamaged is for the request that finds the damage. It has the same code, and leaves the paths to the log.
 var errDamaged = status.Error(codes.Unavailable, "etcdserver: a file of the store is damaged: ask another member")
 
-func (r *replica) rebuilding() bool { return r.Rebuilding != nil && r.Rebuilding() }
+// errSyncing has the same code.
+var errSyncing = status.Error(codes.Unavailable, "etcdserver: this miner has not synced the chain yet: ask another one")
+
+func (r *replica) rebuilding() bool { return r.Rebuilding != nil && r.Rebuilding() || r.syncing() }
+
+func (r *replica) syncing() bool { return r.Syncing != nil && r.Syncing() }
 
 // checkRebuilt returns an error if a method needs the store, and that is being rebuilt.
 func (r *replica) checkRebuilt(method string) error {
-	if r.rebuilding() && method != pb.Maintenance_Status_FullMethodName {
-		return errRebuilding
+	switch {
+	case method == pb.Maintenance_Status_FullMethodName || !r.rebuilding():
+		return nil
+	case r.syncing():
+		return errSyncing
 	}
-	return nil
+	return errRebuilding
 }
 
 func (r *replica) unrepaired() []string {

@@ -148,6 +148,9 @@ func (d *diagnostics) waitsFor(st *process.Status, w *Waiting) string {
 		return fmt.Sprintf("no leader is known; requests that wait for one: %d", requests)
 	case st.Leader == 0:
 		return "no leader is known"
+	case h.Protocol.Facts.Seals && st.Last > st.Commit:
+		return fmt.Sprintf("entries after %d wait for more blocks to confirm them; the last one is %d", st.Commit,
+			st.Last)
 	case st.Leader == h.Self.Replica() && st.Last > st.Commit:
 		return fmt.Sprintf("entries after %d wait for more members to store them; the last one is %d", st.Commit,
 			st.Last)

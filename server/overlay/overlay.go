@@ -84,6 +84,14 @@ func New(options Options) *Overlay {
 	return o
 }
 
+// Remember adds addresses to the saved book of an overlay that has not been created yet.
+func Remember(options Options, seeds []Seed) {
+	o := New(options)
+	defer o.Close()
+	o.Add(seeds)
+	o.save(true)
+}
+
 // Add puts addresses into the book, except for those that are unacceptable.
 func (o *Overlay) Add(seeds []Seed) {
 	o.mu.Lock()

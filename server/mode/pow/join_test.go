@@ -4,6 +4,7 @@ import (
 	"crypto/ed25519"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -12,6 +13,9 @@ import (
 
 	"althing/internal/signing"
 	"althing/server/member/core"
+	"althing/server/member/deploy"
+	"althing/server/mode/bft"
+	"althing/server/overlay"
 )
 
 func testNetwork(t *testing.T, token string) *Network {
@@ -29,6 +33,17 @@ func TestNetworkID(t *testing.T) {
 	n, err := parseNetwork(testNetwork(t, "token").encode())
 	if err != nil || n.String() != "6e1e66c040a7019f" {
 		t.Errorf("%v: %v", n, err)
+	}
+}
+
+// A miner may be killed as soon as its identity is saved, and then restarted without --join.
+func TestAddressesAreSavedBeforeTheIdentity(t *testing.T) {
+	h := &deploy.Host{Env: core.Env{}.WithDefaults(), Dir: core.Dir{FS: core.OS{}, Path: t.TempDir()},
+		Log: slog.New(slog.DiscardHandler)}
+	open := &OpenSettings{Network: testNetwork(t, "token"), Seeds: []overlay.Seed{{Address: "127.0.0.1:7"}}}
+	NewOpen(h, bft.Signing{}, Settings{Open: open}).Unregistered(nil)
+	if n := overlay.New(overlay.Options{Env: h.Env, Dir: h.Dir, Log: h.Log}).Status().Addresses; n != 1 {
+		t.Errorf("%d addresses are saved", n)
 	}
 }
 

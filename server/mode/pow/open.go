@@ -83,6 +83,8 @@ func (m *OpenMode) Unregistered(earlier *core.Identity) *core.Identity {
 	case earlier != nil:
 		return earlier
 	}
+	// Once the identity is saved, a restart needs no --join. So the addresses must be saved first.
+	overlay.Remember(overlay.Options{Env: m.Host.Env, Dir: m.Host.Dir, Log: m.Host.Log}, m.settings.Seeds)
 	n := m.settings.Network
 	cluster, _, _ := n.genesis()
 	id := core.NewIdentity(m.Host.Name, cluster)
@@ -164,6 +166,7 @@ func (m *OpenMode) Start() {
 // all of them run a release that has open networks.
 func (m *OpenMode) ConfigureServer(o *etcd.Options) {
 	m.Mode.ConfigureServer(o)
+	o.Syncing = func() bool { return m.progress().Behind }
 	o.Unregistered, o.WireVersions, o.Connected = !m.isFounder(), nil, nil
 	o.Tokens = m.tokens(cmp.Or(o.Tokens, token.Simple(0)))
 }

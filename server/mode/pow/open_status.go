@@ -34,7 +34,7 @@ func (m *OpenMode) progress() nakamoto.Sync {
 	if s := m.chain.sync.Load(); s != nil {
 		return *s
 	}
-	return nakamoto.Sync{}
+	return nakamoto.Sync{Behind: true}
 }
 
 // reportSync logs the progress of each sync that takes a while, and its end.
@@ -55,26 +55,53 @@ func (m *OpenMode) reportSync(ctx context.Context) {
 	}
 }
 
-// seekPeers warns once whenever the miner has no peers, and meanwhile asks the operator's URLs for addresses.
+// seekPeers asks the operator's URLs for addresses at the start, and whenever the miner has no peers. It warns once for
+// each such time.
 func (m *OpenMode) seekPeers(ctx context.Context) {
 	h, warned := m.Host, false
+	if len(m.settings.Seeds) == 0 { // Otherwise it has just asked them.
+		if err := m.askForPeers(ctx); err != nil && ctx.Err() == nil {
+			h.Log.Warn("--join has given no addresses of this data directory's network", "error", err)
+		}
+	}
 	for range h.Ticks(ctx, lonelyAfter) {
 		s := m.Network()
 		if len(s.Peers) > 0 {
 			warned = false
 			continue
 		}
-		var err error
-		if c := m.settings.Contact; c != nil && len(c.URLs) > 0 {
-			_, seeds, failed := c.ask(ctx)
-			m.overlay.Add(seeds)
-			err = failed
-		}
-		if !warned && ctx.Err() == nil {
+		if err := m.askForPeers(ctx); !warned && ctx.Err() == nil {
 			warned = true
-			h.Log.Warn("this miner has no peers, so it confirms no writes: let another miner join it, or restart "+
-				"it with --join and the URL of a running one", "last dial", s.LastError, "join", err)
+			m.warnLonely(s.LastError, err)
 		}
+	}
+}
+
+func (m *OpenMode) hasJoinURLs() bool { return m.settings.Contact != nil && len(m.settings.Contact.URLs) > 0 }
+
+func (m *OpenMode) askForPeers(ctx context.Context) error {
+	if !m.hasJoinURLs() {
+		return nil
+	}
+	_, seeds, err := m.settings.Contact.ask(ctx)
+	m.overlay.Add(seeds)
+	return err
+}
+
+// warnLonely says what follows from having no peers, and what may help.
+func (m *OpenMode) warnLonely(lastDial string, join error) {
+	const text = "this miner has no peers, so it confirms no writes: "
+	switch log := m.Host.Log; {
+	case m.isFounder() && len(m.settings.Network.Founders) == 1:
+		log.Info("this founder has no peers, and confirms writes alone. If other miners run, they may undo them")
+	case !m.hasJoinURLs():
+		log.Warn(text+"let another miner join it, or restart it with --join and the URL of a running one",
+			"last dial", lastDial)
+	case join != nil:
+		log.Warn(text+"no URL of --join leads to its network", "error", join, "last dial", lastDial)
+	default:
+		log.Warn(text+"check that their peer ports can be reached. If they use TLS there, add --peer-auto-tls, or "+
+			"--peer-cert-file and --peer-key-file, with https:// in --listen-peer-urls", "last dial", lastDial)
 	}
 }
 

@@ -49,8 +49,6 @@ type DB struct {
 	cache *pebble.Cache
 	fault *engine.Fault
 
-	interrupted sync.Once
-
 	config engine.Config
 	close  func() error // releases everything once
 
@@ -266,14 +264,6 @@ func (d *DB) Sync() error { return d.state.FlushUnlessFailed() }
 // Interrupt fails the calls that wait for free space, now and later, so that their callers can end before Close.
 func (d *DB) Interrupt() {
 	d.interrupt.Do(func() {
-		d.files.End()
-		d.state.End()
-	})
-}
-
-// Interrupt fails the calls that wait for disk space or for a flush. Only Close may follow.
-func (d *DB) Interrupt() {
-	d.interrupted.Do(func() {
 		d.files.End()
 		d.state.End()
 	})

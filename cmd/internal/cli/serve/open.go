@@ -27,7 +27,7 @@ type openFlags struct {
 func (openFlags) FlagHelp() map[string]string {
 	return map[string]string{
 		"open": "With nakamoto: found a network that any miner may join with --join, without approval " +
-			"(docs/operating/proof-of-work.md). It never changes, and all founders need it.",
+			"(docs/operating/open-network.md). It never changes, and all founders need it.",
 		"network-id": "With nakamoto: refuse any open network but the one with this ID, which its miners log.",
 	}
 }

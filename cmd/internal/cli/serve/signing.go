@@ -62,8 +62,12 @@ func (s *Command) configureSigning(cfg *instance.Config) error {
 	}
 	k, err := signing.Load(name)
 	if errors.Is(err, fs.ErrNotExist) {
+		orJoin := ""
+		if c.Protocol.Facts.Seals {
+			orJoin = "\n\nA miner of an open network needs no key: start it with --join and an empty data directory"
+		}
 		return terminal.Wrong("signing-key", name, "the file does not exist; create the member's key with\n\n"+
-			"    althing keys new %s", name)
+			"    althing keys new %s%s", name, orJoin)
 	}
 	cfg.Mode.Signing = bft.Signing{Key: k, Members: s.MemberKeys, Operators: s.OperatorKeys}
 	return err
