@@ -181,7 +181,7 @@ func (r *Replica) tickApprovals(out *process.Output) {
 		return
 	}
 	r.turn, r.attempts = r.ownPause(r.attempts), min(r.attempts+1, maxAttempts)
-	if r.mayIssue() {
+	if r.mayIssue(0) {
 		id := NewID(r.cfg.Self, r.number+1)
 		r.issue(&Transaction{ID: id, Upto: origins(r.group, r.era), Next: r.ownApproval().Next}, out)
 	}

@@ -26,10 +26,10 @@ func (r *Replica) raise(out *process.Output) {
 	}
 	r.overdue++
 	turn := r.distance(r.barrier.By())
-	if !r.mayIssue() || r.late() {
+	if !r.mayIssue(0) || r.late() {
 		return
 	}
-	if r.overdue%(4*patience*uint64(len(r.group))) == 1+4*patience*turn {
+	if r.overdue%r.pause(0) == 1+turnTicks*turn {
 		r.issue(&Transaction{ID: NewID(r.cfg.Self, r.number+1), Upto: r.upto()}, out)
 	}
 }
@@ -73,6 +73,7 @@ func (r *Replica) pass(t *Transaction) {
 	}
 	r.markDigest = r.mark.digest()
 	r.barrier, r.since, r.sinceSize, r.drops = t.ID, nil, 0, 0
+	r.forgetPaces(barrierRank)
 }
 
 // precedesImage reports whether a certified transaction was done before the stable image, so that the data contain

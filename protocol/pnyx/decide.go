@@ -155,18 +155,19 @@ func (r *Replica) begins(m *pendingTxn) bool {
 // expired reports whether a transaction has waited for too long. One that is in the way of a senior one has less
 // time; and that one waits until the others are dropped, so that one of them is done.
 //
-// A change gives way to a senior one only if a quorum has endorsed that: its submitter may have sent it to few.
+// A barrier or a change gives way to a senior one of its rank only if a quorum has endorsed that: its submitter may
+// have sent it to few.
 func (r *Replica) expired(m *pendingTxn) bool {
-	if m.changes() {
+	if m.age >= haste && slices.ContainsFunc(r.open, func(o *pendingTxn) bool { return o.outranks(m) }) {
+		return true // also if there is no room for it here: others may have endorsed it
+	}
+	if m.rank() > ordinaryRank {
 		return m.age >= changeTicks+m.grace || m.age >= haste && slices.ContainsFunc(r.open, func(o *pendingTxn) bool {
 			return o.senior(m) && (&Case{Transaction: o.transaction, Endorsements: o.said}).quorate(r.group) != nil
 		})
 	}
 	limit := uint64(patience)
 	for _, o := range r.open {
-		if o.changes() {
-			return m.age >= haste // also if there is no room for it here: others may have endorsed it
-		}
 		if o != m && m.transaction != nil && o.transaction != nil && o.transaction.Conflicts(m.transaction) {
 			if o.senior(m) {
 				return m.age >= haste
@@ -183,9 +184,10 @@ func (r *Replica) finish(m *pendingTxn, d *Decision, out *process.Output) {
 	if !held {
 		r.noteFailure(m)
 	}
-	changing := slices.ContainsFunc(r.open, (*pendingTxn).changes) // then nothing gets more time
+	// While a barrier or a change waits, nothing gets more time.
+	urgent := slices.ContainsFunc(r.open, func(o *pendingTxn) bool { return o.rank() > ordinaryRank })
 	for _, o := range r.open {
-		if m.transaction != nil && o.transaction != nil && !o.vote.Began() && !changing &&
+		if m.transaction != nil && o.transaction != nil && !o.vote.Began() && !urgent &&
 			o.transaction.Conflicts(m.transaction) {
 			o.age = 0 // its way is free now
 		}

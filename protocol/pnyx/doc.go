@@ -15,16 +15,17 @@
 //	quorum       ⌊(n+f)/2⌋+1 replicas: any two quorums share an honest one
 //	transaction  operations on keys, and what they require of keys; done as a whole, or not at all
 //	conflict     two transactions do to one key what does not commute: see the table below
-//	senior       of two transactions, the one with the lower number, or else of the lower replica
+//	senior       of two transactions of one kind, the one with the lower number, or else of the lower replica
 //	endorsement  the signed word of a replica that it accepts a transaction, once only
-//	condition    of an endorsement: a junior transaction that must be dropped. That of a change is another change,
-//	             which must be finished
+//	condition    of an endorsement: a junior transaction that must be dropped. That of a barrier is another
+//	             barrier. That of a change is another change, which must be finished
 //	dependency   of an endorsement: a transaction that is done before
 //	settled      an endorsement whose conditions are dropped here, and whose dependencies are done here;
 //	             those that the last barrier covers do not count
 //	certificate  settled endorsements of a quorum, which also meet the policies
 //	lock         the promise of a replica to keep to a certificate
-//	barrier      a transaction that conflicts with all others: directly after it, all replicas have the same data
+//	barrier      a transaction that conflicts with all others: directly after it, all replicas have the same data.
+//	             It is senior to ordinary transactions
 //	era          the period of one Configuration: the members, and a document from which their rules follow
 //	approval     the word of a member's operator that exactly this Configuration may follow the present one
 //	change       a barrier that carries the next Configuration, and ends its era. It is senior to all else
@@ -106,6 +107,10 @@
 // a window beyond: so nothing is done twice. A replica that is behind a barrier is sent the data. It does not learn
 // what became of the transactions that the barrier covers, and need not: the barrier orders them before all later ones.
 //
+// The replicas take turns to submit the barrier, and keep a number free for it. It goes first as a change does (step
+// 6): what is in its way expires early, and a replica endorses nothing new meanwhile. Until the barrier is done, a
+// replica takes in one of each submitter in a round of turns, less one turn. These rounds do not grow.
+//
 // Bytes are bounded too: a transaction has at most a quarter of a frame, and a submitter's unfinished transactions half
 // a frame. Dropped and large transactions bring the next barrier sooner. A barrier that covers too little is refused.
 //
@@ -149,7 +154,14 @@
 // A change that is in flight holds up all transactions. While fewer than a quorum of honest members have approved it, a
 // Byzantine member can use that to delay them: the operators should complete their approvals, or withdraw them.
 // After that it can still spoil an attempt with a change of its own, but gets no more attempts than an honest member.
-// An ordinary barrier has no such protection, and a change needs one once 1,024 transactions follow the last.
+//
+// Writes wait for a barrier once 1,023 transactions or three frames follow the last; changes do at 1,024. Until
+// then, a Byzantine member can spoil each barrier: it signs a junior barrier and an ordinary transaction with one ID,
+// and has the latter kept. From then on no ordinary transaction is endorsed, and it can spoil only some of the turns.
+// So it can pause the writes, but not stop them, if a transaction is dropped within 16 ticks. That time does not grow
+// for barriers: with f > 1, Byzantine members that propose in succession can exceed it, and may then veto barriers and
+// with them changes. Members of release 0.2 give a barrier no precedence, so all of this needs a quorum of honest
+// members of a later release.
 //
 // Keys that many write at one time are slow: one of the writers succeeds, and the others try
 // again. A barrier holds up all transactions for three message delays. The data are in memory. A Byzantine replica can

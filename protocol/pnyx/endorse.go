@@ -120,7 +120,7 @@ func (r *Replica) objection(t *Transaction) (why string, never bool) {
 // conditions returns what must be dropped for the transaction to be done: what this replica endorsed, conflicts
 // with it, and has expired. If the replica has to wait, it returns for what.
 //
-// A change waits for every other kind of transaction: a Byzantine member could have a condition kept, by completing
+// A barrier or a change waits for all that it outranks: a Byzantine member could have a condition kept, by completing
 // its certificate late, and so void the endorsements of each attempt.
 func (r *Replica) conditions(m *pendingTxn) (conds []ID, after ID) {
 	for _, o := range r.open {
@@ -130,12 +130,11 @@ func (r *Replica) conditions(m *pendingTxn) (conds []ID, after ID) {
 			if o.age < haste || o.senior(m) || o.certificate != nil || o.decided != nil {
 				return nil, o.id
 			}
-			if m.changes() && !o.changes() {
+			if m.outranks(o) {
 				return nil, o.id
 			}
 			conds = append(conds, o.id)
-		case o.transaction != nil && o.transaction.Upto != nil && o.endorsed == nil && o.pledge == nil &&
-			(o.age < patience || o.changes()) && !m.changes():
+		case o.outranks(m) && o.endorsed == nil && o.pledge == nil:
 			return nil, o.id // else others would always come before a barrier
 		}
 	}

@@ -65,9 +65,10 @@ func (r *Replica) hasRoom(t *Transaction) bool {
 	return size <= r.share()
 }
 
-// mayIssue reports whether this replica has a number for another transaction.
-func (r *Replica) mayIssue() bool {
-	return r.number < r.line(r.cfg.Self).upto+window && r.number&maxSerial < maxSerial
+// mayIssue reports whether this replica has a number for another transaction, and so many to spare. Clients leave one
+// for a barrier or a change: they would otherwise take each number as soon as it is free.
+func (r *Replica) mayIssue(spare uint64) bool {
+	return r.number+spare < r.line(r.cfg.Self).upto+window && r.number&maxSerial < maxSerial
 }
 
 // crowded reports whether the endorsement of a change could not name all that precedes it.

@@ -18,7 +18,7 @@ var drop = signed.Hash("drop", nil)
 type pendingTxn struct {
 	id          ID
 	transaction *Transaction   // nil: it was only heard of
-	noRoom      bool           // it came, but its submitter had used up its share, or it is an unwanted change
+	noRoom      bool           // it came, but its submitter had used up its share, or it is an unwanted barrier
 	said        []*Endorsement // the first of each replica, ascending
 	offer       *Case          // the last with the endorsements of a quorum that somebody sent
 	pledges     []*signed.Vote // of each replica: to lock it, or never to do so
@@ -79,14 +79,34 @@ func (m *Refusal) of(by process.ID) int { return cmp.Compare(m.By, by) }
 // known reports whether the submitter has signed a transaction with this ID, so that it has to be decided.
 func (m *pendingTxn) known() bool { return m.transaction != nil || m.noRoom }
 
-// changes reports whether the transaction is known to be a change.
-func (m *pendingTxn) changes() bool { return m.transaction != nil && m.transaction.Next != nil }
+// A rank is a kind of transaction. A higher one goes first: under load a lower one is always in its way.
+type rank byte
 
-// senior reports whether m prevails if it conflicts with o. A change is senior to all other transactions: under load
-// one of those is always in its way.
+const (
+	ordinaryRank rank = iota // also of a transaction that was not taken in
+	barrierRank
+	changeRank
+)
+
+func (t *Transaction) rank() rank {
+	switch {
+	case t == nil || t.Upto == nil:
+		return ordinaryRank
+	case t.Next == nil:
+		return barrierRank
+	}
+	return changeRank
+}
+
+func (m *pendingTxn) rank() rank { return m.transaction.rank() }
+
+// outranks reports whether m is of a higher kind than o.
+func (m *pendingTxn) outranks(o *pendingTxn) bool { return m.rank() > o.rank() }
+
+// senior reports whether m prevails if it conflicts with o.
 func (m *pendingTxn) senior(o *pendingTxn) bool {
-	if m.changes() != o.changes() {
-		return m.changes()
+	if m.rank() != o.rank() {
+		return m.outranks(o)
 	}
 	return m.id < o.id
 }
@@ -152,13 +172,14 @@ func (m *pendingTxn) append(b []byte) []byte {
 // the replicas that hold it might be too few to drop it.
 //
 // There is no room for a change that this replica has not approved, until a quorum has endorsed it. Otherwise a
-// Byzantine member could have it relayed to releases that cannot decode it. Nor is there during its submitter's pause.
+// Byzantine member could have it relayed to releases that cannot decode it. Nor is there for any barrier during its
+// submitter's pause.
 func (r *Replica) hearOf(t *Transaction) {
 	if !t.sensible(r.group) {
 		return
 	}
 	if m := r.accept(t.ID); m != nil && m.transaction == nil {
-		if m.noRoom = !r.hasRoom(t) || t.Next != nil && !r.admitChange(m, t.Next); !m.noRoom {
+		if m.noRoom = !r.hasRoom(t) || !r.admit(m, t); !m.noRoom {
 			m.transaction = t
 		}
 	}

@@ -109,7 +109,7 @@ type Replica struct {
 	approvals []approval    // the latest of each member, ascending; that of this replica is saved
 	turn      uint64        // ticks until it submits the change that a quorum has approved; 0: there is none
 	attempts  uint64        // how often it has, since the last new approval
-	paces     []pace        // of those whose changes it has taken in since then
+	paces     []pace        // of those whose changes it has taken in since then, or barriers since the last
 	stalled   uint64        // ticks that it has been late or leaving, since it last got further
 	asked     uint64        // ticks until it asks again for the changes that an image did not have
 	helped    signed.Images // when the Lacks of each replica was last answered

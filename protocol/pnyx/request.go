@@ -205,7 +205,7 @@ func (r *Replica) change(q process.Request, out *process.Output) {
 func (r *Replica) issueWaiting(out *process.Output) {
 	for i := range r.clients {
 		c := &r.clients[i]
-		if c.id != 0 || c.pause > 0 || !r.mayIssue() || !r.hasRoom(&c.wanted) ||
+		if c.id != 0 || c.pause > 0 || !r.mayIssue(1) || !r.hasRoom(&c.wanted) ||
 			slices.ContainsFunc(r.open, func(m *pendingTxn) bool {
 				return m.transaction != nil && m.transaction.Conflicts(&c.wanted) ||
 					m.own != nil && m.own.Conflicts(&c.wanted)

@@ -46,6 +46,23 @@ func (c *cluster) changedWithin(ticks int, act func(tick uint64)) {
 	}
 }
 
+// keepLate lets replica 4 complete the certificate of a transaction once a barrier or a change has reached the others.
+// No endorsement may have a condition.
+func (c *cluster) keepLate(x *Transaction) {
+	c.filter = func(f *flight) bool {
+		if e, ok := f.msg.(*Endorsement); ok && len(e.Conds) > 0 {
+			c.Errorf("replica %d endorses %v only if %v is dropped", e.By, e.ID, e.Conds)
+		}
+		if m, ok := f.msg.(*Transaction); ok && m.Upto != nil && f.to == 3 {
+			c.queue = append(c.queue, *f) // so that the endorsement follows it
+			for _, id := range ids(1, 2, 3) {
+				c.queue = append(c.queue, flight{4, id, &Endorsement{By: 4, ID: x.ID, Digest: x.Digest()}})
+			}
+		}
+		return true
+	}
+}
+
 // Replica 4 completes the certificate of its transaction only after the change has reached the others.
 func TestChangeOutlastsATransactionThatIsKept(t *testing.T) {
 	x := setOf(1, "x", 1)
@@ -54,18 +71,7 @@ func TestChangeOutlastsATransactionThatIsKept(t *testing.T) {
 		c.send(4, setOf(1, "other", 1), 3)
 		c.tick(haste)
 	})
-	c.filter = func(f *flight) bool {
-		if e, ok := f.msg.(*Endorsement); ok && len(e.Conds) > 0 {
-			t.Errorf("replica %d endorses %v only if %v is dropped", e.By, e.ID, e.Conds)
-		}
-		if m, ok := f.msg.(*Transaction); ok && m.Next != nil && f.to == 3 {
-			c.queue = append(c.queue, *f) // so that the endorsement follows it
-			for _, id := range ids(1, 2, 3) {
-				c.queue = append(c.queue, flight{4, id, &Endorsement{By: 4, ID: x.ID, Digest: x.Digest()}})
-			}
-		}
-		return true
-	}
+	c.keepLate(x)
 	c.changedWithin(changeTicks, func(uint64) {})
 	if _, ok := c.replicas[3].data["x"]; !ok {
 		t.Error("the transaction was not kept")
@@ -178,12 +184,12 @@ func TestRenewedApprovalsKeepThePauses(t *testing.T) {
 	}
 }
 
-// A saboteur is replica 4 when it works against a change. The adversary of the simulator only mutates what honest code
-// says, and so neither submits changes nor holds back an endorsement until it does harm.
+// A saboteur is replica 4 when it works against a change or a barrier. The adversary of the simulator only mutates what
+// honest code says, and so neither submits changes nor holds back an endorsement until it does harm.
 type saboteur struct {
 	*cluster
 	rng    *rand.Rand
-	next   *Configuration
+	next   *Configuration // nil: it works against barriers
 	number uint64
 	signed []*Transaction
 }
@@ -195,18 +201,21 @@ func (s *saboteur) submit() {
 	}
 	s.number++
 	kinds := []*Transaction{setOf(s.number, "x", 1), setOf(s.number, "y", 1),
-		{ID: NewID(4, s.number), Ops: []Op{{At, "x", []byte("0")}}}, changeOf(s.number, s.next)}
-	two := []*Transaction{pick(s.rng, kinds[:3]), pick(s.rng, kinds)}
+		{ID: NewID(4, s.number), Ops: []Op{{At, "x", []byte("0")}}}, s.barrierOf(s.number)}
+	if s.next != nil {
+		kinds = append(kinds, changeOf(s.number, s.next))
+	}
+	two := []*Transaction{pick(s.rng, kinds[:3]), pick(s.rng, kinds[s.rng.IntN(len(kinds)):])}
 	for i, t := range []*Transaction{two[0], two[1], pick(s.rng, two)} {
 		s.queue = append(s.queue, flight{4, process.ID(1 + (s.number+uint64(i))%3), t})
 	}
 	s.signed = append(s.signed, two...)
 }
 
-// support endorses one of its recent transactions that is no change, or pledges to drop any open one.
+// support endorses one of its recent transactions that is no barrier, or pledges to drop any open one.
 func (s *saboteur) support() {
 	var m process.Msg
-	if t := pick(s.rng, s.signed[max(0, len(s.signed)-8):]); t.Next == nil && s.rng.IntN(4) > 0 {
+	if t := pick(s.rng, s.signed[max(0, len(s.signed)-8):]); t.Upto == nil && s.rng.IntN(4) > 0 {
 		m = &Endorsement{By: 4, ID: t.ID, Digest: t.Digest()}
 	} else if open := s.replicas[1].open; len(open) > 0 {
 		m = &signed.Vote{Phase: signed.Pledge, By: 4, N: uint64(pick(s.rng, open).id), Digest: drop}
