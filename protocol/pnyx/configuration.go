@@ -16,6 +16,9 @@ import (
 // MaxDocument bounds the Document of a Configuration, in bytes. A host with small frames gets a lower bound.
 const MaxDocument = 256 << 10
 
+// MaxEras bounds the number of configurations, and MaxChainBytes their bytes together.
+const MaxEras, MaxChainBytes = maxEra, maxChain
+
 // A Configuration says who the members are during one era, and under which rules they endorse. It is never changed.
 type Configuration struct {
 	Era    uint64       // from 1

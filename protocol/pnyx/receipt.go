@@ -111,8 +111,11 @@ func (d *Decision) wrong(g signed.Group) error {
 // Signers returns the replicas that endorsed the transaction, and those whose signatures prove what became of it.
 func (d *Decision) Signers() (endorsed, proved []process.ID) {
 	if d.Case != nil {
-		for _, e := range d.Case.Endorsements {
-			endorsed = append(endorsed, e.By)
+		digest := d.Case.Transaction.Digest()
+		for _, e := range d.Case.Endorsements { // The proof does not cover them, so anybody can add others.
+			if e.ID == d.ID && e.Digest == digest && !slices.Contains(endorsed, e.By) {
+				endorsed = append(endorsed, e.By)
+			}
 		}
 	}
 	for _, v := range d.Proof.Votes {
