@@ -53,6 +53,8 @@ type Identity struct {
 	// Founders is the number of founding members, whose replica IDs count from 1. Only a founder that signs has it,
 	// and not if release 0.2 or earlier created the directory.
 	Founders int `json:"founders,omitempty"`
+	// Consortium is empty in other clusters.
+	Consortium Consortium `json:"consortium,omitzero"`
 	// Network describes the open network that the member belongs to; nil in a cluster. Only its mode reads it.
 	Network json.RawMessage `json:"network,omitempty"`
 	// Replicas are the member's replicas of further consensus groups.
