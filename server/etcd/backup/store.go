@@ -15,6 +15,8 @@ const (
 	keyStore = "althingStore"
 	// storeFormat is the version of StoreInfo, and of the chunks of all protocols.
 	storeFormat = 1
+	// rulesFormat is that of a StoreInfo with Rules. Earlier releases refuse it, because they would ignore them.
+	rulesFormat = 2
 )
 
 // ErrIncomplete says that no backup was taken, because it would have lacked data of the cluster.
@@ -62,6 +64,9 @@ func (w *writer) store(s Store) error {
 		return err
 	}
 	info.Format, info.Chunks, info.Bytes = storeFormat, chunks, size
+	if len(info.Rules) > 0 {
+		info.Format = rulesFormat
+	}
 	record, err := json.Marshal(&info)
 	if err != nil {
 		return err
@@ -74,7 +79,7 @@ func (f *File) storeInfo(record []byte) error {
 	if err := json.Unmarshal(record, f.Store); err != nil {
 		return fmt.Errorf("the description of the store's data: %w", err)
 	}
-	if f.Store.Format != storeFormat {
+	if f.Store.Format != storeFormat && f.Store.Format != rulesFormat {
 		return fmt.Errorf("the store's data have format %d: use the release that wrote them", f.Store.Format)
 	}
 	if f.Store.Bytes < 0 || f.Store.Bytes > f.Size {

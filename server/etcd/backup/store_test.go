@@ -95,3 +95,19 @@ func TestBackupOfLowMember(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// TestRulesRaiseTheFormat: earlier releases read only format 1, and would restore a file without its rules.
+func TestRulesRaiseTheFormat(t *testing.T) {
+	for rules, format := range map[string]int{"": 1, "rules": 2} {
+		path := filepath.Join(t.TempDir(), "x.db")
+		source := backup.Source{Store: func(context.Context, func([]byte) error) (backup.StoreInfo, error) {
+			return backup.StoreInfo{Rules: []byte(rules)}, nil
+		}}
+		if err := source.Write(t.Context(), path, fill(t, &kv.Put{Key: []byte("k")})); err != nil {
+			t.Fatal(err)
+		}
+		if s := open(t, path, backup.Options{}).Store; s.Format != format || string(s.Rules) != rules {
+			t.Errorf("with %q: %+v", rules, s)
+		}
+	}
+}
