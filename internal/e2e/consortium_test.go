@@ -1,9 +1,12 @@
 package e2e
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,9 +15,11 @@ import (
 	"testing"
 	"time"
 
+	"althing/internal/signing"
 	"althing/internal/testsuite"
 	"althing/server/consortium/api"
 	"althing/server/consortium/client"
+	"althing/server/consortium/governance"
 )
 
 const (
@@ -219,6 +224,7 @@ func TestConsortiumChanges(t *testing.T) {
 		c.tx(centre, "receipt "+check, "is done")
 	}
 	c.tx(centre, "receipt before.json"+today, "add --history")
+	c.tx(centre, "receipt "+id+today, "warning: The proof predates the given keys")
 	c.tx(centre, "explain "+id, "set asset/1 west")
 
 	c.restartAll()
@@ -249,12 +255,52 @@ func (c *consortium) restartAfterApproval(h *host) {
 		}
 		return ""
 	})
+	replay := c.withdrawal(c.hostsNow()[1])
 	restart(edited)
 	c.awaitReady(h)
+	replay()
 	h.await("--policies is ignored")
 	c.tx(h, "submit set asset/9 1", "refused: set asset/9: the policy for asset/* lets only the owner")
 	c.tx(h, "config", "Approved by m1 (1 of 3)")
 	h.bootstrap = original
+}
+
+// withdrawal sends a member a signed withdrawal. replay restarts the member, and requires that it refuses the same.
+func (c *consortium) withdrawal(h *host) (replay func()) {
+	config, err := c.txClient(h).Configuration(c.t.Context())
+	c.check(err)
+	key, err := signing.Load(filepath.Join(h.dir, "signing.key"))
+	c.check(err)
+	signed, err := (&governance.Approval{Cluster: config.Cluster, Era: config.Era, Replica: config.Replica,
+		Issued: time.Now(), Change: governance.Change{Action: governance.Withdraw}}).Sign(key)
+	c.check(err)
+	body, err := json.Marshal(signed)
+	c.check(err)
+	send := func(want int) {
+		eventually(c.t, func(ctx context.Context) string {
+			q, err := http.NewRequestWithContext(ctx, http.MethodPost, h.clientURL()+"/tx/config",
+				bytes.NewReader(body))
+			c.check(err)
+			q.SetBasicAuth("root", rootPassword)
+			r, err := c.http.Do(q)
+			if err != nil {
+				return err.Error()
+			}
+			if r.Body.Close(); r.StatusCode == http.StatusServiceUnavailable {
+				return r.Status
+			} else if r.StatusCode != want {
+				c.t.Fatalf("the withdrawal: want status %d, got %s", want, r.Status)
+			}
+			return ""
+		})
+	}
+	send(http.StatusOK)
+	return func() {
+		h.kill()
+		c.serve(h)
+		c.awaitReady(h)
+		send(http.StatusConflict)
+	}
 }
 
 // restartAll kills all members under load. The founders return with the old policies, the new ones and none.
@@ -303,7 +349,20 @@ func (c *consortium) restoreRenamed() {
 		c.must(fmt.Sprintf("althing restore backup.db --name=%s --data-dir=%s --initial-cluster=%s", h.name, h.dir,
 			next.initialCluster()), nil)
 	}
-	next.found()
+	for _, h := range next.members {
+		next.newKey(h)
+	}
+	first := next.members[0]
+	next.serve(first, "--policies="+filepath.Join(c.dir, "first.yaml"))
+	if !strings.Contains(next.awaitExit(first), "start all members without --policies") {
+		c.t.Fatalf("%s does not refuse the founders' policies: %s", first.name, first.lastLine())
+	}
+	for _, h := range next.members {
+		next.serve(h)
+	}
+	for _, h := range next.members {
+		next.awaitReady(h)
+	}
 	next.audit(c.snapshot())
 	next.tx(next.members[0], "submit set audited/3 x", "does not let this member")
 	next.tx(next.members[3], "submit set audited/3 x", "is done")

@@ -55,18 +55,14 @@ func planConsortium(s *rig.Scenario, r *rng.Source) {
 	addCommon(s, r)
 }
 
-// addPolicies gives the founders the first policies, at every start. A joiner gets none. Restored members get the same
-// flag, which selects the policies in the backup, unless those cannot be met by them.
+// addPolicies gives the founders the first policies, at every start. A joiner gets none. Restored members get those
+// in the backup, unless those cannot be met by them.
 func addPolicies(s *rig.Scenario, charter *workload.Charter) {
 	text := charter.Policies()
 	if len(text) == 0 {
 		return
 	}
 	s.Logf("policies:\n%s", text)
-	rules, err := policy.Parse(text)
-	if err != nil {
-		panic(err) // The charter has written them.
-	}
 	s.Configure = append(s.Configure, func(m *rig.Machine, c *member.Config, settings *mode.Settings) {
 		if len(m.Join)+len(m.Others) > 0 {
 			return
@@ -74,6 +70,12 @@ func addPolicies(s *rig.Scenario, charter *workload.Charter) {
 		file := text
 		if strings.HasPrefix(m.Name, "r") && !charter.FitsFounders() {
 			file = append([]byte("# A new file.\n"), text...)
+		} else if strings.HasPrefix(m.Name, "r") {
+			file = charter.Policies()
+		}
+		rules, err := policy.Parse(file)
+		if err != nil {
+			panic(err) // The charter has written them.
 		}
 		c.Protocol, settings.Consortium.Policies = pnyx.Under(pnyx.Policed(rules)), file
 		c.Protocol.Variant = consortium.PoliciesVariant(file)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"althing/process"
+	"althing/protocol/pnyx"
 	"althing/server/consortium/governance"
 	"althing/server/evidence"
 )
@@ -17,6 +18,13 @@ const (
 	Format = 1
 	// EraFormat is that of a receipt of a later era, and of a History.
 	EraFormat = 2
+
+	// MaxReceiptBytes bounds the JSON of a Receipt or a History. It holds, in base64, the longest history that the
+	// protocol permits, with the signatures of each change, and the proof of the largest transaction.
+	MaxReceiptBytes = (pnyx.MaxChainBytes + pnyx.MaxEras*certificateBytes + proofBytes) / 3 * 4
+	// certificateBytes is the allowance for what the average change has beside its configuration.
+	certificateBytes = 64 << 10
+	proofBytes       = 8 * maxBody
 )
 
 // A History has the decisions that changed a consortium's configuration. It links the keys of any two eras.
@@ -58,6 +66,10 @@ type Proven struct {
 	Operations  string   `json:"operations,omitempty"`
 	Endorsed    []string `json:"endorsed,omitempty"` // names of members
 	Signed      []string `json:"signed"`
+	// Predates says that the proof is of an era before that of the trusted keys. Departed are its signers whose keys
+	// are not among those. They can still sign for their era, so the proof is only as good as they are.
+	Predates bool     `json:"predates,omitempty"`
+	Departed []string `json:"departed,omitempty"`
 }
 
 // Parse reads a receipt.
@@ -126,8 +138,23 @@ func (r *Receipt) Check(group governance.Members) (Proven, error) {
 	return p, nil
 }
 
-// String summarizes what was proven.
-func (p *Proven) String() string {
+// Caveat says why the trusted keys alone do not vouch for the proof; "" if they do.
+func (p *Proven) Caveat() string {
+	if !p.Predates {
+		return ""
+	}
+	text := fmt.Sprintf("The proof predates the given keys, and %d of its %d signers have left since", len(p.Departed),
+		len(p.Signed))
+	if len(p.Departed) == 0 {
+		return text + "."
+	}
+	return fmt.Sprintf("%s (%s). Former members can still sign for their era.", text, strings.Join(p.Departed, ", "))
+}
+
+// String summarizes what was proven, with the Caveat.
+func (p *Proven) String() string { return strings.TrimSuffix(p.summary()+"\n"+p.Caveat(), "\n") }
+
+func (p *Proven) summary() string {
 	if p.Outcome != "done" {
 		return fmt.Sprintf("transaction %s of %s was dropped, and nothing of it will ever be done. Signed by %s.",
 			p.Transaction, p.Submitter, strings.Join(p.Signed, ", "))

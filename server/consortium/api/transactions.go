@@ -68,7 +68,8 @@ type Member interface {
 type Answer struct {
 	ID string `json:"id,omitempty"`
 	// Outcome is "done", "refused", "dropped" or "void": nothing of it was or will be done; "open", "unknown", or
-	// "forgotten": it is finished, and this member does not know how.
+	// "forgotten": it is finished, and this member does not know how; or "unconfirmed": it is done or
+	// void, and too few members know which.
 	Outcome string `json:"outcome"`
 	Text    string `json:"text,omitempty"`
 	// Operations has those of a transaction that was asked about, shortened.
@@ -241,6 +242,10 @@ func withRecord(known pnyx.Account, record *receipts.Record) pnyx.Account {
 	case record.Void:
 		return pnyx.Account{Outcome: "void", Transaction: d.Case.Transaction, Text: fmt.Sprintf(
 			"transaction %v changed nothing: what it requires did not hold when its turn came", d.ID)}
+	case record.Unconfirmed:
+		return pnyx.Account{Outcome: "unconfirmed", Receipt: record.Decision, Transaction: d.Case.Transaction,
+			Text: fmt.Sprintf("transaction %v was decided, but too few members still know whether what it requires "+
+				"held when its turn came: read its keys", d.ID)}
 	}
 	endorsed, _ := d.Signers()
 	text := fmt.Sprintf("transaction %v is done, and was endorsed by %d", d.ID, len(endorsed))

@@ -25,7 +25,7 @@ import (
 )
 
 const (
-	// maxResponseBytes bounds all responses but an export. A receipt contains the operations, which may take 4 MiB.
+	// maxResponseBytes bounds all responses but an export, a receipt and a history.
 	maxResponseBytes = 32 << 20
 	// maxReads bounds how often Get reads a value that changes before a quorum can confirm it.
 	maxReads = 4

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"althing/protocol/pnyx"
 )
 
 // fakeMember returns a client of a member that answers each request with the same status and body.
@@ -73,5 +75,25 @@ func TestWaitReturnsLatestAnswerWhenCanceled(t *testing.T) {
 	defer s.Close()
 	if a, err := (&Client{URL: s.URL}).Wait(ctx, "1.1"); a.Outcome != "open" || !errors.Is(err, context.Canceled) {
 		t.Errorf("%+v, %v", a, err)
+	}
+}
+
+func TestConfigurationWithKeysInAName(t *testing.T) {
+	c := fakeMember(t, http.StatusOK, `{"members": [{"name": "a=K1,n4"}]}`)
+	if _, err := c.Configuration(t.Context()); err == nil || !strings.Contains(err.Error(), "equals signs") {
+		t.Error(err)
+	}
+}
+
+// The longest history fits in base64, and an answer that is too long is not taken for a malformed one.
+func TestResponseLimits(t *testing.T) {
+	for _, path := range []string{historyPath, "/tx/1.1/receipt"} {
+		if limit := limitOf(path); limit <= pnyx.MaxChainBytes/3*4 {
+			t.Errorf("%s is limited to %d bytes", path, limit)
+		}
+	}
+	c := fakeMember(t, http.StatusOK, strings.Repeat(" ", maxResponseBytes+1))
+	if _, err := c.Troubled(t.Context()); err == nil || !strings.Contains(err.Error(), "is longer than") {
+		t.Error(err)
 	}
 }

@@ -16,7 +16,7 @@ import (
 const configPath = "/tx/config"
 
 // Configuration returns the members, the policies and the pending changes. It trusts the member, even with MemberKeys,
-// and does not remove control characters from its text.
+// and does not remove control characters from its text. It refuses members whose names are invalid.
 func (c *Client) Configuration(ctx context.Context) (*api.Configuration, error) {
 	b, err := c.fetch(ctx, configPath)
 	if err != nil && strings.HasPrefix(err.Error(), `"config" is no transaction`) {
@@ -27,6 +27,12 @@ func (c *Client) Configuration(ctx context.Context) (*api.Configuration, error) 
 	config := new(api.Configuration)
 	if err := json.Unmarshal(b, config); err != nil {
 		return nil, fmt.Errorf("read the answer of %s: %w", c.URL, err)
+	}
+	for _, m := range config.Members { // Callers build lists of trusted keys from them.
+		if err := governance.CheckName(m.Name); err != nil {
+			return nil, fmt.Errorf("%s reports a member with the %w; restart it with other names in --member-keys",
+				c.URL, err)
+		}
 	}
 	return config, nil
 }

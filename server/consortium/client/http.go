@@ -15,7 +15,10 @@ import (
 	"althing/server/consortium/api"
 )
 
-const exportPath = "/tx/export"
+const (
+	exportPath  = "/tx/export"
+	historyPath = "/tx/history"
+)
 
 func (c *Client) httpClient() *http.Client { return cmp.Or(c.HTTP, http.DefaultClient) }
 
@@ -24,6 +27,17 @@ type reply struct {
 	status int
 	header http.Header
 	body   []byte
+}
+
+// limitOf returns how many bytes the response for a path may have.
+func limitOf(path string) int64 {
+	switch {
+	case strings.HasPrefix(path, exportPath):
+		return api.MaxExportBytes
+	case path == historyPath || strings.HasSuffix(path, "/receipt"):
+		return api.MaxReceiptBytes
+	}
+	return maxResponseBytes
 }
 
 // do sends a request.
@@ -40,11 +54,11 @@ func (c *Client) do(ctx context.Context, method, path, body string) (reply, erro
 		return reply{}, err
 	}
 	defer response.Body.Close()
-	limit := int64(maxResponseBytes)
-	if strings.HasPrefix(path, exportPath) {
-		limit = api.MaxExportBytes
+	limit := limitOf(path)
+	b, err := io.ReadAll(io.LimitReader(response.Body, limit+1))
+	if err == nil && int64(len(b)) > limit {
+		return reply{}, fmt.Errorf("the answer of %s is longer than %d bytes: ask another member", c.URL, limit)
 	}
-	b, err := io.ReadAll(io.LimitReader(response.Body, limit))
 	if err == nil && response.StatusCode == http.StatusNotFound && bytes.HasPrefix(b, []byte("404")) {
 		err = fmt.Errorf("%s has no transactions: its cluster needs --protocol=pnyx", c.URL)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 
 	"althing/internal/printable"
 	"althing/internal/signing"
@@ -24,7 +25,7 @@ func (c *Client) Receipt(ctx context.Context, id string) ([]byte, error) {
 
 // History returns the changes of the configuration, as JSON, for VerifyReceiptWithHistory. It verifies nothing.
 func (c *Client) History(ctx context.Context) ([]byte, error) {
-	b, err := c.fetch(ctx, "/tx/history")
+	b, err := c.fetch(ctx, historyPath)
 	if err == nil {
 		_, err = api.ParseHistory(b)
 	}
@@ -60,7 +61,8 @@ func (c *Client) verifyDone(ctx context.Context, id, operations string) error {
 
 // VerifyReceipt checks the signatures of a receipt offline, and returns what they prove. known has the keys of all
 // members at some time: that of the transaction, or any other that the changes in the receipt link to it. If known is
-// empty, the caller trusts whoever supplied the receipt for the keys in it.
+// empty, the caller trusts whoever supplied the receipt for the keys in it. See api.Proven.Predates for keys that are
+// newer than the transaction.
 func VerifyReceipt(receipt []byte, known map[string]PublicKey) (api.Proven, error) {
 	return verify(receipt, nil, known, false)
 }
@@ -88,13 +90,23 @@ func verify(receipt []byte, history *api.History, known map[string]PublicKey, cu
 		r.Changes = history.Changes
 	}
 	group, err := r.Signers()
+	predates := false
 	if err == nil && len(known) > 0 && !group.Are(known) {
-		group, err = linkedGroup(r, known, current)
+		group, err = linkedGroup(r, known, true)
+		if predates = errors.Is(err, governance.ErrSuperseded); predates && !current {
+			group, err = linkedGroup(r, known, false)
+		}
 	}
 	if err != nil {
 		return api.Proven{}, err
 	}
-	return r.Check(group)
+	p, err := r.Check(group)
+	if p.Predates = predates && err == nil; p.Predates {
+		p.Departed = slices.DeleteFunc(slices.Clone(p.Signed), func(name string) bool {
+			return known[name] == group.Named(name).Key
+		})
+	}
+	return p, err
 }
 
 // linkedGroup returns the members of a receipt's era, if its changes link them to the known keys.

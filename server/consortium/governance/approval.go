@@ -70,3 +70,13 @@ func (s *SignedApproval) Open(
 	}
 	return a, nil
 }
+
+// Follows returns an error unless the approval was signed after the last one that the member has received. A last time
+// that Open would refuse as too late is from a clock that has been corrected since, and does not count.
+func (a *Approval) Follows(last, now time.Time) error {
+	if a.Issued.After(last) || last.After(now.Add(MaxSkew)) {
+		return nil
+	}
+	return fmt.Errorf("this approval has been sent before, or is older than one that was signed at %s: run the "+
+		"command again once your clock has passed that time", last.UTC().Format(time.RFC3339))
+}

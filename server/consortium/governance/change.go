@@ -32,7 +32,7 @@ const (
 	Withdraw    Action = "withdraw" // takes back the member's approval
 )
 
-// maxName bounds the name of an added member, in bytes.
+// maxName bounds the name of a member, in bytes.
 const maxName = 255
 
 // ErrInEffect says that the configuration is already what a change asks for.
@@ -163,11 +163,19 @@ func (d *Document) remove(old *Member) {
 	d.Members = slices.DeleteFunc(d.Members, func(m Member) bool { return m.Replica == old.Replica })
 }
 
+// CheckName returns an error for a member's name that could be misread in a list such as --member-keys.
+func CheckName(name string) error {
+	unfit := func(r rune) bool { return !unicode.IsGraphic(r) || unicode.IsSpace(r) || r == ',' || r == '=' }
+	if name == "" || len(name) > maxName || strings.ContainsFunc(name, unfit) {
+		return fmt.Errorf("name %.80q: expected 1 to %d bytes without spaces, commas and equals signs", name, maxName)
+	}
+	return nil
+}
+
 // admit numbers and adds a member, in the place of old unless that is nil.
 func (d *Document) admit(m Member, old *Member) error {
-	unfit := func(r rune) bool { return !unicode.IsGraphic(r) || unicode.IsSpace(r) || r == ',' || r == '=' }
-	if old == nil && (m.Name == "" || len(m.Name) > maxName || strings.ContainsFunc(m.Name, unfit)) {
-		return fmt.Errorf("name %q: expected 1 to %d bytes without spaces, commas and equals signs", m.Name, maxName)
+	if err := CheckName(m.Name); err != nil {
+		return err
 	}
 	if max(d.LastReplica, d.LastNumber) == math.MaxUint16 {
 		return errors.New("all replica IDs have been used: restore a backup to a new cluster")

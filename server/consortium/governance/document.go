@@ -94,6 +94,9 @@ func (g Members) validate() error {
 		return fmt.Errorf("a consortium has from 1 to %d members, not %d", process.MaxGroup, len(g))
 	}
 	for i, m := range g {
+		if err := CheckName(m.Name); err != nil {
+			return err
+		}
 		switch before := g[:i]; {
 		case m.Replica == 0 || m.Number == 0 || i > 0 && m.Replica <= g[i-1].Replica:
 			return fmt.Errorf("member %q has an invalid number", m.Name)

@@ -136,3 +136,28 @@ func TestApprovalIsBound(t *testing.T) {
 		}
 	}
 }
+
+// TestNamesCannotCarryKeys: a name that would add entries to --member-keys enters no document.
+func TestNamesCannotCarryKeys(t *testing.T) {
+	const name = "a=K1,b=K2,n4"
+	chain, add := founding(), Change{Action: Add, Name: "n5", PeerURLs: urls(5)}
+	d := plan(t, chain, add)
+	d.Members[3].Name, chain[0].Members[3].Name = name, name
+	if _, err := Plan(chain, &add); err == nil {
+		t.Error("a change is planned")
+	}
+	if _, err := Decode(d.Encode()); err == nil {
+		t.Error("a document is decoded")
+	}
+}
+
+func TestApprovalIsUsedOnce(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	a := Approval{Issued: now}
+	for last, want := range map[time.Time]bool{{}: true, now.Add(-1): true, now: false, now.Add(MaxSkew): false,
+		now.Add(time.Hour): true} {
+		if err := a.Follows(last, now); (err == nil) != want {
+			t.Errorf("after one of %v: %v", last, err)
+		}
+	}
+}

@@ -14,8 +14,8 @@ import (
 var (
 	// ErrUnknownKeys says that the trusted keys are not those of the members of any era in a history.
 	ErrUnknownKeys = errors.New("the trusted keys are not those of any era")
-	// ErrSuperseded says that a proof is of an era before that of the trusted keys. It shows what happened then, but
-	// the members of that time cannot vouch for the present.
+	// ErrSuperseded says that a proof is of an era before that of the trusted keys. The members of that time
+	// may have left, and cannot vouch for the present.
 	ErrSuperseded = errors.New("the proof is signed by members of an era before that of the trusted keys")
 )
 
@@ -109,7 +109,8 @@ func (g Members) Are(keys map[string]signing.Public) bool {
 }
 
 // Trust returns the members of an era, if the history links them to the trusted keys of all members of any era. If
-// current is set, that must not be a later one.
+// current is set, that must not be a later one. Later keys show only who the members were: a quorum of those can still
+// sign anything for their era, even after they have left.
 func (h *History) Trust(era uint64, keys map[string]signing.Public, current bool) (Members, error) {
 	if h.Members(era) == nil {
 		return nil, fmt.Errorf("the history ends before era %d", era)

@@ -41,6 +41,8 @@ type Record struct {
 	ID       pnyx.ID
 	Void     bool   // it was decided, but its preconditions did not hold when it was applied
 	Decision []byte // an encoded pnyx.Decision
+	// Unconfirmed says that Void is the word of too few other members. It is neither stored nor sent.
+	Unconfirmed bool
 }
 
 // Append appends all fields but the ID.

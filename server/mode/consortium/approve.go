@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 
 	"althing/internal/signing"
 	"althing/process"
@@ -21,25 +19,18 @@ import (
 // settleElections is how long an approval waits for the log to follow the previous change, in election timeouts.
 const settleElections = 10
 
-// approvals serializes the instructions of this member's operators.
-type approvals struct {
-	mu sync.Mutex
-	// used has the signatures that were accepted, until they expire: a replay could undo a withdrawal.
-	used map[string]time.Time
-}
-
-// use returns an error if a signed approval has been seen before.
-func (a *approvals) use(s *governance.SignedApproval, issued, now time.Time) error {
-	if _, replayed := a.used[string(s.Signature)]; replayed {
-		return errors.New("this approval has been sent before: run the command again")
-	}
-	for signature, at := range a.used {
-		if now.Sub(at) > governance.MaxSkew {
-			delete(a.used, signature)
+// useApproval notes an approval durably, unless it is not the latest: a replay could undo a withdrawal.
+func (m *Mode) useApproval(a *governance.Approval) (refused error) {
+	err := m.Host.Self.Update(func(id *core.Identity) bool {
+		if refused = a.Follows(id.Consortium.LastApproval, m.Host.Clock.Date()); refused == nil {
+			id.Consortium.LastApproval = a.Issued
 		}
+		return refused == nil
+	})
+	if err != nil {
+		return fmt.Errorf("note the approval in the data directory: %w", err)
 	}
-	a.used[string(s.Signature)] = issued
-	return nil
+	return refused
 }
 
 // Approve implements api.Member.
@@ -50,10 +41,7 @@ func (m *Mode) Approve(ctx context.Context, s *governance.SignedApproval) (diges
 	if err != nil {
 		return "", err
 	}
-	m.approvals.mu.Lock()
-	err = m.approvals.use(s, a.Issued, h.Clock.Date())
-	m.approvals.mu.Unlock()
-	if err != nil {
+	if err := m.useApproval(a); err != nil {
 		return "", err
 	}
 	m.CatchUp(ctx, api.NoncePrefix) // If it stays behind, the approval is for an era that has ended, and has no effect.
@@ -111,6 +99,8 @@ func (m *Mode) requireDocument(v *view) error {
 		return errJoining
 	case v.era == 1 && m.founding.lost:
 		return errFoundingLost
+	case v.era == 1 && slices.ContainsFunc(v.voters, func(id process.ID) bool { return m.names[id] == "" }):
+		return errUnnamed
 	}
 	return nil
 }
@@ -137,26 +127,36 @@ func (m *Mode) plan(ctx context.Context, v *view, a *governance.Approval) (*gove
 		}
 	}
 	if v.era == 1 { // Later, peers of earlier releases are refused.
-		if err := m.checkReleases(next); err != nil {
+		if err := checkReleases(next, h.Self.Replica(), m.replica.PeerWireVersion); err != nil {
 			return nil, err
 		}
 	}
 	return next, m.checkAddresses(next)
 }
 
-// checkReleases returns an error that names a member which stays, and may not understand the change.
-func (m *Mode) checkReleases(next *governance.Document) error {
+// checkReleases returns an error that names a member which stays, and may not understand the change. Members that have
+// not been reached may be lost, so they are tolerated if neither the old group nor the new one needs them for a quorum.
+func checkReleases(next *governance.Document, self process.ID, versionOf func(process.ID) int) error {
+	quorate := func(g governance.Members) bool {
+		upgraded := 0
+		for _, id := range g.Voters() { // An earlier release cannot join.
+			if id == self || next.Previous.Replica(id) == nil || versionOf(id) >= wireVersion {
+				upgraded++
+			}
+		}
+		return upgraded >= g.Quorum()
+	}
 	for _, member := range next.Members {
-		if member.Replica == m.Host.Self.Replica() || !next.Stays(member.Replica) {
+		if member.Replica == self || !next.Stays(member.Replica) {
 			continue
 		}
-		switch v := m.replica.PeerWireVersion(member.Replica); {
-		case v < 0:
-			return fmt.Errorf("member %s has not been reached since this one started, so its release is unknown: "+
-				"start it, or remove or replace it first", member.Name)
-		case v < wireVersion:
+		switch v := versionOf(member.Replica); {
+		case v < 0 && !(quorate(next.Previous) && quorate(next.Members)):
+			return fmt.Errorf("member %s has not been reached since this one started, and without it no quorum is "+
+				"known to run this release: start it, or remove or replace it first", member.Name)
+		case v >= 0 && v < wireVersion:
 			return fmt.Errorf("member %s runs an earlier release, which cannot change the configuration: upgrade it "+
-				"first", member.Name)
+				"first; if it is lost, restart this member", member.Name)
 		}
 	}
 	return nil

@@ -27,6 +27,8 @@ func (m *Mode) backUp(ctx context.Context, put func([]byte) error) (info backup.
 	if len(absent) > faulty {
 		info.Caveat = "the backup lacks the transactions that its member had missed, because it was taken in this " +
 			"state: " + m.peers.Describe(absent)
+	} else if stale := m.CatchUp(ctx, ""); stale != "" { // Earlier releases answer the first too, but nobody signs it.
+		info.Caveat = "the backup may lack transactions, because " + stale
 	}
 	var items []pnyx.Item
 	var v *view

@@ -14,7 +14,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"althing/process"
 	"althing/protocol/pnyx"
@@ -46,17 +45,18 @@ type Settings struct {
 // Mode is the deployment mode of a consortium.
 type Mode struct {
 	*bft.Mode
-	settings  Settings
-	signing   bft.Signing
-	storage   *leaderless.Storage
-	view      atomic.Pointer[view]
-	rounds    rounds
-	approvals approvals
-	amended   atomic.Bool // see amend
+	settings Settings
+	signing  bft.Signing
+	storage  *leaderless.Storage
+	view     atomic.Pointer[view]
+	rounds   rounds
+	amended  atomic.Bool // see amend
 
 	// These are set by ConfigureNode.
 	founding  founding
+	names     map[process.ID]string // see trustedNames
 	storeKeys *storeKeys
+	notary    *notary
 	archive   *receipts.Archive
 	recorder  *recorder
 
@@ -70,8 +70,7 @@ func Runs(p process.Protocol) bool { return p.Facts.Stores && bft.Runs(p) }
 
 // New returns the mode for a member. cacheBytes is the size of the record cache; 0 selects the default.
 func New(h *deploy.Host, keys bft.Signing, s Settings, cacheBytes int64) *Mode {
-	m := &Mode{Mode: bft.New(h, keys), settings: s, signing: keys, storage: leaderless.NewStorage(h, cacheBytes),
-		approvals: approvals{used: make(map[string]time.Time)}}
+	m := &Mode{Mode: bft.New(h, keys), settings: s, signing: keys, storage: leaderless.NewStorage(h, cacheBytes)}
 	m.view.Store(&view{standing: pnyx.Joining, outdated: make(chan struct{})})
 	return m
 }
@@ -84,6 +83,7 @@ func (m *Mode) Join(ctx context.Context, a deploy.JoinAttempt) (*core.Identity, 
 	id, err := m.JoinConfirmed(ctx, a)
 	if err == nil {
 		id.Format, id.Amended = core.AmendableFormat, true
+		id.Consortium.JoinedWith = slices.Sorted(maps.Keys(id.Keys))
 	}
 	return id, err
 }
@@ -112,6 +112,8 @@ func (m *Mode) ConfigureNode(o *node.Options) error {
 		return logKeys(group)
 	}
 	m.storeKeys = newStoreKeys(ring, id.Keys)
+	m.notary = &notary{cluster: id.Cluster, self: id.Replica, key: m.signing.Key, keyOf: m.storeKeys.of}
+	m.keepNames()
 	m.amended.Store(id.Amended)
 	rules, err := m.foundingRules()
 	if err != nil {
@@ -125,7 +127,19 @@ func (m *Mode) ConfigureNode(o *node.Options) error {
 	m.recorder = &recorder{host: h, archive: m.archive}
 	m.storage.Stepped = m.stepped
 	return m.storage.Open(o, pnyx.Governed(p, rules, governance.RulesOf), process.Config{Heartbeat: h.Heartbeat,
-		Known: &process.Group{Voters: slices.Sorted(maps.Keys(id.Keys))}})
+		Known: &process.Group{Voters: knownVoters(id, h.Store.State().Group.Voters)}})
+}
+
+// knownVoters returns those from whom a member without data takes them. The identity's keys would not do, because they
+// include those of removed members. Nor would the voters of a log that has not reached this member's admission.
+func knownVoters(id *core.Identity, logged []process.ID) []process.ID {
+	switch {
+	case slices.Contains(logged, id.Replica):
+		return slices.Clone(logged)
+	case id.Consortium.JoinedWith != nil:
+		return id.Consortium.JoinedWith
+	}
+	return slices.Sorted(maps.Keys(id.Keys)) // A founder has its voters in the WAL.
 }
 
 // Start makes Run collect the store's evidence too.
@@ -135,7 +149,7 @@ func (m *Mode) Start() {
 	m.replica = h.Node.Leaderless(leaderless.Group)
 	m.CollectEvidence(leaderless.Group, m.accusations)
 	m.peers = leaderless.NewPeers(h, m.replica, leaderless.AnswerFrontier(m.replica))
-	m.replica.Answer(m.answer)
+	m.replica.Answer(m.answerPeer)
 }
 
 // inspect calls f on the store's event loop.

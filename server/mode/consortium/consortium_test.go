@@ -153,7 +153,7 @@ func TestVerdict(t *testing.T) {
 		complete bool
 		want     *receipts.Record
 	}{
-		{[]*testimony{done}, false, nil}, {[]*testimony{done}, true, done.Record}, {[]*testimony{void}, true, nil},
+		{[]*testimony{done}, false, nil}, {[]*testimony{void}, true, nil},
 		{[]*testimony{done, void}, true, nil}, {[]*testimony{done, void, void}, false, void.Record},
 		{[]*testimony{void, done, done}, false, done.Record}, {[]*testimony{{done.Record, false}}, false, done.Record},
 	} {
@@ -161,14 +161,20 @@ func TestVerdict(t *testing.T) {
 			t.Errorf("case %d: %+v", i, got)
 		}
 	}
+	if got := verdict([]*testimony{done}, 2, true); got == nil || !got.Unconfirmed || done.Unconfirmed {
+		t.Errorf("the only record that is left: %+v", got)
+	}
 }
 
-// TestSavedRules: restored members keep their numbers by name, and an old flag does not bring back old policies.
+// TestSavedRules: restored members keep their numbers by name, and neither an old flag nor a backup overrides the
+// other.
 func TestSavedRules(t *testing.T) {
 	s := savedRules{Policies: []byte("now"), Numbers: map[string]process.ID{"b": 5, "c": 2}, LastNumber: 6,
 		Variant: PoliciesVariant([]byte("first")) + " data 00"}
-	if !s.apply(nil) || !s.apply([]byte("now")) || !s.apply([]byte("first")) || s.apply([]byte("new")) {
-		t.Error("only a new file may replace the saved policies")
+	for given, want := range map[string]bool{"": true, "now": true, "first": false, "new": false} {
+		if use, err := s.apply([]byte(given)); use != want || (err != nil) != (given == "first") {
+			t.Errorf("with the file %q: %v, %v", given, use, err)
+		}
 	}
 	numbers := func(names ...string) (all []process.ID) {
 		for _, m := range s.founders(names) {

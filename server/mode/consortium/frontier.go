@@ -2,7 +2,6 @@ package consortium
 
 import (
 	"bytes"
-	"errors"
 	"slices"
 
 	"althing/internal/wire"
@@ -12,8 +11,6 @@ import (
 // maxFrontier bounds an encoded frontier, which the event loop reads again and again. An honest one has a few kilobytes
 // for each member at most.
 const maxFrontier = 512 << 10
-
-var errFrontier = errors.New("sends an invalid answer")
 
 // A frontier has the transactions that one member has finished or endorsed.
 //
@@ -54,7 +51,7 @@ func parseFrontier(b []byte) (*frontier, error) {
 		f.endorsed = append(f.endorsed, endorsed{pnyx.ID(d.Uint()), d.Bytes()})
 	}
 	if d.Bad {
-		return nil, errFrontier
+		return nil, errInvalidAnswer
 	}
 	return f, nil
 }

@@ -20,31 +20,44 @@ const (
 var (
 	errEarlierRelease = errors.New("runs an earlier release")
 	errNoAnswer       = errors.New("does not answer")
+	errInvalidAnswer  = errors.New("sends an invalid answer")
 )
 
-// answer is the node.Answerer of the store. An empty answer is a failure.
-func (m *Mode) answer(_ context.Context, _ process.ID, question []byte) []byte {
+// answerPeer is the node.Answerer of the store. An empty answer is a failure.
+func (m *Mode) answerPeer(_ context.Context, from process.ID, sealed []byte) []byte {
+	return m.notary.answer(from, sealed, func(question []byte) []byte { return m.answer(from, question) })
+}
+
+// answer answers a question that a present or former member has signed.
+func (m *Mode) answer(from process.ID, question []byte) []byte {
 	switch {
 	case len(question) == 0:
 	case question[0] == askFrontier:
 		return m.encodeFrontier()
 	case question[0] == askReceipt:
-		return m.encodeRecord(question[1:])
+		return m.encodeRecord(from, question[1:])
 	}
 	return nil
 }
 
 // ask sends a question to a member, which may be this one. An error is the predicate of a sentence about that member.
-func (m *Mode) ask(ctx context.Context, to process.ID, question []byte) (answer []byte, err error) {
+func (m *Mode) ask(ctx context.Context, to process.ID, question []byte) ([]byte, error) {
 	if to == m.Host.Self.Replica() {
-		answer = m.answer(ctx, to, question)
-	} else if v := m.replica.PeerWireVersion(to); v >= 0 && v < wireVersion {
-		return nil, errEarlierRelease
-	} else if answer, err = m.replica.Ask(ctx, to, question); errors.Is(err, node.ErrUnsupported) {
-		return nil, errEarlierRelease
-	}
-	if err != nil || len(answer) == 0 {
+		if answer := m.answer(to, question); len(answer) > 0 {
+			return answer, nil
+		}
 		return nil, errNoAnswer
 	}
-	return answer, nil
+	if v := m.replica.PeerWireVersion(to); v >= 0 && v < wireVersion {
+		return nil, errEarlierRelease
+	}
+	return m.notary.ask(to, question, func(sealed []byte) ([]byte, error) {
+		answer, err := m.replica.Ask(ctx, to, sealed)
+		if errors.Is(err, node.ErrUnsupported) {
+			return nil, errEarlierRelease
+		} else if err != nil || len(answer) == 0 {
+			return nil, errNoAnswer
+		}
+		return answer, nil
+	})
 }

@@ -35,12 +35,19 @@ func (m *Mode) openArchive() {
 }
 
 // encodeRecord answers askReceipt. The first byte says whether a record follows.
-func (m *Mode) encodeRecord(question []byte) []byte {
+func (m *Mode) encodeRecord(asker process.ID, question []byte) []byte {
 	d := wire.Decoder{B: question}
-	if r := m.archive.Get(pnyx.ID(d.Uint())); r != nil && d.Done() {
-		return r.Append([]byte{1})
+	if id := pnyx.ID(d.Uint()); d.Done() && m.mayRead(asker, id.Era()) {
+		if r := m.archive.Get(id); r != nil {
+			return r.Append([]byte{1})
+		}
 	}
 	return []byte{0}
+}
+
+// mayRead reports whether a replica may see the transactions of an era: a removed member gets no later ones.
+func (m *Mode) mayRead(asker process.ID, era uint64) bool {
+	return slices.Contains(m.view.Load().voters, asker) || era > 0 && m.membersOf(era).Replica(asker) != nil
 }
 
 // Archived implements api.Member.
@@ -96,7 +103,7 @@ func (m *Mode) fetchFrom(ctx context.Context, peer process.ID, id pnyx.ID, group
 }
 
 // verdict returns the record to believe, or nil. Enough witnesses include an honest one. If all have answered and there
-// are fewer, an undisputed receipt is returned for what it proves.
+// are fewer, an undisputed receipt is returned for what it proves, as unconfirmed.
 func verdict(all []*testimony, witnesses int, complete bool) *receipts.Record {
 	var done, void []*receipts.Record
 	for _, t := range all {
@@ -112,8 +119,12 @@ func verdict(all []*testimony, witnesses int, complete bool) *receipts.Record {
 	switch {
 	case len(void) >= witnesses:
 		return void[0]
-	case len(done) >= witnesses, complete && len(done) > 0 && len(void) == 0:
+	case len(done) >= witnesses:
 		return done[0]
+	case complete && len(done) > 0 && len(void) == 0:
+		r := *done[0]
+		r.Unconfirmed = true
+		return &r
 	}
 	return nil
 }

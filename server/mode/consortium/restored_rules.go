@@ -39,10 +39,22 @@ func (m *Mode) encodeRules(v *view) ([]byte, error) {
 	return json.Marshal(saved)
 }
 
-// apply reports whether a restored member with a file of policies, or with none, uses the saved ones. Only a file that
-// the old cluster did not have replaces them.
-func (s *savedRules) apply(given []byte) bool {
-	return len(given) == 0 || bytes.Equal(given, s.Policies) || foundedWith(s.Variant, given)
+// apply reports whether a restored member with a file of policies, or with none, uses the saved ones. A backup is not
+// signed, so it never overrides a file. But the founders' file may be left over in the flags, and must not silently
+// bring back old policies either.
+func (s *savedRules) apply(given []byte) (bool, error) {
+	switch {
+	case len(s.Policies) == 0:
+		return false, nil
+	case len(given) == 0 || bytes.Equal(given, s.Policies):
+		return true, nil
+	case foundedWith(s.Variant, given):
+		return false, fmt.Errorf("the backup says that the policies %s have replaced those of --policies (%s): to "+
+			"begin with the backup's, start all members without --policies, and check althing tx config; to begin "+
+			"with the file's, add the same comment to it at all members", governance.Fingerprint(s.Policies),
+			governance.Fingerprint(given))
+	}
+	return false, nil
 }
 
 // founders gives each founder the number of the old member with its name, or an unused one. If no name is the same,
@@ -77,7 +89,9 @@ func (m *Mode) restoredRules(id *core.Identity) (pnyx.Rules, error) {
 			return nil, fmt.Errorf("read the policies of the restored backup: %w", err)
 		}
 	}
-	if len(saved.Policies) == 0 || !saved.apply(m.founding.file) {
+	if use, err := saved.apply(m.founding.file); err != nil {
+		return nil, err
+	} else if !use {
 		return nil, checkRestoredNumbers(id, m.founding.file)
 	}
 	d := governance.Founding(id.Cluster, saved.founders(id.Origin.Founders), saved.Policies)

@@ -59,21 +59,18 @@ func (m *Mode) documents(v *view) []*governance.Document {
 	return []*governance.Document{m.foundingDocument(v.voters)}
 }
 
-// foundingDocument describes era 1. It prefers the names in --member-keys, because a Byzantine member chooses its own
-// name in the member list, and could keep the others from approving the same bytes.
+// foundingDocument describes era 1. A founder without a trusted name has the one from the member list, which is good
+// enough only for a receipt: see requireDocument.
 func (m *Mode) foundingDocument(voters []process.ID) *governance.Document {
 	h := m.Host
-	keys, listed, flagged := h.Self.Identity().Keys, h.Names(), make(map[signing.Public]string)
-	for name, k := range m.signing.Members {
-		flagged[k] = name
-	}
+	keys, listed := h.Self.Identity().Keys, h.Names()
 	ids := make(map[process.ID]uint64)
 	for _, r := range h.Store.Members() {
 		ids[process.ID(r.Replica)] = r.ID
 	}
 	var founders governance.Members
 	for _, id := range voters {
-		founders = append(founders, governance.Member{Name: cmp.Or(flagged[keys[id]], listed[id]),
+		founders = append(founders, governance.Member{Name: cmp.Or(m.names[id], listed[id]),
 			Number: m.founding.numbers[id], Replica: id, ID: ids[id], Key: keys[id]})
 	}
 	d := governance.Founding(h.Self.Cluster(), founders, m.founding.policies)
@@ -105,6 +102,14 @@ type storeKeys struct {
 
 func newStoreKeys(ring *signing.Keyring, known map[process.ID]signing.Public) *storeKeys {
 	return &storeKeys{ring: ring, known: maps.Clone(known), decided: make(map[process.ID]bool)}
+}
+
+// of returns the key of a present or former member.
+func (s *storeKeys) of(id process.ID) (signing.Public, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	k, ok := s.known[id]
+	return k, ok
 }
 
 func (s *storeKeys) learn(id process.ID, k signing.Public, decided bool) {

@@ -80,7 +80,7 @@ func connectTo(
 }
 
 // maxFileBytes bounds a receipt, a history or policies that are read from a file.
-const maxFileBytes = 64 << 20
+const maxFileBytes = api.MaxReceiptBytes
 
 // readFile returns the exact bytes of a file.
 func readFile(name string) ([]byte, error) {
@@ -344,9 +344,13 @@ func (c *receiptCommand) Run(to *terminal.Output) error {
 	}
 	return c.run(c.MemberKeys, func(ctx context.Context, member *client.Client) error {
 		b, err := member.Receipt(ctx, c.ID)
-		if err == nil {
-			_, err = to.Out.Write(b)
+		if err != nil {
+			return err
 		}
+		if p, err := client.VerifyReceipt(b, c.MemberKeys); err == nil && p.Predates {
+			fmt.Fprintln(to.Err, "althing: warning:", printable.String(p.Caveat()))
+		}
+		_, err = to.Out.Write(b)
 		return err
 	})
 }
