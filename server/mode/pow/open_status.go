@@ -77,7 +77,9 @@ func (m *OpenMode) seekPeers(ctx context.Context) {
 	}
 }
 
-func (m *OpenMode) hasJoinURLs() bool { return m.settings.Contact != nil && len(m.settings.Contact.URLs) > 0 }
+func (m *OpenMode) hasJoinURLs() bool {
+	return m.settings.Contact != nil && len(m.settings.Contact.URLs) > 0
+}
 
 func (m *OpenMode) askForPeers(ctx context.Context) error {
 	if !m.hasJoinURLs() {
