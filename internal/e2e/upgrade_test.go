@@ -89,6 +89,7 @@ func TestUpgradeMemberByMember(t *testing.T) {
 func TestUpgradeEachMode(t *testing.T) {
 	old := released(t, release02)
 	for _, name := range mainModes {
+		name = strings.TrimSuffix(name, "-open") // Release 0.2 has only closed chains.
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			d := newSite(t, modeNamed(t, name)).plan(4)
