@@ -52,11 +52,14 @@ func (g *Group) admit(from process.ID, m process.Msg, index uint64) (leave func(
 	return func() { g.transfers.in.Delete(from) }, nil
 }
 
+// notNeeded is in the text of the error by which the sender of a snapshot learns that the receiver has caught up.
+const notNeeded = "is not needed: this member has applied"
+
 // checkSnapshotIsNeeded returns an error unless a snapshot at index is ahead of this member. Under proof of work any
 // snapshot may be needed, because a chain with more work can have fewer entries.
 func (g *Group) checkSnapshotIsNeeded(index uint64) error {
 	if applied := g.applied.Load(); index <= applied && !g.n.o.Protocol.Facts.Seals {
-		return fmt.Errorf("the snapshot at index %d is not needed: this member has applied %d", index, applied)
+		return fmt.Errorf("the snapshot at index %d %s %d", index, notNeeded, applied)
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 
 	"althing/process"
@@ -40,7 +41,9 @@ func (g *Group) sendSnapshot(h *outgoing) {
 		s.mu.Lock()
 		delete(s.out, to)
 		s.mu.Unlock()
-		if err != nil {
+		if err != nil && strings.Contains(err.Error(), notNeeded) {
+			g.n.o.Log.Debug("a member has caught up without the snapshot", "group", g.id, "to", to)
+		} else if err != nil {
 			g.n.o.Log.Warn("could not send a snapshot", "group", g.id, "to", to, "error", err)
 		}
 		if hook := g.n.o.Hooks.State; hook != nil {
