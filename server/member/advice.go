@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"althing/process"
 	"althing/server/capability"
 	"althing/server/member/core"
 	"althing/server/member/deploy"
@@ -56,6 +57,15 @@ func (a *advisor) recovery() string {
 		return a.capabilities().LostData(a.target()) + "; if there is no other member, " + a.capabilities().LostAll()
 	}
 	return a.capabilities().LostData(a.target())
+}
+
+// comeback says how this member returns after its removal.
+func (a *advisor) comeback() string {
+	const advice = "to bring this member back, add it again with an empty data directory"
+	if a.host.Protocol.Facts.Faults == process.Byzantine {
+		return advice + " and a new signing key"
+	}
+	return advice
 }
 
 // isOnly reports whether this member knows that it is the only one of its cluster.

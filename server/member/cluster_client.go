@@ -2,7 +2,6 @@ package member
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
@@ -43,7 +42,7 @@ func (c clusterClient) askClients(ctx context.Context, urls []string) (r *deploy
 	list, err := client.MemberList(ctx)
 	if errors.Is(err, rpctypes.ErrUserEmpty) || errors.Is(err, rpctypes.ErrPermissionDenied) ||
 		errors.Is(err, rpctypes.ErrUserNotFound) {
-		return c.askWithoutLogin(ctx, urls, config)
+		return c.askWithoutLogin(ctx, urls)
 	}
 	if err != nil {
 		return nil, err
@@ -53,18 +52,30 @@ func (c clusterClient) askClients(ctx context.Context, urls []string) (r *deploy
 
 // askWithoutLogin is askClients for a cluster with authentication. A member is no user, so it only learns a peer URL
 // at the client URLs, and asks for the member list there.
-func (c clusterClient) askWithoutLogin(
-	ctx context.Context, urls []string, config *tls.Config,
-) (*deploy.Introduction, error) {
-	client := &http.Client{Transport: &http.Transport{TLSClientConfig: config, DialContext: c.host.Dial}}
-	defer client.CloseIdleConnections()
-	for _, u := range urls {
-		if w, err := AskWhy(ctx, client, u); err == nil && len(w.PeerURLs) > 0 {
-			return c.askPeers(ctx, w.PeerURLs)
-		}
+func (c clusterClient) askWithoutLogin(ctx context.Context, urls []string) (*deploy.Introduction, error) {
+	if peers := c.locate(ctx, urls); len(peers) > 0 {
+		return c.askPeers(ctx, peers)
 	}
 	return nil, errors.New("authentication is enabled, and no member tells its peer URL: replace --join by the " +
 		"--initial-cluster that etcdctl member add prints, and --initial-cluster-state=existing")
+}
+
+// locate returns the peer URLs of the first member that tells them at one of some client URLs. It needs neither a
+// quorum nor a login.
+func (c clusterClient) locate(ctx context.Context, urls []string) []string {
+	config, err := c.tls.Client()
+	if err != nil {
+		return nil // askClients reports it.
+	}
+	client := &http.Client{Transport: &http.Transport{TLSClientConfig: config, DialContext: c.host.Dial},
+		Timeout: core.AskTimeout}
+	defer client.CloseIdleConnections()
+	for _, u := range urls {
+		if w, err := AskWhy(ctx, client, u); err == nil && len(w.PeerURLs) > 0 {
+			return w.PeerURLs
+		}
+	}
+	return nil
 }
 
 // askPeers asks members at their peer URLs, one after another until one answers.

@@ -70,7 +70,7 @@ func (a *advisor) refusal(by process.ID, why error, sawLeader bool) error {
 			"one", "peer", by, "error", why)
 		return nil
 	case errors.Is(why, transport.ErrRemoved), errors.Is(why, transport.ErrLeftBehind):
-		return fmt.Errorf("%w, according to replica %d (%w): %s", ErrRemoved, by, why, readdAdvice)
+		return fmt.Errorf("%w, according to replica %d (%w): %s", ErrRemoved, by, why, a.comeback())
 	case errors.Is(why, transport.ErrCopied):
 		return fmt.Errorf("another process runs with the same data: stop this one. %s is a copy; a further member "+
 			"needs an empty data directory: %s. Replica %d: %w", h.Dir.Path,

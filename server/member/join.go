@@ -62,7 +62,10 @@ func (b *bootstrap) tryJoin(ctx context.Context, ask askFunc, urls []string) (id
 	err = retry.Do(ctx, retry.Consensus, rand.Float64, func(ctx context.Context) (err error) {
 		bounded, cancel := context.WithTimeout(ctx, core.AskTimeout)
 		defer cancel()
-		attempt := deploy.JoinAttempt{PeerURLs: b.config.Others, Identify: b.findSelf}
+		attempt := deploy.JoinAttempt{PeerURLs: b.config.Others, Identify: b.findSelf,
+			Locate: func(ctx context.Context) []string {
+				return clusterClient{b.host, &b.config.ClientTLS}.locate(ctx, b.config.Join)
+			}}
 		attempt.Answer, attempt.Err = ask(bounded, urls)
 		id, err = b.mode.Join(ctx, attempt)
 		return err

@@ -22,8 +22,6 @@ const leaderlessElections = 5
 // confirmPause is the shortest time between two checks of a claimed removal, which a Byzantine peer can cause at will.
 const confirmPause = 3 * time.Second
 
-const readdAdvice = "to bring this member back, add it again with an empty data directory"
-
 // A removalDetector finds out that the member was removed when its log does not say so: a leader sends nothing more to
 // a member that it has removed, not even the removal.
 type removalDetector struct {
@@ -45,7 +43,7 @@ func (d *removalDetector) run(ctx context.Context) error {
 	for range h.Ticks(ctx, core.PollInterval) {
 		if d.refusals.ClaimRemoval() && (checked.IsZero() || h.Since(checked) >= confirmPause) {
 			if checked = h.Clock.Now(); d.mode.ConfirmRemoval(ctx) {
-				return fmt.Errorf("%w: %s", ErrRemoved, readdAdvice)
+				return fmt.Errorf("%w: %s", ErrRemoved, d.advice.comeback())
 			}
 		}
 		if st, _ := h.Group.Status(); st.Leader != 0 {

@@ -52,7 +52,10 @@ func (k *keyedCluster) start(n int) {
 		c.Mode = mode.Settings{Signing: bft.Signing{Key: testKey(n), Members: namedKeys(4),
 			Operators: []signing.Public{signing.Of(testKey(operatorKey))}}}.New
 		c.Journal = telemetry.NewJournal(c.Name, telemetry.Outlet{To: &k.log, Format: telemetry.JSON})
-		if n > 4 {
+		if n > 5 {
+			c.Join = k.members[1].config.ClientURLs
+			return
+		} else if n > 4 {
 			c.Others = k.seats[1].peerURLs()
 			return
 		}
@@ -92,8 +95,9 @@ func (k *keyedCluster) awaitRead(n int) {
 	})
 }
 
-// A joiner that has only the founders' keys joins after a replacement, even if the others have no quorum without it. A
-// founder that has missed the change catches up, and nobody accuses anybody. An outdated key on the disk is corrected.
+// A joiner that has only the founders' keys joins after a replacement, even if the others have no quorum without it and
+// it knows only a client URL. A founder that has missed the change catches up, and nobody accuses anybody. An outdated
+// key on the disk is corrected.
 func TestMembersLearnMissingKeys(t *testing.T) {
 	t.Parallel()
 	k := &keyedCluster{t: t, seats: map[int]*seat{}, members: map[int]*Member{}}

@@ -32,6 +32,11 @@ type Waiting struct {
 	Leader   string `json:"leader"`
 	Applied  uint64 `json:"applied"` // index of an entry
 
+	// Era and LastReplica say which changes the member has applied: the era of a consortium, and the highest replica ID
+	// that has been assigned.
+	Era         uint64     `json:"era,omitempty"`
+	LastReplica process.ID `json:"lastReplica,omitempty"`
+
 	PeerURLs []string `json:"peerURLs,omitempty"` // of this member
 
 	Time    time.Time `json:"time"`    // by its clock
@@ -122,6 +127,11 @@ func (d *diagnostics) waiting(ctx context.Context) *Waiting {
 	}
 	if w.Text = why; why == "" {
 		w.Text = d.waitsFor(&st, w)
+	}
+	store := d.mode.Progress(ctx)
+	w.Era, w.LastReplica = store.Era, h.Store.LastReplica()
+	if store.Waits != "" {
+		w.Text = strings.TrimSuffix(store.Waits+"; "+w.Text, "; ")
 	}
 	if w.Waits = w.Text != ""; !w.Waits {
 		w.Text = fmt.Sprintf("nothing waits; %s leads, entry %d is applied", w.Leader, w.Applied)

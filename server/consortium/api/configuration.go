@@ -64,6 +64,8 @@ type ConfiguredMember struct {
 	PeerURLs   []string       `json:"peerURLs"`
 	ClientURLs []string       `json:"clientURLs,omitempty"` // none until it has started
 	Zone       string         `json:"zone,omitempty"`
+	// Unreachable says that the member which answers has no connection to this one.
+	Unreachable bool `json:"unreachable,omitempty"`
 }
 
 // A Proposal is a change that some members have approved.

@@ -133,5 +133,8 @@ func (Base) ZoneProblems() ZoneProblems { return ZoneProblems{} }
 // Network returns nil.
 func (Base) Network() *NetworkStatus { return nil }
 
+// Progress reports no store.
+func (Base) Progress(context.Context) Progress { return Progress{} }
+
 // Sample does nothing.
 func (Base) Sample(*telemetry.Sample) {}

@@ -31,6 +31,9 @@ type JoinAttempt struct {
 	Err    error
 	// PeerURLs are the peer URLs of running members that the operator has given.
 	PeerURLs []string
+	// Locate returns the peer URLs of the members whose client URLs the operator has given. It needs no quorum, and
+	// nothing verifies the answer.
+	Locate func(context.Context) []string
 	// Identify finds this member in an introduction. Its errors are final.
 	Identify func(*Introduction) (*core.Identity, error)
 }

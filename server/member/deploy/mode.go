@@ -106,8 +106,16 @@ type Operations interface {
 	ZoneProblems() ZoneProblems
 	// Network describes the member's open network, or returns nil in a cluster.
 	Network() *NetworkStatus
+	// Progress describes the mode's own store. Anybody may read the result, so it names no keys.
+	Progress(context.Context) Progress
 	// Sample adds the mode's metrics to a scrape.
 	Sample(*telemetry.Sample)
+}
+
+// Progress says how far a mode's own store is.
+type Progress struct {
+	Era   uint64 // of a consortium's data at this member; 0: none
+	Waits string // what the store waits for; "": nothing
 }
 
 // ZoneProblems are the reasons why a mode's data are not in the zones where they belong.

@@ -24,6 +24,9 @@ import (
 // Mode is the deployment mode of a Byzantine fault-tolerant log.
 type Mode struct {
 	deploy.Base
+	// ApprovedName returns the name under which a replica was admitted; by default "", so that it chooses its own.
+	ApprovedName func(process.ID) string
+
 	signing  Signing
 	keyring  *signing.Keyring // of the meta group; nil before ConfigureNode
 	evidence evidenceWriter
@@ -34,7 +37,8 @@ func Runs(p process.Protocol) bool { return p.Facts.Faults == process.Byzantine 
 
 // New returns the mode for a member.
 func New(h *deploy.Host, s Signing) *Mode {
-	return &Mode{Base: deploy.Base{Host: h}, signing: s, evidence: evidenceWriter{host: h}}
+	return &Mode{Base: deploy.Base{Host: h}, signing: s, evidence: evidenceWriter{host: h},
+		ApprovedName: func(process.ID) string { return "" }}
 }
 
 // Found gives a founding member the public keys of all founders.

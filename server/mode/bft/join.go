@@ -15,6 +15,7 @@ import (
 	"althing/internal/signing"
 	"althing/process"
 	"althing/retry"
+	"althing/server/capability"
 	"althing/server/member/core"
 	"althing/server/member/deploy"
 )
@@ -39,7 +40,8 @@ func (m *Mode) Join(ctx context.Context, a deploy.JoinAttempt) (*core.Identity, 
 	return m.joinBy(m.confirmJoin(ctx, a), a)
 }
 
-// JoinConfirmed is like Join, but accepts only a signed roster, and takes the Variant from there too.
+// JoinConfirmed is like Join, but accepts only a signed roster. It takes the Variant from there too, and refuses
+// another name than the approved one.
 func (m *Mode) JoinConfirmed(ctx context.Context, a deploy.JoinAttempt) (*core.Identity, error) {
 	confirmed := m.confirmJoin(ctx, a)
 	id, err := m.joinBy(confirmed, a)
@@ -50,6 +52,10 @@ func (m *Mode) JoinConfirmed(ctx context.Context, a deploy.JoinAttempt) (*core.I
 		return nil, fmt.Errorf("the member list has this member, but fewer than %d of those in --member-keys have "+
 			"signed it: check that they run, and that this member reaches their peer URLs",
 			joinTally(m.signing.others(m.Host.Name)).need)
+	}
+	if name := confirmed.Names[id.Replica]; name != "" && name != m.Host.Name {
+		return nil, retry.Permanent(fmt.Errorf("the member with this signing key was approved as %s, not as %s: "+
+			"start it with --name=%[1]s", name, m.Host.Name))
 	}
 	id.Variant = confirmed.Variant
 	return id, nil
@@ -72,6 +78,9 @@ func (m *Mode) joinBy(confirmed *roster, a deploy.JoinAttempt) (*core.Identity, 
 	default:
 		if err = m.signing.joinKeys(id, answer.Members); errors.Is(err, errUnconfirmed) {
 			return nil, err
+		} else if errors.Is(err, errOtherKey) {
+			err = fmt.Errorf("%w. If there is no such file, %s", err,
+				capability.Of(m.Host.Protocol.Name, false).LostData(capability.Target{Member: m.Host.Name}))
 		}
 	}
 	return id, retry.Permanent(err)
@@ -84,7 +93,9 @@ func (m *Mode) confirmJoin(ctx context.Context, a deploy.JoinAttempt) *roster {
 	for _, u := range a.PeerURLs {
 		addresses = append(addresses, core.HostOf(u))
 	}
-	if a.Answer != nil {
+	if a.Answer == nil { // The cluster may have no quorum until this member takes part.
+		addresses = append(addresses, core.HostOf(a.Locate(ctx)...))
+	} else {
 		for _, member := range a.Answer.Members {
 			addresses = append(addresses, core.HostOf(member.PeerURLs...))
 		}
@@ -123,11 +134,15 @@ func (m *Mode) Introduce(
 // signRoster returns this member's signedRoster for a member list, in JSON.
 func (m *Mode) signRoster(members []*pb.Member, last process.ID) (json.RawMessage, error) {
 	id := m.Host.Self.Identity()
-	r := roster{id.Cluster, id.ProtocolName(), members, make(map[process.ID]signing.Public), last, id.Variant}
+	r := roster{id.Cluster, id.ProtocolName(), members, make(map[process.ID]signing.Public), last, id.Variant,
+		make(map[process.ID]string)}
 	for _, member := range members {
 		replica := core.ReplicaOf(member.ID)
 		if k, ok := id.Keys[replica]; ok {
 			r.Keys[replica] = k
+		}
+		if name := m.ApprovedName(replica); name != "" {
+			r.Names[replica] = name
 		}
 	}
 	signed, err := r.sign(m.signing.Key)

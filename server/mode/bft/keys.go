@@ -86,6 +86,9 @@ func (s *Signing) others(name string) (all []signing.Public) {
 // errUnconfirmed is wrapped by the error for keys that a later attempt to join may still get confirmed.
 var errUnconfirmed = errors.New("too few members have confirmed them")
 
+// errOtherKey is wrapped by the error for a joiner whose key is not the one in its peer URL.
+var errOtherKey = errors.New("it was added with another one: pass the file with that key as --signing-key")
+
 // joinKeys gives the identity of a joiner the keys of all members, if no roster was confirmed. The member list then
 // comes from one member, so it may only say which replica has which of the keys that the operator has named.
 func (s *Signing) joinKeys(id *core.Identity, members []*pb.Member) error {
@@ -97,8 +100,7 @@ func (s *Signing) joinKeys(id *core.Identity, members []*pb.Member) error {
 		k, listed := keyIn(m.PeerURLs)
 		if m.ID == id.Member {
 			if own := signing.Of(s.Key); !listed || k != own {
-				return fmt.Errorf("this member's signing key has the public key %s, but it was added with another "+
-					"one: remove it, and add it again with the peer URL http://%[1]s@HOST:PORT", own)
+				return fmt.Errorf("this member's signing key has the public key %s, but %w", own, errOtherKey)
 			}
 			continue
 		}

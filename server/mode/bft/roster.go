@@ -29,6 +29,8 @@ type roster struct {
 	LastReplica process.ID `json:"lastReplica,omitempty"`
 	// Variant is that of the signer's identity, for a joiner whose flags do not determine it.
 	Variant string `json:"variant,omitempty"`
+	// Names has those of the members that were admitted under a name.
+	Names map[process.ID]string `json:"names,omitempty"`
 }
 
 // A signedRoster is one member's statement of the roster.
@@ -79,7 +81,7 @@ func witnesses(n int) int { return quorum.MostFaults(n, quorum.Byzantine) + 1 }
 func (t *tally) add(r *roster, signer signing.Public) bool {
 	// Other releases sign more or fewer fields.
 	b, err := json.Marshal(roster{Cluster: r.Cluster, Protocol: r.Protocol, Members: r.Members, Keys: r.Keys,
-		Variant: r.Variant})
+		Variant: r.Variant, Names: r.Names})
 	if err != nil {
 		return false
 	}

@@ -201,7 +201,8 @@ func (m *Mode) Configuration() (*api.Configuration, error) {
 	listed := h.Store.Members()
 	for _, member := range now.Members {
 		x := api.ConfiguredMember{Name: member.Name, Number: member.Number, Replica: member.Replica,
-			ID: core.Hex(member.ID), Key: member.Key, PeerURLs: member.PeerURLs}
+			ID: core.Hex(member.ID), Key: member.Key, PeerURLs: member.PeerURLs,
+			Unreachable: member.Replica != c.Replica && !h.Node.Connected(member.Replica)}
 		for _, r := range listed {
 			if process.ID(r.Replica) == member.Replica {
 				x.PeerURLs, x.ClientURLs, x.Zone = r.PeerURLs, r.ClientURLs, r.Zone

@@ -72,6 +72,7 @@ func Runs(p process.Protocol) bool { return p.Facts.Stores && bft.Runs(p) }
 func New(h *deploy.Host, keys bft.Signing, s Settings, cacheBytes int64) *Mode {
 	m := &Mode{Mode: bft.New(h, keys), settings: s, signing: keys, storage: leaderless.NewStorage(h, cacheBytes)}
 	m.view.Store(&view{standing: pnyx.Joining, outdated: make(chan struct{})})
+	m.ApprovedName = func(id process.ID) string { return m.view.Load().admittedAs(id) }
 	return m
 }
 

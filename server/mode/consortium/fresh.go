@@ -187,6 +187,9 @@ func (m *Mode) statusOf(r *round, key string) roundStatus {
 		return roundStatus{hopeless: true}
 	}
 	s.hopeless = len(v.voters)-len(absent) < s.need
+	maps.DeleteFunc(s.lacking, func(id process.ID, _ string) bool { // Their answers may just be on the way.
+		return absent[id] == nil && (s.hopeless || id == m.Host.Self.Replica() && frontiers[id] == nil)
+	})
 	s.upgrading = slices.ContainsFunc(slices.Collect(maps.Values(absent)), func(err error) bool {
 		return errors.Is(err, errEarlierRelease)
 	})

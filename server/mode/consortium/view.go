@@ -24,6 +24,16 @@ type view struct {
 	outdated chan struct{}
 }
 
+// admittedAs returns the name under which a change has admitted a replica; "" if none has.
+func (v *view) admittedAs(id process.ID) string {
+	for _, d := range v.chain {
+		if joined, _ := d.Difference(); joined != nil && joined.Replica == id {
+			return joined.Name
+		}
+	}
+	return ""
+}
+
 // stepped follows the store on its event loop.
 func (m *Mode) stepped(p process.Process, effects []process.Effect) {
 	r := p.(*pnyx.Replica)
