@@ -45,7 +45,7 @@ func Examine(c *Cluster) (all []Finding) {
 	for _, m := range c.answering() {
 		for _, check := range []func(*Cluster, *Member) []Finding{
 			checkAlarms, checkDamage, checkSpace, checkDisk, checkLag, checkLoad, checkCertificates, checkStore,
-			checkRanges, checkTimestamps, checkDrained, checkLostWrites, checkStalls,
+			checkRanges, checkTimestamps, checkDrained, checkLostWrites, checkStalls, checkStranded,
 		} {
 			all = append(all, check(c, m)...)
 		}

@@ -37,6 +37,7 @@ type Member struct {
 	metrics map[string]*dto.MetricFamily
 	others  []contact
 	repairs repairs
+	changes changes
 	network *network // nil unless it belongs to an open one
 
 	zones         *zones.Report
@@ -61,6 +62,7 @@ type explanation struct {
 	Members  []contact `json:"members"`
 	Network  *network  `json:"network"`
 	repairs
+	changes
 
 	Zones         *zones.Report `json:"zones"`
 	LabelsPending string        `json:"labelsPending"`
@@ -163,7 +165,7 @@ func (m *Member) ask(ctx context.Context, client *http.Client) error {
 	m.Name, m.Protocol, m.Leader, m.Applied, m.others = said.Member, said.Protocol, said.Leader, said.Applied,
 		said.Members
 	m.Doubt, m.repairs, m.network = took/2, said.repairs, said.Network
-	m.zones, m.labelsPending = said.Zones, said.LabelsPending
+	m.zones, m.labelsPending, m.changes = said.Zones, said.LabelsPending, said.changes
 	m.pendingFlags, m.zoneShortages = said.PendingFlags, said.ZoneShortages
 	if said.Time.IsZero() { // a member of an earlier release
 		if said.Time, err = http.ParseTime(header.Get("Date")); err != nil {
