@@ -55,6 +55,11 @@ func (b *ballot) say(format string, args ...any) {
 func (b *ballot) run(ctx context.Context, members []*client.Client) error {
 	failed := b.reach(ctx, members)
 	failed = append(failed, b.cast(ctx)...)
+	if b.digest != "" {
+		for _, risk := range risksOf(b.before, &b.change) {
+			b.say("Warning: %s.", risk)
+		}
+	}
 	complete := b.inEffect || b.digest != "" && b.missing(ctx) <= 0
 	if !complete && len(failed) > 0 {
 		return errors.Join(failed...)
@@ -76,8 +81,12 @@ func (b *ballot) run(ctx context.Context, members []*client.Client) error {
 			len(b.approved), b.before.Quorum, b.before.Quorum-len(b.approved))
 	}
 	if len(b.change.PeerURLs) > 0 {
-		b.say("Once the change is in effect, start %s with these flags, its certificates, and a data directory that "+
-			"has only its new signing.key:", b.change.Name)
+		start := "Once the change is in effect, start"
+		if complete || b.wait {
+			start = "Start"
+		}
+		b.say("%s %s with these flags, its certificates, and a data directory that has only its new signing.key:",
+			start, b.change.Name)
 		fmt.Fprintln(b.to.Out, strings.Join(startCommand(b.before, &b.change), " \\\n  "))
 	}
 	return nil
@@ -91,7 +100,10 @@ func (b *ballot) reach(ctx context.Context, members []*client.Client) (failed []
 			err = errors.New("it belongs to another cluster than the members before it")
 		}
 		if err != nil {
-			failed = append(failed, fmt.Errorf("%s: %w", m.URL, err))
+			if !strings.Contains(err.Error(), m.URL) {
+				err = fmt.Errorf("%s: %w", m.URL, err)
+			}
+			failed = append(failed, err)
 			continue
 		}
 		if b.voters = append(b.voters, voter{m, c}); b.before == nil || c.Era > b.before.Era {
@@ -131,6 +143,11 @@ func (b *ballot) cast(ctx context.Context) (failed []error) {
 		default:
 			b.digest, b.approved[v.config.Member] = a.Digest, true
 			b.say("%s approves the change.", name)
+			for _, p := range v.config.Pending {
+				if p.Digest != a.Digest && slices.Contains(p.ApprovedBy, v.config.Member) {
+					b.say("This replaces its earlier approval: %s", p.Change)
+				}
+			}
 		}
 	}
 	return failed
