@@ -98,6 +98,9 @@ type twister struct {
 	self process.ID
 }
 
+// Unwrap gives the host the honest replica, whose state it looks at.
+func (l *twister) Unwrap() process.Process { return l.Process }
+
 // Step implements process.Process.
 func (l *twister) Step(in process.Input, out *process.Output) {
 	l.Process.Step(in, out)

@@ -26,11 +26,20 @@ func (r *Replica) Unfinished(id ID) (*Transaction, bool) {
 func Governed(p process.Protocol, founding Rules, rulesOf func(document []byte) (Rules, error)) process.Protocol {
 	plain := p.New
 	p.New = func(c process.Config) process.Process {
-		r := plain(c).(*Replica)
+		proc := plain(c)
+		r := ReplicaOf(proc)
 		if r.rulesOf = rulesOf; founding != nil {
 			r.rules = founding
 		}
-		return r
+		return proc
 	}
 	return p
+}
+
+// ReplicaOf returns the replica that p is, or that it wraps if it has a method Unwrap. It panics if there is none.
+func ReplicaOf(p process.Process) *Replica {
+	if w, ok := p.(interface{ Unwrap() process.Process }); ok {
+		return ReplicaOf(w.Unwrap())
+	}
+	return p.(*Replica)
 }

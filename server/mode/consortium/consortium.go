@@ -155,7 +155,7 @@ func (m *Mode) Start() {
 
 // inspect calls f on the store's event loop.
 func (m *Mode) inspect(f func(*pnyx.Replica)) error {
-	return m.replica.Inspect(func(p process.Process) { f(p.(*pnyx.Replica)) })
+	return m.replica.Inspect(func(p process.Process) { f(pnyx.ReplicaOf(p)) })
 }
 
 func (m *Mode) accusations() []process.Proof {

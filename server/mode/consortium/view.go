@@ -36,7 +36,7 @@ func (v *view) admittedAs(id process.ID) string {
 
 // stepped follows the store on its event loop.
 func (m *Mode) stepped(p process.Process, effects []process.Effect) {
-	r := p.(*pnyx.Replica)
+	r := pnyx.ReplicaOf(p)
 	m.recorder.stepped(r, effects)
 	old, c := m.view.Load(), r.Configuration()
 	if c.Era == old.era && r.Era().Number == old.passed && r.Standing() == old.standing {
