@@ -17,7 +17,7 @@ func TestSealedGroup(t *testing.T) {
 	c := newCluster(t, 3, func(o *node.Options) {
 		sign(o)
 		o.Protocol = nakamoto.Protocol
-		o.Config.Interval, o.Config.Effort, o.Config.Depth = time.Second, 100_000, 2
+		o.Config.Interval, o.Config.Effort, o.Config.Depth = time.Second, 100_000, 4 // Busy machines fork.
 		o.SealShare = 0.1
 	})
 	ask := func(ids ...process.ID) {
