@@ -62,6 +62,7 @@ func newFragileRanges(t *testing.T) *fragile {
 			return nil
 		})
 	}
+	c.awaitCopies(3) // A member without a replica yet would forward the reads that confirm the writes.
 	c.write()
 	return c
 }
