@@ -223,7 +223,7 @@ func TestOwnProtocol(t *testing.T) {
 func TestChoice(t *testing.T) {
 	p := open(t, view(t))
 	p.says(", 0 steps,")
-	p.press("combobox", "Protocol", "n")
+	p.press("combobox", "Protocol", "nn") // The first n after raft is nakamoto-open.
 	p.push("Start")
 	p.says("How nakamoto works")
 	p.act("Have replica 2 find a block", 1)
